@@ -132,10 +132,7 @@ export type {
   GroupHealth,
   GroupStatus,
   Health,
-  LeaseKind,
-  Lifetime,
   NodeHealth,
-  OldestSnapshot,
   RecoveryReport,
   ReplicaHealth,
   ReplicaStatus,
@@ -144,3 +141,5 @@ export type {
   StoreStatus,
   ValueStat,
 } from './store/contract/index.js';
+export type { LeaseKind, OldestSnapshot } from './store/scans/index.js';
+export type { Lifetime } from './store/writes/index.js';

@@ -136,7 +136,7 @@ async function writeImportEntry(names) {
   await build({
     ...shared,
     format: 'esm',
-    entryPoints: ['dist/src/runtime/io/package-folder.js'],
+    entryPoints: ['dist/src/runtime/io/process/package-folder.js'],
   });
   const lines = [
     "import './package-folder.js';",

@@ -1,5 +1,5 @@
 /** No thread of its own: `themis chaos` preloads it into every thread of its processes. */
 import { faultsFile } from '../src/runtime/config/environment.js';
-import { injectFaults } from '../src/runtime/io/injected-faults.js';
+import { injectFaults } from '../src/runtime/io/process/injected-faults.js';
 
 injectFaults(faultsFile());

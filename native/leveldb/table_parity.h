@@ -29,7 +29,7 @@ namespace themis::store {
 
 inline constexpr size_t kPageBytes = 4096;
 
-// The numbers are those of TableCondition in src/storage/state/table-files.ts.
+// The numbers are those of TableCondition in src/storage/tables/table-files.ts.
 enum class TableCondition {
   kSound,
   kRepaired,

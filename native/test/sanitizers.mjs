@@ -7,16 +7,16 @@ import { CheckedBuild, programs } from './checked-build.mjs';
 
 /** Tests of the addon's calls, also from worker threads, without deadlines on the real clock. */
 const testFiles = [
-  'test/runtime/io/quota.test.ts',
+  'test/runtime/io/files/quota.test.ts',
   'test/runtime/kernel/addon.test.ts',
   'test/runtime/kernel/addon-coder-state.test.ts',
   'test/runtime/kernel/file-lock.test.ts',
   'test/runtime/kernel/file-system.test.ts',
   'test/runtime/kernel/fragment-reads.test.ts',
-  'test/storage/state/key-value-store-leveldb.test.ts',
-  'test/storage/state/level-order.test.ts',
-  'test/storage/state/peek.test.ts',
-  'test/storage/state/table-parity.test.ts',
+  'test/storage/state/kv/key-value-store-leveldb.test.ts',
+  'test/storage/tables/level-order.test.ts',
+  'test/storage/state/kv/peek.test.ts',
+  'test/storage/tables/table-parity.test.ts',
 ];
 
 const [sanitizer, ...chosen] = process.argv.slice(2);

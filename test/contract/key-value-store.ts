@@ -2,11 +2,11 @@
 
 import { randomBytes } from 'node:crypto';
 import * as assert from 'uvu/assert';
+import type { KeyRange } from '../../src/runtime/base/index.js';
 import { codeOf, isThemisError } from '../../src/runtime/base/index.js';
 import { limits } from '../../src/runtime/config/index.js';
 import { type RandomStream, seededRandom } from '../../src/runtime/io/index.js';
 import type {
-  KeyRange,
   KeyValueIterator,
   KeyValueStore,
   KeyValueStores,

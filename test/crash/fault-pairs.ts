@@ -18,7 +18,7 @@ import { open, type Themis } from '../../src/index.js';
 import { codeOf, KiB, MiB, messageOf, must } from '../../src/runtime/base/index.js';
 import { nodeFileSystem } from '../../src/runtime/io/index.js';
 import { portableKernel } from '../../src/runtime/kernel/index.js';
-import { tableName, tablesIn } from '../../src/storage/state/index.js';
+import { tableName, tablesIn } from '../../src/storage/tables/index.js';
 import { changeFile } from '../fixtures/table-damage.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import { useTinyTables } from '../fixtures/tiny-tables.js';

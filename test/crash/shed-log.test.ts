@@ -5,7 +5,7 @@ import * as assert from 'uvu/assert';
 import type { ClusterStore } from '../../src/cluster/member/embedded/cluster-store.js';
 import { codeOf, KiB, MiB, ThemisError } from '../../src/runtime/base/index.js';
 import { holdProcess, SystemError } from '../../src/runtime/io/index.js';
-import { toStoredKey } from '../../src/storage/state/state-key.js';
+import { toStoredKey } from '../../src/storage/state/records/state-key.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../api/database/cluster-world.js';
 import { transferLeader } from '../cluster/member/embedded/transfer-leader.js';
 import { FaultyFileSystem, type MemoryFileSystem } from '../doubles/index.js';

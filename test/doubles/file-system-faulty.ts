@@ -13,7 +13,7 @@ import type {
   FileSystem,
   OpenOptions,
   Space,
-} from '../../src/runtime/io/file-system.js';
+} from '../../src/runtime/io/files/file-system.js';
 import { SystemError, type SystemErrorCode } from '../../src/runtime/io/system-error.js';
 import { MemoryFileHandle } from './memory-file-handle.js';
 

@@ -16,9 +16,9 @@ import type {
   FileSystem,
   OpenOptions,
   Space,
-} from '../../src/runtime/io/file-system.js';
-import type { RandomStream } from '../../src/runtime/io/random.js';
+} from '../../src/runtime/io/files/file-system.js';
 import { SystemError, type SystemErrorCode } from '../../src/runtime/io/system-error.js';
+import type { RandomStream } from '../../src/runtime/io/time/random.js';
 import { MemoryDirectory, type MemoryNode, NameJournal } from './memory-directory.js';
 import { type CrashChoice, MemoryFile, type SettledChoice } from './memory-file.js';
 import { MemoryFileHandle, type SpaceAccount } from './memory-file-handle.js';

@@ -10,17 +10,17 @@
  * refers to them: the next write copies them first.
  */
 import { assert, compareBytes, ThemisError } from '../../src/runtime/base/index.js';
+import type { KeyRange } from '../../src/runtime/base/key-interval.js';
 import type {
   KeyCount,
-  KeyRange,
   KeyValueBatch,
   KeyValueEntry,
   KeyValueIterator,
   KeyValueSnapshot,
   KeyValueStore,
   KeyValueStores,
-} from '../../src/storage/state/key-value-store.js';
-import type { AuditResult } from '../../src/storage/state/leveldb-audit.js';
+} from '../../src/storage/state/kv/key-value-store.js';
+import type { AuditResult } from '../../src/storage/tables/leveldb-audit.js';
 
 interface Contents {
   readonly keys: Uint8Array[];

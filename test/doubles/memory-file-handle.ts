@@ -1,8 +1,8 @@
 /** An open file of the memory file system. */
 
-import type { FileHandle, OpenOptions } from '../../src/runtime/io/file-system.js';
+import type { FileHandle, OpenOptions } from '../../src/runtime/io/files/file-system.js';
+import { checkLength, checkPosition, checkRange } from '../../src/runtime/io/files/transfer.js';
 import { SystemError } from '../../src/runtime/io/system-error.js';
-import { checkLength, checkPosition, checkRange } from '../../src/runtime/io/transfer.js';
 import type { MemoryFile } from './memory-file.js';
 import { pageBytes } from './sparse-image.js';
 

@@ -1,7 +1,7 @@
 /** Timers that fire while a ManualClock advances, in order of time, then of setting. */
-import type { TimerHandle, Timers } from '../../src/runtime/io/clock.js';
-import { setImmediate } from '../../src/runtime/io/real-timers.js';
-import { checkDelay, checkPeriod } from '../../src/runtime/io/timers-node.js';
+import type { TimerHandle, Timers } from '../../src/runtime/io/time/clock.js';
+import { setImmediate } from '../../src/runtime/io/time/real-timers.js';
+import { checkDelay, checkPeriod } from '../../src/runtime/io/time/timers-node.js';
 import type { ManualClock } from './clock-memory.js';
 
 export function memoryTimers(clock: ManualClock): Timers {

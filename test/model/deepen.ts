@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { bodyOf } from '../../src/runtime/codec/index.js';
 import { nodeFileSystem } from '../../src/runtime/io/index.js';
 import { portableKernel } from '../../src/runtime/kernel/index.js';
-import { checkLog } from '../../src/storage/state/leveldb-log.js';
-import { LevelDbVersion, type LiveTable } from '../../src/storage/state/leveldb-version.js';
-import { logOf } from '../storage/state/leveldb-log-bytes.js';
+import { checkLog } from '../../src/storage/tables/leveldb-log.js';
+import { LevelDbVersion, type LiveTable } from '../../src/storage/tables/leveldb-version.js';
+import { logOf } from '../storage/tables/leveldb-log-bytes.js';
 
 const lastLevel = 6;
 /** Tags of an edit's fields. */

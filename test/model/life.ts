@@ -3,7 +3,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import type { RandomStream } from '../../src/runtime/io/index.js';
-import { seededRandom } from '../../src/runtime/io/random-seeded.js';
+import { seededRandom } from '../../src/runtime/io/time/random-seeded.js';
 import { open, restore } from '../fixtures/shipped.js';
 import { boundBefore, keyAt } from './entries.js';
 import type { Plan } from './plan.js';

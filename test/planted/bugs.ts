@@ -90,7 +90,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'the applied index is written in a batch of its own',
-    file: 'src/storage/state/applier.js',
+    file: 'src/storage/state/apply/applier.js',
     find: `gathering.batch.put(metaKey, meta);`,
     replace: `const own = this.#store.batch();
             own.put(metaKey, meta);
@@ -101,10 +101,10 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a command that finds the batch of the state full is skipped',
-    file: 'src/storage/state/applier.js',
+    file: 'src/storage/state/apply/applier.js',
     find: `if (!this.#hasRoom(memory, count, length))`,
     replace: `if (!this.#hasRoom(memory, count, length) && (this.#appendedIndex = index))`,
-    test: 'test/storage/state/applier.test.js',
+    test: 'test/storage/state/apply/applier.test.js',
     expects: 'a command that finds the batch full is applied when it comes again',
   },
   {
@@ -206,10 +206,10 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'history is dropped while a snapshot reads it',
-    file: 'src/storage/state/applier-history.js',
+    file: 'src/storage/state/apply/applier-history.js',
     find: `const isKept = someVersionIn(live, version, until);`,
     replace: `const isKept = until < 0;`,
-    test: 'test/storage/state/applier-history.test.js',
+    test: 'test/storage/state/apply/applier-history.test.js',
     expects: 'history is kept only for the versions that snapshots read',
   },
   {

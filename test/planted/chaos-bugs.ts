@@ -150,7 +150,7 @@ const leases: readonly ChaosBug[] = [
 const watch: readonly ChaosBug[] = [
   {
     name: 'chaos: a watch gets a change twice',
-    file: 'src/store/contract/subscription.js',
+    file: 'src/store/watch/subscription.js',
     find: 'changes: [change]',
     replace: 'changes: [change, change]',
     words: 'no-faults',
@@ -166,7 +166,7 @@ const watch: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: a watch gets no deletions',
-    file: 'src/store/contract/change-page.js',
+    file: 'src/store/watch/change-page.js',
     find: `yield { kind: 'delete', key };`,
     replace: '',
     words: 'no-faults',
@@ -177,7 +177,7 @@ const watch: readonly ChaosBug[] = [
 const expiry: readonly ChaosBug[] = [
   {
     name: 'chaos: a scan finds an expired value until it is deleted',
-    file: 'src/storage/state/versioned-reader.js',
+    file: 'src/storage/state/read/versioned-reader.js',
     find: 'return expiresMs !== 0 && this.#isOver(key, expiresMs, this.#wallMs());',
     replace: 'return false;',
     words: 'no-faults',

@@ -12,7 +12,7 @@ function caughtBy(form: string, promise: string) {
 export const expiryBugs: readonly PlantedBug[] = [
   {
     name: 'a turn holds up an expiry that a get has seen',
-    file: 'src/storage/state/versioned-reader.js',
+    file: 'src/storage/state/read/versioned-reader.js',
     find: 'this.foundExpired(key, expiresMs);',
     replace: '',
     ...caughtBy('plain', seen),

@@ -28,10 +28,10 @@ export const fiveBugs: readonly PlantedBug[] = [
   },
   {
     name: 'five: a second node may stop whatever the parity of large values',
-    file: 'src/store/contract/health/node-health.js',
+    file: 'src/store/health/node-health.js',
     find: 'absent.length < parityOf(cluster)',
     replace: 'true',
-    test: 'test/store/contract/judge.test.js',
+    test: 'test/store/health/judge.test.js',
     expects: 'a second of five nodes may stop',
   },
   {

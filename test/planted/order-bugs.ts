@@ -1,7 +1,7 @@
 /** Bugs in the order of the calls of one handle. */
 import type { PlantedBug } from './run-planted.js';
 
-const file = 'src/store/contract/latches.js';
+const file = 'src/store/writes/latches.js';
 
 export const orderBugs: readonly PlantedBug[] = [
   {
@@ -18,7 +18,7 @@ export const orderBugs: readonly PlantedBug[] = [
     file,
     find: 'if (!this.isGranted) {',
     replace: 'if (false) {',
-    test: 'test/store/contract/latches.test.js',
+    test: 'test/store/writes/latches.test.js',
     expects: 'a write is granted when no earlier read or write of its keys is left',
   },
 ];

@@ -3,12 +3,12 @@ import type { PlantedBug } from './run-planted.js';
 
 const memory = 'test/store/core/backend/backend-memory.test.js';
 const scans = 'test/api/database/scan-model.test.js';
-const order = 'test/storage/state/level-order.test.js';
+const order = 'test/storage/tables/level-order.test.js';
 
 export const readBugs: readonly PlantedBug[] = [
   {
     name: 'without the addon, a split key is not written again',
-    file: 'src/storage/state/stale-keys.js',
+    file: 'src/storage/tables/stale-keys.js',
     find: `key === split || newest !== versions[0]`,
     replace: `newest !== versions[0]`,
     test: order,
@@ -16,7 +16,7 @@ export const readBugs: readonly PlantedBug[] = [
   },
   {
     name: 'without the addon, a stale key is written over a newer write in the log',
-    file: 'src/storage/state/classic-order.js',
+    file: 'src/storage/tables/classic-order.js',
     find: `logged.keys.has(nameOf(entry.key))`,
     replace: `false`,
     test: order,
@@ -24,7 +24,7 @@ export const readBugs: readonly PlantedBug[] = [
   },
   {
     name: 'without the addon, a long snapshot keeps that of LevelDB',
-    file: 'src/storage/state/classic-snapshot.js',
+    file: 'src/storage/state/kv/classic-snapshot.js',
     find: `this.#level.status !== 'open'`,
     replace: `true`,
     test: order,
@@ -32,7 +32,7 @@ export const readBugs: readonly PlantedBug[] = [
   },
   {
     name: 'the checksum of a record in the state is not looked at',
-    file: 'src/storage/state/state-record.js',
+    file: 'src/storage/state/records/state-record.js',
     find: `if (!isValid(kernel, key, record, headerBytes))`,
     replace: `if (kernel === null)`,
     test: memory,
@@ -40,7 +40,7 @@ export const readBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a write does not change the ranges that are cached',
-    file: 'src/storage/state/range-cache.js',
+    file: 'src/storage/state/cache/range-cache.js',
     find: `page.write(key, kind < 0 ? null : { kind, bytes: operations, from, to });`,
     replace: '',
     test: scans,
@@ -48,7 +48,7 @@ export const readBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a range is cached although it was written while it was read',
-    file: 'src/storage/state/range-cache.js',
+    file: 'src/storage/state/cache/range-cache.js',
     find: `this.#isPaused || mark !== this.#mark`,
     replace: `this.#isPaused`,
     test: scans,
@@ -56,7 +56,7 @@ export const readBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a snapshot reads ranges that were written since',
-    file: 'src/storage/state/range-cache.js',
+    file: 'src/storage/state/cache/range-cache.js',
     find: `page === undefined || page.version > version`,
     replace: `page === undefined`,
     test: scans,

@@ -6,7 +6,7 @@ const damage = 'test/crash/large-state-damage.test.js';
 export const repairBugs: readonly PlantedBug[] = [
   {
     name: 'the parity across tables leaves out the last word of each',
-    file: 'src/storage/state/table-groups.js',
+    file: 'src/storage/tables/table-groups.js',
     find: 'addWords(sum, read, words);',
     replace: 'addWords(sum, read, words - 1);',
     test: damage,
@@ -24,7 +24,7 @@ export const repairBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a salvaged state gives the older value of a damaged key',
-    file: 'src/storage/state/damaged-ranges.js',
+    file: 'src/storage/state/kv/damaged-ranges.js',
     find: 'range.hidesOlder ||',
     replace: '',
     test: 'test/crash/fault-pairs.test.js',
@@ -40,7 +40,7 @@ export const repairBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a read that meets damage does not wait for the repair',
-    file: 'src/storage/state/switched-store.js',
+    file: 'src/storage/state/kv/switched-store.js',
     find: 'await this.repair(error)',
     replace: 'false',
     test: damage,

@@ -45,6 +45,7 @@ export const groups: readonly Group[] = [
         { folder: 'wal', what: 'segments, records, group commit, recovery, snapshots' },
         { folder: 'device', what: 'fragments on devices: volumes, index, scrub' },
       ],
+      [{ folder: 'tables', what: "LevelDB's files: formats, audit, parity, linked snapshots" }],
       [{ folder: 'state', what: 'user data: versioned records, applied from the log' }],
       [{ folder: 'blob', what: 'large values on devices: write, read, scrub, repair' }],
     ],
@@ -67,10 +68,14 @@ export const groups: readonly Group[] = [
     what: 'one log and its state',
     lines: [
       [
-        {
-          folder: 'contract',
-          what: 'what every store offers: interfaces, operations, cursors, status',
-        },
+        { folder: 'writes', what: 'operations, their limits and their order' },
+        { folder: 'scans', what: 'pins and memory of open cursors' },
+        { folder: 'watch', what: 'changes, read from the logs' },
+      ],
+      [{ folder: 'contract', what: 'what every store offers: interfaces and reports' }],
+      [
+        { folder: 'values', what: 'the choice between log and devices' },
+        { folder: 'health', what: 'the verdict' },
       ],
       [{ folder: 'core', what: 'one log and its state, with their threads, folder and metrics' }],
       [{ folder: 'backup', what: 'backups of a store that is in use' }],
@@ -171,6 +176,7 @@ export const workersMayImport: readonly string[] = [
   'runtime/pool',
   'storage/wal',
   'storage/device',
+  'storage/tables',
   'storage/state',
   'storage/blob',
   'store/core',

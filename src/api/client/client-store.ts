@@ -26,7 +26,6 @@ import type { StoreCursor } from '../../storage/state/index.js';
 import {
   decodeRestore,
   type Health,
-  judge,
   type NodeAnswer,
   type ReadPoint,
   refuseHalfRestored,
@@ -36,6 +35,7 @@ import {
   type UnfinishedRestore,
 } from '../../store/contract/index.js';
 import { arenaText, scrapeOf } from '../../store/core/index.js';
+import { judge } from '../../store/health/index.js';
 import { type BoundedKind, CallTimeout } from './call-timeout.js';
 import { ClusterAccess, type ClusterAccessDeps } from './cluster-access.js';
 import { reportOf, statusOf } from './cluster-report.js';

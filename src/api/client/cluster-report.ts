@@ -4,9 +4,9 @@ import type {
   ClusterReport,
   GroupStatus,
   NodeAnswer,
-  OldestSnapshot,
   StoreStatus,
 } from '../../store/contract/index.js';
+import type { OldestSnapshot } from '../../store/scans/index.js';
 import type { ClusterDescription } from './cluster-tracker.js';
 
 export function reportOf(

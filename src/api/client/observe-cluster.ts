@@ -6,7 +6,8 @@ import { isThemisError, messageOf, ThemisError } from '../../runtime/base/index.
 import type { EventQuery, ThemisEvent } from '../../runtime/events/index.js';
 import { holdProcess, nodeBackgroundFiles, nodeClock, nodeTimers } from '../../runtime/io/index.js';
 import type { Observable } from '../../runtime/slo/index.js';
-import { type Health, judge } from '../../store/contract/index.js';
+import type { Health } from '../../store/contract/index.js';
+import { judge } from '../../store/health/index.js';
 import type { ChannelDeps, ClusterAccess } from './cluster-access.js';
 import { type ConnectOptions, validateConnectOptions } from './connect-options.js';
 

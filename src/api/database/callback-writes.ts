@@ -11,10 +11,11 @@ import {
   type TransactionOperation,
   type VersionRead,
 } from '../../protocols/transaction/index.js';
+import type { KeyRange } from '../../runtime/base/index.js';
 import { assert, ThemisError, Waiters } from '../../runtime/base/index.js';
 import type { Clock } from '../../runtime/io/index.js';
-import { checkUserKey, type KeyRange, pagesOf } from '../../storage/state/index.js';
-import { checkKey, copyOf } from '../../store/contract/index.js';
+import { checkUserKey, pagesOf } from '../../storage/state/index.js';
+import { checkKey, copyOf } from '../../store/writes/index.js';
 import {
   type AnyLevel,
   callOptions,

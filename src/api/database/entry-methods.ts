@@ -1,7 +1,7 @@
 /** Reads and updates of single entries, common to databases and sublevels. */
 
 import type { Isolation, ProtocolName } from '../../protocols/transaction/index.js';
-import type { Lifetime } from '../../store/contract/index.js';
+import type { Lifetime } from '../../store/writes/index.js';
 import type { KeyOptions, SignalOptions, WriteConditions } from '../level/index.js';
 
 export interface TransactionOptions extends SignalOptions, Pick<WriteConditions, 'lease'> {

@@ -1,11 +1,7 @@
 /** Builds a watch from the options of `db.watch`: encodings, range and start. */
 import type { AbstractLevel, AbstractSnapshot } from 'abstract-level';
-import {
-  type PublicStore,
-  positionInvalid,
-  readPosition,
-  type WatchSince,
-} from '../../store/contract/index.js';
+import type { PublicStore } from '../../store/contract/index.js';
+import { positionInvalid, readPosition, type WatchSince } from '../../store/watch/index.js';
 import {
   type AnyLevel,
   bytesOf,

@@ -1,5 +1,6 @@
 /** Creates or fills a store from a backup, after verifying the whole backup. */
 
+import type { KeyRange } from '../../runtime/base/index.js';
 import { ThemisError } from '../../runtime/base/index.js';
 import {
   archiveOptionNames,
@@ -13,7 +14,6 @@ import {
   systemFailure,
   wholePath,
 } from '../../runtime/io/index.js';
-import type { KeyRange } from '../../storage/state/index.js';
 import {
   type BackupOptions,
   type BackupReport,

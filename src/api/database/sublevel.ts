@@ -13,7 +13,8 @@ import {
 import { ThemisError } from '../../runtime/base/index.js';
 import type { EncodingOption } from '../../runtime/config/index.js';
 import { queueMicrotask } from '../../runtime/io/index.js';
-import { checkTtl, type ValueStat } from '../../store/contract/index.js';
+import type { ValueStat } from '../../store/contract/index.js';
+import { checkTtl } from '../../store/writes/index.js';
 import {
   type AnyLevel,
   addEncodings,

@@ -37,17 +37,16 @@ import {
   backUp,
   refuseUrl,
 } from '../../store/backup/index.js';
-import {
-  type DeviceStatus,
-  expiryOf,
-  type OpenStore,
-  type PublicStore,
-  pinnedChunks,
-  type StoreContents,
-  StreamSource,
-  type ValueStat,
+import type {
+  DeviceStatus,
+  OpenStore,
+  PublicStore,
+  StoreContents,
+  ValueStat,
 } from '../../store/contract/index.js';
 import { absolute, databaseOptions, pinnedIn } from '../../store/core/index.js';
+import { pinnedChunks } from '../../store/scans/index.js';
+import { expiryOf, StreamSource } from '../../store/writes/index.js';
 import {
   abortable,
   abortableStream,

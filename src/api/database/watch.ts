@@ -7,7 +7,7 @@
  */
 import type { AbstractResource } from 'abstract-level';
 import { assert, ThemisError } from '../../runtime/base/index.js';
-import type { ChangeStream, RawChange } from '../../store/contract/index.js';
+import type { ChangeStream, RawChange } from '../../store/watch/index.js';
 import { abortable, onAbort } from '../level/index.js';
 import { lacksValue, type ValueReader, withLargeValues } from './watched-values.js';
 

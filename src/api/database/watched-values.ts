@@ -1,7 +1,8 @@
 /** Reads the large values of a watched commit: the log has only their manifests. */
 import { isThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import type { RawChange, ValueStat } from '../../store/contract/index.js';
+import type { ValueStat } from '../../store/contract/index.js';
+import type { RawChange } from '../../store/watch/index.js';
 import type { EntryOptions, ValueEntry } from './entry-methods.js';
 
 export interface ValueReader {

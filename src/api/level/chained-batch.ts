@@ -1,7 +1,7 @@
 /** A chained batch whose `write` gives its options to the operations, as `db.batch` does. */
 import { AbstractChainedBatch } from 'abstract-level';
 import { ThemisError } from '../../runtime/base/index.js';
-import type { Lifetime } from '../../store/contract/index.js';
+import type { Lifetime } from '../../store/writes/index.js';
 import { overDefaults } from './batch-defaults.js';
 import { callOptions } from './call-table.js';
 import type { EncodedOperation } from './checked-write.js';

@@ -9,7 +9,7 @@ import type {
 import { ThemisError } from '../../runtime/base/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import { checkUserKey } from '../../storage/state/index.js';
-import { checkKey, expiryOf, type Lifetime, stoppedClock } from '../../store/contract/index.js';
+import { checkKey, expiryOf, type Lifetime, stoppedClock } from '../../store/writes/index.js';
 import {
   expectedVersion,
   type VersionOptions,

@@ -12,7 +12,8 @@ import {
   type StoreCursor,
   userTargets,
 } from '../../storage/state/index.js';
-import { PinnedCursor, type PublicStore } from '../../store/contract/index.js';
+import type { PublicStore } from '../../store/contract/index.js';
+import { PinnedCursor } from '../../store/scans/index.js';
 import { type Decoder, entryFormOf, keyDecoderIn, valueDecoderIn } from './entry-form.js';
 import type { IteratorOptions } from './level-options.js';
 import { onAbort } from './signals.js';

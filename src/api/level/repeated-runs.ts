@@ -19,9 +19,9 @@ import {
   spanOf,
   type Transactions,
 } from '../../protocols/transaction/index.js';
+import type { KeyRange } from '../../runtime/base/index.js';
 import { ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import type { KeyRange } from '../../storage/state/index.js';
 
 const context = new AsyncLocalStorage<RepeatedRun>();
 let guardedRuns = 0;

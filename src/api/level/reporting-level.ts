@@ -16,13 +16,9 @@ import {
   type UsageOptions,
   usageOf,
 } from '../../runtime/slo/index.js';
-import {
-  type Health,
-  neverSurveyed,
-  type PublicStore,
-  type StoreStatus,
-} from '../../store/contract/index.js';
+import type { Health, PublicStore, StoreStatus } from '../../store/contract/index.js';
 import { register } from '../../store/core/index.js';
+import { neverSurveyed } from '../../store/health/index.js';
 import type { OptionsCheck } from './call-options.js';
 import { callOptions } from './call-table.js';
 import { throwCoded } from './coded-errors.js';

@@ -1,7 +1,8 @@
 /** An explicit snapshot: reads at the version that was committed when it was taken. */
 import { AbstractSnapshot } from 'abstract-level';
 import { ThemisError } from '../../runtime/base/index.js';
-import type { PublicStore, SnapshotPin } from '../../store/contract/index.js';
+import type { PublicStore } from '../../store/contract/index.js';
+import type { SnapshotPin } from '../../store/scans/index.js';
 
 type ReadSnapshotSource = Pick<PublicStore, 'acquireSnapshot' | 'releaseSnapshot' | 'pins'>;
 

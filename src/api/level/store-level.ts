@@ -18,13 +18,8 @@ import { optionTable, type ThemisOptions } from '../../runtime/config/index.js';
 import { type Clock, holdProcess, nodeTimers, type Timing } from '../../runtime/io/index.js';
 import { type CallTimer, kinds, unmeasured } from '../../runtime/slo/index.js';
 import { checkUserKey, ownKey, ownRange } from '../../storage/state/index.js';
-import {
-  expiryOf,
-  type PublicStore,
-  type RemoteClock,
-  stoppedClock,
-  type WriteHooks,
-} from '../../store/contract/index.js';
+import type { PublicStore, RemoteClock } from '../../store/contract/index.js';
+import { expiryOf, stoppedClock, type WriteHooks } from '../../store/writes/index.js';
 import { addEncodings, withEncodings } from './built-in-encodings.js';
 import { chainedBatch } from './chained-batch.js';
 import { type CheckedWrite, checkedWrite, type EncodedOperation } from './checked-write.js';

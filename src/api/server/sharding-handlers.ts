@@ -2,11 +2,12 @@
 
 import type { NodeData } from '../../cluster/member/index.js';
 import { peerText, type ShardingHandlers } from '../../network/rpc/index.js';
+import type { KeyRange } from '../../runtime/base/index.js';
 import { bufferOf, must } from '../../runtime/base/index.js';
 import type { Clock, Timers } from '../../runtime/io/index.js';
 import { valueOfKey } from '../../storage/blob/index.js';
-import { type KeyRange, ownRange } from '../../storage/state/index.js';
-import { PinnedCursor } from '../../store/contract/index.js';
+import { ownRange } from '../../storage/state/index.js';
+import { PinnedCursor } from '../../store/scans/index.js';
 import { writeOnce } from './idempotent-write.js';
 import { checkedKey, type RequestedWrite, writesOf } from './requested-writes.js';
 import { watchAnswers } from './watch-answers.js';

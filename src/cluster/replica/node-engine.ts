@@ -21,12 +21,7 @@ import type { Kernel } from '../../runtime/kernel/index.js';
 import type { SloMonitor } from '../../runtime/slo/index.js';
 import type { ShardHealthReport } from '../../storage/blob/index.js';
 import { type SpaceLevel, spaceLevels } from '../../storage/wal/index.js';
-import {
-  createPins,
-  type Health,
-  type ShardService,
-  type SnapshotPins,
-} from '../../store/contract/index.js';
+import type { Health, ShardService } from '../../store/contract/index.js';
 import {
   type Backend,
   damageText,
@@ -34,6 +29,7 @@ import {
   firstMembership,
   type Metrics,
 } from '../../store/core/index.js';
+import { createPins, type SnapshotPins } from '../../store/scans/index.js';
 import type { ClusterNode, ClusterNodeOptions } from './cluster-node.js';
 import { canContinue } from './group-logs.js';
 import { handOver, MembershipReconciler } from './membership-reconciler.js';

@@ -21,7 +21,7 @@ import { isThemisError, messageOf, ThemisError, viewOf } from '../../runtime/bas
 import { limits } from '../../runtime/config/index.js';
 import { readDamaged, stateSpaceOf, systemFailure } from '../../runtime/io/index.js';
 import { type BlockFormat, checkSeal, type Kernel, sealBlock } from '../../runtime/kernel/index.js';
-import { removeUnusedTables } from '../../storage/state/index.js';
+import { removeUnusedTables } from '../../storage/tables/index.js';
 import {
   prepareSnapshots,
   releaseReserve,

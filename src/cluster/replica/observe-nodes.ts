@@ -4,13 +4,10 @@ import type { EventRecorder } from '../../runtime/events/index.js';
 import { type MonitoredStore, SloMonitor } from '../../runtime/slo/index.js';
 import { familyOf, type MetricFamily } from '../../runtime/telemetry/index.js';
 import { showRedundancy, sumOfReports } from '../../storage/blob/index.js';
-import {
-  type ArchiveBinding,
-  durabilityOf,
-  type Health,
-  type SnapshotPins,
-} from '../../store/contract/index.js';
+import type { ArchiveBinding, Health } from '../../store/contract/index.js';
 import { type Backend, type EngineMetrics, Metrics, unjudgedNode } from '../../store/core/index.js';
+import { durabilityOf } from '../../store/health/index.js';
+import type { SnapshotPins } from '../../store/scans/index.js';
 import type { ClusterNode } from './cluster-node.js';
 import type { NodeTelemetry } from './node-telemetry.js';
 import { replicationFamilies } from './replication-meter.js';

@@ -13,7 +13,7 @@ import {
   spendReserve,
   withWholeReserve,
 } from '../../storage/wal/index.js';
-import { type FragmentNode, unpackPage } from '../../store/contract/index.js';
+import type { FragmentNode } from '../../store/contract/index.js';
 import {
   AuditPace,
   type Backend,
@@ -26,6 +26,7 @@ import {
   prepareFolder,
   reviveGroup,
 } from '../../store/core/index.js';
+import { unpackPage } from '../../store/watch/index.js';
 import { ClusterNode, type ClusterNodeOptions, type OpenedNode } from './cluster-node.js';
 import { readLogEnds } from './log-ends.js';
 import {

@@ -11,6 +11,7 @@
  * Only step 4 changes what a reader uses. After a failure it keeps its cut, and ends with the node.
  */
 import { isInRange, nameOf } from '../../protocols/transaction/index.js';
+import type { KeyRange } from '../../runtime/base/index.js';
 import {
   inLanes,
   isThemisError,
@@ -23,17 +24,11 @@ import type { TimerHandle, Timers } from '../../runtime/io/index.js';
 import {
   BlobReference,
   belongsToData,
-  type KeyRange,
   type StoreEntry,
   transactionKeysStart,
 } from '../../storage/state/index.js';
-import {
-  type ChangePage,
-  type Cut,
-  commitsOf,
-  type RemoteClock,
-  type ShardCut,
-} from '../../store/contract/index.js';
+import type { Cut, RemoteClock, ShardCut } from '../../store/contract/index.js';
+import { type ChangePage, commitsOf } from '../../store/watch/index.js';
 import { cutUnavailable } from './cut-errors.js';
 import { LaterWrites } from './later-writes.js';
 import { MovableCut } from './movable-cut.js';

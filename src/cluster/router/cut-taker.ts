@@ -2,11 +2,13 @@
  * The attempts at one cut. Leaders in this process are held within one tick. A node pauses them,
  * and a client asks a node to do that. A client's scan first tries without a pause.
  */
+
+import type { KeyRange } from '../../runtime/base/index.js';
 import { isThemisError, must } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Clock } from '../../runtime/io/index.js';
-import type { KeyRange } from '../../storage/state/index.js';
-import type { Cut, PausedShard, ScanMemory, ShardService } from '../../store/contract/index.js';
+import type { Cut, PausedShard, ShardService } from '../../store/contract/index.js';
+import type { ScanMemory } from '../../store/scans/index.js';
 import { cutUnavailable } from './cut-errors.js';
 import type { KeyShards } from './followed-slots.js';
 import { type HeldShard, HeldVersion } from './held-shard.js';

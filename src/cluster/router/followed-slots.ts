@@ -8,12 +8,12 @@
 
 import type { CallPolicy } from '../../network/resilience/index.js';
 import { type SlotMap, slotOf } from '../../protocols/metadata/index.js';
+import type { KeyRange } from '../../runtime/base/index.js';
 import { assert, isThemisError, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { heldPause, RunDeadline, type Runtime, within } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
-import type { KeyRange } from '../../storage/state/index.js';
-import type { WriteOperation } from '../../store/contract/index.js';
+import type { WriteOperation } from '../../store/writes/index.js';
 import type { LeftWrite, SessionWriter } from './session-writer.js';
 
 export interface SlotSource {

@@ -1,12 +1,9 @@
 /** The version of a shard that a snapshot holds. Only the node that held it can read it. */
 
-import type { KeyRange, StoreCursor } from '../../storage/state/index.js';
-import {
-  type PendingVersion,
-  type ReadPoint,
-  type ShardService,
-  WaitingCursor,
-} from '../../store/contract/index.js';
+import type { KeyRange } from '../../runtime/base/index.js';
+import type { StoreCursor } from '../../storage/state/index.js';
+import type { PendingVersion, ReadPoint, ShardService } from '../../store/contract/index.js';
+import { WaitingCursor } from '../../store/scans/index.js';
 import type { LaterWrites } from './later-writes.js';
 
 export interface HeldShard {

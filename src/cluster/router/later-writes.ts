@@ -12,18 +12,18 @@ import {
   MergedCursor,
   nameOf,
 } from '../../protocols/transaction/index.js';
+import type { KeyRange } from '../../runtime/base/index.js';
 import { lowerBound, ThemisError } from '../../runtime/base/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import {
   BlobReference,
   expiredBy,
   filtered,
-  type KeyRange,
   omittedValue,
   type StoreCursor,
   type StoreEntry,
 } from '../../storage/state/index.js';
-import { ListCursor } from '../../store/contract/index.js';
+import { ListCursor } from '../../store/scans/index.js';
 
 export class LaterWrites {
   /** Null for a deletion. */

@@ -17,9 +17,9 @@ import {
   openRanges,
   type RangesRequest,
   type ShardService,
-  shardSplit,
   type TransactionCommit,
 } from '../../store/contract/index.js';
+import { shardSplit } from '../../store/watch/index.js';
 import { partAt } from './coordinated-commit.js';
 import type { Route } from './shard-route.js';
 

@@ -3,13 +3,9 @@
  * entries that it has saved for all keys written in between. cut-mover.ts finds those keys.
  */
 import { keyOf, nameOf } from '../../protocols/transaction/index.js';
+import type { KeyRange } from '../../runtime/base/index.js';
 import { compareBytes, inLanes, must, SerialQueue } from '../../runtime/base/index.js';
-import {
-  asInternal,
-  type KeyRange,
-  type StoreCursor,
-  type StoreEntry,
-} from '../../storage/state/index.js';
+import { asInternal, type StoreCursor, type StoreEntry } from '../../storage/state/index.js';
 import type { Cut, ShardCut } from '../../store/contract/index.js';
 import { snapshotClosed } from './cut-errors.js';
 import type { LaterWrites } from './later-writes.js';

@@ -14,19 +14,11 @@
  */
 
 import { committedWrites, recordKeys } from '../../protocols/transaction/index.js';
+import type { KeyRange } from '../../runtime/base/index.js';
 import type { Clock } from '../../runtime/io/index.js';
-import {
-  type KeyRange,
-  pagesOf,
-  type StoreCursor,
-  type StoreEntry,
-} from '../../storage/state/index.js';
-import {
-  committing,
-  type PausedShard,
-  type ShardService,
-  WaitingCursor,
-} from '../../store/contract/index.js';
+import { pagesOf, type StoreCursor, type StoreEntry } from '../../storage/state/index.js';
+import { committing, type PausedShard, type ShardService } from '../../store/contract/index.js';
+import { WaitingCursor } from '../../store/scans/index.js';
 import { type HeldShard, pointAt } from './held-shard.js';
 import { LaterWrites } from './later-writes.js';
 

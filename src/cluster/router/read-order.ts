@@ -6,10 +6,10 @@
  */
 
 import type { Attempt, TransactionWork } from '../../protocols/transaction/index.js';
+import type { KeyRange } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { RunDeadline, type TimerHandle, type Timers } from '../../runtime/io/index.js';
-import type { KeyRange } from '../../storage/state/index.js';
-import { keysOf, type Latch, type OrderedWrites } from '../../store/contract/index.js';
+import { keysOf, type Latch, type OrderedWrites } from '../../store/writes/index.js';
 import { cutOvertaken } from './cut-errors.js';
 import type { SilentShards } from './silent-shards.js';
 

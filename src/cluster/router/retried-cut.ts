@@ -3,8 +3,10 @@
  * no round trip of their own, and are repeated at the next one. It is held until its last user has
  * released it, and its reads and cursors have ended.
  */
+
+import type { KeyRange } from '../../runtime/base/index.js';
 import { assert, must, Waiters } from '../../runtime/base/index.js';
-import type { KeyRange, StoreCursor } from '../../storage/state/index.js';
+import type { StoreCursor } from '../../storage/state/index.js';
 import type { Cut, ShardCut } from '../../store/contract/index.js';
 import { cutUnavailable } from './cut-errors.js';
 import { readInParts } from './read-in-parts.js';

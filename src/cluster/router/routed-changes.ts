@@ -1,23 +1,22 @@
 /** The logs of a router's shards for watches, read at their leaders. */
 
 import { generationOf, groupOf } from '../../protocols/metadata/index.js';
+import type { KeyRange } from '../../runtime/base/index.js';
 import { isThemisError, must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Runtime, TimerHandle, Timers } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
-import type { KeyRange } from '../../storage/state/index.js';
+import type { ShardCut, ShardService } from '../../store/contract/index.js';
 import type {
   ChangeFeed,
   ChangePage,
   FeedPosition,
-  Latches,
-  ShardCut,
-  ShardService,
   StartVersions,
   Versions,
   WatchedLogs,
   WatchStart,
-} from '../../store/contract/index.js';
+} from '../../store/watch/index.js';
+import type { Latches } from '../../store/writes/index.js';
 import type { FollowedSlots } from './followed-slots.js';
 import { slotOfRange } from './followed-slots.js';
 import { withoutOrigin } from './legacy.js';

@@ -5,8 +5,10 @@
  * A mark is no write of the session, so a change of leader could reorder it with them. It is sent
  * when the earlier writes have an outcome, and later writes of the range wait for it.
  */
+
+import type { KeyRange } from '../../runtime/base/index.js';
 import { groupBy, isThemisError, ThemisError } from '../../runtime/base/index.js';
-import { asInternal, type KeyRange, type StoreCursor } from '../../storage/state/index.js';
+import { asInternal, type StoreCursor } from '../../storage/state/index.js';
 import type { ShardService } from '../../store/contract/index.js';
 import type { ShardLeader } from './shard-leader.js';
 import type { Route } from './shard-route.js';

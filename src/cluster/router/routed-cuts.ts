@@ -1,6 +1,8 @@
 /** A router's scans and snapshots. Each reads a cut, and none shows a write called after it. */
+
+import type { KeyRange } from '../../runtime/base/index.js';
 import { must } from '../../runtime/base/index.js';
-import type { KeyRange, StoreCursor, StoreEntry } from '../../storage/state/index.js';
+import type { StoreCursor, StoreEntry } from '../../storage/state/index.js';
 import type { Cut } from '../../store/contract/index.js';
 import { scanLost, snapshotClosed } from './cut-errors.js';
 import { CutMover, type CutMoverDeps } from './cut-mover.js';

@@ -11,39 +11,35 @@ import type {
   Transactions,
   UnfinishedTransactions,
 } from '../../protocols/transaction/index.js';
+import type { KeyRange } from '../../runtime/base/index.js';
 import { isThemisError, must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import type { CallMeter } from '../../runtime/slo/index.js';
 import { type ByteRange, namingKey } from '../../storage/blob/index.js';
+import { BlobReference, type StoreCursor, versionFloorKey } from '../../storage/state/index.js';
+import type {
+  BlobSource,
+  NodeCoordinator,
+  PublicStore,
+  RemoteClock,
+  StoreSpace,
+  ValueStat,
+} from '../../store/contract/index.js';
+import { SnapshotPins } from '../../store/scans/index.js';
+import { noDevices, ValueWriter } from '../../store/values/index.js';
+import { type ChangeFeed, Watches } from '../../store/watch/index.js';
 import {
-  BlobReference,
-  type KeyRange,
-  type StoreCursor,
-  versionFloorKey,
-} from '../../storage/state/index.js';
-import {
-  type BlobSource,
-  type ChangeFeed,
   copyOf,
   keysOf,
-  type NodeCoordinator,
-  noDevices,
   notFound,
   type OrderedWrites,
-  type PublicStore,
-  type RemoteClock,
-  SnapshotPins,
-  type StoreSpace,
   type StreamExpiry,
   type StreamSource,
-  type ValueStat,
-  ValueWriter,
-  Watches,
   type WriteHooks,
   type WriteOperation,
-} from '../../store/contract/index.js';
+} from '../../store/writes/index.js';
 import { coordinate, timedCommit } from './coordinated-commit.js';
 import type { RouterForm } from './cut-taker.js';
 import { FollowedSlots, KeyShards, type SlotSource } from './followed-slots.js';

@@ -11,10 +11,11 @@ import {
   type Transactions,
   type WriteCheck,
 } from '../../protocols/transaction/index.js';
+import type { KeyRange } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Clock, Timers } from '../../runtime/io/index.js';
-import type { KeyRange } from '../../storage/state/index.js';
-import type { NodeCoordinator, WriteOperation } from '../../store/contract/index.js';
+import type { NodeCoordinator } from '../../store/contract/index.js';
+import type { WriteOperation } from '../../store/writes/index.js';
 import { remoteAttempts } from './remote-attempts.js';
 import type { Route } from './shard-route.js';
 

@@ -6,14 +6,13 @@ import { isThemisError, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { BlobDraft, ByteRange } from '../../storage/blob/index.js';
 import { blobOf } from '../../storage/state/index.js';
+import type { ShardService, ValueChunks } from '../../store/contract/index.js';
 import {
   type BlobSink,
   orInline,
-  type ShardService,
-  type ValueChunks,
   type ValueStream,
   type WrittenValue,
-} from '../../store/contract/index.js';
+} from '../../store/values/index.js';
 import { SentStream } from './sent-stream.js';
 import type { ShardLeader } from './shard-leader.js';
 

@@ -6,7 +6,7 @@
 import { assert, ThemisError, Waiters } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { type BlobDraft, lengthOf } from '../../storage/blob/index.js';
-import { orInline, type ValueStream, type WrittenValue } from '../../store/contract/index.js';
+import { orInline, type ValueStream, type WrittenValue } from '../../store/values/index.js';
 
 export interface SentStreamDeps {
   /** Writes a part at the leader, with retries. `begun`: the manifest of the earlier parts. */

@@ -23,13 +23,11 @@ import {
 import { limits } from '../../runtime/config/index.js';
 import { asInternal } from '../../storage/state/index.js';
 import {
-  checkedBytes,
-  copyOf,
   lostBeforeWrite,
   type ShardService,
-  type WriteOperation,
   type WriteSessionPosition,
 } from '../../store/contract/index.js';
+import { checkedBytes, copyOf, type WriteOperation } from '../../store/writes/index.js';
 import type { ShardLeader } from './shard-leader.js';
 
 interface UnansweredWrite {

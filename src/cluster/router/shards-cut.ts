@@ -2,14 +2,11 @@
  * A cut that this process reads at the shards' leaders, with the slot map under which it was taken.
  */
 
+import type { KeyRange } from '../../runtime/base/index.js';
 import { groupBy, must } from '../../runtime/base/index.js';
-import type { KeyRange, StoreCursor } from '../../storage/state/index.js';
-import {
-  BoundedMerge,
-  type Cut,
-  type ScanMemory,
-  type ShardCut,
-} from '../../store/contract/index.js';
+import type { StoreCursor } from '../../storage/state/index.js';
+import type { Cut, ShardCut } from '../../store/contract/index.js';
+import { BoundedMerge, type ScanMemory } from '../../store/scans/index.js';
 import type { KeyShards } from './followed-slots.js';
 import type { HeldShard } from './held-shard.js';
 import type { HeldShards } from './paused-shards.js';

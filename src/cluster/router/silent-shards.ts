@@ -1,7 +1,8 @@
 /** Distinguishes a read that waits for a lost shard from a read that is slow at all shards. */
+
+import type { KeyRange } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { runTimers, type Timers, within } from '../../runtime/io/index.js';
-import type { KeyRange } from '../../storage/state/index.js';
 import type { KeyShards } from './followed-slots.js';
 import type { ShardLeader } from './shard-leader.js';
 

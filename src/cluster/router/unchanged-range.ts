@@ -11,10 +11,11 @@
  */
 
 import { likelyShare, type TrackedPoint } from '../../protocols/transaction/index.js';
+import type { KeyRange } from '../../runtime/base/index.js';
 import { assert, groupBy, must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { queueMicrotask } from '../../runtime/io/index.js';
-import type { KeyRange, StoreCursor } from '../../storage/state/index.js';
+import type { StoreCursor } from '../../storage/state/index.js';
 import {
   type Cut,
   closeRange,
@@ -24,8 +25,8 @@ import {
   type ReplicaPromise,
   type ShardCut,
   type ShardService,
-  WaitingCursor,
 } from '../../store/contract/index.js';
+import { WaitingCursor } from '../../store/scans/index.js';
 import { openRangesAt } from './legacy.js';
 import type { ShardLeader } from './shard-leader.js';
 

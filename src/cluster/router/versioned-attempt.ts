@@ -32,6 +32,7 @@ import {
   writesByShard,
   writtenKeys,
 } from '../../protocols/transaction/index.js';
+import type { KeyRange } from '../../runtime/base/index.js';
 import {
   groupBy,
   isThemisError,
@@ -39,7 +40,7 @@ import {
   SerialQueue,
   ThemisError,
 } from '../../runtime/base/index.js';
-import { type KeyRange, readBy, type StoreCursor } from '../../storage/state/index.js';
+import { readBy, type StoreCursor } from '../../storage/state/index.js';
 import type { TransactionCommit } from '../../store/contract/index.js';
 import type { HeldVersion } from './held-shard.js';
 import { isLeaderLost } from './shard-leader.js';

@@ -13,7 +13,8 @@ import {
   throughOutages,
 } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
-import type { Latch, Latches, Versions } from '../../store/contract/index.js';
+import type { Versions } from '../../store/watch/index.js';
+import type { Latch, Latches } from '../../store/writes/index.js';
 import type { FollowedSlots } from './followed-slots.js';
 import { KeyShards } from './followed-slots.js';
 

@@ -2,7 +2,8 @@
 
 import { type KindNumber, kinds, unmeasured, untimed } from '../../runtime/slo/index.js';
 import { isReserved, isUserRead, isUserScan, readBy } from '../../storage/state/index.js';
-import type { PublicStore, WriteOperation } from '../../store/contract/index.js';
+import type { PublicStore } from '../../store/contract/index.js';
+import type { WriteOperation } from '../../store/writes/index.js';
 
 /** The members of a store that calls with keys reach. */
 export type ServedStore = Pick<

@@ -1,7 +1,8 @@
 /** A node behind a connection as the coordinator of commits, cuts and leases. */
 
 import type { LeaseArbitration } from '../../protocols/leases/index.js';
-import { type KeyRange, readBy } from '../../storage/state/index.js';
+import type { KeyRange } from '../../runtime/base/index.js';
+import { readBy } from '../../storage/state/index.js';
 import type { Cut, NodeCoordinator, TransactionCommit } from '../../store/contract/index.js';
 import type { Caller } from '../frames/index.js';
 import { type Answered, atShard, closeResource, methods } from './calls/table.js';

@@ -1,18 +1,18 @@
 /** Reads, watches and transactions of one shard over one connection; group 0 is a whole store. */
 
+import { RemoteTransactions } from '../../protocols/transaction/index.js';
+import type { KeyRange } from '../../runtime/base/index.js';
 import { ThemisError } from '../../runtime/base/index.js';
 import { retainable } from '../../runtime/codec/index.js';
-import type { KeyRange, StoreCursor } from '../../storage/state/index.js';
-import {
-  type ChangeFeed,
-  type ChangeFollower,
-  type KeyTotals,
-  type PausedShard,
-  type ReadPoint,
-  RemoteTransactions,
-  type StoreSpace,
-  type ValueStat,
+import type { StoreCursor } from '../../storage/state/index.js';
+import type {
+  KeyTotals,
+  PausedShard,
+  ReadPoint,
+  StoreSpace,
+  ValueStat,
 } from '../../store/contract/index.js';
+import type { ChangeFeed, ChangeFollower } from '../../store/watch/index.js';
 import type { Caller } from '../frames/index.js';
 import { point } from './calls/codecs.js';
 import { closeResource, methods } from './calls/table.js';

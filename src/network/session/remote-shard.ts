@@ -1,31 +1,27 @@
 /** One shard at a node behind a connection, as a router calls it. */
 
 import type { ShardCommits, TransactionShard } from '../../protocols/transaction/index.js';
+import type { KeyRange } from '../../runtime/base/index.js';
 import { assert, isThemisError, ThemisError } from '../../runtime/base/index.js';
-import {
-  type KeyRange,
-  readBy,
-  type StoreCursor,
-  type StoreEntry,
-} from '../../storage/state/index.js';
-import {
-  type ChangeFeed,
-  ListCursor,
-  type NodeCoordinator,
-  type OpenedRange,
-  type OpenedRanges,
-  type PausedShard,
-  type RangeRequest,
-  type RangesRequest,
-  type ReadPoint,
-  type ScanPoint,
-  type SessionWrite,
-  type ShardService,
-  type SlotMoves,
-  type StoreSpace,
-  type ValueService,
-  type ValueStat,
+import { readBy, type StoreCursor, type StoreEntry } from '../../storage/state/index.js';
+import type {
+  NodeCoordinator,
+  OpenedRange,
+  OpenedRanges,
+  PausedShard,
+  RangeRequest,
+  RangesRequest,
+  ReadPoint,
+  ScanPoint,
+  SessionWrite,
+  ShardService,
+  SlotMoves,
+  StoreSpace,
+  ValueService,
+  ValueStat,
 } from '../../store/contract/index.js';
+import { ListCursor } from '../../store/scans/index.js';
+import type { ChangeFeed } from '../../store/watch/index.js';
 import type { Caller } from '../frames/index.js';
 import * as codecs from './calls/codecs.js';
 import { type Answered, type AtShard, atShard, methods } from './calls/table.js';

@@ -7,39 +7,43 @@ import {
   type Transactions,
   type UnfinishedTransactions,
 } from '../../protocols/transaction/index.js';
+import type { KeyRange } from '../../runtime/base/index.js';
 import { ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { EventQuery, ThemisEvent } from '../../runtime/events/index.js';
 import { holdProcess, nodeClock, nodeTimers, RunDeadline } from '../../runtime/io/index.js';
 import type { Measurements, SloQuestion } from '../../runtime/slo/index.js';
 import type { ByteRange, RepairJob } from '../../storage/blob/index.js';
-import type { BlobReference, KeyRange, StoreCursor } from '../../storage/state/index.js';
+import type { BlobReference, StoreCursor } from '../../storage/state/index.js';
+import type {
+  BlobSource,
+  Health,
+  PublicStore,
+  ReadPoint,
+  RepairRequest,
+  ShardComparison,
+  StoreSpace,
+  StoreStatus,
+  ValueStat,
+} from '../../store/contract/index.js';
+import { SnapshotPins, WaitingCursor } from '../../store/scans/index.js';
+import { noDevices } from '../../store/values/index.js';
 import {
-  type BlobSource,
   type ChangeFeed,
-  checkPieceBytes,
-  type Health,
   logsOfOne,
-  noDevices,
-  type OrderedWrites,
-  type PublicStore,
-  payloadBytes,
   positionInvalid,
-  type ReadPoint,
-  type RepairRequest,
-  type ShardComparison,
-  SnapshotPins,
-  type StoreSpace,
-  type StoreStatus,
   type StoreWatches,
+  Watches,
+} from '../../store/watch/index.js';
+import {
+  checkPieceBytes,
+  type OrderedWrites,
+  payloadBytes,
   type StreamExpiry,
   StreamSource,
-  type ValueStat,
-  WaitingCursor,
-  Watches,
   type WriteHooks,
   type WriteOperation,
-} from '../../store/contract/index.js';
+} from '../../store/writes/index.js';
 import type { Caller } from '../frames/index.js';
 import { closeResource, methods } from './calls/table.js';
 import { completeHealth } from './legacy/reports.js';

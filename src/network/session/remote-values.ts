@@ -1,6 +1,7 @@
 /** Large values behind a connection. They travel in chunks, a bounded number of them in flight. */
 import { limits } from '../../runtime/config/index.js';
-import { StreamSource, type ValueService } from '../../store/contract/index.js';
+import type { ValueService } from '../../store/contract/index.js';
+import { StreamSource } from '../../store/writes/index.js';
 import type { Caller } from '../frames/index.js';
 import { type Answered, closeResource, methods } from './calls/table.js';
 

@@ -7,12 +7,9 @@ import { type FramePort, nodeTimers, packageVersion } from '../../runtime/io/ind
 import { checkedQuestion } from '../../runtime/slo/index.js';
 import type { RepairJob } from '../../storage/blob/index.js';
 import { BlobReference, omittedValues } from '../../storage/state/index.js';
-import {
-  type PublicStore,
-  pinnedChunks,
-  type ScanPoint,
-  StreamSource,
-} from '../../store/contract/index.js';
+import type { PublicStore, ScanPoint } from '../../store/contract/index.js';
+import { pinnedChunks } from '../../store/scans/index.js';
+import { StreamSource } from '../../store/writes/index.js';
 import { Answerer, type Handlers, type Resource } from '../frames/index.js';
 import { handlersOf, methods } from './calls/table.js';
 import { greetCaller, removeCaller, restCaller } from './command-callers.js';

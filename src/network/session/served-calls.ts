@@ -4,18 +4,18 @@
  */
 import type { LeaseArbitration } from '../../protocols/leases/index.js';
 import type { Transactions } from '../../protocols/transaction/index.js';
+import type { KeyRange } from '../../runtime/base/index.js';
 import { assert } from '../../runtime/base/index.js';
-import type { KeyRange, StoreCursor } from '../../storage/state/index.js';
+import type { StoreCursor } from '../../storage/state/index.js';
+import type { ReadPoint, ShardService } from '../../store/contract/index.js';
 import {
   type LeaseKind,
   PageQueue,
   type PinHolder,
   PinnedCursor,
-  type ReadPoint,
-  type ShardService,
   type SnapshotPin,
   type SnapshotPins,
-} from '../../store/contract/index.js';
+} from '../../store/scans/index.js';
 import { type Handlers, type Resource, Resources } from '../frames/index.js';
 import { malformed, point } from './calls/codecs.js';
 import { handlersOf, methods } from './calls/table.js';

@@ -1,11 +1,7 @@
 /** Answers the calls to a node as the coordinator of commits and cuts. */
 
-import {
-  type Cut,
-  type NodeCoordinator,
-  notLeader,
-  type SnapshotPin,
-} from '../../store/contract/index.js';
+import { type Cut, type NodeCoordinator, notLeader } from '../../store/contract/index.js';
+import type { SnapshotPin } from '../../store/scans/index.js';
 import type { Handlers, Resource } from '../frames/index.js';
 import { handlersOf } from './calls/table.js';
 import type { ServedCalls } from './served-calls.js';

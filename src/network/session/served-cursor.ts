@@ -1,14 +1,11 @@
 /** A cursor that a caller reads page by page. */
+
+import type { KeyRange } from '../../runtime/base/index.js';
 import { assert, SerialQueue } from '../../runtime/base/index.js';
 import { BodyWriter } from '../../runtime/codec/index.js';
 import { limits } from '../../runtime/config/index.js';
-import {
-  BlobReference,
-  type KeyRange,
-  omittedValue,
-  type StoreEntry,
-} from '../../storage/state/index.js';
-import type { PinnedCursor } from '../../store/contract/index.js';
+import { BlobReference, omittedValue, type StoreEntry } from '../../storage/state/index.js';
+import type { PinnedCursor } from '../../store/scans/index.js';
 import type { Resource } from '../frames/index.js';
 import { entry } from './calls/codecs.js';
 

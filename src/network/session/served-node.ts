@@ -27,9 +27,9 @@ import type {
   ServedFragments,
   ShardComparison,
   ShardService,
-  SnapshotPins,
   ValueService,
 } from '../../store/contract/index.js';
+import type { SnapshotPins } from '../../store/scans/index.js';
 import {
   Answerer,
   type Handler,

@@ -1,13 +1,13 @@
 /** Answers the calls of watches. */
 import { ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
+import type { ShardService } from '../../store/contract/index.js';
 import type {
   ChangeFeed,
   ChangeFollower,
   FollowedPage,
-  ShardService,
   SpanEdit,
-} from '../../store/contract/index.js';
+} from '../../store/watch/index.js';
 import type { Handlers, Resource, Resources } from '../frames/index.js';
 import { handlersOf } from './calls/table.js';
 

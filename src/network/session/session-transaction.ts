@@ -1,13 +1,15 @@
 /** The calls of one transaction to the leader of a shard; served-transaction.ts answers them. */
 
 import type {
+  LeaderTransaction,
   ProtocolName,
+  TrackedValues,
   TransactionBudget,
   TransactionOperation,
 } from '../../protocols/transaction/index.js';
+import type { KeyRange } from '../../runtime/base/index.js';
 import { isThemisError } from '../../runtime/base/index.js';
-import type { KeyRange, StoreCursor } from '../../storage/state/index.js';
-import type { LeaderTransaction, TrackedValues } from '../../store/contract/index.js';
+import type { StoreCursor } from '../../storage/state/index.js';
 import type { Caller } from '../frames/index.js';
 import { methods } from './calls/table.js';
 import { RemoteCursor } from './remote-cursor.js';

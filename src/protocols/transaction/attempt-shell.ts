@@ -6,8 +6,10 @@
  * Invariants: the state only advances, from open over committing to ended; after a conflict every
  * call fails, so the callback never sees two versions; an ended attempt has no open cursor.
  */
+
+import type { KeyRange } from '../../runtime/base/index.js';
 import { groupBy, ThemisError } from '../../runtime/base/index.js';
-import type { KeyRange, StoreCursor } from '../../storage/state/index.js';
+import type { StoreCursor } from '../../storage/state/index.js';
 import type { AttemptDeps } from './attempts.js';
 import { isInSpans, joined, type KeySpan, keyOf, nameOf, spanOf } from './common/key-span.js';
 import type { Reads } from './common/recent-writes.js';

@@ -113,6 +113,11 @@ export type {
   VersionRead,
 } from './participant/shard-commits.js';
 export { lockedKeysOf, trackedRead, unchangedCheck, whileUnchanged } from './remote-reads.js';
+export {
+  type LeaderTransaction,
+  RemoteTransactions,
+  type TrackedValues,
+} from './remote-transactions.js';
 export { ResultGroups } from './result-groups.js';
 export { TransactionAttempt } from './transaction-attempt.js';
 export { TransactionCursor } from './transaction-cursor.js';

@@ -2,7 +2,7 @@
  * Lets the scans of an attempt begin after the keys that it has deleted. Without that, taking the
  * first key of a range n times would step over n² deleted keys.
  */
-import type { KeyRange } from '../../storage/state/index.js';
+import type { KeyRange } from '../../runtime/base/index.js';
 import { isAboveRange, isBelowRange, nameOf } from './common/key-span.js';
 
 export interface ScanStart {

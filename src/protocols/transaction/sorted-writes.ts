@@ -7,8 +7,8 @@
  * - Each run is more than twice as long as the next newer run.
  */
 
+import type { KeyRange } from '../../runtime/base/index.js';
 import { lowerBound } from '../../runtime/base/index.js';
-import type { KeyRange } from '../../storage/state/index.js';
 import { isAboveRange, isBelowRange, isInRange } from './common/key-span.js';
 
 /** A write as the transaction's own cursors see it. */

@@ -6,10 +6,12 @@
  * Within an attempt a read either gives the value of that moment, or throws
  * THEMIS_TRANSACTION_CONFLICT: the callback never sees two versions.
  */
+
+import type { KeyRange } from '../../runtime/base/index.js';
 import { assert, groupBy, isThemisError, must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { queueMicrotask } from '../../runtime/io/index.js';
-import { far, type KeyRange, type StoreCursor } from '../../storage/state/index.js';
+import { far, type StoreCursor } from '../../storage/state/index.js';
 import { AttemptShell, noDeadlines } from './attempt-shell.js';
 import {
   type AttemptDeps,

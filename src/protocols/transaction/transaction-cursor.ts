@@ -5,14 +5,11 @@
  * Invariant: the tracked spans cover every fetched entry and the gaps between entries, so a phantom
  * insert is a conflict.
  */
+
+import type { KeyRange } from '../../runtime/base/index.js';
 import { must } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import {
-  bytesOfEntry,
-  type KeyRange,
-  type StoreCursor,
-  type StoreEntry,
-} from '../../storage/state/index.js';
+import { bytesOfEntry, type StoreCursor, type StoreEntry } from '../../storage/state/index.js';
 import { type KeySpan, keyOf, nameOf, spanOf } from './common/key-span.js';
 import type { ScanStart } from './scan-starts.js';
 import type { OwnCursor } from './sorted-writes.js';

@@ -1,5 +1,7 @@
 /** The interface that transactions need from the stores of shards. */
-import type { far, HasExpired, KeyRange, StoreCursor } from '../../storage/state/index.js';
+
+import type { KeyRange } from '../../runtime/base/index.js';
+import type { far, HasExpired, StoreCursor } from '../../storage/state/index.js';
 import type { KeyLocks } from './common/key-locks.js';
 import type { Reader, RecentWrites } from './common/recent-writes.js';
 import type { HeldExpiries, WriteCheck } from './common/write-check.js';

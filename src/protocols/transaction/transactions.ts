@@ -1,6 +1,8 @@
 /** The interface of transactions, for callers in this process and behind a connection. */
+
+import type { KeyRange } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import type { far, KeyRange, StoreCursor } from '../../storage/state/index.js';
+import type { far, StoreCursor } from '../../storage/state/index.js';
 import type { ProtocolName } from './common/cross-shard-commit.js';
 import type { Reads } from './common/recent-writes.js';
 import type { OnVersion } from './common/write-check.js';

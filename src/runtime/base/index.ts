@@ -39,6 +39,16 @@ export { type EventDetails, type EventLevel, eventLevels, type ThemisEvent } fro
 export { decodeFileSlices, decodeFileText } from './file-text.js';
 export { groupBy } from './group-by.js';
 export { isoTimeOf } from './iso-time.js';
+export {
+  boundsOf,
+  compareKeys,
+  intervalBetween,
+  intervalFrom,
+  intervalOf,
+  type KeyInterval,
+  type KeyRange,
+  keyAfter,
+} from './key-interval.js';
 export { KeyOrder } from './key-order.js';
 export { lowerBound } from './lower-bound.js';
 export { beginningOf, printableText } from './printable-bytes.js';

@@ -16,99 +16,31 @@
  * - All implementations of an interface pass the same contract suite (test/contract).
  * - Errors carry the system's `code`.
  *
- * May import: base, config.
+ * Subfolders: time (with random numbers), files, sockets, objects (folders and buckets), process.
  */
 
-export { alignedBytes } from './aligned-bytes.js';
-export { alignedTimers } from './aligned-timers.js';
-export type { BackgroundFiles } from './background-files.js';
-export { backgroundFilesOver } from './background-files-memory.js';
-export { nodeBackgroundFiles } from './background-files-node.js';
+export { alignedBytes } from './files/aligned-bytes.js';
+export type { BackgroundFiles } from './files/background-files.js';
+export { backgroundFilesOver } from './files/background-files-memory.js';
+export { nodeBackgroundFiles } from './files/background-files-node.js';
+export { hasDescriptors, withDescriptors } from './files/descriptors.js';
+export { type FileLinks, hardLinks, symbolicLinks } from './files/file-links.js';
+export { type FileLockCall, isLockedHere, lockFile } from './files/file-lock.js';
+export type { FileHandle, FileSystem, OpenOptions, Space } from './files/file-system.js';
+export { nodeFileSystem } from './files/file-system-node.js';
+export { volatileFileSystem } from './files/file-system-volatile.js';
 export {
-  type ByteServer,
-  type ByteSocket,
-  encryptedBytesRead,
-  type ServeBytes,
-  serveSockets,
-} from './byte-socket.js';
-export {
-  type Clock,
-  heldPause,
-  pause,
-  type Runtime,
-  type TimerHandle,
-  type Timers,
-  type Timing,
-  within,
-} from './clock.js';
-export { machineMs, nodeClock } from './clock-node.js';
-export {
-  type ConnectionBounds,
-  connectionBounds,
-  connectionBoundsOf,
-} from './connection-bounds.js';
-export { hasDescriptors, withDescriptors } from './descriptors.js';
-export { EventLoopHold, type EventLoopHoldDeps } from './event-loop-hold.js';
-export { type FileLinks, hardLinks, symbolicLinks } from './file-links.js';
-export { type FileLockCall, isLockedHere, lockFile } from './file-lock.js';
-export type { FileHandle, FileSystem, OpenOptions, Space } from './file-system.js';
-export { nodeFileSystem } from './file-system-node.js';
-export { volatileFileSystem } from './file-system-volatile.js';
-export { copyFolder, makeTemporaryFolder, removeFolder, shadowFolder } from './folder-copy.js';
-export { giveToOwner } from './folder-owner.js';
-export { folderBytes } from './folder-size.js';
-export { answerCalls, callOwner } from './folder-socket.js';
-export { type FrameListener, type FramePort, noListener } from './frame-port.js';
-export { memoryFramePorts } from './frame-port-memory.js';
-export { socketFramePort } from './frame-port-socket.js';
-export { eagerDefer, globalTiming } from './global-time.js';
-export {
-  type DiskSpace,
-  type HostMeter,
-  loopWorkMeter,
-  nodeHostMeter,
-  type ProcessUse,
-} from './host-meter.js';
-export {
-  type HttpApi,
-  type HttpPages,
-  type HttpReply,
-  type HttpServer,
-  serveHttpPages,
-} from './http-pages.js';
-export { isIgnoredName } from './ignored-names.js';
-export type { InjectedDisk, InjectedFaults } from './injected-faults.js';
-export { readJsonBody } from './json-body.js';
-export { type JsonAccess, type JsonCalls, nodeJsonCalls } from './json-calls.js';
-export { deadLink, makeFolder, makeWithParents, parentOf } from './make-folder.js';
-export { claimFolder } from './name-lock.js';
-export { type NameLookup, systemNames } from './name-lookup.js';
-export { isNullDevice } from './null-device.js';
-export { BucketObjects } from './object-bucket.js';
-export { objectFolder, partialFolder } from './object-folder.js';
-export { spooledObjects } from './object-spool.js';
-export type { ObjectStore } from './object-store.js';
-export { WatchedObjects } from './object-watch.js';
-export { packageFolder, packageVersion } from './package-folder.js';
-export { acceptsConnections } from './port-probe.js';
-export type { Random, RandomStream } from './random.js';
-export { seededRandom, systemRandom } from './random-seeded.js';
-export { atEndOfTick, queueMicrotask, setImmediate } from './real-timers.js';
-export { isOutage, maySucceed, retryDelayMs, retrying, throughOutages } from './retry.js';
-export { RunDeadline, runTimers } from './run-deadline.js';
-export { findProgram, type ProgramEnd, programAt, type RunProgram } from './run-program.js';
-export { peerOf, SilentSockets } from './silent-sockets.js';
-export { spaceOf, stateSpaceOf } from './state-space.js';
-export { SystemError, type SystemErrorCode } from './system-error.js';
-export {
-  isTransient,
-  systemFailure,
-  type TransientCode,
-  type TransientFailure,
-  transientFailure,
-  unlessRefused,
-} from './system-failure.js';
-export { holdProcess, nodeTimers } from './timers-node.js';
+  copyFolder,
+  makeTemporaryFolder,
+  removeFolder,
+  shadowFolder,
+} from './files/folder-copy.js';
+export { giveToOwner } from './files/folder-owner.js';
+export { folderBytes } from './files/folder-size.js';
+export { isIgnoredName } from './files/ignored-names.js';
+export { deadLink, makeFolder, makeWithParents, parentOf } from './files/make-folder.js';
+export { claimFolder } from './files/name-lock.js';
+export { spaceOf, stateSpaceOf } from './files/state-space.js';
 export {
   readDamaged,
   readSmallFile,
@@ -118,8 +50,81 @@ export {
   writeSmallFile,
   writeVectorWhole,
   writeWhole,
-} from './transfer.js';
-export type { Network, Transport } from './transport.js';
-export { MemoryNetwork } from './transport-memory.js';
-export { unchangedFiles } from './unchanged-files.js';
-export { readingFrom, wholePath, whyNoThreads, workingFolder } from './whole-path.js';
+} from './files/transfer.js';
+export { unchangedFiles } from './files/unchanged-files.js';
+export { readingFrom, wholePath, whyNoThreads, workingFolder } from './files/whole-path.js';
+export { BucketObjects } from './objects/object-bucket.js';
+export { objectFolder, partialFolder } from './objects/object-folder.js';
+export { spooledObjects } from './objects/object-spool.js';
+export type { ObjectStore } from './objects/object-store.js';
+export { WatchedObjects } from './objects/object-watch.js';
+export {
+  type DiskSpace,
+  type HostMeter,
+  loopWorkMeter,
+  nodeHostMeter,
+  type ProcessUse,
+} from './process/host-meter.js';
+export type { InjectedDisk, InjectedFaults } from './process/injected-faults.js';
+export { isNullDevice } from './process/null-device.js';
+export { packageFolder, packageVersion } from './process/package-folder.js';
+export { findProgram, type ProgramEnd, programAt, type RunProgram } from './process/run-program.js';
+export {
+  type ByteServer,
+  type ByteSocket,
+  encryptedBytesRead,
+  type ServeBytes,
+  serveSockets,
+} from './sockets/byte-socket.js';
+export {
+  type ConnectionBounds,
+  connectionBounds,
+  connectionBoundsOf,
+} from './sockets/connection-bounds.js';
+export { answerCalls, callOwner } from './sockets/folder-socket.js';
+export { type FrameListener, type FramePort, noListener } from './sockets/frame-port.js';
+export { memoryFramePorts } from './sockets/frame-port-memory.js';
+export { socketFramePort } from './sockets/frame-port-socket.js';
+export {
+  type HttpApi,
+  type HttpPages,
+  type HttpReply,
+  type HttpServer,
+  serveHttpPages,
+} from './sockets/http-pages.js';
+export { readJsonBody } from './sockets/json-body.js';
+export { type JsonAccess, type JsonCalls, nodeJsonCalls } from './sockets/json-calls.js';
+export { type NameLookup, systemNames } from './sockets/name-lookup.js';
+export { acceptsConnections } from './sockets/port-probe.js';
+export { peerOf, SilentSockets } from './sockets/silent-sockets.js';
+export type { Network, Transport } from './sockets/transport.js';
+export { MemoryNetwork } from './sockets/transport-memory.js';
+export { SystemError, type SystemErrorCode } from './system-error.js';
+export {
+  isTransient,
+  systemFailure,
+  type TransientCode,
+  type TransientFailure,
+  transientFailure,
+  unlessRefused,
+} from './system-failure.js';
+export { alignedTimers } from './time/aligned-timers.js';
+export {
+  type Clock,
+  heldPause,
+  pause,
+  type Runtime,
+  type TimerHandle,
+  type Timers,
+  type Timing,
+  within,
+} from './time/clock.js';
+export { machineMs, nodeClock } from './time/clock-node.js';
+export { EventLoopHold, type EventLoopHoldDeps } from './time/event-loop-hold.js';
+export { eagerDefer, globalTiming } from './time/global-time.js';
+export type { Random, RandomStream } from './time/random.js';
+export { seededRandom, systemRandom } from './time/random-seeded.js';
+export { atEndOfTick, queueMicrotask, setImmediate } from './time/real-timers.js';
+export { isOutage, maySucceed, retryDelayMs, retrying, throughOutages } from './time/retry.js';
+export { RunDeadline, runTimers } from './time/run-deadline.js';
+export { holdProcess, nodeTimers } from './time/timers-node.js';

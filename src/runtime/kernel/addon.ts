@@ -141,13 +141,13 @@ export interface Addon {
     targets: readonly Uint8Array[],
     done: (failed: number[]) => void,
   ): void;
-  /** On Linux only: see FileLockCall in io/file-lock.ts. */
+  /** On Linux only: see FileLockCall in io/files/file-lock.ts. */
   fileLock?(descriptor: number, isLocked: boolean): number;
   /** On Linux and macOS: frees the pages of a view, whose contents are undefined afterwards. */
   discard?(bytes: Uint8Array): void;
   /** On Linux only: see FileHandle.allocate. */
   allocate?(descriptor: number, length: number): boolean;
-  /** On Linux only: see QuotaCalls in io/quota.ts. */
+  /** On Linux only: see QuotaCalls in io/files/quota.ts. */
   subvolume?(descriptor: number): string | undefined;
   userQuotas?(descriptor: number): readonly number[];
   /** Absent where LevelDB's sources were missing when the addon was built. */

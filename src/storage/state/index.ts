@@ -7,9 +7,9 @@
  * - History that a live snapshot reads is kept; the rest is removed.
  * - Nothing here is the only copy: the state is rebuilt from a snapshot and the log.
  *
- * May import: base, config, io, telemetry, kernel, pool, wal.
+ * Subfolders, from the bottom: records (formats), kv (the store of bytes), cache, apply, read.
  */
-export { Applier, applyBatchBytesOf } from './applier.js';
+export { Applier, applyBatchBytesOf } from './apply/applier.js';
 export {
   Backlog,
   BacklogBuilder,
@@ -17,8 +17,44 @@ export {
   type BacklogPosition,
   type KeyOperation,
   operationOn,
-} from './backlog.js';
-export { blobEntries, highestBlob } from './blob-registry.js';
+} from './apply/backlog.js';
+export { blobEntries, highestBlob } from './apply/blob-registry.js';
+export {
+  earliestExpiries,
+  haveExpiries,
+  indexLapsed,
+  lapsedCount,
+  lapsedHeader,
+} from './apply/expiry-list.js';
+export { LogReplay } from './apply/log-replay.js';
+export { PendingIndex } from './apply/pending-index.js';
+export { StateControl } from './apply/state-control.js';
+export { StateLoop } from './apply/state-thread.js';
+export { ReadCache, type ReadCacheMeter } from './cache/read-cache.js';
+export {
+  guardedStore,
+  holdsKey,
+  losesKeys,
+  losesMost,
+  rangeDamaged,
+  rangesText,
+} from './kv/damaged-ranges.js';
+export type {
+  KeyValueIterator,
+  KeyValueStore,
+  KeyValueStores,
+  StoreTables,
+} from './kv/key-value-store.js';
+/** @internal The declarations of classic-level do not compile under strict options. */
+export { classicLevel } from './kv/key-value-store-classic.js';
+export { levelStores, openLevelStore } from './kv/key-value-store-leveldb.js';
+export { volatileStores } from './kv/key-value-store-volatile.js';
+export { gatedStores } from './kv/space-gate.js';
+export { SwitchedStore } from './kv/switched-store.js';
+export { writePace } from './kv/write-pace.js';
+export { writeLinkedSnapshot } from './linked-snapshot-writer.js';
+export { type DigestQuery, digestRange, type RangeDigest } from './range-digest.js';
+export { far, type ValueOrPromise, VersionedReader } from './read/versioned-reader.js';
 export {
   checkCommand,
   commandHeaderBytes,
@@ -36,62 +72,8 @@ export {
   writeCommandHeader,
   writeExpiringOperation,
   writeOperation,
-} from './command.js';
-export {
-  guardedStore,
-  holdsKey,
-  losesKeys,
-  losesMost,
-  rangeDamaged,
-  rangesText,
-} from './damaged-ranges.js';
-export {
-  earliestExpiries,
-  haveExpiries,
-  indexLapsed,
-  lapsedCount,
-  lapsedHeader,
-} from './expiry-list.js';
-export type {
-  KeyRange,
-  KeyValueIterator,
-  KeyValueStore,
-  KeyValueStores,
-  StoreTables,
-} from './key-value-store.js';
-/** @internal The declarations of classic-level do not compile under strict options. */
-export { classicLevel } from './key-value-store-classic.js';
-export { levelStores, openLevelStore } from './key-value-store-leveldb.js';
-export { volatileStores } from './key-value-store-volatile.js';
-export { type AuditResult, auditLevelDb, repairLevelDb } from './leveldb-audit.js';
-export { isDeviceError, isStateBroken } from './leveldb-errors.js';
-export { type CompactionStep, nextCompactionStep, type StepQuery } from './leveldb-steps.js';
-export { removeUnusedTables, tablesIn } from './leveldb-unused.js';
-export {
-  hasLinkedAside,
-  type LinkedSnapshot,
-  linkedCorrupt,
-  linkedPaths,
-  partialLinkedPath,
-  readLinked,
-  removeLinked,
-} from './linked-snapshot.js';
-export { restoreLinked } from './linked-snapshot-restore.js';
-export { writeLinkedSnapshot } from './linked-snapshot-writer.js';
-export { LiveSnapshots } from './live-snapshots.js';
-export { LogReplay } from './log-replay.js';
-export { PendingIndex } from './pending-index.js';
-export { type DigestQuery, digestRange, type RangeDigest } from './range-digest.js';
-export { ReadCache, type ReadCacheMeter } from './read-cache.js';
-export { type ReopenSpace, reopenSpace } from './reopen-space.js';
-export {
-  allSound,
-  decideRepair,
-  type FileCondition,
-  type RepairInputs,
-  type RepairPlan,
-  type StorePart,
-} from './repair-table.js';
+} from './records/command.js';
+export { LiveSnapshots } from './records/live-snapshots.js';
 export {
   asInternal,
   belongsToData,
@@ -120,22 +102,7 @@ export {
   userTargets,
   versionFloorKey,
   writeReceiptsStart,
-} from './reserved-keys.js';
-export { type WrittenSnapshot, writeStateSnapshot } from './snapshot-task.js';
-export { gatedStores } from './space-gate.js';
-export { type CheckedState, checkState } from './state-check.js';
-export { StateControl } from './state-control.js';
-export {
-  asidePath,
-  buildState,
-  examineState,
-  type OpenedState,
-  type RebuildSource,
-  readStateMeta,
-  type StateFolderDeps,
-  type UnusableState,
-  writeStateMeta,
-} from './state-folder.js';
+} from './records/reserved-keys.js';
 export {
   type Expiry,
   historyBound,
@@ -144,11 +111,8 @@ export {
   toUserKey,
   userKeysEnd,
   versionsKey,
-} from './state-key.js';
-export { readStateNote, writeStateNote } from './state-note.js';
-export { type BlobEntry, expiringStateFormat, type StateMeta } from './state-record.js';
-export { certainRecords } from './state-salvage.js';
-export { StateLoop } from './state-thread.js';
+} from './records/state-key.js';
+export { type BlobEntry, expiringStateFormat, type StateMeta } from './records/state-record.js';
 export {
   bytesOfEntry,
   type EntryForm,
@@ -160,7 +124,7 @@ export {
   readBy,
   type StoreCursor,
   type StoreEntry,
-} from './store-cursor.js';
+} from './records/store-cursor.js';
 export {
   BlobReference,
   blobOf,
@@ -172,27 +136,18 @@ export {
   omittedValue,
   omittedValues,
   type StoredValue,
-} from './stored-value.js';
-export { SwitchedStore } from './switched-store.js';
-export type { DamagedKeyRange, TableLosses } from './table-damage.js';
-export { tableFiles } from './table-files.js';
+} from './records/stored-value.js';
+export { eraOf, floorAbove, floorOf, logIndexesMax } from './records/version-floor.js';
+export { type WrittenSnapshot, writeStateSnapshot } from './snapshot-task.js';
 export {
-  hasSoundParity,
-  parityBytesOf,
-  parityName,
-  retireParity,
-  type TableGroup,
-} from './table-groups.js';
-export {
-  bytesOfTables,
-  type NamedTable,
-  repairTable,
-  type TableDeps,
-  tableDeps,
-  tableName,
-  tablesNamedIn,
-} from './table-repair.js';
-export { salvageTables, verifyTables } from './table-salvage.js';
-export { eraOf, floorAbove, floorOf, logIndexesMax } from './version-floor.js';
-export { far, type ValueOrPromise, VersionedReader } from './versioned-reader.js';
-export { writePace } from './write-pace.js';
+  asidePath,
+  buildState,
+  examineState,
+  type OpenedState,
+  type RebuildSource,
+  readStateMeta,
+  type StateFolderDeps,
+  type UnusableState,
+  writeStateMeta,
+} from './state-folder.js';
+export { certainRecords } from './state-salvage.js';

@@ -1,28 +1,28 @@
 /** Takes a linked snapshot (linked-snapshot.ts) of a state that is in use. */
 import { isThemisError, ThemisError } from '../../runtime/base/index.js';
 import { type FileLinks, stateSpaceOf } from '../../runtime/io/index.js';
-import type { Identity } from '../wal/index.js';
-import type { StoreTables } from './key-value-store.js';
-import type { LiveTable } from './leveldb-version.js';
+import type { LiveTable } from '../tables/index.js';
 import {
+  bytesOfTables,
+  encodeGroup,
+  groupsOf,
   type LinkedSnapshot,
   linkedPaths,
   linkedTables,
   nextLinkedPath,
-  partialLinkedPath,
-  readLinked,
-  writeDescription,
-} from './linked-snapshot.js';
-import { metaKey } from './state-key.js';
-import { decodeMeta } from './state-record.js';
-import {
-  encodeGroup,
-  groupsOf,
   parityBytesOf,
   parityName,
+  partialLinkedPath,
+  readLinked,
+  type TableDeps,
   type TableGroup,
-} from './table-groups.js';
-import { bytesOfTables, type TableDeps, tableName } from './table-repair.js';
+  tableName,
+  writeDescription,
+} from '../tables/index.js';
+import type { Identity } from '../wal/index.js';
+import type { StoreTables } from './kv/key-value-store.js';
+import { metaKey } from './records/state-key.js';
+import { decodeMeta } from './records/state-record.js';
 
 export interface LinkedWriterDeps extends TableDeps {
   readonly tables: StoreTables;

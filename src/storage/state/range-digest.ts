@@ -5,9 +5,9 @@
  */
 import { limits } from '../../runtime/config/index.js';
 import { StateHash } from '../wal/index.js';
+import { toStoredKey, toUserKey, userKeysEnd } from './records/state-key.js';
+import { checkCurrent, recordVersion, valueBytes } from './records/state-record.js';
 import { readMeta, type SnapshotTaskDeps } from './snapshot-task.js';
-import { toStoredKey, toUserKey, userKeysEnd } from './state-key.js';
-import { checkCurrent, recordVersion, valueBytes } from './state-record.js';
 
 export interface DigestQuery {
   readonly from: string;

@@ -8,8 +8,8 @@ import { limits } from '../../runtime/config/index.js';
 import type { FileSystem } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import { type Identity, SnapshotWriter, snapshotPath } from '../wal/index.js';
-import type { KeyValueSnapshot, KeyValueStore } from './key-value-store.js';
-import { metaKey, toUserKey, userKeysEnd } from './state-key.js';
+import type { KeyValueSnapshot, KeyValueStore } from './kv/key-value-store.js';
+import { metaKey, toUserKey, userKeysEnd } from './records/state-key.js';
 import {
   checkCurrent,
   decodeMeta,
@@ -17,7 +17,7 @@ import {
   kindOfRecord,
   recordVersion,
   valueBytes,
-} from './state-record.js';
+} from './records/state-record.js';
 
 /** Records read in one call. */
 const readAhead = 1000;

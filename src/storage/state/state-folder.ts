@@ -28,11 +28,11 @@ import {
 } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
+import { isDeviceError, tablesNamedIn } from '../tables/index.js';
 import type { SnapshotEntry } from '../wal/index.js';
-import { clearHistory } from './applier-history.js';
-import type { KeyValueStore, KeyValueStores } from './key-value-store.js';
-import { isDeviceError } from './leveldb-errors.js';
-import { blobKey, expiryKey, groupKey, metaKey, toStoredKey } from './state-key.js';
+import { clearHistory } from './apply/applier-history.js';
+import type { KeyValueStore, KeyValueStores } from './kv/key-value-store.js';
+import { blobKey, expiryKey, groupKey, metaKey, toStoredKey } from './records/state-key.js';
 import {
   currentHeaderBytes,
   decodeMeta,
@@ -45,9 +45,8 @@ import {
   stateFormat,
   storedValue,
   valueKinds,
-} from './state-record.js';
-import { BlobReference } from './stored-value.js';
-import { tablesNamedIn } from './table-repair.js';
+} from './records/state-record.js';
+import { BlobReference } from './records/stored-value.js';
 
 /** The source from which a state is built: a snapshot, or no entries (index 0). */
 export type RebuildSource = CopiedSource | LinkedSource;

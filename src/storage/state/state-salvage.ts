@@ -1,13 +1,13 @@
 /** Reads a folder of salvaged tables (table-salvage.ts) as a state, or as the source of a new one. */
 import { isThemisError } from '../../runtime/base/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
+import type { DamagedKeyRange } from '../tables/index.js';
 import type { SnapshotEntry } from '../wal/index.js';
-import { doubtAbout } from './damaged-ranges.js';
-import type { KeyValueStore } from './key-value-store.js';
+import { doubtAbout } from './kv/damaged-ranges.js';
+import type { KeyValueStore } from './kv/key-value-store.js';
+import { toUserKey, userKeysEnd } from './records/state-key.js';
+import { checkCurrent, kindOfRecord, recordVersion, valueBytes } from './records/state-record.js';
 import type { OpenedState, RebuildSource } from './state-folder.js';
-import { toUserKey, userKeysEnd } from './state-key.js';
-import { checkCurrent, kindOfRecord, recordVersion, valueBytes } from './state-record.js';
-import type { DamagedKeyRange } from './table-damage.js';
 
 /** Records that are read in one call. */
 const readAhead = 256;

@@ -31,8 +31,8 @@
  *       20     4  zero
  *       24        entries: keyBytes u32 | valueBytes u32 | version u56 | kind u8 | key | value
  *
- * The state defines the kinds (state/state-record.ts); format 1 has only 0, and format 2 only 0 and
- * 1.
+ * The state defines the kinds (state/records/state-record.ts); format 1 has only 0, and format 2
+ * only 0 and 1.
  *
  * A valid chunk from another file or position does not continue the chain.
  *

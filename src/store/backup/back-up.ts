@@ -3,6 +3,8 @@
  * is written, closed, reopened and verified before it gets its name. The next call continues an
  * interrupted copy.
  */
+
+import type { KeyRange } from '../../runtime/base/index.js';
 import { isThemisError, ThemisError, untilAborted } from '../../runtime/base/index.js';
 import { type ThemisOptions, validateOptions } from '../../runtime/config/index.js';
 import {
@@ -19,21 +21,19 @@ import {
   belongsToData,
   filtered,
   floorAbove,
-  type KeyRange,
   versionFloorKey,
 } from '../../storage/state/index.js';
 import { isShortOfSpace } from '../../storage/wal/index.js';
 import {
-  commitsOf,
-  type FeedPosition,
   type OpenStore,
   type PublicStore,
   refuseHalfRestored,
-  type SnapshotPin,
   unfinishedRestore,
   writeVersionFloor,
 } from '../contract/index.js';
 import { givingUp } from '../core/index.js';
+import type { SnapshotPin } from '../scans/index.js';
+import { commitsOf, type FeedPosition } from '../watch/index.js';
 import { BackupFolder, checkFolder, workFolderFor } from './backup-folder.js';
 import { backupName, CopiedValues } from './copied-values.js';
 import { digestOf, EntryDigest, isCopyOf, Mirror } from './mirror.js';

@@ -3,7 +3,8 @@
 import type { TransactionOperation } from '../../protocols/transaction/index.js';
 import { KiB, MiB, Waiters } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { inFittingBatches, type PublicStore } from '../contract/index.js';
+import type { PublicStore } from '../contract/index.js';
+import { inFittingBatches } from '../writes/index.js';
 
 /** Size at which a batch is written. */
 const batchBytes = 256 * KiB;

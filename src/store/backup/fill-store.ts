@@ -12,12 +12,12 @@
  * differences after 2.
  */
 import { randomUUID } from 'node:crypto';
+import type { KeyRange } from '../../runtime/base/index.js';
 import { isThemisError, ThemisError } from '../../runtime/base/index.js';
 import { holdProcess, type Timing } from '../../runtime/io/index.js';
 import {
   asInternal,
   floorAbove,
-  type KeyRange,
   sagaKeysStart,
   userRange,
   versionFloorKey,

@@ -3,10 +3,12 @@
  * and only differences are written, so an interrupted or earlier copy is reused.
  */
 import { createHash } from 'node:crypto';
+import type { KeyRange } from '../../runtime/base/index.js';
 import { compareBytes } from '../../runtime/base/index.js';
 import { chunksOfKey, lengthOf } from '../../storage/blob/index.js';
-import { asInternal, BlobReference, isReserved, type KeyRange } from '../../storage/state/index.js';
-import { type PublicStore, StreamSource } from '../contract/index.js';
+import { asInternal, BlobReference, isReserved } from '../../storage/state/index.js';
+import type { PublicStore } from '../contract/index.js';
+import { StreamSource } from '../writes/index.js';
 import { BatchWriter, type WriteBatch } from './batch-writer.js';
 import { type CopiedValues, identityOf } from './copied-values.js';
 import { type BackupEntry, EntryReader, type PageSize, wholeValues } from './entry-reader.js';

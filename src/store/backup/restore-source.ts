@@ -1,5 +1,6 @@
 /** The entries that a backup or a restore copies. */
 
+import type { KeyRange } from '../../runtime/base/index.js';
 import { inLanes, isThemisError, must } from '../../runtime/base/index.js';
 import { nodeClock, nodeTimers } from '../../runtime/io/index.js';
 import { chunksOfKey } from '../../storage/blob/index.js';
@@ -9,7 +10,6 @@ import {
   belongsToData,
   filtered,
   isReserved,
-  type KeyRange,
   readBy,
   type StoreCursor,
   type StoreEntry,

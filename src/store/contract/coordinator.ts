@@ -10,8 +10,8 @@ import type {
   ProtocolName,
   ShardPart,
 } from '../../protocols/transaction/index.js';
-import type { ThemisError } from '../../runtime/base/index.js';
-import type { KeyRange, StoreCursor, StoreEntry } from '../../storage/state/index.js';
+import type { KeyRange, ThemisError } from '../../runtime/base/index.js';
+import type { StoreCursor, StoreEntry } from '../../storage/state/index.js';
 
 /** The version of one shard in a cut. */
 export interface ShardCut {

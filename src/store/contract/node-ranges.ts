@@ -1,8 +1,8 @@
 /** A node's part in a scan that pauses no shard: see router/unchanged-range.ts. */
 import { likelyShare, MergedCursor } from '../../protocols/transaction/index.js';
 import type { StoreCursor } from '../../storage/state/index.js';
-import { BoundedMerge } from './bounded-merge.js';
-import type { ScanMemory } from './scan-memory.js';
+import type { ScanMemory } from '../scans/index.js';
+import { BoundedMerge } from '../scans/index.js';
 import type { OpenedRange, OpenedRanges, RangesRequest, ShardService } from './shard-service.js';
 
 /**

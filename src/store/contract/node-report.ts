@@ -2,8 +2,8 @@
 
 import type { NodeRecord } from '../../protocols/metadata/index.js';
 import type { ShardHealthReport } from '../../storage/blob/index.js';
+import type { OldestSnapshot } from '../scans/index.js';
 import type { ArchiveStatus } from './archive-status.js';
-import type { OldestSnapshot } from './snapshot-pins.js';
 import type { AuditProgress, ReplicaStatus } from './status.js';
 
 export interface NodeReport {

@@ -3,6 +3,7 @@
 import type { LeaseArbitration } from '../../protocols/leases/index.js';
 import type { SagaMeter } from '../../protocols/saga/index.js';
 import type { Transactions, UnfinishedTransactions } from '../../protocols/transaction/index.js';
+import type { KeyRange } from '../../runtime/base/index.js';
 import type { ValidatedOptions } from '../../runtime/config/index.js';
 import type { EventQuery, ThemisEvent } from '../../runtime/events/index.js';
 import type { Clock } from '../../runtime/io/index.js';
@@ -12,21 +13,23 @@ import type { ByteRange } from '../../storage/blob/index.js';
 import {
   type BlobReference,
   floorAbove,
-  type KeyRange,
   type StoreCursor,
   versionFloorKey,
 } from '../../storage/state/index.js';
+import type { SnapshotPins } from '../scans/index.js';
+import type { ChangeFeed, StoreWatches } from '../watch/index.js';
+import type {
+  OrderedWrites,
+  StreamExpiry,
+  StreamSource,
+  WriteHooks,
+  WriteOperation,
+} from '../writes/index.js';
 import type { BlobSource } from './blob-source.js';
-import type { ChangeFeed } from './change-feed.js';
 import type { Health } from './health-report.js';
-import type { OrderedWrites, WriteHooks } from './ordered-writes.js';
 import type { ShardComparison } from './replica-comparison.js';
-import type { SnapshotPins } from './snapshot-pins.js';
 import type { StoreStatus, ValueStat } from './status.js';
 import type { StoreSpace } from './store-space.js';
-import type { StreamExpiry, StreamSource } from './stream-source.js';
-import type { StoreWatches } from './watches.js';
-import type { WriteOperation } from './write-operation.js';
 
 export type EncodedValue = string | Buffer | undefined;
 

@@ -11,9 +11,9 @@ import {
 } from '../../protocols/transaction/index.js';
 import { must, SerialQueue, ThemisError } from '../../runtime/base/index.js';
 import { asInternal, versionFloorKey } from '../../storage/state/index.js';
+import type { WriteOperation } from '../writes/index.js';
 import type { PublicStore } from './public-store.js';
 import { decodeRestore, restoreFenceKey, restoreKey, restoreRunning } from './restore-record.js';
-import type { WriteOperation } from './write-operation.js';
 
 export type FencedStore = Pick<PublicStore, 'get' | 'transactions' | 'shardOf' | 'writeFloor'>;
 

@@ -13,15 +13,15 @@ import type {
   TrackedPoint,
   TransactionShard,
 } from '../../protocols/transaction/index.js';
-import type { KeyRange, StoreCursor, StoreEntry } from '../../storage/state/index.js';
-import type { ChangeFeed } from './change-feed.js';
-import type { ChangePage } from './change-page.js';
+import type { KeyRange } from '../../runtime/base/index.js';
+import type { StoreCursor, StoreEntry } from '../../storage/state/index.js';
+import type { ChangeFeed, ChangePage } from '../watch/index.js';
+import type { WriteOperation } from '../writes/index.js';
 import type { NodeCoordinator } from './coordinator.js';
 import type { RepairPosition, RepairStep, RepairStepReport } from './repair-step.js';
 import type { ValueStat } from './status.js';
 import type { StoreSpace } from './store-space.js';
 import type { ValueService } from './value-service.js';
-import type { WriteOperation } from './write-operation.js';
 
 /** Which version a read sees. */
 export type ReadPoint =

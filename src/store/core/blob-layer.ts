@@ -26,13 +26,8 @@ import {
 import { DeviceSet, type DeviceView, tableName } from '../../storage/device/index.js';
 import type { BlobEntry, BlobReference } from '../../storage/state/index.js';
 import type { Identity } from '../../storage/wal/index.js';
-import type {
-  BlobSink,
-  BlobSource,
-  DeviceStatus,
-  RepairRequest,
-  ValueStat,
-} from '../contract/index.js';
+import type { BlobSource, DeviceStatus, RepairRequest, ValueStat } from '../contract/index.js';
+import type { BlobSink } from '../values/index.js';
 import type { Backend } from './backend/backend.js';
 import type { BlobCatalog } from './blob-catalog.js';
 import { rulesOf, storeRedundancy } from './store-redundancy.js';

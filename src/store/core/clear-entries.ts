@@ -1,10 +1,11 @@
 /** Deletes keys in bounded batches, except keys that were written after a given version. */
 
 import { nameOf } from '../../protocols/transaction/index.js';
+import type { KeyRange } from '../../runtime/base/index.js';
 import { bufferOf, isThemisError, messageOf, must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { isReserved, type KeyRange, type StoreCursor } from '../../storage/state/index.js';
-import { inFittingBatches } from '../contract/index.js';
+import { isReserved, type StoreCursor } from '../../storage/state/index.js';
+import { inFittingBatches } from '../writes/index.js';
 import type { Backend } from './backend/backend.js';
 import type { EngineMetrics } from './backend/metric-catalog.js';
 import type { StateReader } from './backend/state-reader.js';

@@ -68,7 +68,7 @@ import {
   tooLarge,
   type WriteOperation,
   type WriteSize,
-} from '../contract/index.js';
+} from '../writes/index.js';
 import { noSpaceForState } from './backend/state-client.js';
 import {
   type NewWrite,

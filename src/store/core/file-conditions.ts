@@ -6,7 +6,7 @@ import {
   type RepairInputs,
   type RepairPlan,
   type StorePart,
-} from '../../storage/state/index.js';
+} from '../../storage/tables/index.js';
 
 const sources = ['snapshot', 'parity', 'log'] as const;
 

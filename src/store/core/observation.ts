@@ -9,12 +9,12 @@ import type { PendingIndex } from '../../storage/state/index.js';
 import type { Log, SpaceLevel } from '../../storage/wal/index.js';
 import {
   ArchiveBinding,
-  durabilityOf,
   type Health,
   type RecoveryReport,
-  type SnapshotPins,
   type StoreStatus,
 } from '../contract/index.js';
+import { durabilityOf } from '../health/index.js';
+import type { SnapshotPins } from '../scans/index.js';
 import type { Backend } from './backend/backend.js';
 import type { EngineMetrics } from './backend/metric-catalog.js';
 import { Metrics } from './backend/metrics.js';

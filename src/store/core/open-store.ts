@@ -38,13 +38,10 @@ import {
   setSnapshotAside,
   withWholeReserve,
 } from '../../storage/wal/index.js';
-import {
-  createPins,
-  type RecoveryReport,
-  skipLostVersions,
-  unpackPage,
-  ValueWriter,
-} from '../contract/index.js';
+import { type RecoveryReport, skipLostVersions } from '../contract/index.js';
+import { createPins } from '../scans/index.js';
+import { ValueWriter } from '../values/index.js';
+import { unpackPage } from '../watch/index.js';
 import { AuditPace } from './audit-loop.js';
 import type { Backend, SharedDeps, StartedLogClient } from './backend/backend.js';
 import { createNodeBackend, type NodeBackendOptions } from './backend/backend-node.js';

@@ -6,7 +6,8 @@
  * refuses. So deletes trigger them here.
  */
 import type { TimerHandle, Timing } from '../../runtime/io/index.js';
-import type { CompactionStep, KeyValueStore } from '../../storage/state/index.js';
+import type { KeyValueStore } from '../../storage/state/index.js';
+import type { CompactionStep } from '../../storage/tables/index.js';
 import type { Checkpoint } from './checkpoint.js';
 
 export interface SpaceReliefOptions extends Timing {

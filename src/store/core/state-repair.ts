@@ -9,14 +9,13 @@
 import { codeOf, messageOf, type ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { isTransient, type TimerHandle, type Timing } from '../../runtime/io/index.js';
+import { losesKeys, rangeDamaged } from '../../storage/state/index.js';
 import {
   isDeviceError,
   isStateBroken,
-  losesKeys,
-  rangeDamaged,
   type TableLosses,
   tablesNamedIn,
-} from '../../storage/state/index.js';
+} from '../../storage/tables/index.js';
 import type { FileConditions } from './file-conditions.js';
 
 export interface StateRepairDeps extends Timing {

@@ -5,9 +5,9 @@
 
 import type { ReplicatedLog } from '../../protocols/consensus/index.js';
 import { nameOf } from '../../protocols/transaction/index.js';
+import type { KeyRange } from '../../runtime/base/index.js';
 import { assert, MiB, ThemisError } from '../../runtime/base/index.js';
 import type { TimerHandle } from '../../runtime/io/index.js';
-import type { KeyRange } from '../../storage/state/index.js';
 import { RingReader } from '../../storage/wal/index.js';
 import {
   type ChangeFeed,
@@ -20,7 +20,7 @@ import {
   isOfTerritory,
   type SpanEdit,
   SpanIndex,
-} from '../contract/index.js';
+} from '../watch/index.js';
 import type { Backend } from './backend/backend.js';
 import type { StateClient } from './backend/state-client.js';
 import type { StateReader } from './backend/state-reader.js';

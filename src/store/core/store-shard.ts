@@ -15,6 +15,7 @@ import {
   type TransactionShard,
   type WriteCheck,
 } from '../../protocols/transaction/index.js';
+import type { KeyRange } from '../../runtime/base/index.js';
 import { assert, isThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import {
@@ -23,13 +24,14 @@ import {
   floorOf,
   type HasExpired,
   isReserved,
-  type KeyRange,
   omittedValues,
   type PendingIndex,
   type StoreCursor,
   versionFloorKey,
 } from '../../storage/state/index.js';
-import { type ChangeFeed, type ValueWriter, WaitingCursor } from '../contract/index.js';
+import { WaitingCursor } from '../scans/index.js';
+import type { ValueWriter } from '../values/index.js';
+import type { ChangeFeed } from '../watch/index.js';
 import type { Backend } from './backend/backend.js';
 import type { EngineMetrics } from './backend/metric-catalog.js';
 import type { StateClient } from './backend/state-client.js';

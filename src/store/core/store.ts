@@ -16,6 +16,7 @@ import {
   TransactionRunner,
   type TransactionShards,
 } from '../../protocols/transaction/index.js';
+import type { KeyRange } from '../../runtime/base/index.js';
 import {
   codeOf,
   inLanes,
@@ -33,7 +34,6 @@ import { type ByteRange, chunksOfKey, namingKey } from '../../storage/blob/index
 import {
   BlobReference,
   type HasExpired,
-  type KeyRange,
   type LiveSnapshots,
   type PendingIndex,
   type StoreCursor,
@@ -42,32 +42,27 @@ import {
   versionFloorKey,
 } from '../../storage/state/index.js';
 import { spaceLevels } from '../../storage/wal/index.js';
+import type {
+  ArchiveBinding,
+  BlobSource,
+  EncodedValue,
+  Health,
+  StoreSpace,
+  StoreStatus,
+  ValueStat,
+} from '../contract/index.js';
+import { caveatsOf, inMemoryOnly, judge, neverSurveyed } from '../health/index.js';
+import { HoldingCursor, type SnapshotPins, WaitingCursor } from '../scans/index.js';
+import type { ValueWriter } from '../values/index.js';
+import { type ChangeFeed, logsOfOne, Watches } from '../watch/index.js';
 import {
-  type ArchiveBinding,
-  type BlobSource,
-  type ChangeFeed,
-  caveatsOf,
-  type EncodedValue,
-  type Health,
-  HoldingCursor,
-  inMemoryOnly,
-  judge,
-  logsOfOne,
-  neverSurveyed,
   notFound,
   type OrderedWrites,
-  type SnapshotPins,
-  type StoreSpace,
-  type StoreStatus,
   type StreamExpiry,
   type StreamSource,
-  type ValueStat,
-  type ValueWriter,
-  WaitingCursor,
-  Watches,
   type WriteHooks,
   type WriteOperation,
-} from '../contract/index.js';
+} from '../writes/index.js';
 import type { Backend } from './backend/backend.js';
 import type { EngineMetrics } from './backend/metric-catalog.js';
 import type { Metrics } from './backend/metrics.js';

@@ -3,10 +3,11 @@
  * as they commit. The reader hands each page back for reuse: allocating buffers that live for a
  * second would cause several full garbage collections a second.
  */
+
+import type { KeyRange } from '../../runtime/base/index.js';
 import { KiB, MiB } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import type { KeyRange } from '../../storage/state/index.js';
-import { type ChangePage, isChangeOf, PageCommands, putsLarge } from '../contract/index.js';
+import { type ChangePage, isChangeOf, PageCommands, putsLarge } from '../watch/index.js';
 
 /** A chunk holds an index of its commands (version and end offset), followed by their bytes. */
 const [listBytes, chunkBytes] = [128 * KiB, MiB];

@@ -5,7 +5,8 @@
 
 import { type Attempt, unfinishedOver } from '../../protocols/transaction/index.js';
 import { nodeTimers } from '../../runtime/io/index.js';
-import { type BlobSource, OrderedWrites, type PublicStore } from '../contract/index.js';
+import type { BlobSource, PublicStore } from '../contract/index.js';
+import { OrderedWrites } from '../writes/index.js';
 import { readOnlyError } from './backend/read-only-backend.js';
 
 async function refuse(): Promise<never> {

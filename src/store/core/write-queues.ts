@@ -5,7 +5,7 @@ import { type Claim, type KeyLocks, nameOf } from '../../protocols/transaction/i
 import { assert, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { TimerHandle, Timers } from '../../runtime/io/index.js';
-import type { WriteOperation, WriteSize } from '../contract/index.js';
+import type { WriteOperation, WriteSize } from '../writes/index.js';
 
 export type Resolve = () => void;
 export type Reject = (error: unknown) => void;

@@ -14,7 +14,7 @@ import {
   memoryFramePorts,
   nodeTimers,
 } from '../../../src/runtime/io/index.js';
-import { StreamSource } from '../../../src/store/contract/stream-source.js';
+import { StreamSource } from '../../../src/store/writes/stream-source.js';
 import { bytes, clusterOptions, newDisk } from '../database/cluster-world.js';
 import { serveCluster } from './served-cluster.js';
 

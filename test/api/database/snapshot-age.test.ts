@@ -19,7 +19,7 @@ import {
   nodeClock,
   nodeTimers,
 } from '../../../src/runtime/io/index.js';
-import { SnapshotPins } from '../../../src/store/contract/snapshot-pins.js';
+import { SnapshotPins } from '../../../src/store/scans/snapshot-pins.js';
 import { newMachine, onDevices, openOn } from '../../crash/memory-machine.js';
 import { ManualClock, memoryTimers } from '../../doubles/index.js';
 import { serveCluster } from '../client/served-cluster.js';

@@ -5,8 +5,8 @@
 import fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { StreamSource } from '../../../src/store/contract/stream-source.js';
 import type { Store } from '../../../src/store/core/store.js';
+import { StreamSource } from '../../../src/store/writes/stream-source.js';
 import {
   bytesOf,
   contentsOf,

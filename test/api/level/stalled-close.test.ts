@@ -3,7 +3,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { RunningCalls } from '../../../src/api/level/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
-import { drainStalledMs, OrderedWrites } from '../../../src/store/contract/ordered-writes.js';
+import { drainStalledMs, OrderedWrites } from '../../../src/store/writes/ordered-writes.js';
 import { ManualClock, memoryTimers } from '../../doubles/index.js';
 
 test('a callback that waits for the close delays it by closeStalledMs', async () => {

@@ -5,7 +5,7 @@ import { watchAnswers } from '../../../src/api/server/watch-answers.js';
 import { WatchedLeaders } from '../../../src/api/server/watched-leaders.js';
 import { Deferred } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
-import type { ChangeStream } from '../../../src/store/contract/index.js';
+import type { ChangeStream } from '../../../src/store/watch/index.js';
 import { ManualClock, memoryTimers } from '../../doubles/index.js';
 
 const { signal } = new AbortController();

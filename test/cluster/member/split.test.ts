@@ -8,7 +8,7 @@ import { ShardTerritory } from '../../../src/cluster/replica/shards/shard-territ
 import { type Attempt, defaultBudget } from '../../../src/protocols/transaction/index.js';
 import { codeOf, Deferred, must, ThemisError } from '../../../src/runtime/base/index.js';
 import { isProbeKey } from '../../../src/storage/state/index.js';
-import type { ChangeStream } from '../../../src/store/contract/index.js';
+import type { ChangeStream } from '../../../src/store/watch/index.js';
 import { clientOf } from '../../api/server/client-of.js';
 import { NodeWorld } from './node-world.js';
 

@@ -2,7 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { LaterWrites } from '../../../src/cluster/router/later-writes.js';
-import { ListCursor } from '../../../src/store/contract/index.js';
+import { ListCursor } from '../../../src/store/scans/index.js';
 
 const empty = new ListCursor([], {});
 

@@ -5,8 +5,8 @@ import { ReadOrder } from '../../../src/cluster/router/read-order.js';
 import type { Attempt } from '../../../src/protocols/transaction/index.js';
 import { codeOf } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
-import { type Latch, OrderedWrites } from '../../../src/store/contract/index.js';
-import type { LatchScope } from '../../../src/store/contract/latches.js';
+import { type Latch, OrderedWrites } from '../../../src/store/writes/index.js';
+import type { LatchScope } from '../../../src/store/writes/latches.js';
 import { ManualClock, memoryTimers } from '../../doubles/index.js';
 
 const [a, b] = [Buffer.from('a'), Buffer.from('b')];

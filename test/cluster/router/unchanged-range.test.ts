@@ -6,12 +6,12 @@ import { ScanPoints, UnchangedRange } from '../../../src/cluster/router/unchange
 import type { ShardCommits } from '../../../src/protocols/transaction/index.js';
 import { codeOf, must } from '../../../src/runtime/base/index.js';
 import {
-  ListCursor,
   notLeader,
   type RangeRequest,
   type ReplicaPromise,
   type ShardService,
 } from '../../../src/store/contract/index.js';
+import { ListCursor } from '../../../src/store/scans/index.js';
 
 const ballot = 7;
 

@@ -15,7 +15,9 @@ import {
   nodeTimers,
 } from '../../../src/runtime/io/index.js';
 import { BlobReference } from '../../../src/storage/state/index.js';
-import { PageCommands, SnapshotPins, StreamSource } from '../../../src/store/contract/index.js';
+import { SnapshotPins } from '../../../src/store/scans/index.js';
+import { PageCommands } from '../../../src/store/watch/index.js';
+import { StreamSource } from '../../../src/store/writes/index.js';
 
 export const timers = nodeTimers();
 export const b = (text: string): Buffer => Buffer.from(text);

@@ -13,7 +13,8 @@ import {
   nodeTimers,
 } from '../../../src/runtime/io/index.js';
 import type { StoreCursor } from '../../../src/storage/state/index.js';
-import { type PublicStore, SnapshotPins } from '../../../src/store/contract/index.js';
+import type { PublicStore } from '../../../src/store/contract/index.js';
+import { SnapshotPins } from '../../../src/store/scans/index.js';
 
 const timers = nodeTimers();
 const value = Buffer.alloc(MiB);

@@ -5,7 +5,7 @@ import { entries } from '../../../src/network/session/calls/codecs.js';
 import { ServedCursor } from '../../../src/network/session/served-cursor.js';
 import { bodyReader } from '../../../src/runtime/codec/index.js';
 import type { StoreCursor, StoreEntry } from '../../../src/storage/state/index.js';
-import { PinnedCursor } from '../../../src/store/contract/pinned-cursor.js';
+import { PinnedCursor } from '../../../src/store/scans/pinned-cursor.js';
 import { lastingPins } from '../../api/database/lasting-pins.js';
 
 test('a page is full although the state returns a few entries at a time', async () => {

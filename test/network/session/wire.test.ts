@@ -22,11 +22,9 @@ import { SessionTransaction } from '../../../src/network/session/session-transac
 import { DirectLink } from '../../../src/network/session/store-link.js';
 import { holdProcess, nodeClock } from '../../../src/runtime/io/index.js';
 import { asInternal, BlobReference, type StoreCursor } from '../../../src/storage/state/index.js';
-import {
-  type ChangeFeed,
-  type OpenedRanges,
-  StreamSource,
-} from '../../../src/store/contract/index.js';
+import type { OpenedRanges } from '../../../src/store/contract/index.js';
+import type { ChangeFeed } from '../../../src/store/watch/index.js';
+import { StreamSource } from '../../../src/store/writes/index.js';
 import { b, Recorder, shown, stubbedNode, stubbedStore, timers } from './recorded-ends.js';
 
 type Steps = Readonly<Record<string, () => unknown>>;

@@ -8,7 +8,7 @@ import {
 } from '../../../src/protocols/transaction/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import { pagesOf, type StoreCursor, type StoreEntry } from '../../../src/storage/state/index.js';
-import { ListCursor } from '../../../src/store/contract/store-cursor.js';
+import { ListCursor } from '../../../src/store/scans/store-cursor.js';
 
 const value = Buffer.alloc(limits.mergedPageBytes / 2);
 const listOf = (keys: string): StoreCursor => {

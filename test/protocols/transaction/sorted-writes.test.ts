@@ -5,7 +5,7 @@ import * as assert from 'uvu/assert';
 import { isInRange, keyOf } from '../../../src/protocols/transaction/common/key-span.js';
 import { SortedWrites } from '../../../src/protocols/transaction/sorted-writes.js';
 import { WriteSet } from '../../../src/protocols/transaction/write-set.js';
-import type { KeyRange } from '../../../src/storage/state/index.js';
+import type { KeyRange } from '../../../src/runtime/base/index.js';
 
 const names = fc.string({ unit: fc.constantFrom('a', 'b', 'c', '\xff'), maxLength: 3 });
 const bound = names.map(keyOf);

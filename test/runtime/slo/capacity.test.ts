@@ -3,7 +3,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf } from '../../../src/runtime/base/index.js';
 import { capacityOf, kinds, type Observable } from '../../../src/runtime/slo/index.js';
-import { durabilityOf } from '../../../src/store/contract/index.js';
+import { durabilityOf } from '../../../src/store/health/index.js';
 import { monitored, PlayedHost } from './monitored.js';
 
 function near(actual: number | null | undefined, expected: number): void {

@@ -4,7 +4,7 @@
  */
 import type { ThemisError } from '../../../src/runtime/base/index.js';
 import { type RandomStream, SystemError } from '../../../src/runtime/io/index.js';
-import { toStoredKey } from '../../../src/storage/state/state-key.js';
+import { toStoredKey } from '../../../src/storage/state/records/state-key.js';
 import {
   type CrashChoice,
   FaultyFileSystem,

@@ -1,7 +1,6 @@
 /** Commands and rings for the tests of the state. */
 
 import { viewOf, writeU64 } from '../../../src/runtime/base/index.js';
-import { writeExpiringOperation } from '../../../src/storage/state/command.js';
 import {
   blobOffset,
   commandHeaderBytes,
@@ -10,7 +9,8 @@ import {
   writeCommandHeader,
   writeOperation,
 } from '../../../src/storage/state/index.js';
-import { expiryBytes, manifestBytesMin } from '../../../src/storage/state/stored-value.js';
+import { writeExpiringOperation } from '../../../src/storage/state/records/command.js';
+import { expiryBytes, manifestBytesMin } from '../../../src/storage/state/records/stored-value.js';
 import {
   recordBytes,
   recordHeaderBytes,

@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { KeyHashes } from '../../../src/storage/state/blob-registry.js';
+import { KeyHashes } from '../../../src/storage/state/apply/blob-registry.js';
 
 test('what was added and not removed is there, as often as it was added', () => {
   // Few distinct hashes that differ in high bits only, so that slots collide.

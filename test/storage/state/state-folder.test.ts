@@ -12,13 +12,13 @@ import {
   type RebuildSource,
   type StateFolderDeps,
 } from '../../../src/storage/state/index.js';
-import { metaKey, versionsKey } from '../../../src/storage/state/state-key.js';
+import { metaKey, versionsKey } from '../../../src/storage/state/records/state-key.js';
 import {
   encodeCurrent,
   encodeMeta,
   expiringStateFormat,
   stateFormat,
-} from '../../../src/storage/state/state-record.js';
+} from '../../../src/storage/state/records/state-record.js';
 import type { SnapshotEntry } from '../../../src/storage/wal/index.js';
 import { MemoryStores } from '../../doubles/index.js';
 import { codeOfFailure } from '../../fixtures/failures.js';

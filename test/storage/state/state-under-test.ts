@@ -3,16 +3,15 @@
  * versions, oldest first. Tests drive both and compare.
  */
 import * as assert from 'uvu/assert';
+import type { KeyRange } from '../../../src/runtime/base/index.js';
 import { compareBytes, must } from '../../../src/runtime/base/index.js';
 import { portableKernel } from '../../../src/runtime/kernel/index.js';
-import { operationKind, operationKinds } from '../../../src/storage/state/command.js';
-import { earliestExpiries } from '../../../src/storage/state/expiry-list.js';
+import { earliestExpiries } from '../../../src/storage/state/apply/expiry-list.js';
 import {
   Applier,
   BlobReference,
   blobEntries,
   blobOf,
-  type KeyRange,
   type KeyValueStore,
   type KeyValueStores,
   LiveSnapshots,
@@ -21,6 +20,7 @@ import {
   ReadCache,
   VersionedReader,
 } from '../../../src/storage/state/index.js';
+import { operationKind, operationKinds } from '../../../src/storage/state/records/command.js';
 import { type Change, recordLength, writeCommandRecord } from './commands.js';
 import { openState } from './open-state.js';
 

@@ -22,13 +22,8 @@ import {
 } from '../../../src/storage/state/index.js';
 import { fillStore, Pace, sourceOfStore } from '../../../src/store/backup/index.js';
 import { RestoreClaim } from '../../../src/store/backup/restore-claim.js';
-import {
-  decodeRestore,
-  type PublicStore,
-  restoreKey,
-  StreamSource,
-  type WriteOperation,
-} from '../../../src/store/contract/index.js';
+import { decodeRestore, type PublicStore, restoreKey } from '../../../src/store/contract/index.js';
+import { StreamSource, type WriteOperation } from '../../../src/store/writes/index.js';
 import { onSockets } from '../../api/server/socket-nodes.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 

@@ -5,8 +5,8 @@ import { codeOf } from '../../../src/runtime/base/index.js';
 import { limits, type ValidatedOptions } from '../../../src/runtime/config/index.js';
 import type { BlobCompute } from '../../../src/storage/blob/index.js';
 import type { ReadArgument } from '../../../src/storage/blob/read-pieces.js';
-import { StreamSource } from '../../../src/store/contract/stream-source.js';
 import type { Store } from '../../../src/store/core/store.js';
+import { StreamSource } from '../../../src/store/writes/stream-source.js';
 import {
   bytesOf,
   codeOfFailure,

@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import { limits } from '../../../src/runtime/config/index.js';
 import { loadKernel } from '../../../src/runtime/kernel/index.js';
 import { PendingIndex } from '../../../src/storage/state/index.js';
-import { expiryKey } from '../../../src/storage/state/state-key.js';
+import { expiryKey } from '../../../src/storage/state/records/state-key.js';
 import { createExpiringCommitter } from '../../../src/store/core/expiring-committer.js';
 import { ManualClock, MemoryStores, memoryTimers } from '../../doubles/index.js';
 import { LogInMemory } from './backend/log-in-memory.js';

@@ -1,8 +1,8 @@
 /** The estimate of keys in stores whose kinds of keys differ in size. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import type { KeyRange } from '../../../src/runtime/base/index.js';
 import { lowerBound } from '../../../src/runtime/base/index.js';
-import type { KeyRange } from '../../../src/storage/state/index.js';
 import { estimateKeys } from '../../../src/store/core/key-estimate.js';
 
 type Kinds = Readonly<Record<string, readonly [count: number, entryBytes: number]>>;

@@ -9,10 +9,11 @@ import { Deferred } from '../../../src/runtime/base/index.js';
 import { bodyOf } from '../../../src/runtime/codec/index.js';
 import { holdProcess, nodeFileSystem, withFile } from '../../../src/runtime/io/index.js';
 import { portableKernel } from '../../../src/runtime/kernel/index.js';
-import { levelStores, tableName, tablesIn } from '../../../src/storage/state/index.js';
-import { blockEntries, dataBlocks } from '../../../src/storage/state/leveldb-table.js';
+import { levelStores } from '../../../src/storage/state/index.js';
+import { tableName, tablesIn } from '../../../src/storage/tables/index.js';
+import { blockEntries, dataBlocks } from '../../../src/storage/tables/leveldb-table.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { fragment } from '../../storage/state/leveldb-log-bytes.js';
+import { fragment } from '../../storage/tables/leveldb-log-bytes.js';
 
 type OpenOptions = NonNullable<Parameters<typeof open<string, string>>[1]>;
 

@@ -7,11 +7,8 @@ import * as assert from 'uvu/assert';
 import { KiB, MiB, must } from '../../../src/runtime/base/index.js';
 import { type FileSystem, nodeFileSystem } from '../../../src/runtime/io/index.js';
 import { loadKernel } from '../../../src/runtime/kernel/index.js';
-import {
-  nextCompactionStep,
-  openLevelStore,
-  removeUnusedTables,
-} from '../../../src/storage/state/index.js';
+import { openLevelStore } from '../../../src/storage/state/index.js';
+import { nextCompactionStep, removeUnusedTables } from '../../../src/storage/tables/index.js';
 import { freeSpace } from '../../../src/store/core/index.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 import { until } from '../../promises/trial.js';

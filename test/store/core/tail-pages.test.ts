@@ -4,8 +4,8 @@ import * as assert from 'uvu/assert';
 import { MiB, must } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import { commandOf } from '../../../src/store/backup/archive/runs.js';
-import { ChangePageBuilder, commitsOf } from '../../../src/store/contract/index.js';
 import { TailPages } from '../../../src/store/core/tail-pages.js';
+import { ChangePageBuilder, commitsOf } from '../../../src/store/watch/index.js';
 
 const range = { lt: Buffer.from('x') };
 

@@ -10,14 +10,16 @@ import { pause, within } from '../../../runtime/io/index.js';
 import { probeKeysStart } from '../../../storage/state/index.js';
 import {
   type ComparisonRequest,
+  notLeader,
+  type ShardComparison,
+} from '../../../store/contract/index.js';
+import {
   capitalized,
   counted,
   differenceText,
   groupName,
   named,
-  notLeader,
-  type ShardComparison,
-} from '../../../store/contract/index.js';
+} from '../../../store/health/index.js';
 import { Duty, type NodeContext } from '../directory/node-context.js';
 import type { NodePeers } from '../peers/node-peers.js';
 import { type ComparedGroup, ComparisonPass, earlierRelease } from './comparison-pass.js';

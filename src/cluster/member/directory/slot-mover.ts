@@ -28,7 +28,8 @@ import {
   staysWithShard,
   versionFloorKey,
 } from '../../../storage/state/index.js';
-import type { SlotMoves, SlotPage, WriteOperation } from '../../../store/contract/index.js';
+import type { SlotMoves, SlotPage } from '../../../store/contract/index.js';
+import type { WriteOperation } from '../../../store/writes/index.js';
 import { SessionWriter, type ShardLeader } from '../../router/index.js';
 
 export interface SlotMoverDeps {

@@ -7,17 +7,16 @@ import { type EventQuery, selectEvents, type ThemisEvent } from '../../../runtim
 import { lacksLevelDb } from '../../../runtime/kernel/index.js';
 import type { CallMeter, Measurements, SloQuestion } from '../../../runtime/slo/index.js';
 import type { Scrape } from '../../../runtime/telemetry/index.js';
-import {
-  type ArchiveBinding,
-  caveatsOf,
-  type Health,
-  judge,
-  type RecoveryReport,
-  type ShardComparison,
-  type SnapshotPins,
-  type StoreStatus,
+import type {
+  ArchiveBinding,
+  Health,
+  RecoveryReport,
+  ShardComparison,
+  StoreStatus,
 } from '../../../store/contract/index.js';
 import { type Backend, inWords, type Metrics } from '../../../store/core/index.js';
+import { caveatsOf, judge } from '../../../store/health/index.js';
+import type { SnapshotPins } from '../../../store/scans/index.js';
 import { type ShardReplica, tooWideFor } from '../../replica/index.js';
 import { RoutedStore } from '../../router/index.js';
 import { placedShards } from '../observe/health-watch.js';

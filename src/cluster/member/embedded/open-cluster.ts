@@ -15,13 +15,14 @@ import {
   type Timers,
 } from '../../../runtime/io/index.js';
 import { identityBytes } from '../../../storage/wal/index.js';
-import { ArchiveBinding, createPins, type RecoveryReport } from '../../../store/contract/index.js';
+import { ArchiveBinding, type RecoveryReport } from '../../../store/contract/index.js';
 import {
   type Backend,
   type ClusterBackends,
   checkFolderAt,
   damageText,
 } from '../../../store/core/index.js';
+import { createPins } from '../../../store/scans/index.js';
 import { type NodeMachine, nodeTelemetry, observeNodes, portsOf } from '../../replica/index.js';
 import { initialManifest } from '../stopped/cluster-folder.js';
 import type { StartFinding } from '../stopped/findings.js';

@@ -13,7 +13,7 @@ import {
   type TopologyUpdate,
 } from '../../../protocols/metadata/index.js';
 import { ThemisError } from '../../../runtime/base/index.js';
-import { groupName, withoutNode } from '../../../store/contract/index.js';
+import { groupName, withoutNode } from '../../../store/health/index.js';
 import { withSpareFor } from './spares.js';
 
 export interface NodeNeed {

@@ -6,12 +6,8 @@ import { assert } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { EventRecorder } from '../../../runtime/events/index.js';
 import { type TimerHandle, type Timers, within } from '../../../runtime/io/index.js';
-import {
-  type Health,
-  judge,
-  type NodeReport,
-  type PlacedShard,
-} from '../../../store/contract/index.js';
+import type { Health, NodeReport, PlacedShard } from '../../../store/contract/index.js';
+import { judge } from '../../../store/health/index.js';
 
 export interface HealthWatchDeps {
   readonly timers: Timers;

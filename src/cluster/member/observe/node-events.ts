@@ -2,7 +2,7 @@
 
 import type { NodeMembership, NodeRecord, NodeState } from '../../../protocols/metadata/index.js';
 import type { EventRecorder } from '../../../runtime/events/index.js';
-import { groupName } from '../../../store/contract/index.js';
+import { groupName } from '../../../store/health/index.js';
 import { type LossCause, lossTexts, type ReplicaSummary } from '../../replica/index.js';
 
 const stateTexts: Readonly<Record<NodeState, string>> = {

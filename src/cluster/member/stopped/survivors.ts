@@ -9,7 +9,8 @@ import {
 import { assert, must, ThemisError, type Undo } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { holdProcess, nodeTimers } from '../../../runtime/io/index.js';
-import { groupName, type ShardService } from '../../../store/contract/index.js';
+import type { ShardService } from '../../../store/contract/index.js';
+import { groupName } from '../../../store/health/index.js';
 import {
   compareReplicas,
   findFork,

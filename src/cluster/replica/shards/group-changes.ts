@@ -4,10 +4,10 @@
  */
 
 import type { GroupReplica } from '../../../protocols/consensus/index.js';
+import type { KeyRange } from '../../../runtime/base/index.js';
 import { ThemisError } from '../../../runtime/base/index.js';
-import type { KeyRange } from '../../../storage/state/index.js';
-import { type ChangePage, ChangePageBuilder, changesGone } from '../../../store/contract/index.js';
 import { addEntries, type JournalQuery } from '../../../store/core/index.js';
+import { type ChangePage, ChangePageBuilder, changesGone } from '../../../store/watch/index.js';
 
 export type ReadJournalChanges = (
   query: Omit<JournalQuery, 'log' | 'stream'>,

@@ -5,10 +5,10 @@
  */
 
 import { nameOf } from '../../../protocols/transaction/index.js';
+import type { KeyRange } from '../../../runtime/base/index.js';
 import { ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { RunDeadline, type Timers } from '../../../runtime/io/index.js';
-import type { KeyRange } from '../../../storage/state/index.js';
 import { notLeader } from '../../../store/contract/index.js';
 import type { Committer, Store } from '../../../store/core/index.js';
 import type { ShardLog } from './shard-log.js';

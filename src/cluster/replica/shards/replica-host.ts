@@ -28,8 +28,8 @@ import {
 } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
-import { groupName } from '../../../store/contract/index.js';
 import { type Backend, firstRecord, stateDirectory } from '../../../store/core/index.js';
+import { groupName } from '../../../store/health/index.js';
 import type { ClusterValues } from '../values/cluster-values.js';
 import type { GroupListener } from './hosted-replica.js';
 import { RangeDigests } from './range-digests.js';

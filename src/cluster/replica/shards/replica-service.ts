@@ -7,6 +7,7 @@ import {
   spanOf,
   type TransactionShard,
 } from '../../../protocols/transaction/index.js';
+import type { KeyRange } from '../../../runtime/base/index.js';
 import { compareBytes, isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import {
@@ -22,18 +23,13 @@ import {
   isUserRead,
   isUserScan,
   isUserWrite,
-  type KeyRange,
   omittedValues,
   readBy,
   type StoreCursor,
   transactionKeysStart,
 } from '../../../storage/state/index.js';
 import {
-  type ChangeFeed,
-  type ChangePage,
-  ChangePageBuilder,
   committing,
-  HoldingCursor,
   nothingRepaired,
   notLeader,
   type OpenedRange,
@@ -55,6 +51,8 @@ import {
   type WriteSessionPosition,
 } from '../../../store/contract/index.js';
 import { recordedClear, type Store } from '../../../store/core/index.js';
+import { HoldingCursor } from '../../../store/scans/index.js';
+import { type ChangeFeed, type ChangePage, ChangePageBuilder } from '../../../store/watch/index.js';
 import { ReplicaCommits } from './replica-commits.js';
 import type { ReplicaHost } from './replica-host.js';
 import type { ShardReplica } from './shard-replica.js';

@@ -2,12 +2,9 @@
  * Opens the state of a replica with the opener and the state thread of a plain store. The thread
  * applies the shard's ring; the main loop reads through a handle of its own.
  */
-import {
-  hasLinkedAside,
-  type KeyValueStore,
-  LiveSnapshots,
-  StateControl,
-} from '../../../storage/state/index.js';
+
+import { type KeyValueStore, LiveSnapshots, StateControl } from '../../../storage/state/index.js';
+import { hasLinkedAside } from '../../../storage/tables/index.js';
 import {
   type Backend,
   type ComputeTarget,

@@ -24,7 +24,6 @@ import {
   commandOperations,
   indexLapsed,
   isExpiryCommand,
-  isStateBroken,
   isUpkeepKey,
   nextOperation,
   operationKind,
@@ -36,14 +35,12 @@ import {
   type StoreCursor,
   VersionedReader,
 } from '../../../storage/state/index.js';
+import { isStateBroken } from '../../../storage/tables/index.js';
 import { spaceLevels } from '../../../storage/wal/index.js';
 import {
   ArchiveBinding,
   notLeader,
   type SessionWrite,
-  SnapshotPins,
-  ValueWriter,
-  type WriteOperation,
   type WriteSessionPosition,
 } from '../../../store/contract/index.js';
 import {
@@ -65,6 +62,9 @@ import {
   Store,
   stateDirectory,
 } from '../../../store/core/index.js';
+import { SnapshotPins } from '../../../store/scans/index.js';
+import { ValueWriter } from '../../../store/values/index.js';
+import type { WriteOperation } from '../../../store/writes/index.js';
 import type { ClusterValues } from '../values/cluster-values.js';
 import { ShardValues } from '../values/shard-values.js';
 import type { ValueRepair } from '../values/value-repair.js';

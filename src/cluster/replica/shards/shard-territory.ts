@@ -16,8 +16,9 @@ import {
   transactionKeysStart,
   type VersionedReader,
 } from '../../../storage/state/index.js';
-import { inFittingBatches, notLeader, type SlotPage } from '../../../store/contract/index.js';
+import { notLeader, type SlotPage } from '../../../store/contract/index.js';
 import type { Backend, Committer, Store } from '../../../store/core/index.js';
+import { inFittingBatches } from '../../../store/writes/index.js';
 import type { ReplicaState } from './replica-state.js';
 import type { ShardLog } from './shard-log.js';
 import { Territory } from './territory.js';

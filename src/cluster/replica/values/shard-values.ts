@@ -11,16 +11,14 @@ import {
   stripeCount,
 } from '../../../storage/blob/index.js';
 import { type BlobReference, blobOf } from '../../../storage/state/index.js';
+import { type BlobSource, lostBeforeWrite, type ValueStat } from '../../../store/contract/index.js';
 import {
   type BlobSink,
-  type BlobSource,
-  lostBeforeWrite,
   noDevices,
   orInline,
-  type ValueStat,
-  type WriteOperation,
   type WrittenValue,
-} from '../../../store/contract/index.js';
+} from '../../../store/values/index.js';
+import type { WriteOperation } from '../../../store/writes/index.js';
 import { ValueRepair, type ValueRepairDeps } from './value-repair.js';
 
 export class ShardValues implements BlobSource, BlobSink {

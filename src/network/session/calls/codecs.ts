@@ -7,6 +7,7 @@ import {
   type TrackedPoint,
   type TransactionOperation,
 } from '../../../protocols/transaction/index.js';
+import type { KeyRange } from '../../../runtime/base/index.js';
 import { ThemisError } from '../../../runtime/base/index.js';
 import {
   allOf,
@@ -29,18 +30,13 @@ import type { ByteRange } from '../../../storage/blob/index.js';
 import {
   asInternal,
   BlobReference,
-  type KeyRange,
   type MaybeInternal,
   type StoreEntry,
 } from '../../../storage/state/index.js';
 import {
-  type ChangePage,
-  type FeedPosition,
-  type FollowedPage,
   type KeyTotals,
   type OpenedRange,
   type OpenedRanges,
-  PageCommands,
   type RangeRequest,
   type RangesRequest,
   type ReadPoint,
@@ -48,9 +44,15 @@ import {
   repairSteps,
   type ShardCut,
   type SlotPage,
-  type SpanEdit,
-  type WriteOperation,
 } from '../../../store/contract/index.js';
+import {
+  type ChangePage,
+  type FeedPosition,
+  type FollowedPage,
+  PageCommands,
+  type SpanEdit,
+} from '../../../store/watch/index.js';
+import type { WriteOperation } from '../../../store/writes/index.js';
 import { type AnswerCodec, answerOf, orDone } from '../../frames/index.js';
 
 export function malformed(message: string): ThemisError {

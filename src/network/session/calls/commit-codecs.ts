@@ -1,4 +1,6 @@
 /** Arguments and answers of transactions as bytes. */
+
+import type { TrackedValues } from '../../../protocols/transaction/index.js';
 import {
   type CommandOperation,
   type CommitRequest,
@@ -30,11 +32,7 @@ import {
   varint,
   varintOrNull,
 } from '../../../runtime/codec/index.js';
-import type {
-  CommitOutcome,
-  TrackedValues,
-  TransactionCommit,
-} from '../../../store/contract/index.js';
+import type { CommitOutcome, TransactionCommit } from '../../../store/contract/index.js';
 import { type AnswerCodec, answerOf, orDone, readError, writeError } from '../../frames/index.js';
 import {
   expiry,

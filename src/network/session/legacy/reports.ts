@@ -1,6 +1,7 @@
 /** Health and measurements of a process of an earlier feature level. */
 import { codeOf, ThemisError } from '../../../runtime/base/index.js';
-import { type Health, judge } from '../../../store/contract/index.js';
+import type { Health } from '../../../store/contract/index.js';
+import { judge } from '../../../store/health/index.js';
 
 /** At level 0 a store sends only its verdict, findings, devices and shards; at 1, no causes. */
 export function completeHealth(health: Health): Health {

@@ -1,7 +1,7 @@
 /** Watches at a node, or at the process of a store, that lacks `nextChanges`. */
 import { rangeOf } from '../../../protocols/transaction/index.js';
+import type { KeyRange } from '../../../runtime/base/index.js';
 import { isThemisError } from '../../../runtime/base/index.js';
-import type { KeyRange } from '../../../storage/state/index.js';
 import {
   type ChangeFeed,
   type ChangeFollower,
@@ -10,7 +10,7 @@ import {
   type FollowedPage,
   type SpanEdit,
   SpanIndex,
-} from '../../../store/contract/index.js';
+} from '../../../store/watch/index.js';
 import type { Caller } from '../../frames/index.js';
 import { closeResource, methods } from '../calls/table.js';
 

@@ -2,9 +2,10 @@
  * Keys as latin1 strings (names), and spans of them. Names sort like the bytes and work as keys of
  * maps and sets.
  */
+
+import type { KeyRange } from '../../../runtime/base/index.js';
 import { bufferOf, lowerBound } from '../../../runtime/base/index.js';
 import { type Codec, fields, orNull } from '../../../runtime/codec/index.js';
-import type { KeyRange } from '../../../storage/state/index.js';
 
 /** All keys from `low` to `high`, both included; a null `high` is unbounded. */
 export interface KeySpan {

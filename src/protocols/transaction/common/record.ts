@@ -19,6 +19,8 @@
  * varints. Keys and lists of them are prefixed with their lengths; the operations are those of a
  * command. Once its operations are applied, `committed` is rewritten without them.
  */
+
+import type { KeyRange } from '../../../runtime/base/index.js';
 import { bufferOf, smallBytes, ThemisError } from '../../../runtime/base/index.js';
 import {
   BodyWriter,
@@ -30,7 +32,7 @@ import {
   varint,
 } from '../../../runtime/codec/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import { type KeyRange, transactionKeysStart } from '../../../storage/state/index.js';
+import { transactionKeysStart } from '../../../storage/state/index.js';
 import {
   type CommandOperation,
   commandBytesOf,

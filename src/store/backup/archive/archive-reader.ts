@@ -1,4 +1,6 @@
 /** An archive as restores and commands read it. */
+
+import type { KeyRange } from '../../../runtime/base/index.js';
 import { isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
 import { archiveLocationOf, limits } from '../../../runtime/config/index.js';
 import {
@@ -8,7 +10,6 @@ import {
   spooledObjects,
   systemRandom,
 } from '../../../runtime/io/index.js';
-import type { KeyRange } from '../../../storage/state/index.js';
 import type { BeforeFinish, RestoreSource } from '../restore-source.js';
 import { ArchiveObjects, accessTo, noArchive, readSecret } from './archive-objects.js';
 import { listNotes } from './large-values.js';

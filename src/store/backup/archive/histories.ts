@@ -24,7 +24,7 @@ import {
   type StoreEntry,
   userRange,
 } from '../../../storage/state/index.js';
-import type { WatchedLogs } from '../../contract/index.js';
+import type { WatchedLogs } from '../../watch/index.js';
 import {
   type HistoryPoint,
   haveSameCommands,

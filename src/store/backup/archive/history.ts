@@ -14,7 +14,7 @@ import {
   operationHeaderBytes,
   operationKeyBytes,
 } from '../../../storage/state/index.js';
-import type { ChangePage } from '../../contract/index.js';
+import type { ChangePage } from '../../watch/index.js';
 
 /** CRC32C and CRC32. Either alone is blind to a value that ends with its own CRC of that kind. */
 type ChainedSums = readonly [number, number];

@@ -1,14 +1,10 @@
 /** The state of a store at one moment of its archive: a base, and the log after it. */
 
 import { type CommandOperation, isInRange, nameOf } from '../../../protocols/transaction/index.js';
+import type { KeyRange } from '../../../runtime/base/index.js';
 import { assert, bufferOf, isThemisError, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import {
-  BlobReference,
-  type KeyRange,
-  type StoreCursor,
-  type StoreEntry,
-} from '../../../storage/state/index.js';
+import { BlobReference, type StoreCursor, type StoreEntry } from '../../../storage/state/index.js';
 import type { RestoreSource } from '../restore-source.js';
 import { type ArchiveObjects, archiveCorrupt, newBaseAdvice } from './archive-objects.js';
 import { type BaseDescriptor, causeOfFailure, readBase } from './bases.js';

@@ -11,12 +11,12 @@ import {
   readCommand,
   writeCommand,
 } from '../../../protocols/transaction/index.js';
+import type { KeyRange } from '../../../runtime/base/index.js';
 import { compareBytes } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import {
   commandHeaderBytes,
   commandOperations,
-  type KeyRange,
   nextOperation,
 } from '../../../storage/state/index.js';
 import { type ArchiveObjects, archiveCorrupt } from './archive-objects.js';

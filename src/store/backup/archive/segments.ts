@@ -7,7 +7,7 @@
  *   offset  size  field
  *        0     4  headerBytes  little-endian
  *        4        header       JSON: ArchiveHeader
- *                 commands     as in a store's log (state/command.ts), one after another
+ *                 commands     as in a store's log (state/records/command.ts), one after another
  *
  * The store's state at a *moment* is a base with all commands up to the moment's end applied.
  * A *chain* is a run of segments without lost changes between them. 0.1.0c writes none of the

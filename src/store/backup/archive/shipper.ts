@@ -18,7 +18,7 @@ import {
   operationKind,
   operationKinds,
 } from '../../../storage/state/index.js';
-import type { WatchedLogs } from '../../contract/index.js';
+import type { WatchedLogs } from '../../watch/index.js';
 import { type ArchiveObjects, archiveAway } from './archive-objects.js';
 import type { StoreHistories } from './histories.js';
 import { changesData, type HistoryPoint, originPoint } from './history.js';

@@ -9,6 +9,7 @@ import {
   nameOf,
   readCommand,
 } from '../../../protocols/transaction/index.js';
+import type { KeyRange } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import {
   makeTemporaryFolder,
@@ -16,7 +17,7 @@ import {
   removeFolder,
   systemFailure,
 } from '../../../runtime/io/index.js';
-import { belongsToData, type KeyRange, lapsedCount } from '../../../storage/state/index.js';
+import { belongsToData, lapsedCount } from '../../../storage/state/index.js';
 import { ArchiveObjects } from './archive-objects.js';
 import { commandsIn, mergedRuns, type Run, readRun, type StoredRun, writeRun } from './runs.js';
 

@@ -11,15 +11,13 @@ import {
   type StoreEntry,
   versionFloorKey,
 } from '../../../storage/state/index.js';
+import { type PublicStore, refuseHalfRestored, unfinishedRestore } from '../../contract/index.js';
 import {
   type ChangeFeed,
   type ChangePage,
   ChangePageBuilder,
-  type PublicStore,
-  refuseHalfRestored,
-  unfinishedRestore,
   type WatchedLogs,
-} from '../../contract/index.js';
+} from '../../watch/index.js';
 import { EntryReader } from '../entry-reader.js';
 import { dataRange } from '../restore-source.js';
 import type { LogHistory } from './history.js';

@@ -16,7 +16,7 @@ import {
   type TableDeps,
   type TableGroup,
   tablesIn,
-} from '../../../storage/state/index.js';
+} from '../../../storage/tables/index.js';
 import { logDirectory, segmentSequence } from '../../../storage/wal/index.js';
 import { findSnapshots, type SnapshotOwner } from './snapshot-tasks.js';
 

@@ -33,7 +33,7 @@ import {
   tableName,
   tablesIn,
   writeStateNote,
-} from '../../../storage/state/index.js';
+} from '../../../storage/tables/index.js';
 import { checkSegment, verifySnapshot } from '../../../storage/wal/index.js';
 import {
   type AuditPlan,

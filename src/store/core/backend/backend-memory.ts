@@ -31,7 +31,8 @@ import {
   deviceTaskDeps,
   runDeviceTaskOn,
 } from '../../../storage/device/index.js';
-import type { BlobReference, CheckedState, KeyValueStores } from '../../../storage/state/index.js';
+import type { BlobReference, KeyValueStores } from '../../../storage/state/index.js';
+import type { CheckedState } from '../../../storage/tables/index.js';
 import { Log, LogInlineDriver, logControlWords } from '../../../storage/wal/index.js';
 import type { Backend, RenewState, StateMemory } from './backend.js';
 import { type ComputeTaskDeps, type ComputeTasks, runTask } from './compute-tasks.js';

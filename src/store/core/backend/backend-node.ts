@@ -36,7 +36,8 @@ import {
   workerUrls,
 } from '../../../runtime/pool/index.js';
 import { type DeviceThreads, SharedDeviceThreads } from '../../../storage/device/index.js';
-import { classicLevel, openLevelStore, tableFiles } from '../../../storage/state/index.js';
+import { classicLevel, openLevelStore } from '../../../storage/state/index.js';
+import { tableFiles } from '../../../storage/tables/index.js';
 import { createPreparationPool, logDirectory } from '../../../storage/wal/index.js';
 import type { Backend, StateMemory } from './backend.js';
 import { EventLoopDelay, monitorEventLoop } from './event-loop-delay.js';

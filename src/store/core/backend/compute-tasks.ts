@@ -9,15 +9,17 @@ import { loadFileSystem } from '../../../runtime/kernel/index.js';
 import { type Outcome, outcomeOf } from '../../../runtime/pool/index.js';
 import { type BlobMessage, isBlobMessage, runBlobTask } from '../../../storage/blob/index.js';
 import {
-  type CheckedState,
-  type CompactionStep,
-  checkState,
   type DigestQuery,
   type KeyOperation,
   type KeyValueStores,
   levelStores,
-  nextCompactionStep,
   type RangeDigest,
+} from '../../../storage/state/index.js';
+import {
+  type CheckedState,
+  type CompactionStep,
+  checkState,
+  nextCompactionStep,
   type ReopenSpace,
   removeUnusedTables,
   reopenSpace,
@@ -25,9 +27,9 @@ import {
   type TableDeps,
   type TableLosses,
   tableDeps,
-} from '../../../storage/state/index.js';
+} from '../../../storage/tables/index.js';
 import { adoptSnapshot, type Identity } from '../../../storage/wal/index.js';
-import { type PackedPage, packPage } from '../../contract/index.js';
+import { type PackedPage, packPage } from '../../watch/index.js';
 import { type AuditedStep, type AuditStep, auditStep } from './audit-step.js';
 import {
   readCorruptionMarker,

@@ -14,7 +14,7 @@ import {
   readRecord,
 } from '../../../protocols/consensus/index.js';
 import type { LogRecord } from '../../../storage/wal/index.js';
-import { type ChangePage, ChangePageBuilder, changesGone } from '../../contract/index.js';
+import { type ChangePage, ChangePageBuilder, changesGone } from '../../watch/index.js';
 import {
   type ChangeQuery,
   firstIndexIn,

@@ -3,15 +3,15 @@
  * opens the files for each call, so an idle watch holds no file and pins no segment.
  */
 
+import type { KeyRange } from '../../../runtime/base/index.js';
 import { isThemisError } from '../../../runtime/base/index.js';
-import type { KeyRange } from '../../../storage/state/index.js';
 import {
   historySequence,
   LogReader,
   type LogRecord,
   segmentSequence,
 } from '../../../storage/wal/index.js';
-import { type ChangePage, ChangePageBuilder, changesGone } from '../../contract/index.js';
+import { type ChangePage, ChangePageBuilder, changesGone } from '../../watch/index.js';
 import type { LogFiles } from './log-service.js';
 import type { LogLocation } from './state-reader.js';
 

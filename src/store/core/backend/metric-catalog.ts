@@ -17,13 +17,9 @@ import {
 } from '../../../runtime/telemetry/index.js';
 import { defineRepairMetrics, shardId } from '../../../storage/blob/index.js';
 import type { ReadCacheMeter } from '../../../storage/state/index.js';
-import {
-  type Health,
-  type LeaseKind,
-  pinKinds,
-  type SnapshotPins,
-  verdictCodes,
-} from '../../contract/index.js';
+import type { Health } from '../../contract/index.js';
+import { verdictCodes } from '../../health/index.js';
+import { type LeaseKind, pinKinds, type SnapshotPins } from '../../scans/index.js';
 
 /** The values of the label `operation`. */
 export const operationKinds = [

@@ -13,15 +13,14 @@ import {
   symbolicLinks,
 } from '../../../runtime/io/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
+import { asidePath, levelStores } from '../../../storage/state/index.js';
 import {
-  asidePath,
   checkState,
-  levelStores,
   restoreLinked,
   salvageTables,
   tableDeps,
   verifyTables,
-} from '../../../storage/state/index.js';
+} from '../../../storage/tables/index.js';
 import type { RepairableStores } from './backend-memory.js';
 import { findState } from './state-copy.js';
 import { stateDirectory } from './state-service.js';

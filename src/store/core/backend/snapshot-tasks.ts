@@ -9,12 +9,17 @@ import { codeOf, messageOf, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { hardLinks, unlessRefused } from '../../../runtime/io/index.js';
 import {
-  bytesOfTables,
   type DigestQuery,
   digestRange,
-  hasSoundParity,
   type KeyValueStore,
   type KeyValueStores,
+  type WrittenSnapshot,
+  writeLinkedSnapshot,
+  writeStateSnapshot,
+} from '../../../storage/state/index.js';
+import {
+  bytesOfTables,
+  hasSoundParity,
   type LinkedSnapshot,
   linkedCorrupt,
   linkedPaths,
@@ -24,10 +29,7 @@ import {
   removeLinked,
   type TableDeps,
   tablesIn,
-  type WrittenSnapshot,
-  writeLinkedSnapshot,
-  writeStateSnapshot,
-} from '../../../storage/state/index.js';
+} from '../../../storage/tables/index.js';
 import {
   type Identity,
   listSnapshots,

@@ -6,12 +6,8 @@
 import { assert, isThemisError, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { holdProcess, isTransient, queueMicrotask } from '../../../runtime/io/index.js';
-import {
-  type BlobReference,
-  isStateBroken,
-  type LiveSnapshots,
-  type StateControl,
-} from '../../../storage/state/index.js';
+import type { BlobReference, LiveSnapshots, StateControl } from '../../../storage/state/index.js';
+import { isStateBroken } from '../../../storage/tables/index.js';
 import { unitBytes, unitsBetween } from '../../../storage/wal/index.js';
 
 export interface StateListener {

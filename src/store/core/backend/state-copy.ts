@@ -5,7 +5,7 @@
 import { codeOf } from '../../../runtime/base/index.js';
 import { copyFolder, type FileSystem, removeFolder } from '../../../runtime/io/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
-import { removeUnusedTables } from '../../../storage/state/index.js';
+import { removeUnusedTables } from '../../../storage/tables/index.js';
 import { stateDirectory } from './state-service.js';
 
 const movedName = /^state\.(\d+)$/;

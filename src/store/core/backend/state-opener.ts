@@ -6,7 +6,8 @@
  * that is replaced is examined and rebuilt without that handle.
  */
 import { isThemisError, ThemisError } from '../../../runtime/base/index.js';
-import type { CheckedState, KeyValueStore } from '../../../storage/state/index.js';
+import type { KeyValueStore } from '../../../storage/state/index.js';
+import type { CheckedState } from '../../../storage/tables/index.js';
 import { missingText } from '../../../storage/wal/index.js';
 import type { Backend } from './backend.js';
 import type { ComputeTarget } from './compute-tasks.js';

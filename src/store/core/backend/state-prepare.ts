@@ -7,17 +7,12 @@
  */
 import { isThemisError, ThemisError } from '../../../runtime/base/index.js';
 import {
-  allSound,
   asidePath,
   buildState,
   certainRecords,
-  type DamagedKeyRange,
-  decideRepair,
   examineState,
   expiringStateFormat,
-  type FileCondition,
   holdsKey,
-  isDeviceError,
   losesKeys,
   losesMost,
   metaKey,
@@ -25,15 +20,22 @@ import {
   type RebuildSource,
   rangeDamaged,
   rangesText,
-  readLinked,
   readStateMeta,
   type StateFolderDeps,
   type StateMeta,
-  type StorePart,
-  tablesNamedIn,
   type UnusableState,
   writeStateMeta,
 } from '../../../storage/state/index.js';
+import {
+  allSound,
+  type DamagedKeyRange,
+  decideRepair,
+  type FileCondition,
+  isDeviceError,
+  readLinked,
+  type StorePart,
+  tablesNamedIn,
+} from '../../../storage/tables/index.js';
 import { type Identity, openSnapshot, setSnapshotAside } from '../../../storage/wal/index.js';
 import { removeCorruptionMarker } from './corruption-marker.js';
 import type { LogStart } from './log-service.js';

@@ -6,6 +6,8 @@
  * Asynchronous reads do that in a compute thread; `getSync` blocks the caller, as it does for
  * LevelDB's files.
  */
+
+import type { KeyRange } from '../../../runtime/base/index.js';
 import { bufferOf } from '../../../runtime/base/index.js';
 import {
   Backlog,
@@ -15,7 +17,6 @@ import {
   far,
   type HasExpired,
   type KeyOperation,
-  type KeyRange,
   operationOn,
   type PendingIndex,
   type StoreCursor,

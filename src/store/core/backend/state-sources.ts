@@ -1,7 +1,7 @@
 /** The sources from which a state may be rebuilt, and whether the log continues each of them. */
 import { codeOf, isThemisError, type ThemisError } from '../../../runtime/base/index.js';
 import { alignedBytes, systemFailure, unchangedFiles } from '../../../runtime/io/index.js';
-import { type FileCondition, isDeviceError, readLinked } from '../../../storage/state/index.js';
+import { type FileCondition, isDeviceError, readLinked } from '../../../storage/tables/index.js';
 import { missingText, openSnapshot } from '../../../storage/wal/index.js';
 import { commandStream, examineLog, isNeeded, type LogStart, stagingBytes } from './log-service.js';
 import type { SnapshotFolderDeps, SnapshotOwner, StoredSnapshot } from './snapshot-tasks.js';

@@ -6,9 +6,10 @@ import {
   storeOf,
   type Themis,
 } from '../../../api/database/index.js';
+import type { KeyRange } from '../../../runtime/base/index.js';
 import { ThemisError, untilAborted } from '../../../runtime/base/index.js';
 import { isUrl } from '../../../runtime/config/index.js';
-import { type KeyRange, userRange } from '../../../storage/state/index.js';
+import { userRange } from '../../../storage/state/index.js';
 import {
   type BackupReport,
   descriptorName,

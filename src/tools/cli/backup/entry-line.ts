@@ -13,7 +13,7 @@
 import { isUtf8 } from 'node:buffer';
 import { bufferOf, messageOf, must, ThemisError } from '../../../runtime/base/index.js';
 import { checkUserKey } from '../../../storage/state/index.js';
-import { checkKey, isTime } from '../../../store/contract/index.js';
+import { checkKey, isTime } from '../../../store/writes/index.js';
 import { memberText } from './json-member.js';
 
 export const exportHeader = { themis: 'export', format: 1 };

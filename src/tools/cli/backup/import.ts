@@ -4,7 +4,7 @@ import { storeOf, type Themis } from '../../../api/database/index.js';
 import { isThemisError, KiB, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { type OutageDeps, repeated } from '../../../store/backup/index.js';
-import { inFittingBatches } from '../../../store/contract/index.js';
+import { inFittingBatches } from '../../../store/writes/index.js';
 import type { Answer, CommandContext } from '../common/command.js';
 import { fileSource, stdinSource } from '../common/value-source.js';
 import { asBytes, throwIfAborted, withStore } from '../common/with-store.js';

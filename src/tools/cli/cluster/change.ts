@@ -1,6 +1,6 @@
 /** The commands that change nodes, shards or replicas. The nodes carry them out. */
 import { isThemisError, ThemisError } from '../../../runtime/base/index.js';
-import { judge } from '../../../store/contract/index.js';
+import { judge } from '../../../store/health/index.js';
 import type { Answer, CommandContext } from '../common/command.js';
 import { changeCluster, drainNode, fenceNode, readReport } from './read.js';
 

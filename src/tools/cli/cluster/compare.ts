@@ -1,7 +1,8 @@
 /** themis shard compare: has the replicas compared, and names the keys that differ. */
 import { storeOf } from '../../../api/database/index.js';
 import { ThemisError, untilAborted } from '../../../runtime/base/index.js';
-import { differenceText, type ShardComparison } from '../../../store/contract/index.js';
+import type { ShardComparison } from '../../../store/contract/index.js';
+import { differenceText } from '../../../store/health/index.js';
 import type { Answer, CommandContext } from '../common/command.js';
 import { encodeBytes } from '../common/encoding.js';
 import { exitCodes } from '../common/exit-codes.js';

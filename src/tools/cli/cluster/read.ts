@@ -24,12 +24,12 @@ import {
 } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { backgroundFilesOver, pause } from '../../../runtime/io/index.js';
-import {
-  type ClusterReport,
-  judge,
-  type ReportedNode,
-  type ShardComparison,
+import type {
+  ClusterReport,
+  ReportedNode,
+  ShardComparison,
 } from '../../../store/contract/index.js';
+import { judge } from '../../../store/health/index.js';
 import { certificatesOf } from '../common/certificates-of.js';
 import type { CommandContext } from '../common/command.js';
 import { endpointsOf, throwIfAborted } from '../common/with-store.js';

@@ -1,12 +1,12 @@
 /** themis cluster status: one sentence, then nodes and shards. themis shard list: shards only. */
 import { replicasWantedIn } from '../../../protocols/metadata/index.js';
-import {
-  type ClusterReport,
-  type GroupHealth,
-  type Health,
-  judge,
-  type NodeReport,
+import type {
+  ClusterReport,
+  GroupHealth,
+  Health,
+  NodeReport,
 } from '../../../store/contract/index.js';
+import { judge } from '../../../store/health/index.js';
 import type { Answer, CommandContext } from '../common/command.js';
 import { exitCodes } from '../common/exit-codes.js';
 import { readReport } from './read.js';

@@ -7,7 +7,7 @@ import type { Themis } from '../../../api/database/index.js';
 import { inLanes, must, ThemisError } from '../../../runtime/base/index.js';
 import { type FileSystem, type RandomStream, withFile } from '../../../runtime/io/index.js';
 import { portableKernel } from '../../../runtime/kernel/index.js';
-import { tableName, tablesIn } from '../../../storage/state/index.js';
+import { tableName, tablesIn } from '../../../storage/tables/index.js';
 import type { DeviceStatus } from '../../../store/contract/index.js';
 import { throwIfAborted } from '../common/with-store.js';
 import { bytesText, countText, durationText, plural } from '../text/units-text.js';

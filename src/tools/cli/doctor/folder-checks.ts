@@ -26,7 +26,7 @@ import { codeOf, messageOf, must } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { alignedBytes, type FileSystem, unchangedFiles } from '../../../runtime/io/index.js';
 import { type LoadedKernel, loadKernel } from '../../../runtime/kernel/index.js';
-import { auditLevelDb } from '../../../storage/state/index.js';
+import { auditLevelDb } from '../../../storage/tables/index.js';
 import {
   type Identity,
   type LogIdentity,

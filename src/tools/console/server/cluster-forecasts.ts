@@ -1,11 +1,7 @@
 /** The consequences of actions on nodes and shards, from the cluster's health. Pure. */
 import { replicasWantedIn } from '../../../protocols/metadata/index.js';
-import {
-  type GroupHealth,
-  type Health,
-  type NodeHealth,
-  withoutNode,
-} from '../../../store/contract/index.js';
+import type { GroupHealth, Health, NodeHealth } from '../../../store/contract/index.js';
+import { withoutNode } from '../../../store/health/index.js';
 import type { ActionForecast, NodeAction, ShardAction } from '../model.js';
 import { counted, numbered } from '../phrases.js';
 

@@ -7,7 +7,7 @@ import { runInNewContext } from 'node:vm';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { openMemory } from '../../../../src/index.js';
-import { inMemoryOnly } from '../../../../src/store/contract/index.js';
+import { inMemoryOnly } from '../../../../src/store/health/index.js';
 import { KiB, MiB, refused, until, wrong } from '../../../promises/trial.js';
 
 test('it touches no file, starts no thread, loads no addon, and keeps no process alive', () => {

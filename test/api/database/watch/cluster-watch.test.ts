@@ -8,7 +8,7 @@ import { slotOf } from '../../../../src/protocols/metadata/index.js';
 import { codeOf, Deferred, MiB, must } from '../../../../src/runtime/base/index.js';
 import { holdProcess } from '../../../../src/runtime/io/index.js';
 import { loadKernel } from '../../../../src/runtime/kernel/index.js';
-import type { ChangeStream } from '../../../../src/store/contract/index.js';
+import type { ChangeStream } from '../../../../src/store/watch/index.js';
 import { transferLeader } from '../../../cluster/member/embedded/transfer-leader.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../cluster-world.js';
 

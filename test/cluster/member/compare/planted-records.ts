@@ -1,8 +1,11 @@
 /** Changes a replica's state behind its back, so that every checksum stays valid. */
 import { loadKernel } from '../../../../src/runtime/kernel/index.js';
 import type { KeyValueStore } from '../../../../src/storage/state/index.js';
-import { toStoredKey } from '../../../../src/storage/state/state-key.js';
-import { encodeCurrent, recordVersion } from '../../../../src/storage/state/state-record.js';
+import { toStoredKey } from '../../../../src/storage/state/records/state-key.js';
+import {
+  encodeCurrent,
+  recordVersion,
+} from '../../../../src/storage/state/records/state-record.js';
 
 const { kernel } = loadKernel();
 

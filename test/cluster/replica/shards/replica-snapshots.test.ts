@@ -7,7 +7,7 @@ import { open } from '../../../../src/index.js';
 import { KiB, must } from '../../../../src/runtime/base/index.js';
 import { holdProcess } from '../../../../src/runtime/io/index.js';
 import type { KeyValueStore } from '../../../../src/storage/state/index.js';
-import { toStoredKey } from '../../../../src/storage/state/state-key.js';
+import { toStoredKey } from '../../../../src/storage/state/records/state-key.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../api/database/cluster-world.js';
 import { MemoryFileSystem, MemoryStores } from '../../../doubles/index.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';

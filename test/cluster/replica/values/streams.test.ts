@@ -6,7 +6,7 @@ import type { ClusterStore } from '../../../../src/cluster/member/embedded/clust
 import type { RoutedStore } from '../../../../src/cluster/router/routed-store.js';
 import { codeOf, MiB, must } from '../../../../src/runtime/base/index.js';
 import { holdProcess, seededRandom } from '../../../../src/runtime/io/index.js';
-import { StreamSource } from '../../../../src/store/contract/stream-source.js';
+import { StreamSource } from '../../../../src/store/writes/stream-source.js';
 import { serveCluster } from '../../../api/client/served-cluster.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../api/database/cluster-world.js';
 

@@ -1,7 +1,7 @@
 /** A store over memory twins: what it keeps, what it refuses, that it repeats itself. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { toStoredKey } from '../../../../src/storage/state/state-key.js';
+import { toStoredKey } from '../../../../src/storage/state/records/state-key.js';
 import {
   bytesOf,
   codeOfFailure,

@@ -15,8 +15,8 @@ import {
   writeOperation,
 } from '../../../../src/storage/state/index.js';
 import type { LogWriter } from '../../../../src/storage/wal/index.js';
-import { commitsOf } from '../../../../src/store/contract/index.js';
 import { readJournalChanges } from '../../../../src/store/core/backend/journal-changes.js';
+import { commitsOf } from '../../../../src/store/watch/index.js';
 import type { MemoryFileSystem } from '../../../doubles/index.js';
 import {
   append,

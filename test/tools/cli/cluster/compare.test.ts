@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect, open, startNode } from '../../../../src/index.js';
-import { openLevelStore } from '../../../../src/storage/state/key-value-store-leveldb.js';
+import { openLevelStore } from '../../../../src/storage/state/kv/key-value-store-leveldb.js';
 import { freeAddresses } from '../../../api/server/free-ports.js';
 import { plant } from '../../../cluster/member/compare/planted-records.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';

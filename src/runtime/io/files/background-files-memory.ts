@@ -1,0 +1,39 @@
+/** BackgroundFiles over any FileSystem, for tests and simulations. */
+import { dirname } from 'node:path';
+import { SystemError } from '../system-error.js';
+import type { BackgroundFiles } from './background-files.js';
+import type { FileSystem } from './file-system.js';
+import { readWhole, withFile, writeSmallFile, writeWhole } from './transfer.js';
+
+export function backgroundFilesOver(files: FileSystem): BackgroundFiles {
+  return {
+    async read(path, bytesMax) {
+      if (files.stat(path) === null) return null;
+      return withFile(files, path, { access: 'read' }, (handle) => {
+        const bytes = new Uint8Array(handle.size());
+        if (bytes.length > bytesMax) throw new SystemError('EFBIG', 'read', path);
+        readWhole(handle, bytes, bytes.length, 0);
+        return bytes;
+      });
+    },
+    async append(path, bytes) {
+      const create = files.stat(path) === null;
+      return withFile(files, path, { access: 'read-write', create }, (handle) => {
+        writeWhole(handle, bytes, bytes.length, handle.size());
+        handle.sync();
+        if (create) files.syncDirectory(dirname(path));
+        return handle.size();
+      });
+    },
+    async rename(from, to) {
+      files.rename(from, to);
+    },
+    async replace(path, bytes) {
+      const partial = `${path}.partial`;
+      if (files.stat(partial) !== null) files.unlink(partial);
+      writeSmallFile(files, partial, bytes);
+      files.rename(partial, path);
+      files.syncDirectory(dirname(path));
+    },
+  };
+}

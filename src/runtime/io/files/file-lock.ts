@@ -1,0 +1,102 @@
+/**
+ * Locks on files, for one writer or many readers in all processes and threads of the machine.
+ *
+ * A POSIX record lock, the kind that LevelDB takes, belongs to a process: closing any descriptor of
+ * the file drops it, also one that only read the file. A lock of the *open file description* lasts
+ * until it is released or its process ends, and conflicts with record locks, those of its own
+ * process included. macOS takes one with open(2); Linux has a call that only the addon reaches.
+ *
+ * Descriptors of node:fs are closed in child processes, so a child never keeps a lock.
+ */
+import * as fs from 'node:fs';
+import { constants } from 'node:os';
+import { codeOf } from '../../base/index.js';
+
+/**
+ * Locks or unlocks an open file: fcntl(F_OFD_SETLK). Others may lock it, too, if it was opened for
+ * reading only. 0, or the system's negative error number.
+ */
+export type FileLockCall = (descriptor: number, isLocked: boolean) => number;
+
+export type FileLock =
+  | { readonly kind: 'locked'; readonly release: () => void }
+  /** Another holder has it. */
+  | { readonly kind: 'in-use' }
+  /** This system has no such locks; record locks may work. */
+  | { readonly kind: 'unsupported' }
+  /** The file system refuses, with the system's code: ENOLCK where it has no locks at all. */
+  | { readonly kind: 'refused'; readonly code: string };
+
+/** Private to the owner, like everything in a data folder. */
+const fileMode = 0o600;
+/** O_SHLOCK and O_EXLOCK of macOS, which node:fs does not name. */
+const lockFlags = { read: 0x10, write: 0x20 } as const;
+
+/**
+ * Locks a file: to `write`, for one holder, and creates it when it is missing; to `read`, for any
+ * number of readers. `call` is the addon's, or null without it. Throws the system's error when the
+ * file cannot be opened.
+ */
+export function lockFile(
+  path: string,
+  call: FileLockCall | null,
+  use: 'read' | 'write' = 'write',
+): FileLock {
+  const { O_CREAT, O_RDONLY, O_RDWR } = fs.constants;
+  const flags = use === 'read' ? O_RDONLY : O_RDWR | O_CREAT;
+  if (process.platform === 'darwin') return openLocked(path, flags | lockFlags[use]);
+  return lockOpened(path, flags, call);
+}
+
+function openLocked(path: string, lockingFlags: number): FileLock {
+  try {
+    const flags = lockingFlags | fs.constants.O_NONBLOCK;
+    const descriptor = fs.openSync(path, flags, fileMode);
+    return { kind: 'locked', release: () => fs.closeSync(descriptor) };
+  } catch (error) {
+    if (codeOf(error) === 'EAGAIN') return { kind: 'in-use' };
+    throw error;
+  }
+}
+
+function lockOpened(path: string, flags: number, call: FileLockCall | null): FileLock {
+  const descriptor = fs.openSync(path, flags, fileMode);
+  const status = call?.(descriptor, true);
+  if (call !== null && status === 0) {
+    const release = (): void => {
+      // A fork that has not reached its exec still shares the descriptor.
+      call(descriptor, false);
+      fs.closeSync(descriptor);
+    };
+    return { kind: 'locked', release };
+  }
+  fs.closeSync(descriptor);
+  const { EACCES, EAGAIN, EINVAL } = constants.errno;
+  // Kernels without this call answer EINVAL.
+  const errno = status === undefined ? EINVAL : -status;
+  if (errno === EINVAL) return { kind: 'unsupported' };
+  if (errno === EAGAIN || errno === EACCES) return { kind: 'in-use' };
+  const named = Object.entries(constants.errno).find(([, number]) => number === errno);
+  return { kind: 'refused', code: named?.[0] ?? `errno ${errno}` };
+}
+
+/**
+ * True when this process has a record lock on the file, so that opening and closing it would drop
+ * the lock. Only Linux reports this; elsewhere false.
+ */
+export function isLockedHere(path: string): boolean {
+  const file = fs.statSync(path, { bigint: true, throwIfNoEntry: false });
+  if (file === undefined || process.platform !== 'linux') return false;
+  return fs.readdirSync('/proc/self/fd').some((name) => {
+    try {
+      const { dev, ino } = fs.fstatSync(Number(name), { bigint: true });
+      if (dev !== file.dev || ino !== file.ino) return false;
+      // A descriptor that was inherited has no lock of this process.
+      return /^lock:.*POSIX/m.test(fs.readFileSync(`/proc/self/fdinfo/${name}`, 'latin1'));
+    } catch (error) {
+      // Closed since it was listed, as the descriptor of the listing itself always is.
+      if (codeOf(error) === 'EBADF' || codeOf(error) === 'ENOENT') return false;
+      throw error;
+    }
+  });
+}

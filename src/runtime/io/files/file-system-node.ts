@@ -1,0 +1,196 @@
+/**
+ * The file system of the machine, by node:fs's synchronous calls.
+ *
+ * Buffers may be views over shared memory. `direct` needs a buffer whose address is a multiple
+ * of 4 KiB: that of alignedBytes is, a plain array's is not.
+ */
+
+import * as fs from 'node:fs';
+import { codeOf } from '../../base/index.js';
+import { SystemError } from '../system-error.js';
+import { unlessRefused } from '../system-failure.js';
+import type { FileHandle, FileStat, FileSystem, OpenOptions, Space } from './file-system.js';
+import { type QuotaCalls, withinQuotas } from './quota.js';
+import { checkLength, checkPosition, checkRange } from './transfer.js';
+
+/** New files and folders are private to their owner, because they hold user data. */
+const fileMode = 0o600;
+const directoryMode = 0o700;
+
+/** Types of file systems (statfs): btrfs, ZFS, bcachefs. */
+const copyingTypes: ReadonlySet<number> = new Set([0x9123683e, 0x2fc12fc1, 0xca451a4e]);
+
+/** See FileHandle.allocate; only the addon has that call. */
+type AllocateCall = (descriptor: number, length: number) => boolean;
+
+/** With `quotas`, the reported space is limited by the quotas that apply. */
+export function nodeFileSystem(
+  quotas: QuotaCalls | null = null,
+  allocate: AllocateCall = () => false,
+): FileSystem {
+  return {
+    open: (path, options) => open(path, options, allocate),
+    list: (path) => fs.readdirSync(path).sort(),
+    stat,
+    makeDirectory: (path) => {
+      fs.mkdirSync(path, { mode: directoryMode });
+    },
+    rename: (from, to) => fs.renameSync(from, to),
+    unlink: (path) => fs.unlinkSync(path),
+    removeTree,
+    syncDirectory,
+    space: quotas === null ? space : (path) => withinQuotas(space(path), path, quotas),
+  };
+}
+
+function open(path: string, options: OpenOptions, allocate: AllocateCall): FileHandle {
+  return new NodeFileHandle(fs.openSync(path, openFlags(path, options), fileMode), path, allocate);
+}
+
+function openFlags(path: string, options: OpenOptions): number {
+  const { O_CREAT, O_DIRECT, O_DSYNC, O_EXCL, O_RDONLY, O_RDWR, O_SYNC } = fs.constants;
+  let flags = options.access === 'read' ? O_RDONLY : O_RDWR;
+  if (options.create === true) flags |= O_CREAT | O_EXCL;
+  const durable: number | undefined = O_DSYNC ?? O_SYNC;
+  switch (options.sync ?? 'none') {
+    case 'none':
+      return flags;
+    case 'dsync':
+      if (durable === undefined) throw new SystemError('EINVAL', 'open', path);
+      return flags | durable;
+    case 'direct': {
+      // Types say that these are always there; platforms without them leave them undefined.
+      const direct: number | undefined = O_DIRECT;
+      if (durable === undefined || direct === undefined) {
+        throw new SystemError('EINVAL', 'open', path);
+      }
+      return flags | direct | durable;
+    }
+  }
+}
+
+function removeTree(path: string): void {
+  // Throws ENOTDIR for a path that leads through a file, which rmSync overlooks since Node 24.
+  if (unlessRefused(() => fs.lstatSync(path), 'ENOENT') === null) return;
+  fs.rmSync(path, { recursive: true, force: true });
+}
+
+function stat(path: string): FileStat | null {
+  let found: fs.Stats;
+  let isLink: boolean;
+  try {
+    found = fs.lstatSync(path);
+    isLink = found.isSymbolicLink();
+    if (isLink) found = fs.statSync(path);
+  } catch (error) {
+    // Not `throwIfNoEntry`: from Node 22 on it hides ENOTDIR as well.
+    if (codeOf(error) === 'ENOENT') return null;
+    throw error;
+  }
+  const kind = found.isFile() ? 'file' : found.isDirectory() ? 'directory' : 'other';
+  return { kind, bytes: kind === 'file' ? found.size : 0, ...(isLink && { isLink }) };
+}
+
+/**
+ * File systems without a sync of folders refuse it with EINVAL (FUSE, SMB shares) or ENOTSUP; their
+ * names are as durable as they ever get.
+ */
+function syncDirectory(path: string): void {
+  const flags = fs.constants.O_RDONLY | (fs.constants.O_DIRECTORY ?? 0);
+  const descriptor = fs.openSync(path, flags);
+  try {
+    fs.fsyncSync(descriptor);
+  } catch (error) {
+    if (codeOf(error) !== 'EINVAL' && codeOf(error) !== 'ENOTSUP') throw error;
+  } finally {
+    fs.closeSync(descriptor);
+  }
+}
+
+export function diskSpaceOf(found: fs.StatsFs): Pick<Space, 'freeBytes' | 'totalBytes'> {
+  // Blocks are counted in fragments, which Node names from 26 on. `bsize` is the best size of a
+  // transfer: the same on most file systems, 1 MiB on a shared folder of a virtual machine.
+  const unit: unknown = Reflect.get(found, 'frsize');
+  const blockBytes = typeof unit === 'number' ? unit : found.bsize;
+  return { freeBytes: found.bavail * blockBytes, totalBytes: found.blocks * blockBytes };
+}
+
+function space(path: string): Space {
+  const found = fs.statfsSync(path);
+  const fileSystemId = String(fs.statSync(path, { bigint: true }).dev);
+  return {
+    ...diskSpaceOf(found),
+    copiesOnWrite: process.platform === 'linux' && copyingTypes.has(found.type),
+    fileSystemId,
+  };
+}
+
+/**
+ * Invariant: after close() the descriptor is never used again, because the system may have given
+ * its number to another file.
+ */
+class NodeFileHandle implements FileHandle {
+  readonly #path: string;
+  readonly #allocate: AllocateCall;
+  #state: { readonly kind: 'open'; readonly descriptor: number } | { readonly kind: 'closed' };
+
+  constructor(descriptor: number, path: string, allocate: AllocateCall) {
+    this.#path = path;
+    this.#allocate = allocate;
+    this.#state = { kind: 'open', descriptor };
+  }
+
+  read(target: Uint8Array, targetOffset: number, length: number, position: number): number {
+    checkRange('read', this.#path, target, targetOffset, length, position);
+    return fs.readSync(this.#descriptor('read'), target, targetOffset, length, position);
+  }
+
+  write(source: Uint8Array, sourceOffset: number, length: number, position: number): number {
+    checkRange('write', this.#path, source, sourceOffset, length, position);
+    return fs.writeSync(this.#descriptor('write'), source, sourceOffset, length, position);
+  }
+
+  readVector(targets: readonly Uint8Array[], position: number): number {
+    checkPosition('read', this.#path, position);
+    return fs.readvSync(this.#descriptor('read'), targets, position);
+  }
+
+  writeVector(sources: readonly Uint8Array[], position: number): number {
+    checkPosition('write', this.#path, position);
+    return fs.writevSync(this.#descriptor('write'), sources, position);
+  }
+
+  sync(): void {
+    fs.fdatasyncSync(this.#descriptor('fdatasync'));
+  }
+
+  truncate(length: number): void {
+    checkLength(this.#path, length);
+    fs.ftruncateSync(this.#descriptor('ftruncate'), length);
+  }
+
+  allocate(length: number): boolean {
+    return this.#allocate(this.#descriptor('fallocate'), length);
+  }
+
+  size(): number {
+    return fs.fstatSync(this.#descriptor('fstat')).size;
+  }
+
+  isNamed(): boolean {
+    const own = fs.fstatSync(this.#descriptor('fstat'), { bigint: true });
+    const named = fs.statSync(this.#path, { bigint: true, throwIfNoEntry: false });
+    return named !== undefined && named.dev === own.dev && named.ino === own.ino;
+  }
+
+  close(): void {
+    const descriptor = this.#descriptor('close');
+    this.#state = { kind: 'closed' };
+    fs.closeSync(descriptor);
+  }
+
+  #descriptor(syscall: string): number {
+    if (this.#state.kind === 'closed') throw new SystemError('EBADF', syscall, this.#path);
+    return this.#state.descriptor;
+  }
+}

@@ -1,0 +1,142 @@
+/** Copies and removes folders that are not in use, without blocking the event loop. */
+import { constants } from 'node:fs';
+import {
+  copyFile,
+  type FileHandle,
+  link,
+  lstat,
+  mkdir,
+  mkdtemp,
+  open,
+  readdir,
+  rm,
+  stat,
+  symlink,
+} from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { KiB, MiB } from '../../base/index.js';
+import { syncPath } from './background-files-node.js';
+
+const readBytes = 1 * MiB;
+const holeBytes = 64 * KiB;
+const hole = Buffer.alloc(holeBytes);
+
+/**
+ * Copies a folder recursively; durable when it resolves. Immutable files become hard links; other
+ * files share blocks where the file system can (btrfs, XFS). It follows symbolic links, so the copy
+ * is self-contained. The copy is private to its owner.
+ *
+ * `gapBytesOf` gives the longest run of zeros that may precede more data in a file. `isCopied`
+ * selects among the direct entries of `source`.
+ */
+export async function copyFolder(
+  source: string,
+  target: string,
+  isNeverChanged: (name: string) => boolean,
+  gapBytesOf: (name: string) => number = () => Infinity,
+  isCopied: (name: string) => boolean = () => true,
+): Promise<void> {
+  await mkdir(target, { mode: 0o700 });
+  for (const name of (await readdir(source)).filter(isCopied)) {
+    const [from, to] = [join(source, name), join(target, name)];
+    const found = await stat(from);
+    if (found.isSocket() || found.isFIFO()) continue;
+    if (found.isDirectory()) {
+      await copyFolder(from, to, isNeverChanged, gapBytesOf);
+      continue;
+    }
+    const isOwn = !(await lstat(from)).isSymbolicLink();
+    if (!isOwn || !isNeverChanged(name) || !(await isLinked(from, to))) {
+      await shareBlocks(from, to).catch(() => copyData(from, to, gapBytesOf(name)));
+      await syncPath(to);
+    }
+  }
+  await syncPath(target);
+}
+
+/**
+ * Copies a folder into an existing target, for inspection. Immutable files become links, and files
+ * that `use` skips are left out.
+ */
+export async function shadowFolder(
+  source: string,
+  target: string,
+  use: (name: string) => 'copy' | 'link' | 'skip',
+): Promise<void> {
+  for (const name of await readdir(source)) {
+    const [from, to] = [join(source, name), join(target, name)];
+    const how = use(name);
+    if (how === 'skip') continue;
+    if (how === 'link') await symlink(from, to);
+    else if ((await stat(from)).isDirectory()) {
+      await mkdir(to);
+      await shadowFolder(from, to, use);
+    } else await copyData(from, to);
+  }
+}
+
+/** Creates a folder in the system's temporary directory. The caller removes it. */
+export function makeTemporaryFolder(): Promise<string> {
+  return mkdtemp(join(tmpdir(), 'themis-'));
+}
+
+/** Creates a hard link; false where the file system has none, as on FAT. */
+function isLinked(from: string, to: string): Promise<boolean> {
+  return link(from, to).then(
+    () => true,
+    () => false,
+  );
+}
+
+function shareBlocks(from: string, to: string): Promise<void> {
+  return copyFile(from, to, constants.COPYFILE_FICLONE_FORCE);
+}
+
+/** Keeps holes: the volumes of devices are sparse, and far longer than their data. */
+async function copyData(from: string, to: string, gapBytes = Infinity): Promise<void> {
+  const source = await open(from, 'r');
+  try {
+    const { mode, size, blocks } = await source.stat();
+    const target = await open(to, 'w', mode);
+    try {
+      const buffer = Buffer.allocUnsafe(readBytes);
+      // Node.js cannot ask where holes are. Allocated bytes are read whatever the gap.
+      for (
+        let at = 0, dataEnd = 0;
+        at < Math.min(size, Math.max(blocks * 512, dataEnd + gapBytes));
+      ) {
+        const { bytesRead } = await source.read(buffer, 0, buffer.length, at);
+        if (bytesRead === 0) break;
+        const hasData = await writeData(target, buffer.subarray(0, bytesRead), at);
+        at += bytesRead;
+        if (hasData) dataEnd = at;
+      }
+      await target.truncate(size);
+    } finally {
+      await target.close();
+    }
+  } finally {
+    await source.close();
+  }
+}
+
+/** False if all bytes are zero. */
+async function writeData(target: FileHandle, bytes: Buffer, at: number): Promise<boolean> {
+  let hasData = false;
+  for (let from = 0; from < bytes.length; from += holeBytes) {
+    const part = bytes.subarray(from, from + holeBytes);
+    if (part.equals(hole.subarray(0, part.length))) continue;
+    hasData = true;
+    for (let done = 0; done < part.length; ) {
+      const { bytesWritten } = await target.write(part, done, part.length - done, at + from + done);
+      done += bytesWritten;
+    }
+  }
+  return hasData;
+}
+
+/** Nothing happens when it is absent. */
+export async function removeFolder(path: string): Promise<void> {
+  await rm(path, { recursive: true, force: true });
+}

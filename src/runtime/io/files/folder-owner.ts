@@ -1,0 +1,64 @@
+/** Keeps the files that root writes usable for the user who owns their folder. */
+import { constants } from 'node:fs';
+import { type FileHandle, open, readdir, stat } from 'node:fs/promises';
+import { codeOf } from '../../base/index.js';
+import { isIgnoredName } from './ignored-names.js';
+
+export interface FileOwner {
+  readonly uid: number;
+  readonly gid: number;
+}
+
+/** Null unless this process is root, and the path belongs to another user. */
+export async function otherOwnerOf(path: string): Promise<FileOwner | null> {
+  if (process.geteuid?.() !== 0) return null;
+  const owner = await stat(path);
+  return owner.uid === 0 ? null : owner;
+}
+
+/** Gives root's files below a folder to the folder's owner. Follows no link below the folder. */
+export async function giveToOwner(folder: string): Promise<void> {
+  const owner = await otherOwnerOf(folder);
+  if (owner === null) return;
+  const handle = await open(folder, 'r');
+  try {
+    await giveEntries(handle, folder, owner);
+    await handle.sync();
+  } finally {
+    await handle.close();
+  }
+}
+
+/** Gives one file or folder of root away. */
+export function giveEntry(path: string, owner: FileOwner): Promise<void> {
+  return give(path, owner, async () => undefined);
+}
+
+async function giveEntries(folder: FileHandle, path: string, owner: FileOwner): Promise<void> {
+  // Unlike its path, an open folder cannot be replaced by a link meanwhile.
+  const pinned = process.platform === 'linux' ? `/proc/self/fd/${folder.fd}` : path;
+  for (const entry of await readdir(pinned, { withFileTypes: true })) {
+    if (isIgnoredName(entry.name) || !(entry.isFile() || entry.isDirectory())) continue;
+    const child = `${pinned}/${entry.name}`;
+    await give(child, owner, (handle) => giveEntries(handle, child, owner));
+  }
+}
+
+async function give(
+  path: string,
+  { uid, gid }: FileOwner,
+  inFolder: (handle: FileHandle) => Promise<void>,
+): Promise<void> {
+  let handle: FileHandle | undefined;
+  try {
+    handle = await open(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
+    const found = await handle.stat();
+    if (found.isDirectory()) await inFolder(handle);
+    if (found.uid === 0) await handle.chown(uid, gid);
+  } catch (error) {
+    // A running store removes files. NFS and containers may deny root the change.
+    if (!['ENOENT', 'EPERM', 'EINVAL'].includes(codeOf(error) ?? '')) throw error;
+  } finally {
+    await handle?.close();
+  }
+}

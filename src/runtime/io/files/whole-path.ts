@@ -1,0 +1,40 @@
+/** Paths that do not depend on the working directory. */
+
+import { realpathSync } from 'node:fs';
+import { basename, dirname, isAbsolute, join, resolve } from 'node:path';
+import { codeOf } from '../../base/index.js';
+import { unlessRefused } from '../system-failure.js';
+import type { BackgroundFiles } from './background-files.js';
+
+/** The path of a folder that may not exist yet, without links. */
+export function wholePath(folder: string): string {
+  const path = resolve(folder);
+  const real = unlessRefused(() => realpathSync(path), 'ENOENT');
+  return real ?? join(wholePath(dirname(path)), basename(path));
+}
+
+/** Null if it was removed; absolute paths need none. */
+export function workingFolder(): string | null {
+  return unlessRefused(() => process.cwd());
+}
+
+/** Why Node.js can start no thread; null if it can. `process.cwd` would answer from its cache. */
+export function whyNoThreads(): string | null {
+  try {
+    realpathSync.native('.');
+    return null;
+  } catch (error) {
+    if (codeOf(error) !== 'ENOENT') return null;
+    return (
+      'The working directory of the process was removed, and Node.js starts no thread without ' +
+      'one: opens, large values and backups may fail. Restart it, or call process.chdir.'
+    );
+  }
+}
+
+/** Reads relative paths from `folder`, wherever the process works by then. */
+export function readingFrom(folder: string | null, files: BackgroundFiles): BackgroundFiles {
+  if (folder === null) return files;
+  const whole = (path: string): string => (isAbsolute(path) ? path : `${folder}/${path}`);
+  return { ...files, read: (path, bytesMax) => files.read(whole(path), bytesMax) };
+}

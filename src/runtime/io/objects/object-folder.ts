@@ -1,0 +1,92 @@
+/**
+ * Objects as files. An object is written in `partial/` and gets its name by a hard link, which
+ * fails if the name is taken, also on NFS. Calls run one at a time, so that a folder that hangs
+ * takes one of libuv's threads and leaves the others to the store.
+ *
+ * Root gives its objects to the owner of `partial/`, the first writer, who must read them.
+ */
+import { randomUUID } from 'node:crypto';
+import { link, mkdir, open, readdir, readFile, rmdir, stat, unlink } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { codeOf, SerialQueue } from '../../base/index.js';
+import { syncHandle, syncPath } from '../files/background-files-node.js';
+import { type FileOwner, giveEntry, otherOwnerOf } from '../files/folder-owner.js';
+import { isIgnoredName } from '../files/ignored-names.js';
+import type { ObjectStore } from './object-store.js';
+
+/** A crash may leave files here; they can be removed like objects. */
+export const partialFolder = 'partial';
+
+/** Only a top-level object creates `root`, so nothing is written under an unmounted drive. */
+export function objectFolder(root: string): ObjectStore {
+  const queue = new SerialQueue();
+  const found = <T>(name: string, work: (path: string) => Promise<T>): Promise<T | null> => {
+    return queue.take(() => unless(['ENOENT'], work(join(root, name))));
+  };
+  return {
+    get: (name) => found(name, (path) => readFile(path)),
+    has: async (name) => (await found(name, (path) => stat(path))) !== null,
+    create: (name, bytes) => queue.take(() => create(root, name, bytes)),
+    list: async (folder) => {
+      const names = (await found(folder, (path) => readdir(path))) ?? [];
+      return names.filter((name) => !isIgnoredName(name)).sort();
+    },
+    remove: async (name) => {
+      await found(name, async (path) => {
+        await unlink(path);
+        if (name.split('/').length > 2) await unless(['ENOTEMPTY'], rmdir(dirname(path)));
+      });
+    },
+  };
+}
+
+async function create(root: string, name: string, bytes: Uint8Array): Promise<boolean> {
+  const folders = name.split('/').slice(0, -1);
+  if (folders.length === 0) {
+    await makeFolders(dirname(root), [root.slice(dirname(root).length)], null);
+  }
+  const owner = await otherOwnerOf(
+    await makeFolders(root, [partialFolder], await otherOwnerOf(root)),
+  );
+  const partial = join(root, partialFolder, randomUUID());
+  try {
+    const handle = await open(partial, 'wx', 0o600);
+    try {
+      await handle.writeFile(bytes);
+      if (owner !== null) await giveEntry(partial, owner);
+      await syncHandle(handle);
+    } finally {
+      await handle.close();
+    }
+    const folder = await makeFolders(root, folders, owner);
+    if ((await unless(['EEXIST'], link(partial, join(root, name)))) === null) return false;
+    await syncPath(folder);
+    return true;
+  } finally {
+    await unless(['ENOENT'], unlink(partial));
+  }
+}
+
+/** Creates nested folders, and returns the innermost. */
+async function makeFolders(top: string, names: readonly string[], owner: FileOwner | null) {
+  let parent = top;
+  for (const name of names) {
+    const path = join(parent, name);
+    if ((await unless(['EEXIST'], mkdir(path))) !== null) {
+      if (owner !== null) await giveEntry(path, owner);
+      await syncPath(parent);
+    }
+    parent = path;
+  }
+  return parent;
+}
+
+/** Null for an error with one of these codes. */
+async function unless<T>(codes: readonly string[], work: Promise<T>): Promise<T | null> {
+  try {
+    return await work;
+  } catch (error) {
+    if (codes.includes(codeOf(error) ?? '')) return null;
+    throw error;
+  }
+}

@@ -1,0 +1,44 @@
+/** Keeps downloaded objects in a temporary folder, for a reader that makes several passes. */
+import { makeTemporaryFolder, removeFolder } from '../files/folder-copy.js';
+import { objectFolder } from './object-folder.js';
+import type { ObjectStore } from './object-store.js';
+
+/** `names` matches the objects to keep. Once the folder fails, objects are downloaded again. */
+export function spooledObjects(
+  store: ObjectStore,
+  names: RegExp,
+): ObjectStore & { close(): Promise<void> } {
+  let folder: Promise<string> | null = null;
+  let isOpen = true;
+  const close = async (): Promise<void> => {
+    isOpen = false;
+    // A folder that could not be made needs no removal.
+    const path = await folder?.catch(() => null);
+    if (path) await removeFolder(path);
+  };
+  const spooled = async <T>(use: (spool: ObjectStore) => Promise<T>): Promise<T | null> => {
+    if (!isOpen) return null;
+    folder ??= makeTemporaryFolder();
+    try {
+      return await use(objectFolder(await folder));
+    } catch {
+      // A full disk may be that of the restored store, which needs the space more.
+      await close().catch(() => undefined);
+      return null;
+    }
+  };
+  return {
+    get: async (name) => {
+      if (!names.test(name)) return store.get(name);
+      const kept = await spooled((spool) => spool.get(name));
+      const bytes = kept ?? (await store.get(name));
+      if (kept === null && bytes !== null) await spooled((spool) => spool.create(name, bytes));
+      return bytes;
+    },
+    has: (name) => store.has(name),
+    create: (name, bytes) => store.create(name, bytes),
+    list: (folderName) => store.list(folderName),
+    remove: (name) => store.remove(name),
+    close,
+  };
+}

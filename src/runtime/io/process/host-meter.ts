@@ -1,0 +1,86 @@
+/** The machine as objectives and metrics measure it: disk, event loop, process. */
+import { readdir, readFile, statfs } from 'node:fs/promises';
+import { performance } from 'node:perf_hooks';
+import type { BackgroundFiles } from '../files/background-files.js';
+import { nodeBackgroundFiles } from '../files/background-files-node.js';
+import { diskSpaceOf } from '../files/file-system-node.js';
+import { folderBytes } from '../files/folder-size.js';
+import { descriptorLimitIn } from '../sockets/connection-bounds.js';
+
+export interface DiskSpace {
+  readonly freeBytes: number;
+  readonly totalBytes: number;
+}
+
+export interface ProcessUse {
+  readonly userSeconds: number;
+  readonly systemSeconds: number;
+  readonly residentBytes: number;
+  readonly heapBytes: number;
+  /** Since 1970. */
+  readonly startSeconds: number;
+  /** Null where the system does not show them. */
+  readonly descriptors: { readonly open: number; readonly max: number } | null;
+}
+
+/** No method blocks the event loop; they reject with the system's errors. */
+export interface HostMeter {
+  readonly files: Pick<BackgroundFiles, 'read' | 'append' | 'replace'>;
+  space(path: string): Promise<DiskSpace>;
+  /** Disk usage of a folder without its logs and `lost/`, whose sizes do not follow the data. */
+  dataBytes(path: string): Promise<number>;
+  /** Time in which the event loop has not waited, in milliseconds. */
+  busyMs(): number;
+  process(): Promise<ProcessUse>;
+}
+
+export function nodeHostMeter(): HostMeter {
+  return {
+    files: nodeBackgroundFiles(),
+    space: async (path) => diskSpaceOf(await statfs(path)),
+    dataBytes: (path) => folderBytes(path, ['log', 'lost']),
+    busyMs: () => performance.eventLoopUtilization().active,
+    process: processUse,
+  };
+}
+
+/**
+ * Returns a function that gives the total working time of the event loop, in milliseconds. Between
+ * two calls it counts no more than the process's CPU time: on a crowded host a loop also waits for
+ * a core, and moving its work to another process there would not help.
+ */
+export function loopWorkMeter(): () => number {
+  let last = { activeMs: 0, cpuMs: 0 };
+  let workedMs = 0;
+  return () => {
+    const { user, system } = process.cpuUsage();
+    const now = {
+      activeMs: performance.eventLoopUtilization().active,
+      cpuMs: (user + system) / 1e3,
+    };
+    workedMs += Math.min(now.activeMs - last.activeMs, now.cpuMs - last.cpuMs);
+    last = now;
+    return workedMs;
+  };
+}
+
+async function processUse(): Promise<ProcessUse> {
+  const { user, system } = process.cpuUsage();
+  const { rss, heapUsed } = process.memoryUsage();
+  return {
+    userSeconds: user / 1e6,
+    systemSeconds: system / 1e6,
+    residentBytes: rss,
+    heapBytes: heapUsed,
+    startSeconds: Math.round(performance.timeOrigin / 1000),
+    // Only Linux has these files, and reading them takes a descriptor.
+    descriptors: await descriptors().catch(() => null),
+  };
+}
+
+async function descriptors(): Promise<ProcessUse['descriptors']> {
+  const max = descriptorLimitIn(await readFile('/proc/self/limits', 'utf8'));
+  // The listing includes its own descriptor.
+  const open = (await readdir('/proc/self/fd')).length - 1;
+  return { open, max };
+}

@@ -1,0 +1,97 @@
+/**
+ * Frames over a socket, each prefixed with its length:
+ *
+ *   | length u32, little-endian | frame |
+ */
+import type { Socket } from 'node:net';
+import { ThemisError } from '../../base/index.js';
+import { limits } from '../../config/index.js';
+import { type FramePort, noListener } from './frame-port.js';
+
+const headBytes = 4;
+
+export function socketFramePort(socket: Socket): FramePort {
+  return new SocketFramePort(socket);
+}
+
+class SocketFramePort implements FramePort {
+  readonly #socket: Socket;
+  listener = noListener;
+  /** Bytes of a frame that has not arrived whole. */
+  #parts: Buffer[] = [];
+  #partBytes = 0;
+  #neededBytes = headBytes;
+  #error: Error | null = null;
+
+  constructor(socket: Socket) {
+    this.#socket = socket;
+    socket.on('data', (chunk) => this.#take(chunk));
+    socket.on('drain', () => this.listener.drained());
+    // The other end closed its half and no longer reads.
+    socket.on('end', () => socket.destroySoon());
+    socket.on('error', (error) => {
+      this.#error ??= error;
+    });
+    socket.on('close', () => {
+      if (this.#partBytes > 0) this.#error ??= invalid('The connection ended within a frame.');
+      this.listener.ended(this.#error);
+    });
+  }
+
+  send(frame: Uint8Array): boolean {
+    const head = Buffer.allocUnsafe(headBytes);
+    head.writeUInt32LE(frame.length, 0);
+    this.#socket.cork();
+    this.#socket.write(head);
+    const hasRoom = this.#socket.write(frame);
+    this.#socket.uncork();
+    return hasRoom;
+  }
+
+  pause(): void {
+    this.#socket.pause();
+  }
+
+  resume(): void {
+    this.#socket.resume();
+  }
+
+  end(): void {
+    // A paused socket would not report that the other end has closed.
+    this.#socket.resume();
+    this.#socket.destroySoon();
+  }
+
+  #take(chunk: Buffer): void {
+    let rest = chunk;
+    if (this.#partBytes > 0) {
+      this.#parts.push(chunk);
+      this.#partBytes += chunk.length;
+      if (this.#partBytes < this.#neededBytes) return;
+      rest = Buffer.concat(this.#parts, this.#partBytes);
+    }
+    let at = 0;
+    this.#neededBytes = headBytes;
+    while (rest.length - at >= headBytes) {
+      const length = rest.readUInt32LE(at);
+      if (length > limits.frameBytesMax) {
+        const message = `A frame of ${length} bytes came; ${limits.frameBytesMax} is the limit.`;
+        this.#error = invalid(message);
+        this.#socket.destroy();
+        return;
+      }
+      this.#neededBytes = headBytes + length;
+      if (rest.length - at < this.#neededBytes) break;
+      this.listener.received(rest.subarray(at + headBytes, at + this.#neededBytes));
+      at += this.#neededBytes;
+      this.#neededBytes = headBytes;
+      if (this.#socket.destroyed) return;
+    }
+    this.#partBytes = rest.length - at;
+    this.#parts = this.#partBytes === 0 ? [] : [rest.subarray(at)];
+  }
+}
+
+function invalid(message: string): ThemisError {
+  return new ThemisError('THEMIS_MESSAGE_INVALID', message);
+}

@@ -1,0 +1,23 @@
+/** Finds out whether anything listens at an address; sends no bytes. */
+import { connect } from 'node:net';
+import { hostPortOf } from '../../base/index.js';
+import type { Timers } from '../time/clock.js';
+
+export function acceptsConnections(
+  address: string,
+  timers: Timers,
+  waitMs: number,
+): Promise<boolean> {
+  const place = hostPortOf(address);
+  if (place === null) return Promise.resolve(false);
+  return new Promise((resolve) => {
+    const socket = connect(place);
+    const end = (isAccepted: boolean): void => {
+      timer.cancel();
+      socket.destroy();
+      resolve(isAccepted);
+    };
+    const timer = timers.after(waitMs, () => end(false));
+    socket.once('connect', () => end(true)).on('error', () => end(false));
+  });
+}

@@ -1,0 +1,49 @@
+/** Node's timers, unreferenced: a pending timer does not keep the process alive. */
+
+import { assert } from '../../base/index.js';
+import type { Timers } from './clock.js';
+import {
+  clearInterval,
+  clearTimeout,
+  setImmediate,
+  setInterval,
+  setTimeout,
+} from './real-timers.js';
+
+const holdMs = 60_000;
+
+/** Keeps the process alive, as no timer of nodeTimers does, until the returned function is called. */
+export function holdProcess(): () => void {
+  const timer = setInterval(() => undefined, holdMs);
+  return () => clearInterval(timer);
+}
+
+export function nodeTimers(): Timers {
+  return {
+    after(delayMs, callback) {
+      checkDelay(delayMs);
+      const timer = setTimeout(callback, delayMs);
+      timer.unref();
+      return { cancel: () => clearTimeout(timer) };
+    },
+    every(periodMs, callback) {
+      checkPeriod(periodMs);
+      const timer = setInterval(callback, periodMs);
+      timer.unref();
+      return { cancel: () => clearInterval(timer) };
+    },
+    defer: setImmediate,
+  };
+}
+
+/** Node fires longer timers at once (after 1 ms), so they are refused: about 24.8 days. */
+const timerMsMax = 2 ** 31 - 1;
+
+export function checkDelay(delayMs: number): void {
+  assert(delayMs >= 0 && delayMs <= timerMsMax, 'a delay is from 0 to timerMsMax');
+}
+
+/** A period below Node's resolution would keep a manual clock from advancing. */
+export function checkPeriod(periodMs: number): void {
+  assert(periodMs >= 1 && periodMs <= timerMsMax, 'a period is from 1 ms to timerMsMax');
+}

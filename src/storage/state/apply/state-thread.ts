@@ -1,0 +1,191 @@
+/**
+ * The loop of the state thread: applies committed records, publishes its progress, and sleeps.
+ *
+ *   main loop      append to ring ... committed -> publishCommitted --wake-->
+ *   state thread   gather committed records -> batch -> LevelDB -> publishApplied --signal-->
+ *   main loop      appliedPosition, appliedIndex: free the ring, release pending entries
+ *
+ * While one batch is written, the next one is gathered; under load batches grow up to their bounds.
+ * Pruning runs when nothing waits to be applied.
+ */
+import { defect, ThemisError } from '../../../runtime/base/index.js';
+import { type RingReader, unitsBetween } from '../../wal/index.js';
+import type { LiveSnapshots } from '../records/live-snapshots.js';
+import type { Applier } from './applier.js';
+import type { LogReplay } from './log-replay.js';
+import type { StateControl } from './state-control.js';
+
+export interface StateLoopDeps {
+  readonly control: StateControl;
+  readonly ring: RingReader;
+  readonly applier: Applier;
+  readonly liveSnapshots: LiveSnapshots;
+  /** Records in the log's files that the state lacks; applied before those of the ring. */
+  readonly replay?: LogReplay;
+}
+
+/** A batch that is being written. */
+interface Flight {
+  readonly written: Promise<void>;
+  readonly position: number;
+  readonly index: number;
+}
+
+export class StateLoop {
+  readonly #deps: StateLoopDeps;
+  /** Ring position up to which records were passed to the applier. */
+  #position: number;
+  #flight: Flight | null = null;
+  #replay: LogReplay | null;
+  #prunedAt: number;
+  #pruning = false;
+
+  constructor(deps: StateLoopDeps) {
+    this.#deps = deps;
+    this.#position = deps.control.appliedPosition;
+    this.#prunedAt = deps.liveSnapshots.released;
+    deps.control.publishPruned(this.#prunedAt);
+    this.#replay = deps.replay ?? null;
+  }
+
+  /**
+   * Applies records until a stop is requested and all committed records are applied. On an error,
+   * publishes `failed` and rejects. While idle, it yields the thread to other states.
+   */
+  async run(): Promise<void> {
+    const { control } = this.#deps;
+    try {
+      while (await this.turn()) {
+        if (this.#hasWork()) continue;
+        await control.sleep(() => this.#hasWork());
+      }
+    } catch (error) {
+      this.#replay?.close();
+      control.publishFailure();
+      throw error;
+    }
+  }
+
+  /** Whether more turns are needed without a new commit: replay takes one turn per batch. */
+  get isReplaying(): boolean {
+    return this.#replay !== null;
+  }
+
+  /** Does the pending work; false when the loop is to end. */
+  async turn(): Promise<boolean> {
+    const { control } = this.#deps;
+    if (control.failed) {
+      throw new ThemisError('THEMIS_STATE_CORRUPT', 'A read found damage; the state is rebuilt.');
+    }
+    const stopping = control.stopWanted;
+    const syncWanted = control.syncWanted;
+    if (this.#replay !== null) {
+      // The ring holds the records after the backlog; stopping half way leaves both to the next
+      // start.
+      await this.#stepReplay(this.#replay, stopping);
+      return !stopping;
+    }
+    await this.#applyCommitted();
+    if (syncWanted !== control.syncDone) await this.#sync(syncWanted);
+    await this.#prune();
+    return !stopping;
+  }
+
+  async #stepReplay(replay: LogReplay, stopping: boolean): Promise<void> {
+    const { control, applier } = this.#deps;
+    const more = !stopping && (await replay.step());
+    control.publishApplied(control.appliedPosition, applier.appliedIndex);
+    if (more) return;
+    replay.close();
+    this.#replay = null;
+  }
+
+  async #applyCommitted(): Promise<void> {
+    const { applier } = this.#deps;
+    for (;;) {
+      this.#gather();
+      if (!applier.hasGathered) break;
+      await this.#flush();
+    }
+    await this.#land();
+    // Records that carry nothing for the state still free their room in the ring.
+    const { control } = this.#deps;
+    if (control.appliedPosition !== this.#position) {
+      control.publishApplied(this.#position, applier.appliedIndex);
+    }
+  }
+
+  /** Appends committed records until there are no more or the batch is full. */
+  #gather(): void {
+    const { control, ring, applier } = this.#deps;
+    const committed = control.committedPosition;
+    while (this.#position !== committed) {
+      const at = ring.settle(this.#position);
+      if (at === committed) {
+        this.#position = at;
+        return;
+      }
+      if (!applier.append(ring.memory, ring.offsetOf(at))) return;
+      this.#position = ring.next(at);
+      if (unitsBetween(this.#position, committed) > unitsBetween(at, committed)) {
+        throw defect('A record of the ring reaches past what is committed; please report it.');
+      }
+    }
+  }
+
+  /** Starts the next batch, then waits for the one before it. */
+  async #flush(): Promise<void> {
+    const { applier } = this.#deps;
+    const position = this.#position;
+    const before = this.#flight;
+    const written = applier.flush({ sync: false });
+    // The rejection is handled in `#land`; until then it must not count as unhandled.
+    written.catch(() => undefined);
+    this.#flight = { written, position, index: applier.appendedIndex };
+    if (before !== null) await this.#publish(before);
+  }
+
+  async #land(): Promise<void> {
+    const flight = this.#flight;
+    this.#flight = null;
+    if (flight !== null) await this.#publish(flight);
+  }
+
+  async #publish(flight: Flight): Promise<void> {
+    await flight.written;
+    this.#deps.control.publishApplied(flight.position, flight.index);
+  }
+
+  async #sync(request: number): Promise<void> {
+    const { applier, control } = this.#deps;
+    await applier.flush({ sync: true });
+    control.publishSynced(request, applier.syncedIndex);
+  }
+
+  /** Prunes one part of the history, if snapshots were closed since the last pass. */
+  async #prune(): Promise<void> {
+    const { applier, liveSnapshots } = this.#deps;
+    if (!this.#pruneWanted()) return;
+    if (!this.#pruning) this.#prunedAt = liveSnapshots.released;
+    this.#pruning = await applier.prune();
+    if (!this.#pruning) this.#deps.control.publishPruned(this.#prunedAt);
+  }
+
+  #pruneWanted(): boolean {
+    const { liveSnapshots } = this.#deps;
+    if (liveSnapshots.historyRecords === 0) return false;
+    return this.#pruning || liveSnapshots.released !== this.#prunedAt;
+  }
+
+  #hasWork(): boolean {
+    const { control } = this.#deps;
+    return (
+      this.#replay !== null ||
+      control.failed ||
+      control.committedPosition !== this.#position ||
+      control.syncWanted !== control.syncDone ||
+      control.stopWanted ||
+      this.#pruneWanted()
+    );
+  }
+}

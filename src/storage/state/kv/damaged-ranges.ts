@@ -1,0 +1,163 @@
+/**
+ * The key ranges of blocks that no source can rebuild, and the reads of a salvaged state, which
+ * lacks those blocks (table-salvage.ts).
+ */
+
+import type { KeyRange } from '../../../runtime/base/index.js';
+import {
+  beginningOf,
+  boundsOf,
+  bufferOf,
+  compareKeys,
+  keyAfter,
+  printableText,
+  ThemisError,
+} from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import type { DamagedKeyRange } from '../../tables/index.js';
+import { isReserved } from '../records/reserved-keys.js';
+import { toUserKey, userKeysEnd } from '../records/state-key.js';
+import { recordVersion } from '../records/state-record.js';
+import type { KeyValueIterator, KeyValueStore } from './key-value-store.js';
+
+/** The ranges that one sentence names. */
+const namedMax = 8;
+
+export function holdsKey({ first, last }: DamagedKeyRange, stored: Uint8Array): boolean {
+  return compareKeys(first, stored) <= 0 && compareKeys(stored, last) <= 0;
+}
+
+/** False if the ranges hold only the state's own lists, which can be derived from its records. */
+export function losesKeys(ranges: readonly DamagedKeyRange[]): boolean {
+  return ranges.some(hasKeys);
+}
+
+/** Whether the ranges cover more than half of the bytes of users' keys. */
+export async function losesMost(
+  store: KeyValueStore,
+  ranges: readonly DamagedKeyRange[],
+): Promise<boolean> {
+  let lostBytes = 0;
+  let from: Uint8Array = Uint8Array.of(0);
+  const allBytes = await store.approximateBytes(from, userKeysEnd);
+  for (const range of ranges.filter(hasKeys).sort((a, b) => compareKeys(a.first, b.first))) {
+    if (compareKeys(range.last, from) <= 0) continue;
+    if (compareKeys(range.first, from) > 0) from = range.first;
+    lostBytes += await store.approximateBytes(from, range.last);
+    from = range.last;
+  }
+  return 2 * lostBytes > allBytes;
+}
+
+function hasKeys({ first }: DamagedKeyRange): boolean {
+  return compareKeys(first, userKeysEnd) < 0;
+}
+
+/** The range that may have held a newer record of the key than the one found, if there is any. */
+export function doubtAbout(
+  ranges: readonly DamagedKeyRange[],
+  stored: Uint8Array,
+  record: Buffer | undefined,
+): DamagedKeyRange | undefined {
+  if (compareKeys(stored, userKeysEnd) >= 0) return undefined;
+  return ranges.find((range) => {
+    if (!holdsKey(range, stored)) return false;
+    if (record === undefined) return true;
+    // Older versions of the last key may follow in the next block or table of the same level.
+    const mayBeOlder = range.hidesOlder || compareKeys(stored, range.last) === 0;
+    return mayBeOlder && recordVersion(record) <= range.newestVersion;
+  });
+}
+
+/** Names the ranges by users' keys. */
+export function rangesText(ranges: readonly DamagedKeyRange[]): string {
+  const sorted = ranges.filter(hasKeys).sort((a, b) => compareKeys(a.first, b.first));
+  const named = sorted.slice(0, namedMax).map(({ first, last }) => {
+    return `from ${keyText(first)} to ${keyText(last)}`;
+  });
+  const rest = sorted.slice(namedMax);
+  const [end] = rest.map(({ last }) => last).sort((a, b) => compareKeys(b, a));
+  if (end !== undefined) named.push(`in ${rest.length} more ranges up to ${keyText(end)}`);
+  return `keys ${named.join(', ')}`;
+}
+
+function keyText(stored: Uint8Array): string {
+  const key = toUserKey(bufferOf(stored));
+  if (compareKeys(stored, userKeysEnd) >= 0 || isReserved(key)) return 'the end';
+  const cut = key.length > limits.lostKeyBytesMax ? '...' : '';
+  return `"${printableText(beginningOf(key, limits.lostKeyBytesMax))}"${cut}`;
+}
+
+export function rangeDamaged(ranges: readonly DamagedKeyRange[]): ThemisError {
+  return new ThemisError(
+    'THEMIS_RANGE_DAMAGED',
+    `The ${rangesText(ranges)} are damaged or unreadable, and no snapshot or log can rebuild ` +
+      'them. Check the disk and open the store again; restore a backup; or open once with ' +
+      "recovery: 'accept-loss' to go on without these keys.",
+  );
+}
+
+/** Makes the reads of a salvaged state fail where they could miss a key or give an older value. */
+export function guardedStore(store: KeyValueStore, all: readonly DamagedKeyRange[]): KeyValueStore {
+  const ranges = all.filter(hasKeys);
+  const checked = (key: Uint8Array, record: Buffer | undefined): Buffer | undefined => {
+    const range = doubtAbout(ranges, key, record);
+    if (range !== undefined) throw rangeDamaged([range]);
+    return record;
+  };
+  const getMany = async (keys: Uint8Array[]) => {
+    // The caller may reuse the buffers of the keys before the read ends.
+    const own = keys.map((key) => Uint8Array.from(key));
+    const records = await store.getMany(own);
+    return own.map((key, at) => checked(key, records[at]));
+  };
+  return {
+    get: async (key) => (await getMany([key]))[0],
+    getSync: (key) => checked(key, store.getSync(key)),
+    getMany,
+    iterate: (range) => iterateUpToDamage(store, range, ranges),
+    snapshot: () => {
+      const snapshot = store.snapshot();
+      const iterate = (range: KeyRange) => iterateUpToDamage(snapshot, range, ranges);
+      return { iterate, close: () => snapshot.close() };
+    },
+    batch: () => store.batch(),
+    write: (batch, options) => store.write(batch, options),
+    clear: (range) => store.clear(range),
+    approximateBytes: (from, to) => store.approximateBytes(from, to),
+    compact: (from, to) => store.compact(from, to),
+    countKeys: (range, most) => store.countKeys(range, most),
+    close: () => store.close(),
+  };
+}
+
+/** Returns the entries before the first damaged range in its direction, and then fails. */
+function iterateUpToDamage(
+  source: Pick<KeyValueStore, 'iterate'>,
+  range: KeyRange,
+  ranges: readonly DamagedKeyRange[],
+): KeyValueIterator {
+  const bounds = boundsOf(range);
+  if (bounds === null || compareKeys(bounds.from, userKeysEnd) >= 0) return source.iterate(range);
+  const { from, to } = bounds;
+  const { reverse = false } = range;
+  const [met] = ranges
+    .filter(
+      ({ first, last }) => compareKeys(from, last) <= 0 && (!to || compareKeys(first, to) < 0),
+    )
+    .sort((a, b) => (reverse ? compareKeys(b.last, a.last) : compareKeys(a.first, b.first)));
+  if (met === undefined) return source.iterate(range);
+  const iterator = source.iterate(
+    reverse
+      ? { gte: keyAfter(met.last), ...(to && { lt: to }), reverse }
+      : { gte: from, lt: met.first },
+  );
+  return {
+    nextv: async (count) => {
+      const entries = await iterator.nextv(count);
+      if (entries.length === 0) throw rangeDamaged([met]);
+      return entries;
+    },
+    close: () => iterator.close(),
+  };
+}

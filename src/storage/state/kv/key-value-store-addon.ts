@@ -1,0 +1,184 @@
+/**
+ * LevelDB through the addon: all entries of a call cross in one buffer. Errors are LevelDB's own
+ * (see `levelStores`).
+ */
+
+import type { KeyRange } from '../../../runtime/base/index.js';
+import { boundsOf, copiedPart, copyBytes, readU64, viewOf } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import type { LevelCalls } from '../../../runtime/kernel/index.js';
+import { clearKeys, countKeys } from './key-pages.js';
+import type {
+  KeyCount,
+  KeyValueBatch,
+  KeyValueIterator,
+  KeyValueSnapshot,
+  KeyValueStore,
+  StoreTables,
+} from './key-value-store.js';
+import { entriesBytesOf, PackedEntries, readEntries, readValues } from './packed-entries.js';
+import type { WritePace } from './write-pace.js';
+
+/** Buffer for the keys and records of peeks; a record that does not fit is read by a thread. */
+const peeked = Buffer.allocUnsafeSlow(limits.stateFetchBytes);
+
+export class AddonStore implements KeyValueStore {
+  readonly #calls: LevelCalls;
+  readonly #level: number;
+  /** Reused for the keys of each call, which copies them. */
+  readonly #keys = new PackedEntries();
+  readonly #pace: WritePace | undefined;
+  #writtenBytes = 0;
+
+  constructor(calls: LevelCalls, level: number, pace?: WritePace) {
+    this.#calls = calls;
+    this.#level = level;
+    this.#pace = pace;
+  }
+
+  batch(): PackedEntries {
+    return new PackedEntries();
+  }
+
+  async write(batch: KeyValueBatch): Promise<void> {
+    const { bytes } = batch as PackedEntries;
+    const answer = await this.#calls.write(this.#level, bytes);
+    this.#writtenBytes += bytes.length;
+    if (answer !== undefined) await this.#pace?.(bytes.length, answer.readUInt8());
+  }
+
+  async get(key: Uint8Array): Promise<Buffer | undefined> {
+    const [value] = readValues(await this.#read([key]));
+    return value;
+  }
+
+  getSync(key: Uint8Array): Buffer | undefined {
+    return this.#calls.get(this.#level, key);
+  }
+
+  peek(key: Uint8Array): Buffer | undefined | null {
+    if (key.length > peeked.length) return null;
+    copyBytes(peeked, 0, key, 0, key.length);
+    const length = this.#calls.peek(this.#level, peeked, key.length);
+    if (length < 0) return length === -1 ? undefined : null;
+    return copiedPart(peeked, 0, length);
+  }
+
+  async getMany(keys: Uint8Array[]): Promise<(Buffer | undefined)[]> {
+    return readValues(await this.#read(keys));
+  }
+
+  iterate(range: KeyRange): KeyValueIterator {
+    return this.#iterate(range, undefined, true);
+  }
+
+  snapshot(): KeyValueSnapshot {
+    const snapshot = this.#calls.snapshot(this.#level);
+    return {
+      iterate: (range) => this.#iterate(range, snapshot, true),
+      getMany: async (keys) => readValues(await this.#read(keys, snapshot)),
+      close: async () => this.#calls.release(this.#level, snapshot),
+    };
+  }
+
+  async clear(range: KeyRange): Promise<void> {
+    await clearKeys(this, this.#iterate(range, undefined, false));
+  }
+
+  async approximateBytes(from: Uint8Array, to: Uint8Array): Promise<number> {
+    return readU64(viewOf(await this.#calls.size(this.#level, from, to)), 0);
+  }
+
+  async compact(from: Uint8Array, to: Uint8Array): Promise<void> {
+    await this.#calls.compact(this.#level, from, to);
+  }
+
+  async countKeys(range: KeyRange, most: number): Promise<KeyCount> {
+    return countKeys(this.#iterate(range, undefined, false), most);
+  }
+
+  get tables(): StoreTables {
+    const [calls, level] = [this.#calls, this.#level];
+    return {
+      repairs: calls.repairs(level),
+      prepareReopen: async () => {
+        if (this.#writtenBytes <= limits.stateReplayBytesMax) return;
+        // The flush fails on a full disk; the next open then does the work.
+        await calls.flush(level).catch(() => undefined);
+      },
+      link: async (folder, key) => {
+        await calls.flush(level);
+        const value = await calls.linkTables(level, folder, key);
+        return value.length === 0 ? null : value;
+      },
+      checkOrder: async (bytes) => {
+        const step = await calls.checkOrder(level, bytes);
+        const fixed = step[9] === 1 ? step.subarray(10) : null;
+        return { bytes: readU64(viewOf(step), 0), endsPass: step[8] === 1, fixed };
+      },
+    };
+  }
+
+  async close(): Promise<void> {
+    await this.#calls.close(this.#level);
+  }
+
+  #read(keys: readonly Uint8Array[], snapshot?: number): Promise<Buffer> {
+    this.#keys.clear();
+    for (const key of keys) this.#keys.delete(key);
+    return this.#calls.read(this.#level, this.#keys.bytes, snapshot);
+  }
+
+  #iterate(range: KeyRange, snapshot: number | undefined, hasValues: boolean): KeyValueIterator {
+    const interval = boundsOf(range);
+    if (interval === null) return emptyIterator;
+    const { from, to } = interval;
+    const [calls, level] = [this.#calls, this.#level];
+    const scan = calls.scan(
+      level,
+      snapshot,
+      pooled(from),
+      to === null ? undefined : pooled(to),
+      range.reverse === true,
+    );
+    let isEnd = false;
+    const entriesIn = (answer: Buffer, length: number): Buffer => {
+      const bytes = entriesBytesOf(answer, length);
+      isEnd = bytes < length;
+      return answer.subarray(0, bytes);
+    };
+    const nextPacked = async (count: number): Promise<Buffer> => {
+      if (isEnd) return noEntries;
+      const answer = await calls.next(level, scan, count, limits.stateFetchBytes, hasValues);
+      return entriesIn(answer, answer.length);
+    };
+    return {
+      nextv: (count) => nextPacked(count).then(readEntries),
+      nextPacked,
+      peek: (count) => {
+        if (isEnd) return noEntries;
+        const length = calls.peekNext(level, scan, count, peeked);
+        return length === 0 ? null : entriesIn(peeked, length);
+      },
+      rest: () => {
+        const bound = calls.scanBound(level, scan);
+        if (range.reverse === true)
+          return { gte: from, ...(bound && { lt: bound }), reverse: true };
+        return { gte: bound ?? from, ...(to && { lt: to }) };
+      },
+      close: async () => calls.end(level, scan),
+    };
+  }
+}
+
+/** V8 keeps a short array on its heap, and would allocate memory for the addon to read it. */
+function pooled(key: Uint8Array): Buffer {
+  return copiedPart(key, 0, key.length);
+}
+
+const noEntries = Buffer.alloc(0);
+
+const emptyIterator: KeyValueIterator = {
+  nextv: async () => [],
+  close: async () => undefined,
+};

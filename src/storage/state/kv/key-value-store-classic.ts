@@ -1,0 +1,215 @@
+/**
+ * LevelDB through classic-level, where no addon loads. Errors are classic-level's own (see
+ * `levelStores`).
+ *
+ * classic-level's public methods resolve encodings and options and copy them on every call. All
+ * keys and values here are bytes, so the methods behind them (`_get`, `_getSync`, ...) are called
+ * directly. The caller makes the check that the public methods make: no call reaches a database
+ * that is not open.
+ *
+ * With `multithreading` all handles of a process share one LevelDB, which uses the block cache of
+ * the handle that opened it and cannot outlive that cache: the first handle of a folder must close
+ * last.
+ *
+ * This LevelDB has none of our patches. So no call holds one of its snapshots for long
+ * (classic-snapshot.ts), and each read checks what the compactions have done (classic-order.ts).
+ */
+import { createRequire } from 'node:module';
+import type { ClassicLevel } from 'classic-level';
+import type { KeyRange } from '../../../runtime/base/index.js';
+import { assert, bufferOf, ThemisError } from '../../../runtime/base/index.js';
+import { nodeTimers } from '../../../runtime/io/index.js';
+import type { FolderFiles, TableBorders } from '../../tables/index.js';
+import { watchBorders } from '../../tables/index.js';
+import { ClassicSnapshot, withSnapshot } from './classic-snapshot.js';
+import { clearKeys, countKeys } from './key-pages.js';
+import type {
+  KeyCount,
+  KeyValueBatch,
+  KeyValueIterator,
+  KeyValueSnapshot,
+  KeyValueStore,
+} from './key-value-store.js';
+import { LevelIterators } from './leveldb-iterator.js';
+
+/** The private methods of an opened ClassicLevel, which abstract-level wraps. */
+interface RawLevel {
+  _get(key: Uint8Array, options: object): Promise<Buffer | undefined>;
+  _getSync(key: Uint8Array, options: object): Buffer | undefined;
+  _getMany(keys: Uint8Array[], options: object): Promise<(Buffer | undefined)[]>;
+  _chainedBatch(options: object): RawBatch;
+}
+
+interface RawBatch {
+  _put(key: Uint8Array, value: Uint8Array): void;
+  _del(key: Uint8Array): void;
+  _clear(): void;
+  _write(options: object): Promise<void>;
+}
+
+const encodings = { keyEncoding: 'buffer', valueEncoding: 'buffer' } as const;
+const readOptions = { ...encodings, fillCache: true } as const;
+const syncOptions = { sync: true } as const;
+const asyncOptions = { sync: false } as const;
+
+export interface LevelSettings {
+  readonly cacheBytes: number;
+  readonly writeBufferBytes: number;
+  readonly fileBytes: number;
+  readonly compression: boolean;
+}
+
+/** Loaded on use, with its own addon: Themis' addon and `openMemory` need neither. */
+export function classicLevel(): typeof ClassicLevel {
+  return createRequire(import.meta.url)('classic-level').ClassicLevel;
+}
+
+/** Opens or creates a LevelDB folder. */
+export async function openClassic(
+  path: string,
+  settings: LevelSettings,
+  files: FolderFiles,
+): Promise<KeyValueStore> {
+  const level = new (classicLevel())<Buffer, Buffer>(path, encodings);
+  await level.open({
+    multithreading: true,
+    compression: settings.compression,
+    cacheSize: settings.cacheBytes,
+    writeBufferSize: settings.writeBufferBytes,
+    maxFileSize: settings.fileBytes,
+  });
+  try {
+    return new ClassicStore(level, rawLevel(level), watchBorders(path, files));
+  } catch (error) {
+    await level.close();
+    throw error;
+  }
+}
+
+class ClassicStore implements KeyValueStore {
+  readonly #level: ClassicLevel<Buffer, Buffer>;
+  readonly #raw: RawLevel;
+  readonly #iterators: LevelIterators;
+  readonly #borders: TableBorders;
+  readonly #timers = nodeTimers();
+
+  constructor(level: ClassicLevel<Buffer, Buffer>, raw: RawLevel, borders: TableBorders) {
+    this.#level = level;
+    this.#raw = raw;
+    this.#iterators = new LevelIterators(level);
+    this.#borders = borders;
+  }
+
+  batch(): KeyValueBatch {
+    return new ClassicBatch(this.#raw._chainedBatch({}));
+  }
+
+  async write(batch: KeyValueBatch, options: { readonly sync: boolean }): Promise<void> {
+    assert(batch instanceof ClassicBatch, 'a batch is written to the store that made it');
+    // Damage outranks a full disk, after which the same tables would be opened again.
+    await batch.raw
+      ._write(options.sync ? syncOptions : asyncOptions)
+      .finally(() => this.#checked(null));
+    // A compaction of one key takes all tables that have it, and so ends a split.
+    for (const key of this.#borders.splitKeys) await this.compact(key, key);
+  }
+
+  get(key: Uint8Array): Promise<Buffer | undefined> {
+    return this.#raw._get(key, readOptions).then(this.#checked);
+  }
+
+  getSync(key: Uint8Array): Buffer | undefined {
+    return this.#checked(this.#raw._getSync(key, readOptions));
+  }
+
+  getMany(keys: Uint8Array[]): Promise<(Buffer | undefined)[]> {
+    return this.#raw._getMany(keys, readOptions).then(this.#checked);
+  }
+
+  iterate(range: KeyRange): KeyValueIterator {
+    return this.#iterate(range, true);
+  }
+
+  snapshot(): KeyValueSnapshot {
+    const snapshot = new ClassicSnapshot(this.#level, this.#iterators, this.#timers);
+    return {
+      iterate: (range) => this.#checkedIterator(snapshot.iterate(range)),
+      close: () => snapshot.close(),
+    };
+  }
+
+  async clear(range: KeyRange): Promise<void> {
+    await clearKeys(this, this.#iterate(range, false));
+  }
+
+  approximateBytes(from: Uint8Array, to: Uint8Array): Promise<number> {
+    return this.#level.approximateSize(bufferOf(from), bufferOf(to));
+  }
+
+  compact(from: Uint8Array, to: Uint8Array): Promise<void> {
+    return this.#level.compactRange(bufferOf(from), bufferOf(to));
+  }
+
+  async countKeys(range: KeyRange, most: number): Promise<KeyCount> {
+    return countKeys(this.#iterate(range, false), most);
+  }
+
+  async close(): Promise<void> {
+    await this.#level.close();
+    this.#borders.close();
+  }
+
+  #iterate(range: KeyRange, hasValues: boolean): KeyValueIterator {
+    return withSnapshot(this.#level, (snapshot) => {
+      return this.#checkedIterator(this.#iterators.asBytes(range, snapshot, hasValues));
+    });
+  }
+
+  #checkedIterator(iterator: KeyValueIterator): KeyValueIterator {
+    return {
+      nextv: (count) => iterator.nextv(count).then(this.#checked),
+      close: () => iterator.close(),
+    };
+  }
+
+  /** Returns the result of a call, unless a compaction may have made it wrong. */
+  readonly #checked = <T>(result: T): T => {
+    const failure = this.#borders.update();
+    if (failure === null) return result;
+    const message = `LevelDB is not reliable (${failure}); try again when the state is rebuilt.`;
+    throw new ThemisError('THEMIS_STATE_CORRUPT', message);
+  };
+}
+
+class ClassicBatch implements KeyValueBatch {
+  readonly raw: RawBatch;
+
+  constructor(raw: RawBatch) {
+    this.raw = raw;
+  }
+
+  put(key: Uint8Array, value: Uint8Array): void {
+    this.raw._put(key, value);
+  }
+
+  delete(key: Uint8Array): void {
+    this.raw._del(key);
+  }
+
+  clear(): void {
+    this.raw._clear();
+  }
+}
+
+/** A release of classic-level that renames these methods must fail at open, by name. */
+function rawLevel(level: object): RawLevel {
+  assert(
+    isRawLevel(level),
+    'classic-level has the methods _get, _getSync, _getMany, _chainedBatch',
+  );
+  return level;
+}
+
+function isRawLevel(level: object): level is RawLevel {
+  return '_get' in level && '_getSync' in level && '_getMany' in level && '_chainedBatch' in level;
+}

@@ -1,0 +1,276 @@
+/**
+ * Stores on LevelDB, through the addon, or through classic-level where there is none.
+ *
+ * Both have the same LevelDB and the same files, and each locks out the other. This file adds the
+ * common guarantees: a call that comes after `close` is refused, a write that failed ends writing,
+ * a synced write syncs all logs, and errors say what to do.
+ */
+
+import type { KeyRange } from '../../../runtime/base/index.js';
+import { codeOf, MiB, type ThemisError } from '../../../runtime/base/index.js';
+import { injectedTableSizes, limits, type MemoryPlan } from '../../../runtime/config/index.js';
+import {
+  type FileSystem,
+  hardLinks,
+  nodeFileSystem,
+  stateSpaceOf,
+} from '../../../runtime/io/index.js';
+import { type LevelCalls, loadKernel, loadLevelCalls } from '../../../runtime/kernel/index.js';
+import {
+  closedError,
+  openError,
+  restoreLinked,
+  salvageTables,
+  storeError,
+  tableDeps,
+  verifyTables,
+} from '../../tables/index.js';
+import type {
+  KeyCount,
+  KeyValueBatch,
+  KeyValueIterator,
+  KeyValueSnapshot,
+  KeyValueStore,
+  KeyValueStores,
+  StoreTables,
+} from './key-value-store.js';
+import { AddonStore } from './key-value-store-addon.js';
+import { type LevelSettings, openClassic } from './key-value-store-classic.js';
+import { nextPacked } from './packed-entries.js';
+import type { WritePace } from './write-pace.js';
+
+/** `kernel` is the kernel that the user forced, if any; some kernels do not use the addon. */
+export function levelStores(
+  fileSystem: FileSystem,
+  kernel?: string,
+  use?: LevelUse,
+): KeyValueStores {
+  const deps = () => ({ ...tableDeps(fileSystem, kernel), links: hardLinks });
+  return {
+    open: (path) => openLevelStore(path, fileSystem, kernel, use),
+    exists: (path) => fileSystem.stat(path) !== null && fileSystem.list(path).length > 0,
+    rename: (from, to) => fileSystem.rename(from, to),
+    remove: (path) => fileSystem.removeTree(path),
+    tables: {
+      restore: (...what) => restoreLinked(...what, deps()),
+      salvage: (...what) => salvageTables(...what, deps()),
+      verify: (...what) => verifyTables(...what, deps()),
+    },
+  };
+}
+
+type LevelMemory = Pick<MemoryPlan, 'blockCacheBytes' | 'memtableBytes'>;
+
+export interface LevelUse {
+  /** This and `compression` apply only if this handle is the first to open the folder. */
+  readonly memory?: LevelMemory | undefined;
+  /** Whether to compress newly written tables. Default true. */
+  readonly compression?: boolean | undefined;
+  /** Only the addon reports the lag of compaction; without it LevelDB stalls writes by itself. */
+  readonly pace?: WritePace;
+}
+
+const usualMemory: LevelMemory = {
+  blockCacheBytes: limits.blockCacheBytes,
+  memtableBytes: limits.stateWriteBufferBytes,
+};
+
+/** Opens or creates a LevelDB folder. LevelDB's own error is the cause of the ThemisError. */
+export async function openLevelStore(
+  path: string,
+  fileSystem: FileSystem = nodeFileSystem(),
+  kernel?: string,
+  { memory = usualMemory, compression = true, pace }: LevelUse = {},
+): Promise<KeyValueStore> {
+  const settings = { ...sizesFor(path, fileSystem, memory), ...injectedTableSizes(), compression };
+  const calls = loadLevelCalls(kernel);
+  try {
+    const store =
+      calls === null
+        ? await openClassic(path, settings, {
+            fileSystem,
+            kernel: loadKernel({ force: kernel }).kernel,
+          })
+        : new AddonStore(calls, await open(calls, path, settings), pace);
+    return new LevelStore(store, () => syncLogs(fileSystem, path));
+  } catch (error) {
+    throw openError(path, error);
+  }
+}
+
+function open(calls: LevelCalls, path: string, settings: LevelSettings): Promise<number> {
+  const { cacheBytes, writeBufferBytes, fileBytes, compression } = settings;
+  const { indexCacheBytes = limits.indexCacheBytes, openFiles = limits.stateOpenFiles } =
+    injectedTableSizes() ?? {};
+  const sizes = [cacheBytes, writeBufferBytes, fileBytes] as const;
+  return calls.open(path, ...sizes, compression, indexCacheBytes, openFiles);
+}
+
+/** Sizes of memtables and tables: reduced on a small disk, so that compactions have room. */
+function sizesFor(path: string, fileSystem: FileSystem, memory: LevelMemory) {
+  const folder = fileSystem.stat(path) === null ? path.slice(0, path.lastIndexOf('/')) : path;
+  const space = stateSpaceOf(fileSystem.space(folder));
+  return {
+    cacheBytes: memory.blockCacheBytes,
+    writeBufferBytes: Math.min(memory.memtableBytes, Math.max(MiB / 2, space >>> 5)),
+    fileBytes: Math.min(limits.stateFileBytes, Math.max(1 * MiB, space >>> 4)),
+  };
+}
+
+/**
+ * Makes every log of a LevelDB folder durable, with its name. A synced write of LevelDB 1.20 syncs
+ * the newest log alone (db_impl.cc, `Write`). The log before it was closed without a sync
+ * (`MakeRoomForWrite`) and counts until its table is written. A log that is deleted meanwhile is
+ * not needed: LevelDB syncs the table, the folder and the MANIFEST first (`BuildTable`,
+ * `LogAndApply`).
+ */
+function syncLogs(fileSystem: FileSystem, path: string): void {
+  for (const name of fileSystem.list(path)) {
+    if (!/^\d+\.log$/.test(name)) continue;
+    try {
+      const file = fileSystem.open(`${path}/${name}`, { access: 'read' });
+      try {
+        file.sync();
+      } finally {
+        file.close();
+      }
+    } catch (error) {
+      if (codeOf(error) !== 'ENOENT') throw error;
+    }
+  }
+  fileSystem.syncDirectory(path);
+}
+
+class LevelStore implements KeyValueStore {
+  readonly #store: KeyValueStore;
+  readonly #syncLogs: () => void;
+  #isOpen = true;
+  /** The first failed write: LevelDB would append after the torn record and lose later writes. */
+  #failure: ThemisError | null = null;
+
+  constructor(store: KeyValueStore, sync: () => void) {
+    this.#store = store;
+    this.#syncLogs = sync;
+  }
+
+  batch(): KeyValueBatch {
+    return this.#open().batch();
+  }
+
+  write(batch: KeyValueBatch, options: { readonly sync: boolean }): Promise<void> {
+    return this.#change(async (store) => {
+      await store.write(batch, options);
+      if (options.sync) this.#syncLogs();
+    });
+  }
+
+  get(key: Uint8Array): Promise<Buffer | undefined> {
+    return this.#ask((store) => store.get(key));
+  }
+
+  getSync(key: Uint8Array): Buffer | undefined {
+    const store = this.#open();
+    try {
+      return store.getSync(key);
+    } catch (error) {
+      throw storeError(error);
+    }
+  }
+
+  peek(key: Uint8Array): Buffer | undefined | null {
+    return this.#isOpen && this.#store.peek !== undefined ? this.#store.peek(key) : null;
+  }
+
+  getMany(keys: Uint8Array[]): Promise<(Buffer | undefined)[]> {
+    return this.#ask((store) => store.getMany(keys));
+  }
+
+  iterate(range: KeyRange): KeyValueIterator {
+    return this.#iterate(this.#open(), range);
+  }
+
+  snapshot(): KeyValueSnapshot {
+    const snapshot = this.#open().snapshot();
+    const { getMany } = snapshot;
+    return {
+      iterate: (range) => {
+        this.#open();
+        return this.#iterate(snapshot, range);
+      },
+      getMany: getMany && ((keys) => this.#ask(() => getMany(keys))),
+      close: () => snapshot.close(),
+    };
+  }
+
+  clear(range: KeyRange): Promise<void> {
+    return this.#change((store) => store.clear(range));
+  }
+
+  approximateBytes(from: Uint8Array, to: Uint8Array): Promise<number> {
+    return this.#ask((store) => store.approximateBytes(from, to));
+  }
+
+  compact(from: Uint8Array, to: Uint8Array): Promise<void> {
+    return this.#ask((store) => store.compact(from, to));
+  }
+
+  countKeys(range: KeyRange, most: number): Promise<KeyCount> {
+    return this.#ask((store) => store.countKeys(range, most));
+  }
+
+  get tables(): StoreTables | undefined {
+    const tables = this.#isOpen ? this.#store.tables : undefined;
+    if (tables === undefined) return undefined;
+    return {
+      ...tables,
+      link: (...what) => this.#ask(() => tables.link(...what)),
+      checkOrder: (bytes) => this.#ask(() => tables.checkOrder(bytes)),
+    };
+  }
+
+  async close(): Promise<void> {
+    if (!this.#isOpen) return;
+    this.#isOpen = false;
+    await this.#store.close();
+  }
+
+  #open(): KeyValueStore {
+    if (!this.#isOpen) throw closedError();
+    return this.#store;
+  }
+
+  async #ask<T>(question: (store: KeyValueStore) => Promise<T>): Promise<T> {
+    const store = this.#open();
+    try {
+      return await question(store);
+    } catch (error) {
+      throw storeError(error);
+    }
+  }
+
+  async #change(work: (store: KeyValueStore) => Promise<void>): Promise<void> {
+    const store = this.#open();
+    if (this.#failure !== null) throw this.#failure;
+    try {
+      await work(store);
+    } catch (error) {
+      this.#failure = storeError(error);
+      throw this.#failure;
+    }
+  }
+
+  #iterate(from: Pick<KeyValueStore, 'iterate'>, range: KeyRange): KeyValueIterator {
+    try {
+      const iterator = from.iterate(range);
+      return {
+        nextv: (count) => this.#ask(() => iterator.nextv(count)),
+        nextPacked: (count) => this.#ask(() => nextPacked(iterator, count)),
+        peek: (count) => (this.#isOpen ? (iterator.peek?.(count) ?? null) : null),
+        rest: iterator.rest,
+        close: () => iterator.close(),
+      };
+    } catch (error) {
+      throw storeError(error);
+    }
+  }
+}

@@ -1,0 +1,130 @@
+/**
+ * The store under the applied state: ordered bytes to bytes, atomic batches, snapshots.
+ *
+ * Every implementation guarantees:
+ * - A batch is written whole or not at all. All batches survive the end of the process. All up to
+ *   the last one written with `sync` survive a power cut, and of the rest any may be missing: files
+ *   are repaired before a store is opened (`repairLevelDb`), which leaves no batch after a missing
+ *   one.
+ * - After a write failed, all later ones of the handle fail, too: they would follow a gap.
+ * - A read sees the store as it was when the call was made, and an iterator as it was when it was
+ *   created, whatever is written meanwhile, by this handle or by another of the same folder.
+ * - Keys are ordered bytewise; the empty key is a key. Bytes that come out belong to the caller.
+ *
+ * Several handles may be open on one folder, one in each thread that uses it.
+ */
+import type { KeyRange } from '../../../runtime/base/index.js';
+import type { LinkedSnapshot, SuspectTables, TableLosses } from '../../tables/index.js';
+
+export interface KeyValueStore {
+  /** A batch that belongs to this store; may be cleared and used again after its write. */
+  batch(): KeyValueBatch;
+  write(batch: KeyValueBatch, options: { readonly sync: boolean }): Promise<void>;
+  get(key: Uint8Array): Promise<Buffer | undefined>;
+  getSync(key: Uint8Array): Buffer | undefined;
+  /** Like `getSync` if that needs no disk access and no lock; otherwise, or on an error, null. */
+  peek?(key: Uint8Array): Buffer | undefined | null;
+  getMany(keys: Uint8Array[]): Promise<(Buffer | undefined)[]>;
+  iterate(range: KeyRange): KeyValueIterator;
+  /** The store as it is at the call, for iterators that are created later. */
+  snapshot(): KeyValueSnapshot;
+  /** Removes every key of the range; not atomic. */
+  clear(range: KeyRange): Promise<void>;
+  /** Approximate bytes on disk of the range [from, to); recent writes may not be counted. */
+  approximateBytes(from: Uint8Array, to: Uint8Array): Promise<number>;
+  /** Rewrites the files of a range without replaced and deleted entries. */
+  compact(from: Uint8Array, to: Uint8Array): Promise<void>;
+  /** Counts up to `most` keys from the start of a range, without reading values. */
+  countKeys(range: KeyRange, most: number): Promise<KeyCount>;
+  /** Present where the store keeps its tables with parity: with the addon. */
+  readonly tables?: StoreTables | undefined;
+  /** Waits for pending calls. Later calls throw THEMIS_CLOSED. */
+  close(): Promise<void>;
+}
+
+export interface StoreTables {
+  /** Tables that reads and compactions of any handle have repaired since the folder was opened. */
+  readonly repairs: number;
+  /** Before a close: writes the memtable to a table, unless the next open replays little anyway. */
+  prepareReopen(): Promise<void>;
+  /**
+   * Flushes all batches to tables, then hard-links the tables into the empty `folder` and writes a
+   * MANIFEST there. The caller syncs the folder. Resolves with the value of `key` in those tables,
+   * or with null if the file system refuses a link.
+   */
+  link(folder: string, key: Uint8Array): Promise<Buffer | null>;
+  /**
+   * Verifies for the next keys, about `bytes` of tables, that no version lies above a newer one.
+   * The folder records how far a pass has come. Gets are slower until the first pass has ended.
+   */
+  checkOrder(bytes: number): Promise<OrderStep>;
+}
+
+export interface OrderStep {
+  /** Bytes that the step has read. */
+  readonly bytes: number;
+  readonly endsPass: boolean;
+  /** A key that was out of order, and has been compacted. */
+  readonly fixed: Buffer | null;
+}
+
+export interface KeyCount {
+  readonly keys: number;
+  /** The last key that was counted; null for none. */
+  readonly last: Uint8Array | null;
+}
+
+export interface KeyValueBatch {
+  /** Copies both before it returns, so that the caller may use the bytes again. */
+  put(key: Uint8Array, value: Uint8Array): void;
+  delete(key: Uint8Array): void;
+  clear(): void;
+}
+
+export type KeyValueEntry = [key: Buffer, value: Buffer];
+
+export interface KeyValueIterator {
+  /** Up to `count` further entries, perhaps fewer; none only at the end. One call at a time. */
+  nextv(count: number): Promise<KeyValueEntry[]>;
+  /** Like `nextv`, but returns the entries in one buffer (packed-entries.ts). */
+  nextPacked?(count: number): Promise<Buffer>;
+  /**
+   * Like `nextPacked` if that needs no disk access and no lock; otherwise, or on an error, null.
+   * This thread's next peek overwrites the bytes.
+   */
+  peek?(count: number): Buffer | null;
+  /** After a read that failed: the part of the range that was not returned. */
+  readonly rest?: (() => KeyRange) | undefined;
+  close(): Promise<void>;
+}
+
+export interface KeyValueSnapshot {
+  iterate(range: KeyRange): KeyValueIterator;
+  /** Point reads, which take another path through LevelDB than iterators. Needs the addon. */
+  readonly getMany?: KeyValueStore['getMany'] | undefined;
+  /** The caller closes the iterators first. */
+  close(): Promise<void>;
+}
+
+/** The folders that stores live in. */
+export interface KeyValueStores {
+  /** Opens the folder's store; creates an empty one when there is none. */
+  open(path: string): Promise<KeyValueStore>;
+  exists(path: string): boolean;
+  /** Renames a folder whose handles are all closed. */
+  rename(from: string, to: string): void;
+  /** Removes a folder whose handles are all closed; nothing happens when it is absent. */
+  remove(path: string): void;
+  /** Present on real file systems. */
+  readonly tables?: FolderTableTasks;
+}
+
+/** Work on the files of a store; it blocks the thread. */
+export interface FolderTableTasks {
+  /** See `restoreLinked`. */
+  restore(snapshot: LinkedSnapshot, path: string, suspects: SuspectTables): void;
+  /** See `salvageTables`. */
+  salvage(from: string, to: string, snapshots: readonly LinkedSnapshot[]): TableLosses;
+  /** See `verifyTables`. */
+  verify(path: string, snapshots: readonly LinkedSnapshot[], check: () => void): TableLosses;
+}

@@ -1,0 +1,454 @@
+/**
+ * Reads of the state at a version: pending entries first, then the store.
+ *
+ * A version is either held by a live snapshot, and then the history has the values replaced since;
+ * or it is that of the latest commit, and then the store has nothing newer at the time of the call.
+ * A get of the latest version that waits for its answer may find a value that was committed
+ * meanwhile; it returns it, as a get that was issued a moment later would. (An exact answer would
+ * need history, and keeping history for every read would cost every write a read.)
+ *
+ * The creator of an iterator waits until everything up to its version is applied. Pending entries
+ * are merged into it only while the state has no space for them.
+ *
+ * A value that has expired is read as none, also at a snapshot, whether it was deleted yet or not.
+ */
+
+import type { KeyRange } from '../../../runtime/base/index.js';
+import type { Clock } from '../../../runtime/io/index.js';
+import type { Kernel } from '../../../runtime/kernel/index.js';
+import { hashBytes, type PendingIndex } from '../apply/pending-index.js';
+import type { RangeCache } from '../cache/range-cache.js';
+import type { ReadCache } from '../cache/read-cache.js';
+import type { RecordCache } from '../cache/record-cache.js';
+import type { KeyValueStore } from '../kv/key-value-store.js';
+import {
+  leavesNoValue,
+  operationExpiry,
+  operationKind,
+  operationKinds,
+  operationValue,
+} from '../records/command.js';
+import type { LiveSnapshots } from '../records/live-snapshots.js';
+import { historyKey, metaKey, toStoredKey, versionsKey } from '../records/state-key.js';
+import {
+  checkCurrent,
+  corrupt,
+  currentExpiry,
+  currentValue,
+  decodeHistory,
+  decodeVersions,
+  isCurrent,
+  recordVersion,
+} from '../records/state-record.js';
+import type { StoreCursor } from '../records/store-cursor.js';
+import { BlobReference, type HasExpired, type StoredValue } from '../records/stored-value.js';
+import { costOfValue, costs, LoopBudget } from './loop-budget.js';
+import { PendingCursor } from './pending-cursor.js';
+import { ReadBatch } from './read-batch.js';
+import { VersionedCursor } from './versioned-cursor.js';
+
+export interface VersionedReaderDeps {
+  readonly store: KeyValueStore;
+  readonly kernel: Kernel;
+  readonly pending: PendingIndex;
+  /** The memory that the pending index's operations lie in. */
+  readonly memory: Uint8Array;
+  readonly liveSnapshots: LiveSnapshots;
+  /** Absent if caching is off. */
+  readonly cache?: ReadCache;
+  /** Called with the error of a failed read, also that of a cursor. */
+  readonly failed?: (error: unknown) => void;
+  /** Wall clock for expiry, in milliseconds since 1970; absent if no value expires. */
+  readonly wallMs?: () => number;
+  /** Runs a task at the end of this tick; the simulator injects its own. */
+  readonly endOfTurn?: (task: () => void) => void;
+  readonly clock?: Clock;
+  /** Runs a task in a later turn of the event loop. Absent where a read of the store takes one. */
+  readonly defer?: ((task: () => void) => void) | undefined;
+}
+
+/** Sentinel for a value that is not in memory and must be read from the store. */
+export const far = Symbol('far');
+
+export type ValueOrPromise = StoredValue | undefined | Promise<StoredValue | undefined>;
+
+export class VersionedReader {
+  /** Called for each value that is found expired, unless the caller's own function judged it. */
+  foundExpired: (key: Uint8Array, expiresMs: number) => void = () => undefined;
+  readonly #store: KeyValueStore;
+  readonly #kernel: Kernel;
+  readonly #pending: PendingIndex;
+  readonly #memory: Uint8Array;
+  readonly #live: LiveSnapshots;
+  readonly #batch: ReadBatch;
+  readonly #cache: RecordCache | null;
+  readonly #ranges: RangeCache | null;
+  readonly #failed: (error: unknown) => void;
+  readonly #wallMs: () => number;
+  readonly #budget: LoopBudget;
+
+  constructor(deps: VersionedReaderDeps) {
+    this.#store = deps.store;
+    this.#kernel = deps.kernel;
+    this.#pending = deps.pending;
+    this.#memory = deps.memory;
+    this.#live = deps.liveSnapshots;
+    const { defer } = deps;
+    this.#budget = new LoopBudget(() =>
+      defer ? new Promise<void>(defer) : this.#batch.get(metaKey),
+    );
+    this.#batch = new ReadBatch({ ...deps, answered: () => this.#budget.turned() });
+    this.#cache = deps.cache?.values ?? null;
+    this.#ranges = deps.cache?.ranges ?? null;
+    deps.pending.cache = deps.cache ?? null;
+    this.#failed = deps.failed ?? (() => undefined);
+    this.#wallMs = deps.wallMs ?? (() => 0);
+  }
+
+  /** The value at a version: the latest committed one, or one that a live snapshot holds. */
+  getSync(key: Uint8Array, version: number): StoredValue | undefined {
+    try {
+      return this.#getSync(key, version);
+    } catch (error) {
+      this.#failed(error);
+      throw error;
+    }
+  }
+
+  /** The newest value if it is in memory. Otherwise, and periodically, `far`: use `get` then. */
+  getNear(
+    key: Uint8Array,
+    version: number,
+    hasExpired: HasExpired,
+  ): StoredValue | undefined | typeof far {
+    if (this.#budget.turn !== null) return far;
+    const near = this.#nearOrPeeked(key, hashBytes(key, 0, key.length), version, hasExpired);
+    this.#budget.charge(costs.cachedValue + costOfValue(near));
+    return near;
+  }
+
+  /** No promise where the value is in memory. The caller may reuse the key's bytes at once. */
+  get(key: Uint8Array, version: number, hasExpired?: HasExpired): ValueOrPromise {
+    const hash = hashBytes(key, 0, key.length);
+    const near = this.#nearOrPeeked(key, hash, version, hasExpired);
+    if (near === far) return this.#getFar(new Uint8Array(key), hash, version, hasExpired);
+    return this.#budget.spend(costs.cachedValue + costOfValue(near), near);
+  }
+
+  /** Like `get`, but may return a cached value as a string. */
+  getString(key: Uint8Array, version: number): ValueOrPromise | string | Promise<string> {
+    const hash = hashBytes(key, 0, key.length);
+    const isPending = this.#pending.find(key, version, hash) >= 0;
+    const value = isPending ? undefined : this.#cache?.stringOf(key, hash, version);
+    if (value === undefined) return this.get(key, version);
+    return this.#budget.spend(costs.cachedString + costOfValue(value), value);
+  }
+
+  async getMany(
+    keys: readonly Uint8Array[],
+    version: number,
+    hasExpired: HasExpired = this.#atOneTime(),
+  ): Promise<(StoredValue | undefined)[]> {
+    // Several keys are not peeked at: the state could change between two of them.
+    if (keys.length === 1) return [await this.get(keys[0] as Uint8Array, version, hasExpired)];
+    try {
+      if (this.#live.holds(version)) return await this.#getManyHeld(keys, version, hasExpired);
+      return await this.#getManyLatest(keys, version, hasExpired);
+    } catch (error) {
+      this.#failed(error);
+      throw error;
+    }
+  }
+
+  /** The version of the newest write of each key; 0 for a key without a value, or an expired one. */
+  async newestVersions(
+    keys: readonly Uint8Array[],
+    hasExpired: HasExpired = this.hasExpired,
+  ): Promise<number[]> {
+    const pending = keys.map((key) => this.#pending.newestVersion(key));
+    const stored = keys.map(toStoredKey);
+    try {
+      const records = await this.#store.getMany(stored);
+      return records.map((record, at) => {
+        const version = pending[at] as number;
+        if (version >= 0 || record === undefined) return Math.max(version, 0);
+        const key = keys[at] as Uint8Array;
+        checkCurrent(this.#kernel, key, record);
+        return hasExpired(currentExpiry(record), key) ? 0 : recordVersion(record);
+      });
+    } catch (error) {
+      this.#failed(error);
+      throw error;
+    }
+  }
+
+  /**
+   * A cursor over exactly what was committed at `version`. Everything up to it must be applied, and
+   * it must be the latest version or held during this call. The cursor does not need it held.
+   */
+  iterate(range: KeyRange, version: number, hasExpired = this.hasExpired): VersionedCursor {
+    return this.#cursor(range, version, hasExpired, this.#ranges);
+  }
+
+  /** Like `iterate`, for a version whose unapplied writes are all in the pending index. */
+  iteratePending(range: KeyRange, version: number, hasExpired = this.hasExpired): StoreCursor {
+    const applied = this.#cursor(range, version, hasExpired, null);
+    const offsets = this.#pending.offsetsUpTo(version);
+    return new PendingCursor({ applied, range, memory: this.#memory, offsets, hasExpired });
+  }
+
+  #cursor(range: KeyRange, version: number, hasExpired: HasExpired, cache: RangeCache | null) {
+    this.#live.check(version);
+    return new VersionedCursor({
+      store: this.#store,
+      kernel: this.#kernel,
+      live: this.#live,
+      range,
+      version,
+      cache,
+      budget: this.#budget,
+      newest: Math.max(version, this.#pending.newest),
+      failed: this.#failed,
+      hasExpired,
+    });
+  }
+
+  /** By the wall clock. */
+  readonly hasExpired: HasExpired = (expiresMs, key) => {
+    return expiresMs !== 0 && this.#isOver(key, expiresMs, this.#wallMs());
+  };
+
+  /** Judges every value by this time. */
+  expiredBy(wallMs: number): HasExpired {
+    return (expiresMs, key) => expiresMs !== 0 && this.#isOver(key, expiresMs, wallMs);
+  }
+
+  #isOver(key: Uint8Array, expiresMs: number, wallMs: number): boolean {
+    if (expiresMs > wallMs) return false;
+    this.foundExpired(key, expiresMs);
+    return true;
+  }
+
+  /** Milliseconds since 1970, by which values expire. */
+  get wallMs(): number {
+    return this.#wallMs();
+  }
+
+  /** Reads the clock once, so that values with the same expiry get the same result. */
+  #atOneTime(): HasExpired {
+    let wallMs: number | undefined;
+    return (expiresMs, key) => {
+      if (expiresMs === 0) return false;
+      wallMs ??= this.#wallMs();
+      return this.#isOver(key, expiresMs, wallMs);
+    };
+  }
+
+  async #getFar(
+    key: Uint8Array,
+    hash: number,
+    version: number,
+    hasExpired?: HasExpired,
+  ): Promise<StoredValue | undefined> {
+    try {
+      if (this.#live.holds(version)) {
+        const [value] = await this.#getManyHeld([key], version, hasExpired);
+        return value;
+      }
+      const begun = this.#cache?.begin() ?? 0;
+      const record = await this.#batch.get(toStoredKey(key));
+      if (record === undefined) return undefined;
+      checkCurrent(this.#kernel, key, record);
+      this.#cache?.add(key, hash, record, begun);
+      return this.#valueOf(key, record, hasExpired);
+    } catch (error) {
+      this.#failed(error);
+      throw error;
+    }
+  }
+
+  #nearOrPeeked(
+    key: Uint8Array,
+    hash: number,
+    version: number,
+    hasExpired?: HasExpired,
+  ): StoredValue | undefined | typeof far {
+    const near = this.#near(key, hash, version, hasExpired);
+    if (near !== far || this.#budget.isOverdrawn) return near;
+    const record = this.#peek(key);
+    if (record === null) return far;
+    this.#budget.charge(costs.peekedValue);
+    if (record === undefined) return this.#live.holds(version) ? far : undefined;
+    // Fall back to a read in a thread, which reports the damage.
+    if (!isCurrent(this.#kernel, key, record)) return far;
+    this.#cache?.add(key, hash, record, this.#cache.begin());
+    return recordVersion(record) > version ? far : this.#valueOf(key, record, hasExpired);
+  }
+
+  #peek(key: Uint8Array): Buffer | undefined | null {
+    return this.#store.peek === undefined ? null : this.#store.peek(toStoredKey(key));
+  }
+
+  /** The value if it is pending or cached, or `far`. */
+  #near(
+    key: Uint8Array,
+    hash: number,
+    version: number,
+    hasExpired: HasExpired = this.hasExpired,
+  ): StoredValue | undefined | typeof far {
+    const pending = this.#pending.find(key, version, hash);
+    if (pending >= 0) return this.#pendingValue(key, pending, hasExpired);
+    const cache = this.#cache;
+    const at = cache?.find(key, hash) ?? -1;
+    if (cache === null || at < 0 || cache.versionAt(at) > version) return far;
+    return hasExpired(cache.expiryAt(at), key) ? undefined : cache.valueAt(at);
+  }
+
+  #valueOf(
+    key: Uint8Array,
+    record: Buffer,
+    hasExpired: HasExpired = this.hasExpired,
+  ): StoredValue | undefined {
+    return hasExpired(currentExpiry(record), key) ? undefined : currentValue(record);
+  }
+
+  #getSync(key: Uint8Array, version: number): StoredValue | undefined {
+    const hash = hashBytes(key, 0, key.length);
+    const near = this.#near(key, hash, version);
+    if (near !== far) return near;
+    const peeked = this.#peek(key);
+    const record = peeked === null ? this.#store.getSync(toStoredKey(key)) : peeked;
+    if (record !== undefined) {
+      checkCurrent(this.#kernel, key, record);
+      // No write leaves the pending index during this read, but the record may be ahead of it.
+      this.#cache?.add(key, hash, record, this.#cache.begin());
+      if (recordVersion(record) <= version) return this.#valueOf(key, record);
+    }
+    if (!this.#live.holds(version))
+      return record === undefined ? undefined : this.#valueOf(key, record);
+    return this.#historySync(key, version);
+  }
+
+  async #getManyLatest(
+    keys: readonly Uint8Array[],
+    version: number,
+    hasExpired?: HasExpired,
+  ): Promise<(StoredValue | undefined)[]> {
+    const values = new Array<StoredValue | undefined>(keys.length).fill(undefined);
+    const places: number[] = [];
+    const hashes: number[] = [];
+    const stored: Uint8Array[] = [];
+    for (let i = 0; i < keys.length; i++) {
+      const key = keys[i] as Uint8Array;
+      const hash = hashBytes(key, 0, key.length);
+      const near = this.#near(key, hash, version, hasExpired);
+      if (near !== far) {
+        values[i] = near;
+      } else {
+        places.push(i);
+        hashes.push(hash);
+        stored.push(toStoredKey(key));
+      }
+    }
+    if (places.length === 0) {
+      for (const value of values) this.#budget.charge(costs.cachedValue + costOfValue(value));
+      if (this.#budget.turn !== null) await this.#budget.turn;
+      return values;
+    }
+    const begun = this.#cache?.begin() ?? 0;
+    const records = await this.#batch.getMany(stored);
+    for (let i = 0; i < places.length; i++) {
+      const record = records[i];
+      if (record === undefined) continue;
+      const place = places[i] as number;
+      const key = keys[place] as Uint8Array;
+      checkCurrent(this.#kernel, key, record);
+      this.#cache?.add(key, hashes[i] as number, record, begun);
+      values[place] = this.#valueOf(key, record, hasExpired);
+    }
+    return values;
+  }
+
+  /** Reads at a snapshot; it stays held until the read ends, even if its owner releases it. */
+  async #getManyHeld(
+    keys: readonly Uint8Array[],
+    version: number,
+    hasExpired?: HasExpired,
+  ): Promise<(StoredValue | undefined)[]> {
+    this.#live.share(version);
+    try {
+      return await Promise.all(keys.map((key) => this.#getExact(key, version, hasExpired)));
+    } finally {
+      this.#live.unshare(version);
+      // The state may have been rebuilt meanwhile.
+      this.#live.check(version);
+    }
+  }
+
+  async #getExact(
+    key: Uint8Array,
+    version: number,
+    hasExpired?: HasExpired,
+  ): Promise<StoredValue | undefined> {
+    const pending = this.#pending.find(key, version);
+    if (pending >= 0) return this.#pendingValue(key, pending, hasExpired);
+    const record = await this.#batch.get(toStoredKey(key));
+    if (record !== undefined) {
+      checkCurrent(this.#kernel, key, record);
+      if (recordVersion(record) <= version) return this.#valueOf(key, record, hasExpired);
+    }
+    if (this.#live.historyRecords === 0) return undefined;
+    const list = await this.#batch.get(versionsKey(key));
+    const found = this.#versionAt(key, list, version);
+    if (found < 0) return undefined;
+    const old = await this.#batch.get(historyKey(key, found));
+    return this.#historyValue(key, version, old, hasExpired);
+  }
+
+  #historySync(key: Uint8Array, version: number): StoredValue | undefined {
+    this.#live.check(version);
+    if (this.#live.historyRecords === 0) return undefined;
+    const found = this.#versionAt(key, this.#store.getSync(versionsKey(key)), version);
+    if (found < 0) return undefined;
+    return this.#historyValue(key, version, this.#store.getSync(historyKey(key, found)));
+  }
+
+  /** The version of the value that a reader at `version` sees in the history, or -1. */
+  #versionAt(key: Uint8Array, list: Buffer | undefined, version: number): number {
+    if (list === undefined) return -1;
+    for (const span of decodeVersions(this.#kernel, key, list)) {
+      if (span.version <= version && version < span.until) return span.version;
+    }
+    return -1;
+  }
+
+  #historyValue(
+    key: Uint8Array,
+    version: number,
+    record: Buffer | undefined,
+    hasExpired: HasExpired = this.hasExpired,
+  ): StoredValue | undefined {
+    if (record === undefined) throw corrupt('a listed history record', key);
+    const span = decodeHistory(this.#kernel, key, record);
+    if (span.version <= version && version < span.until) {
+      return hasExpired(span.expiresMs, key) ? undefined : span.value;
+    }
+    throw corrupt('a history record', key);
+  }
+
+  /** A copy: the ring's memory is used again once the operation is applied. */
+  #pendingValue(
+    key: Uint8Array,
+    offset: number,
+    hasExpired: HasExpired = this.hasExpired,
+  ): StoredValue | undefined {
+    const memory = this.#memory;
+    const kind = operationKind(memory, offset);
+    if (leavesNoValue(kind)) return undefined;
+    if (hasExpired(operationExpiry(memory, offset), key)) return undefined;
+    const bytes = operationValue(memory, offset);
+    const value = Buffer.allocUnsafe(bytes.length);
+    value.set(bytes);
+    return kind === operationKinds.blob ? new BlobReference(value) : value;
+  }
+}

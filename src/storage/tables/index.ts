@@ -1,0 +1,63 @@
+/**
+ * tables: the files of LevelDB: their formats, audit, parity, salvage, and linked snapshots.
+ * Invariants: keys and values are plain bytes here, and no file here opens a LevelDB.
+ */
+
+export { watchBorders } from './classic-order.js';
+export { type AuditResult, auditLevelDb, repairLevelDb } from './leveldb-audit.js';
+export {
+  closedError,
+  isDeviceError,
+  isStateBroken,
+  openError,
+  storeError,
+} from './leveldb-errors.js';
+export { type CompactionStep, nextCompactionStep, type StepQuery } from './leveldb-steps.js';
+export { removeUnusedTables, tablesIn } from './leveldb-unused.js';
+export type { LiveTable } from './leveldb-version.js';
+export {
+  hasLinkedAside,
+  type LinkedSnapshot,
+  linkedCorrupt,
+  linkedPaths,
+  linkedTables,
+  nextLinkedPath,
+  partialLinkedPath,
+  readLinked,
+  removeLinked,
+  writeDescription,
+} from './linked-snapshot.js';
+export { restoreLinked } from './linked-snapshot-restore.js';
+export { type ReopenSpace, reopenSpace } from './reopen-space.js';
+export {
+  allSound,
+  decideRepair,
+  type FileCondition,
+  type RepairInputs,
+  type RepairPlan,
+  type StorePart,
+} from './repair-table.js';
+export { type CheckedState, checkState } from './state-check.js';
+export { type FolderFiles, readStateNote, writeStateNote } from './state-note.js';
+export { TableBorders } from './table-borders.js';
+export type { DamagedKeyRange, SuspectTables, TableLosses } from './table-damage.js';
+export { tableFiles } from './table-files.js';
+export {
+  encodeGroup,
+  groupsOf,
+  hasSoundParity,
+  parityBytesOf,
+  parityName,
+  retireParity,
+  type TableGroup,
+} from './table-groups.js';
+export {
+  bytesOfTables,
+  type NamedTable,
+  repairTable,
+  type TableDeps,
+  tableDeps,
+  tableName,
+  tablesNamedIn,
+} from './table-repair.js';
+export { salvageTables, verifyTables } from './table-salvage.js';

@@ -1,0 +1,194 @@
+/** The progress of catch-ups, moves, drains, splits and repairs, and the things that they wait for. */
+import { replicasWantedIn } from '../../protocols/metadata/index.js';
+import type { ShardHealthReport } from '../../storage/blob/index.js';
+import type {
+  Activity,
+  ClusterReport,
+  GroupHealth,
+  NodeHealth,
+  ReportedNode,
+} from '../contract/index.js';
+import { counted, groupName, groupsName, named, withCommas } from './words.js';
+
+interface JudgedCluster {
+  readonly cluster: ClusterReport;
+  readonly groups: readonly GroupHealth[];
+  readonly nodes: readonly NodeHealth[];
+}
+
+export function clusterActivities(judged: JudgedCluster): Activity[] {
+  const { cluster, groups } = judged;
+  return [
+    ...cluster.nodes.flatMap((node) => [...leave(node, judged), ...drain(node, judged)]),
+    ...groups.flatMap((group) => copies(group, judged)),
+    ...split(judged),
+  ];
+}
+
+/** `silent`: nodes whose fragments are out of reach. */
+export function repairActivities(
+  values: readonly ShardHealthReport[],
+  silent: readonly number[],
+): Activity[] {
+  return values
+    .filter(({ documentsDegraded }) => documentsDegraded > 0)
+    .map(({ shardId, status, documentsScanned, documentsHealthy, lastError }) => {
+      const absent =
+        silent.length === 0 ? 'its next attempt' : `${named('node', silent)} to answer`;
+      const failure = lastError === null ? '' : ` (${lastError.replace(/\.$/, '')})`;
+      return activity(`Large values of shard ${shardId} are being repaired`, {
+        kind: 'repair',
+        node: null,
+        shard: Number(shardId),
+        done: documentsHealthy,
+        total: documentsScanned,
+        unit: 'values',
+        waitsFor: status === 'REBUILDING' ? null : absent + failure,
+      });
+    });
+}
+
+function activity(subject: string, facts: Omit<Activity, 'sentence'>): Activity {
+  const { done, total, unit, waitsFor } = facts;
+  const of = total === null ? '' : ` of ${withCommas(total)}`;
+  const waiting = waitsFor === null ? '' : `; waits for ${waitsFor}`;
+  return {
+    ...facts,
+    sentence: `${subject}: ${withCommas(done)}${of} ${unit}${waiting}.`,
+  };
+}
+
+/** Replicas that fetch a group's log: new ones, and those that have fallen behind. */
+function copies(health: GroupHealth, { nodes }: JudgedCluster): Activity[] {
+  const { group: shard, replicas, committed, isReadable } = health;
+  // The new shard of a split has no log yet.
+  if (shard !== 0 && health.slots === 0) return [];
+  return replicas.flatMap(({ node, problem, isVoter, applied }) => {
+    const isNew = health.nodes.includes(node) && (!isVoter || problem === 'copying');
+    const own = nodes.find((one) => one.node === node);
+    const isGone = own?.state === 'LOST' || own?.isFenced === true;
+    if (isGone || (!isNew && problem !== 'behind')) return [];
+    const subject = `Node ${node} ${isNew ? 'copies' : 'catches up in'} ${groupName(shard)}`;
+    const leaderless = isReadable ? null : `a leader of ${groupName(shard)}`;
+    // The cluster moves one replica at a time, so a silent receiver holds up all other moves.
+    const isStuck = isNew && own?.condition === 'silent' && own.state === 'ACTIVE';
+    const wayOut = isStuck ? `node ${node} to answer, or for themis cluster leave ${node}` : null;
+    return activity(subject, {
+      kind: isNew ? 'move' : 'catch-up',
+      node,
+      shard,
+      done: Math.min(applied, committed),
+      total: committed,
+      unit: 'entries',
+      waitsFor: wayOut ?? obstacleAt(own) ?? leaderless,
+    });
+  });
+}
+
+function obstacleAt(node: NodeHealth | undefined): string | null {
+  if (node?.condition === 'silent') return `node ${node.node} to answer`;
+  if (node?.condition === 'expired') return `a new certificate at node ${node.node}`;
+  return node?.condition === 'not storing' ? `the disk of node ${node.node}` : null;
+}
+
+/** A node that leaves or is lost gives its replicas to others. */
+function leave(
+  { node, state, report }: ReportedNode,
+  { cluster, groups, nodes }: JudgedCluster,
+): Activity[] {
+  if (state !== 'DRAINING' && state !== 'LOST') return [];
+  const held = groups.filter(({ replicas }) => replicas.some((one) => one.node === node));
+  const fragments = report?.fragments ?? 0;
+  if (state === 'LOST' && held.length === 0) return [];
+  const hasPlace = ({ nodes: members }: GroupHealth): boolean => {
+    const isFree = (one: NodeHealth) => one.state === 'ACTIVE' && !members.includes(one.node);
+    // The metadata shard of a larger cluster can do without the node.
+    const hasEnough = members.length > replicasWantedIn(cluster);
+    return !members.includes(node) || hasEnough || nodes.some(isFree);
+  };
+  const leaderless = groups.filter(({ isWritable }) => !isWritable).map(({ group }) => group);
+  const receivers = held
+    .flatMap(({ replicas }) => replicas)
+    .filter((replica) => !replica.isVoter && replica.node !== node);
+  const obstacles = [
+    leaderless.length > 0 ? `a majority of ${groupsName(leaderless)}` : null,
+    held.length === 0 || held.some(hasPlace) ? null : 'a further node to take its replicas',
+    state === 'DRAINING' && report === null ? `node ${node} to answer, or to count as lost` : null,
+    ...receivers.map((replica) => obstacleAt(nodes.find((one) => one.node === replica.node))),
+    state === 'DRAINING' && fragments > 0 ? roomForFragments(node, cluster) : null,
+    held.length === 0 && fragments > 0 ? `${counted(fragments, 'fragment')} to move` : null,
+  ];
+  const subject =
+    state === 'LOST' ? `The replicas of lost node ${node} move` : `Node ${node} leaves`;
+  return [
+    activity(subject, {
+      kind: 'leave',
+      node,
+      shard: null,
+      done: groups.length - held.length,
+      total: groups.length,
+      unit: 'shards',
+      waitsFor: obstacles.find((obstacle) => obstacle !== null) ?? null,
+    }),
+  ];
+}
+
+/** Values keep their code, and each fragment of a stripe needs a node of its own. */
+function roomForFragments(node: number, { nodes }: ClusterReport): string | null {
+  const width = Math.max(...nodes.map(({ report }) => report?.stripeWidthMax ?? 0));
+  const staying = nodes.filter(({ state }) => state === 'ACTIVE').length;
+  if (width <= staying) return null;
+  return (
+    `a further node: some large values have ${width} fragments, and ${counted(staying, 'node')} ` +
+    `would remain. Add a node, write those values again, or run themis cluster stay ${node}`
+  );
+}
+
+function drain({ node, report }: ReportedNode, { cluster, groups }: JudgedCluster): Activity[] {
+  if (report?.phase !== 'draining') return [];
+  const led = groups.filter(({ leader }) => leader === node);
+  const stuck = led
+    .filter(({ replicas }) => !replicas.some((one) => one.node !== node && one.counts))
+    .map(({ group }) => group);
+  const drains = (other: number): boolean =>
+    cluster.nodes.some((one) => one.node === other && one.report?.phase === 'draining');
+  const isLast = led.some(({ replicas }) =>
+    replicas.every((one) => !one.counts || drains(one.node)),
+  );
+  const rest = led.length === 0 ? 'its restart' : isLast ? 'a node that does not drain' : null;
+  return [
+    activity(`Node ${node} hands over its leadership`, {
+      kind: 'drain',
+      node,
+      shard: null,
+      done: report.groups.length - led.length,
+      total: report.groups.length,
+      unit: 'shards',
+      waitsFor: stuck.length > 0 ? `a replica of ${groupsName(stuck)} that has caught up` : rest,
+    }),
+  ];
+}
+
+/** The leader of the metadata shard moves the keys, so its numbers are the newest. */
+function split({ cluster, groups }: JudgedCluster): Activity[] {
+  const mover = cluster.nodes.find(({ node }) => node === groups[0]?.leader)?.report;
+  const moving = (mover ?? cluster.nodes.find(({ report }) => report?.split)?.report)?.split;
+  if (moving === undefined) return [];
+  const { from, to, phase, keys, failure } = moving;
+  const stopped = groups
+    .filter(({ group, isWritable }) => [0, from, to].includes(group) && !isWritable)
+    .map(({ group }) => group);
+  const step = phase === 'copying' ? 'copies keys to' : 'deletes the keys that moved to';
+  const retry = failure === null ? null : `its next attempt (${failure.replace(/\.$/, '')})`;
+  return [
+    activity(`Shard ${from} splits, and ${step} shard ${to}`, {
+      kind: 'split',
+      node: null,
+      shard: from,
+      done: keys,
+      total: null,
+      unit: 'keys',
+      waitsFor: stopped.length > 0 ? `a majority of ${groupsName(stopped)}` : retry,
+    }),
+  ];
+}

@@ -1,0 +1,162 @@
+/** Judges each group of replicas: its leader, and the replicas that count for its quorum. */
+import { groupBy } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import type {
+  ClusterReport,
+  GroupHealth,
+  NodeReport,
+  ReplicaHealth,
+  ReplicaReport,
+} from '../contract/index.js';
+import { majorityOf } from './without-node.js';
+
+interface AnsweredReplica extends ReplicaReport {
+  readonly node: number;
+  readonly report: NodeReport;
+}
+
+export function judgeGroups(cluster: ClusterReport): GroupHealth[] {
+  const answered = cluster.nodes.flatMap(({ node, report }) => {
+    return report?.groups.map((replica) => ({ ...replica, node, report })) ?? [];
+  });
+  const outgoing = cluster.nodes.flatMap(({ node, report }) => {
+    return report?.outgoing?.map((replica) => ({ ...replica, node, report })) ?? [];
+  });
+  const numbers = [
+    ...cluster.shards.map(({ shard }) => shard),
+    ...answered.map((one) => one.group),
+  ];
+  const groupOf = ({ group }: AnsweredReplica): number => group;
+  const [answeredOf, outgoingOf] = [groupBy(answered, groupOf), groupBy(outgoing, groupOf)];
+  const placedOf = new Map(cluster.shards.map((placed) => [placed.shard, placed]));
+  return [...new Set(numbers)]
+    .sort((a, b) => a - b)
+    .map((group) => {
+      const own = { group, placed: placedOf.get(group) };
+      return judgeGroup(cluster, own, answeredOf.get(group) ?? [], outgoingOf.get(group) ?? []);
+    });
+}
+
+/** A new shard holds no keys until its split is done. */
+export function usedGroups(groups: readonly GroupHealth[]): GroupHealth[] {
+  return groups.filter(({ group, slots }) => group === 0 || slots > 0);
+}
+
+function judgeGroup(
+  cluster: ClusterReport,
+  { group, placed }: { group: number; placed: ClusterReport['shards'][number] | undefined },
+  answered: readonly AnsweredReplica[],
+  outgoing: readonly AnsweredReplica[],
+): GroupHealth {
+  const leader = leaderOf(answered);
+  const committed = Math.max(0, ...answered.map(({ commit }) => commit));
+  const leading = answered.find(({ node }) => node === leader);
+  const newest = leading ?? answered.find(({ commit }) => commit === committed);
+  const voters = newest?.voters ?? placed?.nodes ?? presumedVoters(cluster, answered);
+  const nodes = placed?.nodes ?? voters;
+  const present = [...answered, ...outgoing.filter(({ node }) => voters.includes(node))];
+  // A replica is not told of its removal, and its node reports it until the directory arrives.
+  const learners = answered.filter(({ role }) => role === 'learner').map(({ node }) => node);
+  const members = new Set([...nodes, ...voters, ...learners]);
+  const replicas = [...members]
+    .sort((a, b) => a - b)
+    .map((node): ReplicaHealth => {
+      const isVoter = voters.includes(node);
+      const own = present.find((one) => one.node === node);
+      const report = cluster.nodes.find((one) => one.node === node)?.report ?? null;
+      const problem =
+        own === undefined
+          ? absenceOf(report, isVoter)
+          : problemOf(own, { isVoter, leading, committed });
+      const { role = 'stopped', applied = 0 } = own ?? {};
+      const lag = Math.max(0, committed - applied);
+      return { node, role, applied, lag, isVoter, counts: problem === null, problem };
+    });
+  const majority = majorityOf({ replicas });
+  const running = replicas.filter(({ role }) => role !== 'stopped');
+  const voting = present.filter(({ node }) => voters.includes(node));
+  // Those who have given a leader up are cut off from it, until it learns of the next one.
+  const passing = changesLeader(voting, majority) ? (['cut off'] as const) : null;
+  const having = (...problems: ReplicaHealth['problem'][]): number => {
+    return running.filter(({ problem }) => problem === null || problems.includes(problem)).length;
+  };
+  const servesWith = (...problems: ReplicaHealth['problem'][]): boolean => {
+    return (leader ?? passing) !== null && having(...problems, ...(passing ?? [])) >= majority;
+  };
+  // A replica that is behind catches up only if its node stores.
+  const storing = present.filter(({ report }) => report.notStoring === undefined).length;
+  const lags = running.map(({ applied }) => applied);
+  return {
+    group,
+    leader,
+    nodes,
+    slots: placed?.slots ?? 0,
+    committed,
+    isReadable: servesWith('behind', 'not storing'),
+    isWritable: servesWith('behind') && storing >= majority,
+    mayFail: having() - majority,
+    behind: lags.length === 0 ? 0 : Math.max(...lags) - Math.min(...lags),
+    replicas,
+  };
+}
+
+/** The node that most replicas name: a deposed leader may still name itself. */
+function leaderOf(answered: readonly AnsweredReplica[]): number | null {
+  const named = answered.flatMap(({ leader }) => {
+    const own = answered.find(({ node }) => node === leader);
+    return leader === null || (own !== undefined && own.role !== 'leader') ? [] : [leader];
+  });
+  const votes = (leader: number): number => named.filter((one) => one === leader).length;
+  return named.toSorted((a, b) => votes(b) - votes(a))[0] ?? null;
+}
+
+/**
+ * Calls wait for the end of a handover or an election, and reports from both sides of it name no
+ * leader. It ends if some voter is connected to a majority.
+ */
+function changesLeader(voters: readonly AnsweredReplica[], majority: number): boolean {
+  const hears = ({ report }: AnsweredReplica, { node }: AnsweredReplica): boolean => {
+    return report.hears?.includes(node) !== false;
+  };
+  const mayLead = (one: AnsweredReplica): boolean => {
+    return voters.filter((other) => hears(one, other) && hears(other, one)).length >= majority;
+  };
+  return voters.some(({ hasLeftLeader }) => hasLeftLeader === true) && voters.some(mayLead);
+}
+
+/** The problem of a replica that its node does not report. A node that starts has yet to read it. */
+function absenceOf(report: NodeReport | null, isVoter: boolean): ReplicaHealth['problem'] {
+  if (report === null) return 'silent';
+  return isVoter && report.waitsFor !== undefined ? 'behind' : 'copying';
+}
+
+/** Guesses the metadata shard's voters, which 0.1.0b does not report. Silent nodes come last. */
+function presumedVoters({ nodes }: ClusterReport, answered: readonly AnsweredReplica[]): number[] {
+  const voting = answered.filter(({ role }) => role !== 'learner').map(({ node }) => node);
+  const silent = nodes.filter(({ report, state }) => report === null && state === 'ACTIVE');
+  const size = Math.max(voting.length, nodes.length < 5 ? 3 : 5);
+  return [...voting, ...silent.map(({ node }) => node)].slice(0, size);
+}
+
+function problemOf(
+  own: AnsweredReplica,
+  group: { isVoter: boolean; leading: AnsweredReplica | undefined; committed: number },
+): ReplicaHealth['problem'] {
+  const { isVoter, leading, committed } = group;
+  // A replica learns of its promotion after its leader, which counts its vote from then on.
+  const isPromoted = leading?.voters !== undefined && own.commit > 0;
+  if (!isVoter || (own.role === 'learner' && !isPromoted)) return 'copying';
+  if (own.report.isExpired === true) return 'expired';
+  if (leading !== undefined && leading !== own) {
+    const isUnheard = leading.report.hears?.includes(own.node) === false;
+    const isDeaf =
+      own.leader !== leading.node && own.report.hears?.includes(leading.node) === false;
+    if (isUnheard || isDeaf) return 'cut off';
+  }
+  // Reports are not simultaneous, so under load a lag in entries says little.
+  const isMeasured = own.isCaughtUp !== undefined;
+  const ignored = isMeasured ? limits.lagEntriesIgnored : limits.lagEntriesOfUnmeasured;
+  const isNear = leading === own || committed - own.commit <= ignored;
+  if (own.isCaughtUp !== true && !isNear) return 'behind';
+  return own.report.notStoring === undefined ? null : 'not storing';
+}

@@ -1,0 +1,11 @@
+/**
+ * health: the verdict on a store or a cluster, and its findings in words.
+ * Invariants: pure functions of reports.
+ */
+
+export { caveatsOf, inMemoryOnly, neverSurveyed } from './caveats.js';
+export { differenceText } from './difference-text.js';
+export { durabilityOf } from './durability.js';
+export { judge, verdictCodes } from './judge.js';
+export { withoutNode } from './without-node.js';
+export { capitalized, counted, groupName, named } from './words.js';

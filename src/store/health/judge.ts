@@ -1,0 +1,208 @@
+/**
+ * The one verdict: `health()`, the status commands, readiness, gauges and the admin API show it.
+ *
+ *   failed     a part of the data cannot be read or written
+ *   degraded   all data is available, and there is a finding
+ *   healthy    otherwise
+ */
+import { replicasWantedIn } from '../../protocols/metadata/index.js';
+import { groupBy } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import { sumOfReports } from '../../storage/blob/index.js';
+import type {
+  ClusterReport,
+  GroupHealth,
+  Health,
+  HealthReport,
+  SingleReport,
+} from '../contract/index.js';
+import { sumOfAudits } from '../contract/index.js';
+import { clusterActivities, repairActivities } from './activities.js';
+import { blobFindings, parityOf, withoutParity } from './blob-findings.js';
+import { caveatsOf } from './caveats.js';
+import { judgeGroups, usedGroups } from './group-health.js';
+import { withNewestDirectory } from './newest-directory.js';
+import { judgeNodes } from './node-health.js';
+import { lackOfNodes, replicaCaveats } from './replica-count.js';
+import { capitalized, counted, groupsName, named } from './words.js';
+
+/** The values of the gauge themis_health_verdict. */
+export const verdictCodes = { healthy: 0, degraded: 1, failed: 2 } as const;
+
+/** The verdict of a cluster is shown to callers without a role, and its events are not. */
+const whichKeys = 'The events name the keys: themis cluster events --level error.';
+
+export function judge(report: HealthReport): Health {
+  return report.kind === 'single' ? judgeSingle(report) : judgeCluster(withNewestDirectory(report));
+}
+
+function verdictOf(isFailed: boolean, findings: readonly string[]): Health['verdict'] {
+  if (isFailed) return 'failed';
+  return findings.length === 0 ? 'healthy' : 'degraded';
+}
+
+function judgeSingle({
+  isFailed,
+  caveats,
+  devices,
+  values,
+  audit,
+  ...report
+}: SingleReport): Health {
+  const findings = [...report.findings, ...blobFindings(devices, values)];
+  const verdict = verdictOf(isFailed || sumOfReports(values).status === 'FAILED', findings);
+  const wording = worded(findings, (causes) => {
+    return verdict === 'healthy'
+      ? 'Healthy; every check passed.'
+      : `${capitalized(verdict)}: ${causes}`;
+  });
+  const activities = repairActivities(values, []);
+  const facts = { findings, caveats, devices, shards: values, ...(audit && { audit }) };
+  return { verdict, ...wording, mayFail: 0, ...facts, nodes: [], groups: [], activities };
+}
+
+function judgeCluster(cluster: ClusterReport): Health {
+  const { embedded, replicasWanted } = cluster;
+  const values = cluster.nodes
+    .flatMap(({ report }) => report?.shards ?? [])
+    .sort((a, b) => Number(a.shardId) - Number(b.shardId));
+  const sum = sumOfReports(values);
+  const groups = judgeGroups(cluster);
+  const nodes = judgeNodes(cluster, groups, values);
+  const used = usedGroups(groups);
+  const silent = nodes.filter(({ condition }) => condition === 'silent');
+  const numbers = silent.map(({ node }) => node);
+  const outages = outagesOf(used);
+  const problems = [
+    ...whyOf(nodes, ['starting', 'expired', 'not storing', 'cut off']),
+    ...cluster.nodes.flatMap(({ report }) => report?.findings ?? []),
+    // After the findings, which may have its cause.
+    ...whyOf(nodes, ['behind']),
+    ...missingReplicas(used, cluster),
+    ...lackOfNodes(cluster),
+    ...unequalLogs(cluster),
+  ];
+  const notes = embedded?.notes ?? [];
+  const ofValues = [...blobFindings([], [sum]), ...(sum.status === 'FAILED' ? [whichKeys] : [])];
+  const whys = silent.map(({ why }) => why);
+  const findings = [...new Set([...notes, ...whys, ...problems, ...outages, ...ofValues])];
+  const verdict = verdictOf(outages.length > 0 || sum.status === 'FAILED', findings);
+  const parity = parityOf(cluster);
+  const spares = [...used.map(({ mayFail }) => mayFail), sum.redundancyLeft ?? Infinity, parity];
+  const mayFail = verdict === 'failed' ? 0 : Math.max(0, Math.min(...spares, nodes.length));
+  const verb = `${numbers.length === 1 ? 'does' : 'do'} not ${embedded ? 'run' : 'answer'}`;
+  const silence = numbers.length === 0 ? [] : [`${named('Node', numbers)} ${verb}.`];
+  const causes = joined([...new Set([...silence, ...problems, ...ofValues, ...notes])]);
+  const lost = sum.status === 'FAILED' ? [...ofValues.slice(0, 1), whichKeys] : [];
+  const spare = `${mayFail || 'no'} ${numbers.length > 0 ? 'further ' : ''}node${mayFail > 1 ? 's' : ''} may fail`;
+  const size = `${counted(nodes.length, 'node')}, ${counted(used.filter(({ group }) => group > 0).length, 'shard')}`;
+  const { problemsInSentenceMax: most } = limits;
+  const wordings = {
+    healthy: worded([], () => `Healthy: ${size}; ${spare}.`),
+    degraded: worded(causes, (text) => `${text} All data is available; ${spare}.`, most),
+    failed: worded([...new Set([...outages, ...lost, ...causes])], (text) => text, most),
+  };
+  return {
+    verdict,
+    ...wordings[verdict],
+    mayFail,
+    ...(replicasWanted && { replicasWanted }),
+    findings,
+    caveats: clusterCaveats(cluster, used),
+    devices: [],
+    shards: values,
+    nodes,
+    groups,
+    activities: [
+      ...clusterActivities({ cluster, groups, nodes }),
+      ...repairActivities(values, numbers),
+    ],
+    ...auditOf(cluster),
+  };
+}
+
+function clusterCaveats(cluster: ClusterReport, groups: readonly GroupHealth[]): string[] {
+  const { embedded, nodes } = cluster;
+  const own =
+    embedded?.caveats ??
+    nodes.flatMap(({ node, report }) =>
+      caveatsOf(report?.kernel ?? '', `Node ${node}`, report?.lacksLevelDb === true),
+    );
+  const isExposed = parityOf(cluster) === 0 && nodes.length > 1;
+  return [...own, ...(isExposed ? [withoutParity] : []), ...replicaCaveats(cluster, groups)];
+}
+
+function auditOf({ nodes }: ClusterReport): Pick<Health, 'audit'> {
+  const audits = nodes.flatMap(({ report }) => report?.audit ?? []);
+  return audits.length === 0 ? {} : { audit: sumOfAudits(audits) };
+}
+
+function whyOf(nodes: Health['nodes'], conditions: readonly string[]): string[] {
+  return nodes.filter(({ condition }) => conditions.includes(condition)).map(({ why }) => why);
+}
+
+function outagesOf(groups: readonly GroupHealth[]): string[] {
+  const sentence = (stopped: readonly GroupHealth[], what: string): string[] => {
+    if (stopped.length === 0) return [];
+    return [`${capitalized(groupsName(stopped.map(({ group }) => group)))} cannot be ${what}.`];
+  };
+  const unreadable = groups.filter(({ isReadable }) => !isReadable);
+  const readOnly = groups.filter(({ isReadable, isWritable }) => isReadable && !isWritable);
+  return [...sentence(unreadable, 'read or written'), ...sentence(readOnly, 'written')];
+}
+
+/** Groups whose replicas are still being created, as while nodes join. */
+function missingReplicas(groups: readonly GroupHealth[], cluster: ClusterReport): string[] {
+  const takers = cluster.nodes.filter(({ isSpare }) => !isSpare);
+  const possible = Math.min(replicasWantedIn(cluster), takers.length);
+  const short = groups
+    .filter(({ replicas, nodes: placed }) => {
+      const present = replicas.filter(({ isVoter, problem }) => isVoter && problem !== 'copying');
+      return present.length < Math.max(placed.length, possible);
+    })
+    .map(({ group }) => group);
+  if (short.length === 0) return [];
+  return [`Not all replicas of ${groupsName(short)} are in place yet.`];
+}
+
+/**
+ * Joins the findings that differ only in their node, so that one cause hides no other. Those about
+ * a node's own parts ("its drive") have a cause each.
+ */
+function joined(findings: readonly string[]): string[] {
+  const parts = findings.map((finding) => {
+    const [, node, text = finding] = /^Node (\d+)(: (?!its ).*)$/s.exec(finding) ?? [];
+    return { node, text };
+  });
+  return [...groupBy(parts, ({ text }) => text)].map(([text, same]) => {
+    const nodes = same.flatMap(({ node }) => (node === undefined ? [] : Number(node)));
+    return nodes.length === 0 ? text : named('Node', nodes) + text;
+  });
+}
+
+/** `frame` makes a sentence of the text of some causes. */
+function worded(
+  all: readonly string[],
+  frame: (causes: string) => string,
+  causesMax = all.length,
+): Pick<Health, 'sentence' | 'causes' | 'summary'> {
+  const causes = all.slice(0, causesMax);
+  const rest = all.length - causes.length;
+  const further = rest > 0 ? [`(${counted(rest, 'further finding')}.)`] : [];
+  const sentence = frame([...causes, ...further].join(' '));
+  return { sentence, causes, summary: frame(causes[0] ?? '') };
+}
+
+/** Nodes of 0.1.0b do not send their segment size to a joining node. */
+function unequalLogs({ nodes }: ClusterReport): string[] {
+  const known = nodes.flatMap(({ node, report }) => {
+    return report?.segmentBytes === undefined ? [] : { node, bytes: report.segmentBytes };
+  });
+  const limited = new Set(known.map(({ bytes }) => Math.min(bytes, limits.fullSegmentBytes)));
+  if (limited.size < 2) return [];
+  const sizes = known.map(({ node, bytes }) => `node ${node}: ${bytes}`).join(', ');
+  return [
+    `The nodes have unequal segmentBytes (${sizes}), and a long write ends those that it does ` +
+      'not fit. Empty the folder of each odd one in turn, and start it with the common size.',
+  ];
+}

@@ -1,0 +1,197 @@
+/** Judges each node: its condition, and whether it may stop now. */
+
+import { isPresent } from '../../protocols/metadata/index.js';
+import type { ShardHealthReport } from '../../storage/blob/index.js';
+import type {
+  ClusterReport,
+  GroupHealth,
+  NodeHealth,
+  NodeReport,
+  ReplicaHealth,
+  ReportedNode,
+} from '../contract/index.js';
+import { parityOf, withoutParity } from './blob-findings.js';
+import { usedGroups } from './group-health.js';
+import {
+  type QuorumLeft,
+  type SurveyedValues,
+  type ValueNeed,
+  withoutNode,
+} from './without-node.js';
+import { capitalized, counted, groupsName, named } from './words.js';
+
+export function judgeNodes(
+  cluster: ClusterReport,
+  groups: readonly GroupHealth[],
+  values: readonly ShardHealthReport[],
+): NodeHealth[] {
+  const shards = groups.filter(({ group }) => group !== 0);
+  const used = usedGroups(groups);
+  const draining = drainingInOrder(cluster);
+  const survey = surveyOf(cluster, shards, values);
+  const parity = parityOf(cluster);
+  return cluster.nodes.map((reported) => {
+    const { report, why: _, ...record } = { why: '', ...reported };
+    const { node } = record;
+    const stopping = draining.includes(node) ? draining.slice(0, draining.indexOf(node)) : draining;
+    // The survey may have missed a node that is still starting.
+    const wasAsked = report?.waitsFor === undefined ? true : null;
+    const { quorums, valueNeeds } = withoutNode(node, {
+      groups,
+      stopping,
+      values: [{ ...survey, wasAsked }],
+    });
+    return {
+      ...record,
+      version: report?.version ?? null,
+      ...(report !== null && { release: releaseName(report) }),
+      ...conditionOf(reported, used, cluster.embedded === undefined ? 'answer' : 'run'),
+      leads: shards.filter(({ leader }) => leader === node).map(({ group }) => group),
+      holds: shards.filter(({ nodes }) => nodes.includes(node)).map(({ group }) => group),
+      whyNotStop:
+        quorumAtRisk(node, stopping, quorums) ??
+        startAtRisk(reported, cluster) ??
+        (report?.isDeviceFailed === true
+          ? null
+          : (valuesAtRisk(valueNeeds[0]?.need, survey, parity) ??
+            parityAtRisk(reported, cluster, stopping))),
+    };
+  });
+}
+
+/** Two releases with nodes have the version 0.1.0. Only the later one reports its phase. */
+function releaseName({ version = '0.1.0', phase }: NodeReport): string {
+  if (version !== '0.1.0') return version;
+  return phase === undefined ? '0.1.0b' : '0.1.0c';
+}
+
+/**
+ * The node that drained first may have been told to stop, so it goes first. Without an order each
+ * would wait for the others.
+ */
+function drainingInOrder({ nodes }: ClusterReport): number[] {
+  const sinceMs = ({ report }: ReportedNode): number => report?.drainingSinceMs ?? 0;
+  return nodes
+    .filter(({ report }) => report?.phase === 'draining')
+    .sort((a, b) => sinceMs(a) - sinceMs(b) || a.node - b.node)
+    .map(({ node }) => node);
+}
+
+function conditionOf(
+  reported: ReportedNode,
+  groups: readonly GroupHealth[],
+  verb: string,
+): Pick<NodeHealth, 'condition' | 'why' | 'reason'> {
+  const { node, report } = reported;
+  const subject = `Node ${node}`;
+  if (report === null) {
+    const { why: reason } = reported;
+    return { condition: 'silent', why: `${subject} does not ${verb}: ${reason}`, reason };
+  }
+  if (report.waitsFor !== undefined) {
+    return { condition: 'starting', why: `${subject} does not serve yet: ${report.waitsFor}.` };
+  }
+  if (report.isExpired === true) {
+    return { condition: 'expired', why: `The certificate of node ${node} has expired.` };
+  }
+  if (report.notStoring !== undefined) {
+    return { condition: 'not storing', why: `${subject}: ${report.notStoring}.` };
+  }
+  const having = (problem: ReplicaHealth['problem']): number[] => {
+    return groups
+      .filter(({ replicas }) =>
+        replicas.some((one) => one.node === node && one.problem === problem),
+      )
+      .map(({ group }) => group);
+  };
+  const [cutOff, behind] = [having('cut off'), having('behind')];
+  if (cutOff.length > 0) {
+    const why = `${subject} is cut off from the leader of ${groupsName(cutOff)}.`;
+    return { condition: 'cut off', why };
+  }
+  if (behind.length > 0) {
+    return { condition: 'behind', why: `${subject} has not caught up in ${groupsName(behind)}.` };
+  }
+  return { condition: report.phase === 'draining' ? 'draining' : 'ok', why: '' };
+}
+
+/** `stopping`: other nodes that are about to stop. */
+function quorumAtRisk(
+  node: number,
+  stopping: readonly number[],
+  quorums: readonly QuorumLeft<GroupHealth>[],
+): string | null {
+  const atRisk = quorums.filter(({ needsNode }) => needsNode).map(({ group }) => group);
+  if (atRisk.length === 0) return null;
+  const missing = atRisk
+    .flatMap(({ replicas }) => replicas)
+    .filter((one) => one.node !== node && (!one.counts || stopping.includes(one.node)));
+  const reasons = new Map(missing.map((one) => [one.node, one.problem ?? 'draining']));
+  const texts = [...reasons].map(([other, problem]) => `${named('node', [other])}: ${problem}`);
+  const subject = capitalized(groupsName(atRisk.map(({ group }) => group)));
+  return `${subject} would have no majority (${texts.join(', ') || 'too few replicas'}).`;
+}
+
+/** A start needs a majority of the nodes, also of those without replicas: see handshake.ts. */
+function startAtRisk(own: ReportedNode, { nodes }: ClusterReport): string | null {
+  const present = nodes.filter(isPresent);
+  const silent = present.flatMap(({ node, report }) => (report === null ? node : []));
+  if (own.report === null || 2 * silent.length < present.length) return null;
+  const absent = named('node', silent);
+  return `It could not start again: that needs a majority of all nodes (${absent}: silent).`;
+}
+
+interface ClusterSurvey extends Omit<SurveyedValues, 'wasAsked'> {
+  /** Values that cannot lose another fragment. */
+  readonly fragileCount: number;
+}
+
+function valuesAtRisk(
+  need: ValueNeed | undefined,
+  { fragileCount }: ClusterSurvey,
+  parity: number,
+): string | null {
+  if (parity === 0) return withoutParity;
+  if (need === undefined) return null;
+  return need === 'fragile'
+    ? `The repair of ${counted(fragileCount, 'large value')} has not ended.`
+    : 'The survey of large values has not ended.';
+}
+
+/**
+ * Five replicas let a second node stop. No survey shows yet what the first one takes along, if it
+ * only drains or has just stopped, so the least parity has to cover both.
+ */
+function parityAtRisk(
+  own: ReportedNode,
+  cluster: ClusterReport,
+  stopping: readonly number[],
+): string | null {
+  if ((own.report?.fragments ?? 0) === 0) return null;
+  const absent = cluster.nodes.filter(isPresent).flatMap(({ node, report }) => {
+    return report === null || (stopping.includes(node) && report.fragments !== 0) ? node : [];
+  });
+  if (absent.length < parityOf(cluster)) return null;
+  return `Some large values may have no fragment to spare without ${named('node', absent)}.`;
+}
+
+/** The surveys of all shards as one. */
+function surveyOf(
+  cluster: ClusterReport,
+  shards: readonly GroupHealth[],
+  values: readonly ShardHealthReport[],
+): ClusterSurvey {
+  // Between two leaders nobody reports the values of a shard. 0.1.0b has no `isServing`.
+  const replicas = cluster.nodes.flatMap(({ report }) => report?.groups ?? []);
+  const led = new Set(
+    replicas.flatMap(({ group, role, isServing = role === 'leader' }) => (isServing ? group : [])),
+  );
+  const hasValues = cluster.nodes.some(({ report }) => (report?.fragments ?? 0) > 0);
+  const isUnsurveyed =
+    values.some(({ lastScan }) => lastScan === null) ||
+    (hasValues && shards.some(({ group, slots }) => slots > 0 && !led.has(group)));
+  const exposed = values.filter(({ redundancyLeft }) => redundancyLeft === 0);
+  const fragileCount = exposed.reduce((sum, { documentsDegraded }) => sum + documentsDegraded, 0);
+  const isLost = values.some(({ documentsUnrecoverable }) => documentsUnrecoverable > 0);
+  return { isSurveyed: !isUnsurveyed, isFragile: fragileCount > 0, isLost, fragileCount };
+}

@@ -1,0 +1,8 @@
+/**
+ * values: the choice between the log and the devices for a value.
+ * Invariants: a large value is durable on its devices before its manifest is proposed.
+ */
+
+export { noDevices } from './no-devices.js';
+export { orInline } from './or-inline.js';
+export { type BlobSink, type ValueStream, ValueWriter, type WrittenValue } from './value-writer.js';

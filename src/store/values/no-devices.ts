@@ -1,0 +1,47 @@
+/** Stands for devices where a store has none of its own. */
+import { ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import type { BlobSource } from '../contract/index.js';
+import type { BlobSink } from './value-writer.js';
+
+function refused(): ThemisError {
+  const message =
+    `Here values travel in the log, up to ${limits.valueBytesMax} bytes; use a store that has ` +
+    'devices for larger ones.';
+  return new ThemisError('THEMIS_VALUE_TOO_LARGE', message);
+}
+
+async function refuse(): Promise<never> {
+  throw refused();
+}
+
+async function refuseWork(): Promise<never> {
+  const message =
+    'The nodes of a cluster look after their devices themselves, and health() tells how they ' +
+    'are. Devices are chosen in stores without replicas only.';
+  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+}
+
+function refuseNow(): never {
+  throw refused();
+}
+
+export const noDevices: BlobSource & BlobSink = {
+  inUse: false,
+  devices: [],
+  reports: [],
+  garbageFailure: null,
+  read: refuse,
+  readSync: refuseNow,
+  readStream: refuseNow,
+  stat: refuse,
+  repair: refuseWork,
+  addDevice: refuseWork,
+  replaceDevice: refuseWork,
+  removeDevice: refuseWork,
+  write: refuse,
+  openWriteStream: refuse,
+  settle: () => undefined,
+  unreferenced: () => undefined,
+  close: async () => undefined,
+};

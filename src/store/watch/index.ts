@@ -1,0 +1,37 @@
+/**
+ * watch: the changes of a store, read from the logs of its shards.
+ * Invariants: a watch gives each commit of its range once, in the order of its shard.
+ */
+
+export type {
+  ChangeFeed,
+  ChangeFollower,
+  FeedPosition,
+  FollowedPage,
+  SpanEdit,
+} from './change-feed.js';
+export {
+  type ChangePage,
+  ChangePageBuilder,
+  changesGone,
+  changesIn,
+  commitsOf,
+  isChangeOf,
+  isOfTerritory,
+  type PackedPage,
+  PageCommands,
+  packPage,
+  putsLarge,
+  unpackPage,
+} from './change-page.js';
+export { ChangeStream } from './change-stream.js';
+export { SpanIndex } from './span-index.js';
+export type { RawChange } from './subscription.js';
+export { positionInvalid, readPosition, shardSplit, type Versions } from './watch-position.js';
+export {
+  logsOfOne,
+  type StartVersions,
+  type WatchedLogs,
+  type WatchStart,
+} from './watched-logs.js';
+export { type StoreWatches, Watches, type WatchSince } from './watches.js';

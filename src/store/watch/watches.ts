@@ -1,0 +1,139 @@
+/** The watches of one store, before decoding. They share one reader of each shard's log. */
+import { generationOf, groupOf } from '../../protocols/metadata/index.js';
+import type { KeyRange } from '../../runtime/base/index.js';
+import { eraOf, floorOf, versionFloorKey } from '../../storage/state/index.js';
+import { ChangeHub } from './change-hub.js';
+import { ChangeStream, type StreamStart } from './change-stream.js';
+import {
+  type GivenPosition,
+  positionInvalid,
+  readPosition,
+  soleShard,
+  type Versions,
+} from './watch-position.js';
+import type { WatchedLogs } from './watched-logs.js';
+
+/** Without a position or a snapshot, a watch begins at its call. */
+export interface WatchSince {
+  readonly position?: string | undefined;
+  /** A number from `acquireSnapshot`. */
+  readonly snapshot?: number | undefined;
+  /** See ChangeStreamDeps. */
+  readonly isOrdered?: boolean;
+}
+
+export interface StoreWatches {
+  /** The id of the store or cluster that positions belong to; null where it is unknown. */
+  readonly storeId: string | null;
+  /** For the archive, which reads whole commands; absent in another process than the store's. */
+  readonly logs?: WatchedLogs;
+  /** Throws THEMIS_CONFIG_INVALID, THEMIS_REVISION_COMPACTED and THEMIS_ACROSS_SHARDS. */
+  open(range: KeyRange, since?: WatchSince): ChangeStream;
+}
+
+/** Invariant: a group has at most one hub, which leaves the map when it closes. */
+export class Watches implements StoreWatches {
+  readonly logs: WatchedLogs;
+  /** By group, while it has subscriptions. */
+  readonly #hubs = new Map<number, ChangeHub>();
+  readonly #floorRecords = new Map<number, Promise<Uint8Array | undefined>>();
+  readonly #isOpen: () => boolean;
+  #era: number | null = null;
+  #scratchEra: number | null = null;
+  #isClosed = false;
+
+  /** `isStoreOpen` is for an owner that cannot call `close`. */
+  constructor(logs: WatchedLogs, isStoreOpen = (): boolean => true) {
+    this.#isOpen = () => !this.#isClosed && isStoreOpen();
+    this.logs = logs;
+  }
+
+  get storeId(): string | null {
+    return this.logs.storeId;
+  }
+
+  /**
+   * Reads the era once, in a store that cannot be recovered while it is open: its watches then have
+   * a position from their call on. With `scratchEra`, no other open accepts their positions.
+   */
+  async fixEra(scratchEra: number | null = null): Promise<void> {
+    this.#scratchEra = scratchEra;
+    const [first = 0] = this.logs.shardsOf({});
+    // After a failure each watch reads the era itself, and gets the error.
+    this.#era = await this.#eraOf(first).catch(() => null);
+  }
+
+  open(range: KeyRange, { position, snapshot, isOrdered = false }: WatchSince = {}): ChangeStream {
+    const start: StreamStart =
+      position === undefined
+        ? { kind: 'store', snapshot }
+        : { kind: 'position', given: this.#given(position, range) };
+    const hubOf = (shard: number) => this.#hubOf(shard);
+    const deps = { logs: this.logs, range, isOrdered, hubOf, isOpen: this.#isOpen };
+    const versions = {
+      era: this.#era,
+      scratchEra: this.#scratchEra,
+      eraOf: (shard: number) => this.#eraOf(shard),
+      floorOf: (shard: number) => this.#floorRecordOf(shard).then(floorOf),
+    };
+    return new ChangeStream({ ...deps, ...versions }, start);
+  }
+
+  /** Ends all streams. */
+  close(): void {
+    this.#isClosed = true;
+    for (const hub of [...this.#hubs.values()]) hub.close();
+  }
+
+  #hubOf(shard: number): ChangeHub {
+    const group = groupOf(shard);
+    let hub = this.#hubs.get(group);
+    if (hub === undefined) {
+      const ended = () => this.#hubs.delete(group);
+      hub = new ChangeHub({ logs: this.logs, readEra: () => this.#eraOf(shard), ended }, shard);
+      this.#hubs.set(group, hub);
+    }
+    return hub;
+  }
+
+  async #eraOf(shard: number): Promise<number> {
+    return this.#era ?? eraOf(await this.#floorRecordOf(shard));
+  }
+
+  /** Watches that ask at the same time share one read. */
+  #floorRecordOf(shard: number): Promise<Uint8Array | undefined> {
+    let record = this.#floorRecords.get(shard);
+    if (record === undefined) {
+      record = this.logs
+        .record(shard, versionFloorKey)
+        .finally(() => this.#floorRecords.delete(shard));
+      this.#floorRecords.set(shard, record);
+    }
+    return record;
+  }
+
+  #given(position: string, range: KeyRange): GivenPosition {
+    const given = readPosition(position, this.storeId);
+    if (given === null) throw positionInvalid(position);
+    return given.kind === 'foreign'
+      ? given
+      : { ...given, versions: this.#versionsOf(given, range) };
+  }
+
+  #versionsOf({ text: position, versions }: GivenPosition, range: KeyRange): Versions {
+    const shards = this.logs.shardsOf(range);
+    const named = [...versions.keys()];
+    const isSplit = (shard: number) => generationOf(shard) > 0;
+    const [[given = 0, version = 0] = []] = versions;
+    const [only = 0] = shards;
+    if (versions.size === 1 && (given === soleShard || only === soleShard)) {
+      // ChangeStream refuses a bare version of a split shard.
+      if (shards.some(isSplit)) return versions;
+      if (shards.length === 1) return new Map([[only, version]]);
+    }
+    // After a split only the nodes can tell whether a shard is missing.
+    const isComplete = shards.every((shard) => versions.has(shard));
+    if (isComplete || [...shards, ...named].some(isSplit)) return versions;
+    throw positionInvalid(position);
+  }
+}

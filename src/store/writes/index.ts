@@ -1,0 +1,30 @@
+/**
+ * writes: a write before it reaches a log: its operations, limits, time to live, and order.
+ * Invariants: no write overtakes an earlier call on one of its keys.
+ */
+
+export { Latch, Latches } from './latches.js';
+export {
+  type LatchedWrite,
+  OrderedWrites,
+  type OrderedWritesDeps,
+  type WriteHooks,
+} from './ordered-writes.js';
+export { type SourceOptions, type StreamExpiry, StreamSource } from './stream-source.js';
+export { checkTtl, expiryOf, isTime, type Lifetime, stoppedClock } from './time-to-live.js';
+export {
+  checkedBytes,
+  checkKey,
+  checkOperationCount,
+  checkPieceBytes,
+  checkValueBytes,
+  copyOf,
+  inFittingBatches,
+  keysOf,
+  notFound,
+  payloadBytes,
+  sizeOf,
+  tooLarge,
+  type WriteOperation,
+  type WriteSize,
+} from './write-operation.js';

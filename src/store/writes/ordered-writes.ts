@@ -1,0 +1,343 @@
+/**
+ * The order of a store's writes: no write overtakes an earlier call on one of its keys. The log, or
+ * the session with a leader, keeps the writes that it has received in order. So a write needs a
+ * latch only until it is sent, and none while the table is empty.
+ *
+ *   small write        waits for its keys, and releases them when it is sent
+ *   large write        goes to the devices at once; its manifest is a small write
+ *   transaction        a conditional or cross-shard write keeps its keys until it has ended
+ *   clear              keeps its range until its mark is in the log; refuses commits until it ends
+ *   stream             holds no latch while it is read: see streamed-values.ts
+ *
+ * Invariants: a write has the bytes of its call; a write that fails has no effect on later ones;
+ * the memory of waiting writes is bounded.
+ */
+
+import { isInRange, nameOf } from '../../protocols/transaction/index.js';
+import type { KeyRange } from '../../runtime/base/index.js';
+import { assert, ThemisError, Waiters } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import { type Timers, within } from '../../runtime/io/index.js';
+import { Latches, type LatchMode } from './latches.js';
+import { StreamedValues } from './streamed-values.js';
+import { copyOf, keysOf, payloadBytes, type WriteOperation } from './write-operation.js';
+
+type Changeset = readonly WriteOperation[];
+type SendWrite = (operations: Changeset) => Promise<void>;
+
+/** Lets a caller delay, change or cancel a write that already has its place in the order. */
+export interface WriteHooks {
+  /** The write also waits for this. */
+  readonly notBefore: Promise<void> | null;
+  /** Returns the operations with their final expiries, or throws to cancel the write. */
+  readonly beforeSend: (operations: Changeset) => Changeset;
+}
+
+export interface WriteCall {
+  readonly operations: Changeset;
+  readonly hooks?: WriteHooks | undefined;
+}
+
+/** A write in the queue. */
+export interface LatchedWrite {
+  /** Resolves with the operations to send, when the write is next. Takes the call's own copies. */
+  ready(own: Changeset): Promise<Changeset>;
+  /** Lets later calls proceed before this write has ended. */
+  release(): void;
+}
+
+/** A value whose stream has ended. */
+export interface EndedStream {
+  write(queued: LatchedWrite): Promise<void>;
+  /** A later write has replaced the value. */
+  drop(): void;
+}
+
+export interface ClearCall {
+  readonly range: KeyRange;
+  readonly limit: number;
+  readonly snapshot: number | undefined;
+  /** Throws to cancel the clear. */
+  readonly beforeSend: (() => void) | undefined;
+}
+
+export interface OrderedWritesDeps {
+  readonly timers: Timers;
+  /** Resolves when transactions see the writes of these keys that were sent. */
+  readonly flush: (keys: readonly Uint8Array[]) => Promise<unknown> | null;
+  /** Writes a batch that has waited as a transaction, if a split requires that; null otherwise. */
+  readonly writeIfSplit?: ((operations: Changeset) => Promise<void> | null) | undefined;
+  /** Gets the errors that a write would have thrown at its call, had it not waited. */
+  readonly rejected?: (error: unknown) => void;
+}
+
+/** Longer than a write waits for a leader. */
+export const drainStalledMs = limits.leaderWaitMs + limits.closeStalledMs;
+
+/** The holders of these latches end without an answer of the log to a conditional write. */
+const working: readonly LatchMode[] = ['write', 'checked', 'clear'];
+
+export class OrderedWrites {
+  readonly latches = new Latches();
+  /** Rises whenever a write is called. */
+  writesCalled = 0;
+  readonly #deps: OrderedWritesDeps;
+  readonly #streams = new StreamedValues();
+  /** The keys of each commit that a clear has refused, by its error. */
+  readonly #refused = new WeakMap<object, readonly Uint8Array[]>();
+  /** The operations of conditional writes. Their commits come back with the same arrays. */
+  readonly #conditional = new WeakSet<Changeset>();
+  /** Streams whose sources have not ended. */
+  #reading = 0;
+  /** Writes and streams that are not sent yet, running clears, and the memory of all these. */
+  #waiting = 0;
+  #waitingBytes = 0;
+  readonly #onLeft = new Waiters();
+  /** `drain` has given up. */
+  #isStalled = false;
+
+  constructor(deps: OrderedWritesDeps) {
+    this.#deps = deps;
+  }
+
+  /** Call it for each small write: true if it may be sent at once, without `write`. */
+  mayBypass(hooks: WriteHooks | undefined): boolean {
+    this.writesCalled++;
+    return this.#waiting === 0 && this.latches.writeBlockers === 0 && hooks === undefined;
+  }
+
+  /** Sends a small write now, or a copy of it after the earlier calls on its keys. */
+  write(call: WriteCall, mode: 'write' | 'checked', send: SendWrite): Promise<void> {
+    const { operations, hooks } = call;
+    const keys = keysOf(operations);
+    if (this.latches.isFree(mode, keys) && !hooks?.notBefore) {
+      return this.#replacing(call, keys, send(hooks?.beforeSend(operations) ?? operations));
+    }
+    return this.queue(call, mode, async (queued) => {
+      const ready = await queued.ready(operations.map(copyOf));
+      const across = this.#deps.writeIfSplit?.(ready) ?? null;
+      if (across !== null) return across;
+      const written = this.reporting(() => send(ready));
+      queued.release();
+      return written;
+    });
+  }
+
+  /** Runs a conditional write when transactions see all earlier writes and clears of its keys. */
+  async writeIf(call: WriteCall, write: SendWrite): Promise<void> {
+    await this.queue(call, 'conditional', async (queued) => {
+      const ready = await queued.ready(call.operations.map(copyOf));
+      await this.#deps.flush(keysOf(ready));
+      this.#conditional.add(ready);
+      await write(ready);
+    });
+  }
+
+  /**
+   * Gives a write its place in the order, and calls `work` at once. Later calls wait until `work`
+   * releases the place, or ends. Throws THEMIS_OVERLOADED.
+   */
+  queue(
+    call: WriteCall,
+    mode: Extract<LatchMode, 'write' | 'checked' | 'conditional' | 'moved'>,
+    work: (queued: LatchedWrite) => Promise<void>,
+  ): Promise<void> {
+    const keys = keysOf(call.operations);
+    const queued = this.#enqueue(
+      mode,
+      keys,
+      this.#admit(payloadBytes(call.operations)),
+      call.hooks,
+    );
+    const written = work(queued).finally(queued.release);
+    // A moved write may be older than the running streams.
+    return mode === 'moved' ? written : this.#replacing(call, keys, written);
+  }
+
+  /** `read` consumes the source of a value; it resolves with null if it has written the value. */
+  async stream(key: Uint8Array, read: () => Promise<EndedStream | null>): Promise<void> {
+    const leave = this.reporting(() => this.#admit(key.length));
+    const value = this.#streams.begin(key);
+    try {
+      this.#reading++;
+      const ended = await read().finally(() => this.#reading--);
+      this.#onLeft.wake();
+      if (ended === null) return;
+      for (let later = value.decided(); later !== null; later = value.decided()) await later;
+      if (value.isReplaced) return ended.drop();
+      const queued = this.#enqueue('write', [key], leave);
+      const written = ended.write(queued).finally(queued.release);
+      this.#streams.written([key], written, value);
+      await written;
+    } finally {
+      this.#streams.end(key, value);
+      leave();
+    }
+  }
+
+  /**
+   * Calls `run` after the earlier calls in the range. Later writes wait until it calls `marked`. A
+   * clear replaces running streams, unless a limit or a snapshot selects its keys.
+   */
+  clear(call: ClearCall, run: (marked: () => void) => Promise<void>): Promise<void> {
+    const cleared = this.#clear(call, run);
+    if (call.limit === Number.POSITIVE_INFINITY && call.snapshot === undefined) {
+      const streamed = this.#streams.keys().filter((key) => isInRange(nameOf(key), call.range));
+      this.#streams.written(streamed, cleared);
+    }
+    return cleared;
+  }
+
+  /**
+   * Sends the commit of a transaction, or rejects with THEMIS_TRANSACTION_CONFLICT during a clear
+   * of one of its keys. A clear spares keys that are written after its mark, so the commit could
+   * carry a cleared value over it. The transaction must not wait for the clear instead: the clear
+   * may wait for a conditional write, which needs the transaction's slot in the runner.
+   */
+  commit(operations: Changeset, send: () => Promise<void>): Promise<void> {
+    const keys = keysOf(operations);
+    if (this.latches.isHeld('clear', keys)) {
+      const message = 'A clear was deleting keys that the transaction writes; run it again.';
+      const refusal = new ThemisError('THEMIS_TRANSACTION_CONFLICT', message);
+      this.#refused.set(refusal, keys);
+      return Promise.reject(refusal);
+    }
+    const committed = send();
+    const latch = this.latches.acquire('commit', keys);
+    const release = (): void => latch.release();
+    committed.then(release, release);
+    return committed;
+  }
+
+  /**
+   * Runs a transaction that `commit` has refused again, after the clears; throws any other error.
+   * A transaction that was refused before may write other keys in each run, so it latches all keys.
+   */
+  retry<T>(error: unknown, run: () => Promise<T>, wasRetried: boolean): Promise<T> {
+    const keys = this.#refused.get(error as object);
+    if (keys === undefined) throw error;
+    const latch = this.latches.acquire('retry', wasRetried ? {} : keys);
+    return Promise.resolve(latch.granted)
+      .then(run)
+      .finally(() => latch.release());
+  }
+
+  /**
+   * Waits for the conditional writes, which need the store open. Gives up when none has ended for
+   * `drainStalledMs`: a log on a full disk may never answer.
+   */
+  async drain(): Promise<void> {
+    const count = (): number => this.latches.count('conditional');
+    const ended = this.#until(() => count() === 0);
+    for (let before = count(); before > 0 && !this.#isStalled; before = count()) {
+      await within(this.#deps.timers, drainStalledMs, ended);
+      this.#isStalled = count() >= before;
+    }
+    this.#onLeft.wake();
+  }
+
+  /**
+   * Resolves when every write is sent and every clear has ended. Once `drain` has given up, the
+   * conditional writes and the calls behind them no longer count.
+   */
+  whenSent(): Promise<void> {
+    const isWorking = (): boolean =>
+      this.#reading > 0 || working.some((mode) => this.latches.isHeld(mode, {}));
+    return this.#until(() => this.#waiting === 0 || (this.#isStalled && !isWorking()));
+  }
+
+  /** Passes an error of `work` to `rejected`, too. */
+  reporting<T>(work: () => T): T {
+    try {
+      return work();
+    } catch (error) {
+      this.#deps.rejected?.(error);
+      throw error;
+    }
+  }
+
+  async #clear(call: ClearCall, run: (marked: () => void) => Promise<void>): Promise<void> {
+    const { latches } = this;
+    const { range, limit } = call;
+    const leave = this.#admit(0);
+    // A limit must not count keys that an earlier clear deletes.
+    const clears = limit === Number.POSITIVE_INFINITY ? null : latches.whenReleased('clear', range);
+    // Commits still pass during this wait: a conditional write may queue behind many of them.
+    const conditionals = latches.whenReleased('conditional', range);
+    const [write, clear] = [latches.acquire('write', range), latches.acquire('clear', range)];
+    try {
+      if (clear.granted !== null) {
+        await conditionals;
+        // The callback of a retried transaction may itself wait for this clear.
+        await within(this.#deps.timers, limits.transactionTurnMs, clear.granted);
+        clear.stopWaiting();
+      }
+      const earlier = [write.granted, clears, latches.whenReleased('commit', range)];
+      if (earlier.some((one) => one !== null)) await Promise.all(earlier);
+      call.beforeSend?.();
+      await run(() => write.release());
+    } finally {
+      write.release();
+      clear.release();
+      leave();
+    }
+  }
+
+  #enqueue(
+    mode: LatchMode,
+    keys: readonly Uint8Array[],
+    leave: () => void,
+    hooks?: WriteHooks,
+  ): LatchedWrite {
+    const latch = this.latches.acquire(mode, keys);
+    return {
+      ready: async (own) => {
+        if (latch.granted !== null) await latch.granted;
+        if (hooks?.notBefore) await hooks.notBefore;
+        return hooks?.beforeSend(own) ?? own;
+      },
+      release: () => {
+        latch.release();
+        leave();
+      },
+    };
+  }
+
+  /** Lets a write replace the running streams of its keys, if it succeeds. */
+  #replacing(call: WriteCall, keys: readonly Uint8Array[], written: Promise<void>): Promise<void> {
+    if (this.#streams.isEmpty) return written;
+    // A conditional write has registered at its call; its commit may come after later streams.
+    if (!this.#conditional.has(call.operations)) this.#streams.written(keys, written);
+    return written;
+  }
+
+  /**
+   * Counts a waiting write until the returned function is called. Throws THEMIS_OVERLOADED when
+   * too many bytes wait; a single write may have any length.
+   */
+  #admit(bytes: number): () => void {
+    const memory = bytes + limits.writerWaitingBytes;
+    if (this.#waiting > 0 && this.#waitingBytes + memory > limits.writersWaitingBytesMax) {
+      const message =
+        `${this.#waiting} writes of ${this.#waitingBytes} bytes wait for the devices already; ` +
+        'await some of them before you write more.';
+      throw new ThemisError('THEMIS_OVERLOADED', message);
+    }
+    this.writesCalled++;
+    this.#waiting++;
+    this.#waitingBytes += memory;
+    let isCounted = true;
+    return () => {
+      if (!isCounted) return;
+      isCounted = false;
+      this.#waiting--;
+      this.#waitingBytes -= memory;
+      assert(this.#waiting > 0 || this.#waitingBytes === 0, 'only waiting writes count as memory');
+      this.#onLeft.wake();
+    };
+  }
+
+  async #until(holds: () => boolean): Promise<void> {
+    while (!holds()) await this.#onLeft.wait();
+  }
+}

@@ -1,0 +1,29 @@
+/** A claim excludes others on the folder, whatever path they name it by. */
+import { mkdirSync, symlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { claimFolder } from '../../../../src/runtime/io/files/name-lock.js';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
+
+test('a folder is claimed once, until it is released', async () => {
+  if (process.platform !== 'linux') return;
+  const root = temporaryFolder();
+  const [folder, alias, another] = ['a', 'b', 'c'].map((name) => join(root, name)) as [
+    string,
+    string,
+    string,
+  ];
+  mkdirSync(folder);
+  mkdirSync(another);
+  symlinkSync(folder, alias);
+  const release = await claimFolder(folder);
+  assert.is(await claimFolder(alias), null);
+  await (await claimFolder(another))?.();
+  await release?.();
+  const again = await claimFolder(alias);
+  assert.is.not(again, null);
+  await again?.();
+});
+
+test.run();

@@ -1,0 +1,175 @@
+/** Reads on the event loop: they equal those of a thread, or give way to one. */
+import { execFileSync } from 'node:child_process';
+import { readdirSync, statfsSync } from 'node:fs';
+import { join } from 'node:path';
+import fc from 'fast-check';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { open } from '../../../../src/index.js';
+import { loadLevelCalls } from '../../../../src/runtime/kernel/index.js';
+import type {
+  KeyValueIterator,
+  KeyValueStore,
+} from '../../../../src/storage/state/kv/key-value-store.js';
+import { openLevelStore } from '../../../../src/storage/state/kv/key-value-store-leveldb.js';
+import { readEntries } from '../../../../src/storage/state/kv/packed-entries.js';
+import { wreckTable } from '../../../fixtures/table-damage.js';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
+
+const keyOf = (number: number): Buffer => Buffer.from(`k${String(number).padStart(5, '0')}`);
+const whole = [Buffer.from(''), Buffer.from('z')] as const;
+
+function testAddon(title: string, run: () => Promise<void>): void {
+  test(title, async () => {
+    if (loadLevelCalls(undefined) === null) console.log(`skip: ${title}: needs the addon`);
+    else await run();
+  });
+}
+
+async function write(store: KeyValueStore, changes: Iterable<[number, string | null]>) {
+  const batch = store.batch();
+  for (const [number, value] of changes) {
+    if (value === null) batch.delete(keyOf(number));
+    else batch.put(keyOf(number), Buffer.from(value));
+  }
+  await store.write(batch, { sync: false });
+}
+
+/** Reads to the end: the first `peeks` pieces by `peek` where it answers. */
+async function drain(iterator: KeyValueIterator, count: number, peeks: number) {
+  const all: string[] = [];
+  let peeked = 0;
+  for (;;) {
+    const near = peeked < peeks ? (iterator.peek?.(count) ?? null) : null;
+    if (near !== null) peeked++;
+    const entries = near === null ? await iterator.nextv(count) : readEntries(near);
+    if (entries.length === 0) break;
+    all.push(...entries.map(String));
+  }
+  await iterator.close();
+  return { all, peeked };
+}
+
+/** A store with one table of 2,000 keys, open, of which only the first block was read. */
+async function withTable(change: (table: string) => void): Promise<KeyValueStore> {
+  const folder = join(temporaryFolder(), 'state');
+  const first = await openLevelStore(folder, undefined, undefined, { compression: false });
+  await write(
+    first,
+    Array.from({ length: 2_000 }, (_, at) => [at, `value ${at} `.padEnd(200, '.')]),
+  );
+  await first.compact(...whole);
+  await first.close();
+  const store = await openLevelStore(folder);
+  assert.is(store.peek?.(keyOf(0)), null, 'opening a table is left to a thread');
+  await store.get(keyOf(0));
+  for (const name of readdirSync(folder)) if (name.endsWith('.ldb')) change(join(folder, name));
+  return store;
+}
+
+testAddon('peeks equal the reads of a thread, in memtables, tables and snapshots', async () => {
+  const store = await openLevelStore(join(temporaryFolder(), 'state'));
+  const number = fc.nat(60);
+  const changes = fc.array(fc.tuple(number, fc.option(fc.string({ maxLength: 900 }), { freq: 3 })));
+  const shape = { before: changes, after: changes, compacts: fc.boolean(), peeks: fc.nat(9) };
+  const step = fc.record({
+    ...shape,
+    from: number,
+    to: number,
+    count: fc.integer({ min: 1, max: 9 }),
+  });
+  let answered = 0;
+  const property = fc.asyncProperty(step, async ({ from, to, count, peeks, ...one }) => {
+    await write(store, one.before);
+    const snapshot = store.snapshot();
+    await write(store, one.after);
+    if (one.compacts && from % 4 === 0) await store.compact(...whole);
+    const range = from < to ? { gte: keyOf(from), lt: keyOf(to) } : { gt: keyOf(to) };
+    const expected = await drain(snapshot.iterate(range), count, 0);
+    const found = await drain(snapshot.iterate(range), count, peeks);
+    assert.equal(found.all, expected.all);
+    await snapshot.close();
+    const value = await store.get(keyOf(from));
+    const peeked = store.peek?.(keyOf(from));
+    if (peeked !== null) assert.equal(peeked, value);
+    if (peeked !== null && found.peeked > 0) answered++;
+  });
+  await fc.assert(property, { numRuns: 200 });
+  assert.ok(answered > 100, `${answered} runs were answered by peeks`);
+  await store.close();
+});
+
+testAddon('a block that is only on the disk is left to a thread', async () => {
+  let table = '';
+  const store = await withTable((path) => {
+    table = path;
+  });
+  // A read that may not wait still starts the disk, which can answer before the call returns.
+  const isMissed = (at: number): boolean => {
+    const drop = ['iflag=nocache', 'count=0', 'status=none'];
+    if (process.platform === 'linux') execFileSync('dd', [`if=${table}`, ...drop]);
+    return store.peek?.(keyOf(at)) === null;
+  };
+  const isInMemory = statfsSync(table).type === 0x0102_1994; // tmpfs
+  assert.ok(isInMemory || Array.from({ length: 39 }, (_, at) => 50 + 50 * at).some(isMissed));
+  assert.is((await drain(store.iterate({}), 100, Infinity)).all.length, 2_000);
+  await store.close();
+});
+
+testAddon('a damaged block is neither served nor skipped', async () => {
+  const store = await withTable((table) => wreckTable(table, 0.49));
+  const unanswered = Array.from({ length: 100 }, (_, at) => store.peek?.(keyOf(950 + at)));
+  assert.ok(unanswered.includes(null) && !unanswered.includes(undefined));
+  const iterator = store.iterate({ gte: keyOf(950) });
+  assert.is(iterator.peek?.(100), null);
+  assert.is(await iterator.nextv(100).catch(({ code }) => code), 'THEMIS_STATE_CORRUPT');
+  await store.close();
+});
+
+testAddon('the deleted entries before the head of a queue are passed over once', async () => {
+  const db = await open(temporaryFolder(), { segmentBytes: 1 << 20 });
+  const keys = Array.from({ length: 1_000 }, (_, at) => String(keyOf(at)));
+  await db.batch(keys.map((key) => ({ type: 'put', key, value: key })));
+  await db.batch(keys.slice(0, 500).map((key) => ({ type: 'del', key })));
+  for (let i = 0; i < 10; i++) assert.equal(await db.keys({ limit: 1 }).all(), [keys[500]]);
+  assert.match(await db.metrics(), 'cache_scans_total{result="hit"} 9');
+  await db.close();
+});
+
+testAddon('a range that was peeked is read from the cache the next time', async () => {
+  const db = await open(temporaryFolder(), { segmentBytes: 1 << 20 });
+  const entries = Array.from({ length: 200 }, (_, at) => [String(keyOf(at)), `${at}`.repeat(20)]);
+  await db.batch(entries.map(([key = '', value = '']) => ({ type: 'put', key, value })));
+  for (let i = 0; i < 3; i++) assert.equal(await db.iterator({ limit: 200 }).all(), entries);
+  assert.match(await db.metrics(), 'cache_scans_total{result="miss"} 1\n');
+  await db.close();
+});
+
+test('readers in a circle let the event loop turn, however many they are', async () => {
+  const db = await open(temporaryFolder(), { segmentBytes: 1 << 20 });
+  const keys = Array.from({ length: 100 }, (_, at) => String(keyOf(at)));
+  await db.batch(keys.map((key) => ({ type: 'put', key, value: key })));
+  const reads = {
+    get: [30_000, 1_500, (key: string) => db.get(key)],
+    absent: [30_000, 1_500, (key: string) => db.get(`${key}!`)],
+    getMany: [20_000, 1_000, (key: string) => db.getMany([key, key])],
+    scan: [2_000, 250, (key: string) => db.keys({ gte: key, limit: 5 }).all()],
+  } as const;
+  for (const [name, [total, most, read]] of Object.entries(reads)) {
+    let [left, sinceTurn, longest] = [total as number, 0, 0];
+    const turn = (): void => {
+      sinceTurn = 0;
+      if (left > 0) setImmediate(turn);
+    };
+    turn();
+    const circle = async (key: string): Promise<void> => {
+      for (; left-- > 0; longest = Math.max(longest, ++sinceTurn)) await read(key);
+    };
+    await Promise.all(keys.slice(0, 32).map(circle));
+    // A thread may answer within the turn that asked it, a few times in a row.
+    assert.ok(longest < 8 * most, `${name}: ${longest} reads in one turn`);
+  }
+  await db.close();
+});
+
+test.run();

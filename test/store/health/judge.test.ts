@@ -1,0 +1,414 @@
+/** The verdict on a cluster, by the reports of its nodes. */
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { CatchUp } from '../../../src/cluster/member/observe/catch-up.js';
+import { whyCatchingUp, whyNotStoring } from '../../../src/cluster/member/observe/node-checks.js';
+import { sumOfReports } from '../../../src/storage/blob/index.js';
+import type { NodeReport, ReportedNode } from '../../../src/store/contract/index.js';
+import { judge } from '../../../src/store/health/index.js';
+import { clusterText } from '../../../src/tools/cli/cluster/text.js';
+import { createTerminal } from '../../../src/tools/cli/text/terminal.js';
+import { Capture } from '../../tools/cli/in-process.js';
+
+type Replica = Partial<NodeReport['groups'][number]>;
+type Change = Partial<NodeReport> & {
+  replica?: Replica;
+  state?: ReportedNode['state'];
+  isSilent?: true;
+};
+/** By node; null: it is silent. */
+type Changes = Readonly<Record<number, Change | null>>;
+
+/** Node 1 leads the metadata shard and shard 1. `placed`: the nodes that should hold them. */
+function healthOf(count: number, changes: Changes = {}, placed?: number[], voting = placed) {
+  const all = Array.from({ length: count }, (_, at) => at + 1);
+  const nodes = all.map((node): ReportedNode => {
+    const { replica, state = 'ACTIVE', isSilent, ...change } = changes[node] ?? {};
+    const record = { node, address: `10.0.0.${node}:7101`, zone: 'a', state, incarnation: 1 };
+    if (changes[node] === null || isSilent) return { ...record, report: null, why: 'refused' };
+    const voters = voting ?? all;
+    const groups = (voters.includes(node) || replica ? [0, 1] : []).map((group) => ({
+      ...{ group, voters, leader: 1, incarnation: 1, commit: 500, applied: 500, isCaughtUp: true },
+      role: node === 1 ? ('leader' as const) : ('follower' as const),
+      ...replica,
+    }));
+    return { ...record, report: { kernel: '', findings: [], hears: all, groups, ...change } };
+  });
+  const shards = [0, 1].map((shard) => ({ shard, nodes: placed ?? all, slots: shard * 4096 }));
+  return judge({ kind: 'cluster', nodes, shards });
+}
+
+const full = { notStoring: 'its drive is full' };
+const behind = { replica: { commit: 100, applied: 100, isCaughtUp: false } };
+const stalled = { ...full, replica: { applied: 100 } };
+const learner = { replica: { role: 'learner', commit: 50, applied: 50 } } as const;
+const draining = { phase: 'draining' } as const;
+const values = (documentsDegraded: number, redundancyLeft: number, lost = 0): Change => {
+  const status = lost > 0 ? 'FAILED' : 'DEGRADED';
+  const counts = { documentsDegraded, redundancyLeft, documentsUnrecoverable: lost, lastScan: 1 };
+  const sizes = { documentsScanned: 10, documentsHealthy: 10 - documentsDegraded - lost };
+  return { shards: [{ ...sumOfReports([]), ...counts, ...sizes, shardId: '1', status }] };
+};
+
+const stepsDown = { replica: { role: 'follower', leader: 3, hasLeftLeader: true } } as const;
+const alone = (node: number): Change => ({ ...stepsDown, hears: [node] });
+const electing = { hears: [2, 3], replica: { leader: null, hasLeftLeader: true } } as const;
+const starting = { groups: [], waitsFor: 'it reads its log' };
+/** Node 3 gives its replicas up, and believes that it votes. */
+const gives: Change = {
+  groups: [],
+  outgoing: [0, 1].map((group) => ({
+    ...{ group, voters: [1, 2, 3], leader: 1, incarnation: 1, commit: 500, applied: 500 },
+    role: 'follower',
+  })),
+};
+
+type Row = [ReturnType<typeof judge>, verdict: string, mayFail: number, mayStop: number[], RegExp];
+
+test('each node has the name of its release, also where two releases share a version', () => {
+  const health = healthOf(5, {
+    1: { version: '0.2.0', phase: 'ready' },
+    2: { version: '0.1.0', phase: 'ready' },
+    // `themis cluster status` adds the version that the report of node 4 lacks.
+    3: { version: '0.1.0' },
+    5: null,
+  });
+  const releases = health.nodes.map(({ release }) => release);
+  assert.equal(releases, ['0.2.0', '0.1.0c', '0.1.0b', '0.1.0b', undefined]);
+  const streams = { stdout: new Capture(80), stderr: new Capture(80), env: {} };
+  const text = clusterText(health, createTerminal(streams, false));
+  assert.equal(text.match(/(?<= )0\.\d\.0\w?/g), releases.slice(0, 4));
+});
+
+test('the new shard of a split gives no finding until it has slots', () => {
+  const both = (commit: number): Change => ({
+    groups: [0, 1, 2].map((group) => {
+      const own = group === 2 ? { commit, isCaughtUp: false } : { commit: 500, isCaughtUp: true };
+      return {
+        group,
+        voters: [1, 2, 3],
+        leader: 1,
+        incarnation: 1,
+        applied: 0,
+        ...own,
+        role: commit > 0 ? 'leader' : 'follower',
+      };
+    }),
+  });
+  const { verdict, groups } = healthOf(3, { 1: both(500), 2: both(0), 3: both(0) });
+  assert.equal([verdict, groups[2]?.replicas[1]?.problem], ['healthy', 'behind']);
+});
+
+test('a replica that is behind on a full disk does not make its shard writable', () => {
+  const { groups } = healthOf(3, { 2: full, 3: { ...full, ...behind } });
+  assert.ok(groups.every(({ isReadable, isWritable }) => isReadable && !isWritable));
+});
+
+test('a finding that nodes share is one part of the sentence', () => {
+  const fenced = (node: number) => `Node ${node}: The archive is fenced.`;
+  const findings = (node: number, ...others: string[]) => ({ findings: [fenced(node), ...others] });
+  const health = healthOf(3, { 1: findings(1), 2: findings(2), 3: findings(3, 'Node 3: Other.') });
+  assert.match(health.sentence, /^Nodes 1, 2 and 3: The archive is fenced\. Node 3: Other\. All/);
+  assert.is(health.findings.length, 4);
+  assert.equal(health.causes, ['Nodes 1, 2 and 3: The archive is fenced.', 'Node 3: Other.']);
+  assert.is(health.summary, health.sentence.replace(' Node 3: Other.', ''));
+});
+
+const rows: Row[] = [
+  [healthOf(3), 'healthy', 1, [1, 2, 3], /^Healthy: 3 nodes, 1 shard; 1 node may fail\.$/],
+  [healthOf(5), 'healthy', 2, [1, 2, 3, 4, 5], /; 2 nodes may fail\.$/],
+  [healthOf(1), 'healthy', 0, [], /^Healthy: 1 node, 1 shard; no node may fail\.$/],
+  [
+    healthOf(3, { 2: null }),
+    'degraded',
+    0,
+    [2],
+    /^Node 2 does not answer\. All .* no further node/,
+  ],
+  [healthOf(5, { 2: null }), 'degraded', 1, [1, 2, 3, 4, 5], /; 1 further node may fail\.$/],
+  [
+    healthOf(3, { 2: null, 3: null }),
+    'failed',
+    0,
+    [],
+    /^Shard 1 cannot be read or written\. Nodes 2 and 3 do not answer\.$/,
+  ],
+  [
+    healthOf(3, { 1: { replica: { role: 'candidate', leader: null } } }),
+    'failed',
+    0,
+    [1, 2, 3],
+    /^Shard 1 cannot be read/,
+  ],
+  // Nodes without replicas: all data is available without them, but a start needs a majority.
+  [healthOf(6, { 5: null, 6: null }, [1, 2, 3]), 'degraded', 1, [1, 2, 3, 4, 5, 6], /^Nodes 5 and/],
+  [healthOf(6, { 4: null, 5: null, 6: null }, [1, 2, 3]), 'degraded', 1, [4, 5, 6], /^Nodes 4, 5/],
+  [healthOf(3, { 3: full }), 'degraded', 0, [3], /^Node 3: its drive is full\. All .* no node may/],
+  [healthOf(3, { 2: full, 3: full }), 'failed', 0, [], /^Shard 1 cannot be written\. Node 2: its/],
+  [healthOf(3, { 3: behind }), 'degraded', 0, [3], /^Node 3 has not caught up in shard 1\./],
+  [healthOf(3, { 3: { replica: { commit: 100 } } }), 'healthy', 1, [1, 2, 3], /^Healthy/],
+  [
+    healthOf(3, { 3: { replica: { commit: 498, isCaughtUp: false } } }),
+    'healthy',
+    1,
+    [1, 2, 3],
+    /^Healthy/,
+  ],
+  [
+    healthOf(3, { 3: { isExpired: true } }),
+    'degraded',
+    0,
+    [3],
+    /^The certificate of node 3 has exp/,
+  ],
+  [healthOf(3, { 1: { hears: [1, 2] } }), 'degraded', 0, [3], /^Node 3 is cut off from the leader/],
+  // Nodes join a cluster that one node founded: before and after the directory places replicas.
+  [healthOf(3, {}, [1]), 'degraded', 0, [2, 3], /^Not all replicas of shard 1 are in place yet\./],
+  [healthOf(3, { 3: learner }, [1, 2, 3], [1, 2]), 'degraded', 0, [3], /^Not all replicas/],
+  [healthOf(4, { 4: learner }, [1, 2, 4], [1, 2, 3]), 'healthy', 1, [1, 2, 3, 4], /^Healthy/],
+  // A move: while node 4 copies, when both vote, and after node 3 was removed.
+  [healthOf(4, { 3: gives, 4: learner }, [1, 2, 4], [1, 2, 3]), 'healthy', 1, [1, 2, 3, 4], /^Hea/],
+  [healthOf(4, { 3: gives }, [1, 2, 4], [1, 2, 3, 4]), 'healthy', 1, [1, 2, 3, 4], /^Healthy/],
+  [healthOf(4, { 3: gives, 4: null }, [1, 2, 4]), 'degraded', 0, [3, 4], /^Node 4 does not/],
+  [
+    healthOf(4, { 3: gives, 4: { replica: { role: 'learner' } } }, [1, 2, 4], [1, 2, 3, 4]),
+    'healthy',
+    1,
+    [1, 2, 3, 4],
+    /^Healthy/,
+  ],
+  // A handover is no outage; a leader that gives up for lack of a majority is.
+  [healthOf(3, { 1: stepsDown }), 'healthy', 1, [1, 2, 3], /^Healthy/],
+  [healthOf(3, { 1: alone(1), 2: alone(2), 3: alone(3) }), 'failed', 0, [1, 2, 3], /^Shard 1 can/],
+  // Node 1 stood still: it has stepped down, or still leads while the others elect.
+  [healthOf(3, { 1: stepsDown, 2: electing, 3: electing }), 'healthy', 1, [1, 2, 3], /^Healthy/],
+  [healthOf(3, { 2: electing, 3: electing }), 'degraded', 0, [], /^Node 2 is cut off/],
+  [healthOf(3, { 1: stepsDown, 2: null, 3: null }), 'failed', 0, [], /^Shard 1 cannot/],
+  [healthOf(3, { 3: starting }), 'degraded', 0, [3], /^Node 3 does not serve yet: [^.]*\. All/],
+  [healthOf(3, { 2: starting, 3: starting }), 'failed', 0, [], /^Shard 1 cannot/],
+  [healthOf(3, { 2: draining, 3: draining }), 'healthy', 1, [2], /^Healthy/],
+  [healthOf(5, { 1: values(1, 0) }), 'degraded', 0, [], /^1 large value lacks fragments/],
+  [healthOf(5, { 1: values(7, 1) }), 'degraded', 1, [1, 2, 3, 4, 5], /^7 large values lack/],
+  [healthOf(5, { 1: values(7, 1, 2) }), 'failed', 0, [1, 2, 3, 4, 5], /^2 large values have lost/],
+];
+
+test('only replicas that vote, store and have caught up count', () => {
+  for (const [at, [health, verdict, mayFail, mayStop, sentence]] of rows.entries()) {
+    const free = health.nodes.filter(({ whyNotStop }) => whyNotStop === null);
+    const found = [health.verdict, health.mayFail, free.map(({ node }) => node)];
+    assert.equal(found, [verdict, mayFail, mayStop], `row ${at}: ${health.sentence}`);
+    assert.match(health.sentence, sentence);
+    assert.is(health.findings.length === 0, verdict === 'healthy');
+  }
+});
+
+const wantsFive = { directory: { revision: 1, departing: [], placed: [], replicasWanted: 5 } };
+
+test('a cluster that was given five replicas says what it lacks for them', () => {
+  assert.match(healthOf(3, { 1: wantsFive }).sentence, /^5 replicas need 5 nodes, and .* has 3/);
+  assert.match(healthOf(5, { 1: wantsFive }, [1, 2, 3]).sentence, /^Not all replicas of /);
+  assert.match(healthOf(5, { 1: wantsFive }).sentence, /^Healthy: .* 2 nodes may fail/);
+  const narrow = healthOf(5, { 1: { ...wantsFive, parityMin: 1 } });
+  assert.match(`${narrow.mayFail} ${narrow.caveats}`, /^1 .*can lose only one node/);
+  const leaving = healthOf(5, { 1: wantsFive, 5: { state: 'DRAINING' } });
+  assert.is(leaving.activities[0]?.waitsFor, 'a further node to take its replicas');
+});
+
+test('a second of five nodes may stop, unless the parity of a large value covers only one', () => {
+  const mayStop = (parityMin: number, first: Change | null) => {
+    const changes = { 1: { parityMin, fragments: 1 }, 2: { fragments: 1 }, 5: first };
+    return healthOf(5, changes).nodes[1]?.whyNotStop === null;
+  };
+  const firsts = [null, { ...draining, fragments: 1 }];
+  assert.equal(
+    firsts.map((first) => mayStop(2, first)),
+    [true, true],
+  );
+  assert.equal(
+    firsts.map((first) => mayStop(1, first)),
+    [false, false],
+  );
+});
+
+test('a deposed leader that still names itself is outvoted', () => {
+  const stale = { replica: { role: 'leader', leader: 3, commit: 494, applied: 494 } } as const;
+  const { leader, behind: lag } = healthOf(3, { 3: stale }).groups[1] ?? {};
+  assert.equal([leader, lag], [1, 6]);
+});
+
+test('work in progress says how far it is, and what it waits for', () => {
+  const split = { from: 1, to: 2, phase: 'copying', keys: 1200, failure: 'No room.' } as const;
+  const cases: [ReturnType<typeof judge>, string][] = [
+    [
+      healthOf(3, { 3: { ...behind, ...full } }),
+      'Node 3 catches up in shard 1: 100 of 500 entries; waits for the disk of node 3.',
+    ],
+    [
+      healthOf(4, { 4: learner }, [1, 2, 4], [1, 2, 3]),
+      'Node 4 copies shard 1: 50 of 500 entries.',
+    ],
+    [
+      healthOf(4, { 4: null }, [1, 2, 4], [1, 2, 3]),
+      'Node 4 copies shard 1: 0 of 500 entries; waits for node 4 to answer, or for themis cluster leave 4.',
+    ],
+    [healthOf(3, { 3: starting }), 'Node 3 catches up in shard 1: 0 of 500 entries.'],
+    [
+      healthOf(3, { 3: { state: 'DRAINING' } }),
+      'Node 3 leaves: 0 of 2 shards; waits for a further node to take its replicas.',
+    ],
+    [
+      healthOf(4, { 3: { state: 'DRAINING' } }, [1, 2, 3, 4], [1, 2, 3, 4]),
+      'Node 3 leaves: 0 of 2 shards.',
+    ],
+    [
+      healthOf(4, { 3: { state: 'LOST', groups: [] } }, [1, 2, 3], [1, 2]),
+      'The replicas of lost node 3 move: 0 of 2 shards.',
+    ],
+    [
+      healthOf(3, { 1: draining, 2: full, 3: null }),
+      'Node 1 hands over its leadership: 0 of 2 shards; waits for a replica of shard 1 that has caught up.',
+    ],
+    [
+      healthOf(3, { 1: { split } }),
+      'Shard 1 splits, and copies keys to shard 2: 1,200 keys; waits for its next attempt (No room).',
+    ],
+    [
+      healthOf(3, { 1: values(4, 0), 2: null }),
+      'Large values of shard 1 are being repaired: 6 of 10 values; waits for node 2 to answer.',
+    ],
+  ];
+  for (const [{ activities }, sentence] of cases) assert.is(activities.at(-1)?.sentence, sentence);
+});
+
+test('the drain of the last node says what it waits for', () => {
+  const { activities } = healthOf(3, { 1: draining, 2: draining, 3: draining });
+  const waits = activities.map(({ waitsFor }) => waitsFor);
+  assert.equal(waits, ['a node that does not drain', 'its restart', 'its restart']);
+});
+
+test('a judge with an old directory takes no replica that was given up for a new one', () => {
+  const record = { node: 5, address: '10.0.0.5:7101', zone: 'a', incarnation: 1 };
+  const [before, after] = [
+    [1, 2, 3, 4, 5],
+    [1, 2, 3, 4],
+  ];
+  const placed = [0, 1].map((shard) => [shard, ...after]);
+  const directory = { revision: 9, placed, departing: [{ ...record, state: 'DRAINING' as const }] };
+  const old = { directory: { revision: 8, placed: [], departing: [] } };
+  for (const leaver of [{ groups: [] }, { replica: { voters: before } }]) {
+    const changes = { 1: old, 2: { directory }, 5: leaver };
+    const { verdict, activities } = healthOf(5, changes, before, after);
+    const sentences = activities.map(({ sentence }) => sentence);
+    assert.equal([verdict, sentences], ['healthy', ['Node 5 leaves: 2 of 2 shards.']]);
+  }
+});
+
+test('a leave says when large values need more nodes than would remain', () => {
+  const waitOf = (stripeWidthMax: number) => {
+    const changes: Changes = { 1: { stripeWidthMax }, 4: { state: 'DRAINING', fragments: 6 } };
+    return healthOf(4, changes, [1, 2, 3]).activities[0]?.waitsFor ?? '';
+  };
+  assert.is(waitOf(3), '6 fragments to move');
+  const silent = healthOf(4, { 4: { state: 'DRAINING', isSilent: true } }, [1, 2, 3]);
+  assert.is(silent.activities[0]?.waitsFor, 'node 4 to answer, or to count as lost');
+  assert.match(waitOf(4), /have 4 fragments, and 3 nodes would remain\. Add .* cluster stay 4$/);
+});
+
+test('a node is ready once it has caught up, and not while it falls behind on a full disk', () => {
+  const cases: [ReturnType<typeof judge>, isCaughtUp: boolean, isStoring: boolean][] = [
+    [healthOf(3), true, true],
+    [healthOf(3, { 2: null }), true, true],
+    [healthOf(3, { 1: null }), false, true],
+    [healthOf(3, { 3: behind }), false, true],
+    [healthOf(3, { 3: learner }, [1, 2, 3], [1, 2]), false, true],
+    [healthOf(3, { 3: { ...behind, ...full } }), false, false],
+    [healthOf(3, { 1: full, 2: full, 3: full }), true, true],
+    // A replica learns of commits that it can neither log nor apply.
+    [healthOf(3, { 3: full }), true, false],
+    [healthOf(3, { 2: full, 3: stalled }), true, false],
+    [healthOf(3, { 2: full, 3: full }), true, true],
+    [healthOf(3, { 1: stalled, 2: stalled, 3: stalled }), true, true],
+    [healthOf(3, { 3: { replica: stalled.replica } }), true, true],
+  ];
+  for (const [at, [health, ...wanted]] of cases.entries()) {
+    assert.equal(
+      [whyCatchingUp(3, health) === '', whyNotStoring(3, health) === ''],
+      wanted,
+      `${at}`,
+    );
+  }
+});
+
+test('lag is measured in time: a replica that follows a busy leader has caught up', () => {
+  // The leader commits 1,000 entries a second.
+  const verdicts = (own: (second: number) => number): string => {
+    const catchUp = new CatchUp();
+    const seconds = Array.from({ length: 12 }, (_, second) => {
+      catchUp.sample(1_000 * (second + 10), own(second), 1_000 * second);
+      return catchUp.isCaughtUp(own(second), 1_000 * second) ? '+' : '-';
+    });
+    return seconds.join('');
+  };
+  assert.is(
+    verdicts((second) => 1_000 * (second + 10) - 300),
+    '-+++++++++++',
+  );
+  assert.is(
+    verdicts((second) => 2_000 * second),
+    '--------++++',
+  );
+  assert.is(
+    verdicts(() => 10_000),
+    '++++++------',
+  );
+});
+
+test('the tables fit 80 columns, and a finding stays text', () => {
+  const streams = { stdout: new Capture(80), stderr: new Capture(80), env: {} };
+  const leaves = { state: 'DRAINING' } as const;
+  const health = healthOf(5, { 2: null, 3: { findings: ['\x1b[2J'] }, 4: leaves });
+  const [first = '', ...lines] = clusterText(health, createTerminal(streams, false)).split('\n');
+  assert.match(first, '\\x1b[2J');
+  for (const line of lines) assert.ok(line.length <= 80, line);
+  assert.match(lines.join('\n'), /^ +2 {2}10\.0\.0\.2:7101 +a +silent +- +0 +1$/m);
+  assert.match(lines.join('\n'), /^ +1 {2}node 1 +1, 2, 3, 4, 5 +4,096 +0$/m);
+  assert.match(lines.join('\n'), /^ +4 {2}10\.0\.0\.4:7101 +a +leaving /m);
+  assert.match(lines.join('\n'), /^node 2 {2}refused$/m);
+});
+
+test('no node may stop before a survey has ended, also if one has failed', () => {
+  for (const lastError of [null, 'Node 2 did not say which fragments it has.']) {
+    const shards = [{ ...sumOfReports([]), shardId: '1', lastError }];
+    for (const { whyNotStop } of healthOf(3, { 1: { shards } }).nodes) {
+      assert.match(`${whyNotStop}`, 'survey of large values has not ended');
+    }
+  }
+});
+
+test('logs that hold different writes are a finding', () => {
+  const findingsOf = (...sizes: number[]): string => {
+    const changes = Object.fromEntries(
+      sizes.map((mib, at) => [at + 1, { segmentBytes: mib << 20 }]),
+    );
+    return healthOf(3, changes).findings.join();
+  };
+  assert.equal([findingsOf(1, 1), findingsOf(18, 32, 64)], ['', '']);
+  assert.match(findingsOf(1, 1, 64), /unequal segmentBytes .*node 2: 1048576, node 3: 67108864/);
+});
+
+test('large values keep a node while their shard has no report, or it may have lost ones', () => {
+  const mayStop = (first: Change, second: Change = {}): boolean[] => {
+    const { nodes } = healthOf(5, { 1: first, 2: second });
+    return nodes.slice(0, 2).map(({ whyNotStop }) => whyNotStop === null);
+  };
+  assert.equal(mayStop(values(0, 1)), [true, true]);
+  assert.equal(
+    mayStop({ replica: { isServing: false }, fragments: 1 }),
+    [false, false],
+    'between two leaders',
+  );
+  assert.equal(mayStop(values(0, 1, 1), starting), [true, false]);
+  assert.equal(mayStop(values(2, 0), { isDeviceFailed: true }), [false, true]);
+});
+
+test.run();
