@@ -35,6 +35,7 @@ const bans: readonly Ban[] = [
   {
     pattern: /\.catch\(\s*(?:\(\w*\)|\w+)\s*=>\s*(?:undefined|null)\s*\)/g,
     say: 'a dropped rejection; say beside it who takes it up',
+    holds: (path) => !inProduct(path),
     unlessCommented: true,
   },
   { pattern: /\.\.\.\{/g, say: 'a spread object literal; list its fields', holds: inProduct },

@@ -9,6 +9,7 @@ import {
   checkPackageFiles,
   checkPackedLinks,
 } from './check-docs.js';
+import { checkDroppedErrors } from './check-errors.js';
 import { checkContracts, checkSizes, checkWorkers } from './check-files.js';
 import {
   checkCycles,
@@ -228,11 +229,7 @@ const banned: readonly (readonly [string, string, string])[] = [
   ['src/storage/wal/a.ts', 'try { f(); } catch { /* why */ }', 'an empty catch; handle or rethrow'],
   ['test/a.ts', 'try { f(); } catch (error) {}', 'an empty catch; handle or rethrow'],
   ['src/storage/wal/a.ts', 'p.catch(() => {});', 'an empty catch; handle or rethrow'],
-  [
-    'src/storage/wal/a.ts',
-    'p.catch(() => undefined);',
-    'a dropped rejection; say beside it who takes it up',
-  ],
+  ['test/a.ts', 'p.catch(() => undefined);', 'a dropped rejection; say beside it who takes it up'],
   ['src/storage/wal/a.ts', 'export default 1;', 'a default export; name it'],
   ['src/storage/wal/a.ts', 'f({ ...{ a } });', 'a spread object literal; list its fields'],
   [
@@ -266,11 +263,32 @@ for (const [path, code, say] of banned) {
 accepts(checkBanned, 'what only looks banned', {
   'src/storage/wal/a.ts':
     "// any of these: new Error( Date.now(\nif (!a && b !== c) AbortSignal.any([x]);\nf('x!', `any ${y} !`, /any!/);",
-  'src/storage/wal/b.ts': '// Taken up by the next await.\np.catch(() => undefined);',
+  'test/b.ts': '// Taken up by the next await.\np.catch(() => undefined);',
   'src/runtime/io/clock-node.ts': "import { open } from 'node:fs'; Date.now(); setTimeout(f, 1);",
   'src/runtime/base/errors.ts': 'new Error(x);',
   'src/tools/cli/main.ts': 'console.log(process.env);',
   'test/a.ts': "import 'node:fs'; setTimeout(f, 1); new Error('x');",
+});
+
+for (const code of [
+  'p.catch(() => undefined); // A comment is not enough.',
+  'p.catch((_error: unknown) => null);',
+  'p.catch(async () => false);',
+  "p.catch(() => 'ample');",
+  'p.catch(() => []);',
+  'p.catch(ignore);',
+  'p.then((a) => f(a, [b, c]), () => {});',
+  'p.then(\n  use,\n  () => undefined, // Why.\n);',
+]) {
+  const problem =
+    'workers/a.ts:2: a dropped rejection; handle it, record an event, or give the reason to harmless()';
+  rejects(checkDroppedErrors, JSON.stringify(code), { 'workers/a.ts': `\n${code}` }, problem);
+}
+accepts(checkDroppedErrors, 'rejections that are handled, or have a reason', {
+  'src/storage/wal/a.ts':
+    "p.catch(harmless('it is awaited below')); p.then(() => undefined); p.then(() => null, fail);",
+  'src/storage/wal/b.ts': 'p.catch(() => retry()); p.then(() => f(a, () => undefined));',
+  'test/a.ts': 'p.catch(() => undefined);',
 });
 
 rejects(

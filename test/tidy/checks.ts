@@ -7,6 +7,7 @@ import {
   checkPackageFiles,
   checkPackedLinks,
 } from './check-docs.js';
+import { checkDroppedErrors } from './check-errors.js';
 import { checkContracts, checkSizes, checkWorkers } from './check-files.js';
 import {
   checkCycles,
@@ -46,6 +47,7 @@ export const checks: readonly Check[] = [
   { says: 'every file opens with what it is', run: checkHeaders },
   { says: 'files, functions and lines keep their size', run: checkSizes, rule: 'size' },
   { says: 'no banned words', run: checkBanned, rule: 'banned' },
+  { says: 'no rejection is dropped without a reason', run: checkDroppedErrors, rule: 'dropped' },
   { says: 'only legacy catches THEMIS_CALL_UNKNOWN', run: checkFallbacks },
   { says: 'no two types in src have one name', run: checkTypeNames },
   { says: 'no comment begins with What, Who or Whoever', run: checkCommentOpenings },

@@ -2,7 +2,7 @@
  * The one table of exceptions to the rules of this folder. Every line has a reason; a line that
  * no longer excuses anything fails the tidy test.
  */
-export type Rule = 'size' | 'banned' | 'dead' | 'unused-export' | 'export-star';
+export type Rule = 'size' | 'banned' | 'dead' | 'dropped' | 'unused-export' | 'export-star';
 
 export interface Exception {
   readonly rule: Rule;
@@ -10,6 +10,8 @@ export interface Exception {
   readonly subject: string;
   readonly reason: string;
 }
+
+const applicationErrors = 'it may be a TypeError of the application, which is no defect of Themis';
 
 export const exceptions: readonly Exception[] = [
   {
@@ -21,5 +23,25 @@ export const exceptions: readonly Exception[] = [
     rule: 'size',
     subject: 'src/runtime/base/errors.ts',
     reason: 'a registry reads as a table: one line for a code, its traits and when it is raised',
+  },
+  {
+    rule: 'dropped',
+    subject: 'src/runtime/base/promises.ts',
+    reason: `the owner of a Deferred and the caller of a queue get the error; ${applicationErrors}`,
+  },
+  {
+    rule: 'dropped',
+    subject: 'src/api/database/callback-scopes.ts',
+    reason: `the callback and its transaction get the error; ${applicationErrors}`,
+  },
+  {
+    rule: 'dropped',
+    subject: 'src/api/database/counted-calls.ts',
+    reason: `the reader of the stream gets the error; ${applicationErrors}`,
+  },
+  {
+    rule: 'dropped',
+    subject: 'src/protocols/saga/coordinator.ts',
+    reason: `the function of the step, or the step, gets the error; ${applicationErrors}`,
   },
 ];

@@ -1,5 +1,5 @@
 /** The option `timeoutMs`: a call ends by then, whatever its retries and the nodes do. */
-import { ThemisError } from '../../runtime/base/index.js';
+import { harmless, ThemisError } from '../../runtime/base/index.js';
 import type { Timers } from '../../runtime/io/index.js';
 import type { StoreCursor } from '../../storage/state/index.js';
 
@@ -50,10 +50,8 @@ export class CallTimeout {
         if (failure === null) cursor.seek(target);
       },
       close: async () => {
-        // Errors are ignored: the node closes the cursor at the latest when the session ends.
-        const closed = cursor.close().catch(() => undefined);
-        // A timeout is ignored for the same reason.
-        if (failure === null) await this.of(closed, 'read').catch(() => undefined);
+        const closed = cursor.close().catch(harmless('the end of the session closes the cursor'));
+        if (failure === null) await this.of(closed, 'read').catch(harmless('it closes later'));
       },
     };
   }

@@ -15,7 +15,13 @@ import {
 import { groupOf, readSlots, type SlotMap, type Welcome } from '../../protocols/metadata/index.js';
 import { defineSagaMetrics, ReportedSagas } from '../../protocols/saga/index.js';
 import { defineConflicts } from '../../protocols/transaction/index.js';
-import { fellSilent, isThemisError, must, ThemisError } from '../../runtime/base/index.js';
+import {
+  fellSilent,
+  harmless,
+  isThemisError,
+  must,
+  ThemisError,
+} from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { EventQuery, ThemisEvent } from '../../runtime/events/index.js';
 import { type TimerHandle, within } from '../../runtime/io/index.js';
@@ -359,8 +365,8 @@ async function firstSlots(metadata: ShardLeader, slackMs: number): Promise<SlotM
     const applied = metadata.services.map(async (service) => {
       return (await slotsAt(service, { kind: 'applied', from: 1 })) ?? Promise.reject();
     });
-    const slots = await Promise.any(applied).catch(() => null); // The next read reports the cause.
-    if (slots !== null) return slots;
+    const slots = await Promise.any(applied).catch(harmless('the next read reports the cause'));
+    if (slots !== undefined) return slots;
   }
   const slots = await metadata.read((service) => slotsAt(service, { kind: 'newest' }));
   return must(slots, 'a cluster that answers has a map');

@@ -2,6 +2,8 @@
  * The wall clock of a cluster's nodes, as a client estimates it: their time at the last sample,
  * plus the client's monotonic time since. TTLs count from it, because the nodes expire values.
  */
+
+import { harmless } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { pause, type Timing } from '../../runtime/io/index.js';
 import type { RemoteClock } from '../../store/contract/index.js';
@@ -89,6 +91,7 @@ export class NodeClock implements RemoteClock {
       return true;
     });
     const late = pause(timers, limits.clockWaitMs).then(() => false);
-    return Promise.race([Promise.any(answers).catch(() => false), late]);
+    const first = Promise.any(answers).catch(harmless('the next call asks again'));
+    return Promise.race([first, late]).then(Boolean);
   }
 }

@@ -3,7 +3,7 @@
 import type { ResolverDeps } from '../../network/discovery/index.js';
 import { CallPolicy, PeerCalls } from '../../network/resilience/index.js';
 import { clusterOf, type Dial, type RpcClient, statusOf } from '../../network/rpc/index.js';
-import { isThemisError, messageOf, ThemisError } from '../../runtime/base/index.js';
+import { harmless, isThemisError, messageOf, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import {
   holdProcess,
@@ -77,7 +77,7 @@ export async function openClientStore(
       new ThemisError(isRefused ? 'THEMIS_UNAUTHENTICATED' : 'THEMIS_UNAVAILABLE', message),
     );
     // The caller gets the error, so a store that still opens must be closed here.
-    opening.then((store) => store.close()).catch(() => undefined);
+    opening.then((store) => store.close()).catch(harmless('the caller has the timeout'));
     throw stop.signal.reason;
   }).finally(release);
 }
@@ -198,6 +198,6 @@ async function openOnce(
  */
 function presentCertificate(client: RpcClient, addresses: readonly string[]): void {
   for (const address of new Set(addresses)) {
-    statusOf(client.shared(address)).catch(() => undefined); // The handshake is all that counts.
+    statusOf(client.shared(address)).catch(harmless('only the handshake counts'));
   }
 }

@@ -11,7 +11,7 @@ import {
   leaseRecordKeys,
   uniqueId,
 } from '../../protocols/leases/index.js';
-import { inLanes } from '../../runtime/base/index.js';
+import { harmless, inLanes } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { pagesOf } from '../../storage/state/index.js';
 import type { PublicStore } from '../../store/contract/index.js';
@@ -58,7 +58,9 @@ export async function takeLease(
     });
   } catch (error) {
     // The signal may have fired just after the grant.
-    taken?.then((lease) => lease.release()).catch(() => undefined);
+    void Promise.allSettled([taken]).then(([grant]) => {
+      if (grant.status === 'fulfilled') grant.value?.release().catch(harmless('it expires'));
+    });
     throw error;
   }
 }

@@ -1,5 +1,6 @@
 /** Closes the iterators that a callback has left open. Their levels would keep them for good. */
 import { endedError } from '../../protocols/transaction/index.js';
+import { harmless } from '../../runtime/base/index.js';
 import type { CallbackScope } from './callback-scopes.js';
 
 interface ClosableIterator {
@@ -28,8 +29,7 @@ export class OpenIterators {
   /** Call it after each run. Later reads fail as all calls of that run do. */
   end(): void {
     for (const [iterator, { attempt }] of this.#open ?? []) {
-      // The cursor has closed with its attempt, and no caller waits for this.
-      iterator.close().catch(() => undefined);
+      iterator.close().catch(harmless('the cursor has closed with its attempt'));
       const refuse = () => attempt.getMany([]).then(() => Promise.reject(endedError()));
       Object.assign(iterator, { next: refuse, nextv: refuse, all: refuse });
     }

@@ -10,7 +10,7 @@ import {
   AbstractSublevel,
   type AbstractSublevelOptions,
 } from 'abstract-level';
-import { ThemisError } from '../../runtime/base/index.js';
+import { harmless, ThemisError } from '../../runtime/base/index.js';
 import type { EncodingOption } from '../../runtime/config/index.js';
 import { queueMicrotask } from '../../runtime/io/index.js';
 import type { ValueStat } from '../../store/contract/index.js';
@@ -330,8 +330,7 @@ export class ThemisSublevel<Parent, K, V>
   }
 
   #openOnce(): void {
-    // A failure reaches the deferred calls.
-    if (super.status === 'opening') this.open().catch(() => undefined);
+    if (super.status === 'opening') this.open().catch(harmless('the deferred calls get the error'));
   }
 
   /** Restores the invariant. `isListened`: a listener of the status is being added. */

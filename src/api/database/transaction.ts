@@ -19,7 +19,7 @@ import type {
 } from 'abstract-level';
 import { type Attempt, nameOf } from '../../protocols/transaction/index.js';
 import type { KeyRange } from '../../runtime/base/index.js';
-import { must, ThemisError } from '../../runtime/base/index.js';
+import { harmless, must, ThemisError } from '../../runtime/base/index.js';
 import { checkUserKey, far, type StoreCursor } from '../../storage/state/index.js';
 import { WaitingCursor } from '../../store/scans/index.js';
 import type { Lifetime } from '../../store/writes/index.js';
@@ -332,8 +332,7 @@ export class Transaction<K = string, V = string> {
       await (this.#isDeferred && this.#level.open({ passive: true }));
       return range && this.#attempt.iterate(range);
     });
-    // A level that does not open fails the iterator itself.
-    opening.catch(() => undefined);
+    opening.catch(harmless('the iterator gets the error'));
     const iterate = (encoded: KeyRange): StoreCursor => {
       range = encoded;
       return new WaitingCursor(opening.then((cursor) => must(cursor, 'a range gets a cursor')));

@@ -6,7 +6,7 @@
  * that `next` has not returned; the database holds the watch only while a `next` is pending.
  */
 import type { AbstractResource } from 'abstract-level';
-import { assert, ThemisError } from '../../runtime/base/index.js';
+import { assert, harmless, ThemisError } from '../../runtime/base/index.js';
 import type { ChangeStream, RawChange } from '../../store/watch/index.js';
 import { abortable, onAbort } from '../level/index.js';
 import { lacksValue, type ValueReader, withLargeValues } from './watched-values.js';
@@ -58,8 +58,7 @@ export class Watch<K = string, V = string> implements AsyncIterableIterator<Comm
       this.#stream = stream;
       if (this.#isClosed) stream?.close();
     };
-    // `next` receives the rejection.
-    if (source.stream instanceof Promise) source.stream.then(opened, () => undefined);
+    if (source.stream instanceof Promise) source.stream.then(opened, harmless('`next` throws it'));
     else opened(source.stream);
   }
 
@@ -91,7 +90,7 @@ export class Watch<K = string, V = string> implements AsyncIterableIterator<Comm
     const isFirst = this.#waiting++ === 0;
     if (isFirst) this.#detach = this.#source.attach(this);
     const next = isFirst ? this.#read() : this.#last.then(() => this.#read());
-    this.#last = next.catch(() => undefined); // The caller gets the rejection.
+    this.#last = next.catch(harmless('the caller gets the error'));
     try {
       const value = await abortable(this.#source.signal, () => next);
       if (value === undefined) return { done: true, value };

@@ -1,7 +1,7 @@
 /** abstract-level's iterator over a cursor of the store. */
 
 import { AbstractIterator, type AbstractLevel } from 'abstract-level';
-import { ThemisError } from '../../runtime/base/index.js';
+import { harmless, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { kinds, unmeasured } from '../../runtime/slo/index.js';
 import { valueOfKey } from '../../storage/blob/index.js';
@@ -132,7 +132,7 @@ export class ThemisIterator<Level> extends AbstractIterator<Level, Uint8Array, U
     if (this.#abandoned === null) return this.#cursor.close();
     const db = this.db as AbstractLevel<Uint8Array>;
     const closing = this.#abandoned.then(() => this.#cursor.close());
-    const closed = closing.catch(() => undefined); // The caller got the abort.
+    const closed = closing.catch(harmless('the caller has the abort'));
     const resource = { close: () => closed, [Symbol.asyncDispose]: () => closed };
     db.attachResource(resource);
     void closed.then(() => db.detachResource(resource));

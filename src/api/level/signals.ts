@@ -1,7 +1,7 @@
 /** The option `signal`: it ends the wait for any call, and stops a write that was not sent yet. */
 import { Readable } from 'node:stream';
 import { isRefused } from '../../protocols/transaction/index.js';
-import { ThemisError } from '../../runtime/base/index.js';
+import { harmless, ThemisError } from '../../runtime/base/index.js';
 
 export interface SignalOptions {
   /**
@@ -108,7 +108,7 @@ async function* chunksUntilAborted(
       yield value;
     }
   } finally {
-    const ended = chunks.return().catch(() => undefined); // The stream has its own outcome.
+    const ended = chunks.return().catch(harmless('the stream has its own outcome'));
     if (!signal.aborted) await ended;
   }
 }

@@ -2,7 +2,7 @@
  * Detects gRPC watches whose shards this node cannot reach; to the caller, such a watch looks like
  * an idle store. Each round pings the leader of every watched shard once.
  */
-import { assert } from '../../runtime/base/index.js';
+import { assert, harmless } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { TimerHandle, Timers } from '../../runtime/io/index.js';
 
@@ -56,10 +56,9 @@ export class WatchedLeaders {
       for (const shard of shards) {
         if (this.#unanswered.has(shard)) continue;
         this.#unanswered.set(shard, (before.get(shard) ?? 0) + 1);
-        followed.ask(shard).then(
-          () => this.#unanswered.delete(shard),
-          () => undefined, // An error counts as no answer.
-        );
+        followed
+          .ask(shard)
+          .then(() => this.#unanswered.delete(shard), harmless('an error counts as no answer'));
       }
     }
   }

@@ -1,5 +1,5 @@
 /** Repeatable calls that wait for remote leaders. They are rejected when another node leads. */
-import { assert } from '../../runtime/base/index.js';
+import { assert, harmless } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { TimerHandle, Timers } from '../../runtime/io/index.js';
 import { notLeader, type ShardService } from '../../store/contract/index.js';
@@ -77,8 +77,8 @@ export class AwaitedAnswers {
     if (poll === undefined) this.close();
     else {
       const { service } = poll;
-      // A failure is an answer, too, and a lost connection fails the poll.
-      this.add({ service, answer: service.promised(), isPoll: false }).catch(() => undefined);
+      const ping = this.add({ service, answer: service.promised(), isPoll: false });
+      ping.catch(harmless('a failure is an answer, too, and a lost connection fails the poll'));
     }
   }
 }

@@ -13,7 +13,7 @@ import {
   type TrackedPoint,
   versionLost,
 } from '../../protocols/transaction/index.js';
-import { isThemisError, must, type ThemisError } from '../../runtime/base/index.js';
+import { harmless, isThemisError, must, type ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import { floorOf, versionFloorKey } from '../../storage/state/index.js';
@@ -93,17 +93,16 @@ export async function askedOutcome(
   home: Pick<Route, 'leader' | 'calls'>,
   clock: Pick<Clock, 'monotonicMs'>,
 ): Promise<ThemisError | null> {
+  const askedAgain = harmless('it is asked again, and in the end the caller gets the first error');
   const endMs = clock.monotonicMs() + (point === null ? askMs : limits.leaderWaitMs);
   for (let isOver = hasEnded; clock.monotonicMs() < endMs && !home.leader.isClosed; ) {
     if (point !== null) {
-      isOver ||= await isBallotOver(home, point).catch(() => false);
-      // A question that fails is asked again.
-      const isWritten = isOver ? await isLogged(home, name, point).catch(() => null) : null;
-      if (isWritten !== null) return isWritten ? null : notWritten(error);
+      isOver ||= (await isBallotOver(home, point).catch(askedAgain)) === true;
+      const isWritten = isOver ? await isLogged(home, name, point).catch(askedAgain) : null;
+      if (typeof isWritten === 'boolean') return isWritten ? null : notWritten(error);
     }
-    // In the end the caller gets the first error.
-    const outcome = await coordinator.outcomeOf(name).catch(() => null);
-    if (outcome !== null) {
+    const outcome = await coordinator.outcomeOf(name).catch(askedAgain);
+    if (outcome) {
       // The node may have restarted, or dropped the outcome.
       const isForgotten = (outcome.knownMs ?? Infinity) <= clock.monotonicMs() - sentMs;
       if (!isForgotten && !isUnknown(outcome.failure)) return outcome.failure;
@@ -124,8 +123,7 @@ export async function askedVersion(
   const readFloor = (service: ShardService) =>
     service.getMany([versionFloorKey], { kind: 'newest' });
   const asked = point && Promise.all([receiptIndex(leader, name, point), leader.call(readFloor)]);
-  // The caller gets the error of the lost answer, as the cause.
-  const [index, records] = (await asked?.catch(() => null)) ?? [];
+  const [index, records] = (await asked?.catch(harmless('the first error counts'))) ?? [];
   if (!index) return versionLost(error);
   onVersion(floorOf(records?.[0]) + index);
   return null;

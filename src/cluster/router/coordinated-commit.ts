@@ -13,7 +13,7 @@ import {
   type WriteCheck,
   whileUnchanged,
 } from '../../protocols/transaction/index.js';
-import { isThemisError, must, ThemisError } from '../../runtime/base/index.js';
+import { harmless, isThemisError, must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { type CallMeter, kinds, untimed } from '../../runtime/slo/index.js';
 import { isReserved, isUserWrite } from '../../storage/state/index.js';
@@ -178,7 +178,7 @@ type AreDone = () => Promise<readonly boolean[]>;
 
 /** The shard may have deleted the record of an ended transaction, so only a yes is certain. */
 export async function unlessDone(cause: unknown, areDone: AreDone): Promise<void> {
-  const [isDone = false] = await areDone().catch(() => []);
+  const [isDone = false] = (await areDone().catch(harmless('the outcome stays unknown'))) ?? [];
   if (isDone) return;
   const message =
     'The connection was lost before the commit was answered; all of the transaction is written, ' +

@@ -9,7 +9,7 @@
 import type { CallPolicy } from '../../network/resilience/index.js';
 import { type SlotMap, slotOf } from '../../protocols/metadata/index.js';
 import type { KeyRange } from '../../runtime/base/index.js';
-import { assert, isThemisError, ThemisError } from '../../runtime/base/index.js';
+import { assert, harmless, isThemisError, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { heldPause, RunDeadline, type Runtime, within } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
@@ -79,7 +79,7 @@ export class FollowedSlots {
       return work();
     } catch (error) {
       if (!isThemisError(error, 'THEMIS_SLOT_MOVED')) throw error;
-      this.follow(slots).catch(() => undefined); // The next call reports it.
+      this.follow(slots).catch(harmless('the next call reports it'));
       throw slotsMove(error);
     }
   }
@@ -108,7 +108,7 @@ export class FollowedSlots {
   async newestShards(): Promise<readonly number[]> {
     const { source, timers } = this.#deps;
     // The caller is investigating an outage, which may include the metadata shard.
-    const refreshed = source.isPolled && source.refresh().catch(() => undefined);
+    const refreshed = source.isPolled && source.refresh().catch(harmless('the last map serves'));
     if (refreshed) await within(timers, limits.leaderChangeMs, refreshed);
     return source.slots.shards;
   }
@@ -126,7 +126,7 @@ export class FollowedSlots {
   /** Callers that wait for a later map get THEMIS_CLOSED. */
   async close(): Promise<void> {
     this.#isClosed = true;
-    await this.#following?.catch(() => undefined); // The callers of `follow` get the error.
+    await this.#following?.catch(harmless('the callers of `follow` get the error'));
   }
 
   async #follow(former: SlotMap): Promise<void> {
@@ -174,7 +174,7 @@ export class FollowedSlots {
       // A write without operations is answered after those before it.
       const done = operations.length === 0 ? Promise.all(written) : this.#write(operations);
       done.then(() => resolve(), reject);
-      written.push(done.catch(() => undefined)); // Its caller gets the error.
+      written.push(done.catch(harmless('`reject` gets the error')));
     }
   }
 

@@ -1,6 +1,6 @@
 /** The version of a shard that a snapshot holds. Only the node that held it can read it. */
 
-import type { KeyRange } from '../../runtime/base/index.js';
+import { harmless, type KeyRange } from '../../runtime/base/index.js';
 import type { StoreCursor } from '../../storage/state/index.js';
 import type { PendingVersion, ReadPoint, ShardService } from '../../store/contract/index.js';
 import { WaitingCursor } from '../../store/scans/index.js';
@@ -29,12 +29,9 @@ export class HeldVersion implements HeldShard {
     this.#service = service;
     this.#held = held;
     if (typeof held === 'number') return;
-    held.then(
-      (version) => {
-        this.#held = version;
-      },
-      () => undefined, // Readers get the error.
-    );
+    held.then((version) => {
+      this.#held = version;
+    }, harmless('readers get the error'));
   }
 
   get group(): number {
@@ -67,10 +64,7 @@ export class HeldVersion implements HeldShard {
   release(): void {
     if (typeof this.#held === 'number') this.#service.release(this.#held);
     else {
-      this.#held.then(
-        (version) => this.#service.release(version),
-        () => undefined, // Nothing is held.
-      );
+      this.#held.then((version) => this.#service.release(version), harmless('nothing is held'));
     }
   }
 }

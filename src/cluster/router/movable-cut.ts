@@ -4,7 +4,7 @@
  */
 import { keyOf, nameOf } from '../../protocols/transaction/index.js';
 import type { KeyRange } from '../../runtime/base/index.js';
-import { compareBytes, inLanes, must, SerialQueue } from '../../runtime/base/index.js';
+import { compareBytes, harmless, inLanes, must, SerialQueue } from '../../runtime/base/index.js';
 import { asInternal, type StoreCursor, type StoreEntry } from '../../storage/state/index.js';
 import type { Cut, ShardCut } from '../../store/contract/index.js';
 import { snapshotClosed } from './cut-errors.js';
@@ -173,7 +173,7 @@ class MovableCursor implements StoreCursor {
   /** Closes the inner cursor after the reads that were called. The next read opens another. */
   detach(): void {
     void this.#reads.take(async () => {
-      this.#inner?.close().catch(() => undefined); // No caller waits for it.
+      this.#inner?.close().catch(harmless('the cursor has no reader left'));
       this.#inner = null;
       this.#isPositioned = false;
     });

@@ -14,7 +14,7 @@
  */
 
 import { committedWrites, recordKeys } from '../../protocols/transaction/index.js';
-import type { KeyRange } from '../../runtime/base/index.js';
+import { harmless, type KeyRange } from '../../runtime/base/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import { pagesOf, type StoreCursor, type StoreEntry } from '../../storage/state/index.js';
 import { committing, type PausedShard, type ShardService } from '../../store/contract/index.js';
@@ -47,7 +47,7 @@ export function pauseShards(
   const resume = () => Promise.all(pauses.map(async (pause) => (await pause).resume()));
   const resumed = paused.then(resume, (error: unknown) => {
     // Resumes the shards that did pause.
-    resume().catch(() => undefined);
+    resume().catch(harmless('a pause also ends by itself'));
     throw error;
   });
   const later = paused.then((all) => {
@@ -126,9 +126,6 @@ class PausedVersion implements HeldShard {
   }
 
   release(): void {
-    this.#paused.then(
-      (paused) => paused.close(),
-      () => undefined, // Nothing is held.
-    );
+    this.#paused.then((paused) => paused.close(), harmless('nothing is held'));
   }
 }

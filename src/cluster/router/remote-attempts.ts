@@ -1,7 +1,7 @@
 /** Attempts at leaders behind connections: see versioned-attempt.ts. */
 
 import type { Attempts, TrackedPoint } from '../../protocols/transaction/index.js';
-import { isThemisError, must, type ThemisError } from '../../runtime/base/index.js';
+import { harmless, isThemisError, must, type ThemisError } from '../../runtime/base/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import type {
   NodeCoordinator,
@@ -60,8 +60,10 @@ export function remoteAttempts(deps: RemoteAttemptsDeps): Attempts<VersionedAtte
           throw error;
         });
         if (ticket === null) return null;
-        // If the release fails, the turn expires.
-        return { ticket, leave: () => void commits.leaveTurn(ticket).catch(() => undefined) };
+        return {
+          ticket,
+          leave: () => void commits.leaveTurn(ticket).catch(harmless('it expires')),
+        };
       });
     },
   };

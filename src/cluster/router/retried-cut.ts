@@ -5,7 +5,7 @@
  */
 
 import type { KeyRange } from '../../runtime/base/index.js';
-import { assert, must, Waiters } from '../../runtime/base/index.js';
+import { assert, harmless, must, Waiters } from '../../runtime/base/index.js';
 import type { StoreCursor } from '../../storage/state/index.js';
 import type { Cut, ShardCut } from '../../store/contract/index.js';
 import { cutUnavailable } from './cut-errors.js';
@@ -51,7 +51,7 @@ export class RetriedCut implements Cut {
     }
     if (this.#state.kind === 'taken') return;
     this.taken = this.#use(() => this.#take(attempts, ready));
-    this.taken.catch(() => undefined); // Readers get the error.
+    this.taken.catch(harmless('readers get the error'));
   }
 
   /** Adds a user, who calls `release` once. */
@@ -81,7 +81,7 @@ export class RetriedCut implements Cut {
     let isClosed = false;
     const cursorAt = (cut: Cut): StoreCursor => {
       if (open?.cut === cut) return open.cursor;
-      open?.cursor.close().catch(() => undefined); // Its cut has failed.
+      open?.cursor.close().catch(harmless('its cut has failed'));
       open = { cut, cursor: cut.iterate(range) };
       if (target !== null) open.cursor.seek(target);
       return open.cursor;
@@ -96,7 +96,7 @@ export class RetriedCut implements Cut {
         if (isClosed) return;
         isClosed = true;
         // A cursor may rethrow its error. The cursor of a failed cut may never close: do not wait.
-        const closed = open?.cursor.close().catch(() => undefined);
+        const closed = open?.cursor.close().catch(harmless('readers got the error'));
         if (this.#state.kind === 'taken') await closed;
         this.release();
       },
@@ -174,7 +174,7 @@ export class RetriedCut implements Cut {
       if (state.kind === 'taken') return early?.cut === state.cut ? early.result : work(state.cut);
       if (state.kind === 'trying') {
         early = { cut: state.cut, result: work(state.cut) };
-        early.result.catch(() => undefined); // Used only if this attempt succeeds.
+        early.result.catch(harmless('it is awaited if this attempt succeeds'));
       }
       await this.#changed.wait();
     }

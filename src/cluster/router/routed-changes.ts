@@ -2,7 +2,7 @@
 
 import { generationOf, groupOf } from '../../protocols/metadata/index.js';
 import type { KeyRange } from '../../runtime/base/index.js';
-import { isThemisError, must, ThemisError } from '../../runtime/base/index.js';
+import { harmless, isThemisError, must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Runtime, TimerHandle, Timers } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
@@ -185,8 +185,8 @@ export class RoutedChanges implements WatchedLogs {
       if (!isThemisError(error, 'THEMIS_REVISION_COMPACTED')) throw error;
       for (const service of this.#deps.leaderOf(this.#numberOf(shard)).services) {
         // If no replica answers, the caller gets the leader's error.
-        const page = await service.history(place.after, range).catch(() => null);
-        if (page !== null && page.upTo > place.after) return page;
+        const page = await service.history(place.after, range).catch(harmless('the next is asked'));
+        if (page && page.upTo > place.after) return page;
       }
       throw error;
     }

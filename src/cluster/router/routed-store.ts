@@ -12,7 +12,7 @@ import type {
   UnfinishedTransactions,
 } from '../../protocols/transaction/index.js';
 import type { KeyRange } from '../../runtime/base/index.js';
-import { isThemisError, must, ThemisError } from '../../runtime/base/index.js';
+import { harmless, isThemisError, must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
@@ -504,8 +504,7 @@ export class RoutedStore implements Routed {
     let route = this.#routes.get(shard);
     if (route === undefined) {
       route = routeOf(shard, this.#deps, {
-        // The caller of the write gets the error.
-        moved: () => void this.#followed.moved(shard).catch(() => undefined),
+        moved: () => void this.#followed.moved(shard).catch(harmless('the writers get the error')),
         writeAlone: (operations) => writeBlind(this.#runner, operations),
       });
       this.#routes.set(shard, route);

@@ -3,7 +3,7 @@
  * are durable, so that it can be repeated at the next leader.
  */
 
-import { assert, ThemisError, Waiters } from '../../runtime/base/index.js';
+import { assert, harmless, ThemisError, Waiters } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { type BlobDraft, lengthOf } from '../../storage/blob/index.js';
 import { orInline, type ValueStream, type WrittenValue } from '../../store/values/index.js';
@@ -63,7 +63,7 @@ export class SentStream implements ValueStream {
 
   #stage(): Promise<BlobDraft> {
     const staged = this.#deps.stage(this.#chunks, this.#begun?.manifest);
-    staged.catch(() => undefined); // `write` and `finish` get the error.
+    staged.catch(harmless('`write` and `finish` get the error'));
     return staged;
   }
 

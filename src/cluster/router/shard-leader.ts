@@ -13,7 +13,7 @@
 
 import { type CallPolicy, type LoadLimit, SilenceWatch } from '../../network/resilience/index.js';
 import { groupOf, shardTitle } from '../../protocols/metadata/index.js';
-import { assert, isThemisError, ThemisError } from '../../runtime/base/index.js';
+import { assert, harmless, isThemisError, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import {
   EventLoopHold,
@@ -151,8 +151,8 @@ export class ShardLeader {
   async seek(waitMs: number): Promise<boolean> {
     this.asked();
     try {
-      // The next call reports why no leader was found.
-      return (this.#leader ?? (await this.#found(waitMs).catch(() => null))) !== null;
+      if (this.#leader !== null) return true;
+      return Boolean(await this.#found(waitMs).catch(harmless('the next call reports it')));
     } finally {
       this.answered();
     }

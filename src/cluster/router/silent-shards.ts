@@ -1,6 +1,6 @@
 /** Distinguishes a read that waits for a lost shard from a read that is slow at all shards. */
 
-import type { KeyRange } from '../../runtime/base/index.js';
+import { harmless, type KeyRange } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { runTimers, type Timers, within } from '../../runtime/io/index.js';
 import type { KeyShards } from './followed-slots.js';
@@ -46,8 +46,7 @@ export class SilentShards {
       const leader = this.#deps.leaderOf(shard);
       const waitMs = limits.leaderElectionMs + Math.ceil(usualAnswers * leader.usualMs);
       const probe = leader.read((service) => service.getMany([], { kind: 'newest' }));
-      // An error is an answer, too.
-      const answered = Promise.allSettled([probe]).then(() => []);
+      const answered = probe.catch(harmless('an error is an answer, too')).then(() => []);
       return within(this.#timers, waitMs, answered, () => [shard]);
     });
     return (await Promise.all(probes)).flat();

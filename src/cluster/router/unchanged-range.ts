@@ -12,7 +12,7 @@
 
 import { likelyShare, type TrackedPoint } from '../../protocols/transaction/index.js';
 import type { KeyRange } from '../../runtime/base/index.js';
-import { assert, groupBy, must, ThemisError } from '../../runtime/base/index.js';
+import { assert, groupBy, harmless, must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { queueMicrotask } from '../../runtime/io/index.js';
 import type { StoreCursor } from '../../storage/state/index.js';
@@ -106,7 +106,7 @@ export class UnchangedRange implements Cut {
     const close = (cursors: StoreCursor[]): void => {
       for (const cursor of cursors) closeRange({ cursor });
     };
-    this.#cursors.then(close, () => undefined); // A failure has closed them.
+    this.#cursors.then(close, harmless('a failure has closed the cursors'));
   }
 
   async places(): Promise<ShardCut[]> {
@@ -150,7 +150,7 @@ export class UnchangedRange implements Cut {
       this.#answered = calls.map((call, at) => ({ call, answer: answers[at] as OpenedRanges }));
       return cursors;
     } catch (error) {
-      for (const { answer } of calls) answer.then(closeRange, () => undefined);
+      for (const { answer } of calls) answer.then(closeRange, harmless('the first error counts'));
       throw error;
     }
   }

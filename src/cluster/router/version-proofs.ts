@@ -4,6 +4,8 @@
  * answer until that request is too old: only the reader's clock is needed, and a replica that is
  * cut off either refuses or has data that is new enough.
  */
+
+import { harmless } from '../../runtime/base/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import type { ReadPoint } from '../../store/contract/index.js';
 import type { ShardLeader } from './shard-leader.js';
@@ -49,7 +51,7 @@ export class VersionProofs {
     }
     const newestMs = (this.#proofs.at(-1) ?? fresh).askedMs;
     if (nowMs - newestMs >= maxStalenessMs * renewalShare && this.#asking === null) {
-      this.#ask(nowMs).catch(() => undefined); // Reads that wait for it get the error.
+      this.#ask(nowMs).catch(harmless('reads that wait for it get the error'));
     }
     return { kind: 'applied', from: fresh.version };
   }

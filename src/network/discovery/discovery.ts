@@ -1,5 +1,5 @@
 /** Keeps a list of endpoints up to date. A failed or empty lookup leaves the list unchanged. */
-import { ThemisError, untilAborted } from '../../runtime/base/index.js';
+import { harmless, ThemisError, untilAborted } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import {
   type RandomStream,
@@ -59,12 +59,9 @@ export class Discovery {
     this.#next = timers.after(delayMs, () => this.#lookAgain());
     this.#controller = new AbortController();
     const { signal } = this.#controller;
-    resolver.changed?.(signal).then(
-      () => {
-        if (!signal.aborted) this.refresh();
-      },
-      () => undefined, // The next lookup comes anyway.
-    );
+    resolver.changed?.(signal).then(() => {
+      if (!signal.aborted) this.refresh();
+    }, harmless('the next lookup comes anyway'));
   }
 
   #lookAgain(): void {
@@ -72,7 +69,7 @@ export class Discovery {
     this.#isSoon = false;
     this.#controller.abort();
     this.#look()
-      .catch(() => undefined) // The last known endpoints stay in use.
+      .catch(harmless('the last known endpoints stay in use'))
       .then(() => this.#wait());
   }
 

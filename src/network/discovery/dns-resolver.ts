@@ -1,5 +1,5 @@
 /** Endpoints from the DNS: all addresses of one host, or all hosts of a service. */
-import { codeOf, messageOf, ThemisError } from '../../runtime/base/index.js';
+import { codeOf, harmless, messageOf, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import {
   type BackgroundFiles,
@@ -68,7 +68,7 @@ function isAbsent(error: unknown): boolean {
 async function searchDomains(files: BackgroundFiles): Promise<string[]> {
   const bytes = await files
     .read('/etc/resolv.conf', limits.endpointsFileBytesMax)
-    .catch(() => null); // The caller reports that the name does not resolve.
+    .catch(harmless('the caller reports that the name does not resolve'));
   const lines = Buffer.from(bytes ?? [])
     .toString()
     .matchAll(/^(?:search|domain)[ \t]([^#;\n]*)/gm);

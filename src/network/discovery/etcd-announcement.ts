@@ -2,7 +2,7 @@
  * Lists a node in etcd while it runs: a key with a lease, which the node renews. If the node exits
  * without revoking the lease, etcd deletes the key half a minute later.
  */
-import { messageOf } from '../../runtime/base/index.js';
+import { harmless, messageOf } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { TimerHandle, Timers } from '../../runtime/io/index.js';
 import type { Endpoint } from './endpoint.js';
@@ -44,8 +44,7 @@ export class EtcdAnnouncement {
     this.#renewals.cancel();
     await this.#renewing;
     if (this.#lease === null) return;
-    // If this fails, the lease expires.
-    await this.#call('/v3/lease/revoke', { ID: this.#lease }).catch(() => undefined);
+    await this.#call('/v3/lease/revoke', { ID: this.#lease }).catch(harmless('the lease expires'));
     this.#lease = null;
   }
 

@@ -5,7 +5,7 @@
  * calls stay slow under that limit, a DepthProbe checks whether the link is the cause.
  */
 
-import { KiB, ThemisError } from '../../runtime/base/index.js';
+import { harmless, KiB, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Clock, TimerHandle, Timing } from '../../runtime/io/index.js';
 import type { Counter } from '../../runtime/telemetry/index.js';
@@ -170,7 +170,7 @@ export class LoadLimit {
       'Nothing was done; await earlier calls, or retry later.';
     const hints = { retryAfterMs: limits.loadIntervalMs };
     const refusal = Promise.reject(new ThemisError('THEMIS_OVERLOADED', message, undefined, hints));
-    refusal.catch(() => undefined); // Refused callers get it.
+    refusal.catch(harmless('refused callers get it'));
     this.#overload = {
       capacity,
       calls: Math.ceil(capacity * this.#allowedMs),

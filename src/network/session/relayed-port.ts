@@ -2,6 +2,7 @@
 import {
   assert,
   Deferred,
+  harmless,
   isThemisError,
   messageOf,
   ThemisError,
@@ -11,8 +12,6 @@ import { type FramePort, noListener } from '../../runtime/io/index.js';
 import type { Caller } from '../frames/index.js';
 import { closeResource, methods } from './calls/table.js';
 import { relayFilter } from './legacy/relay.js';
-
-const nothing = (): void => undefined;
 
 /** Invariants: frames keep their order in both directions. `listener.ended` is called once. */
 export class RelayedPort implements FramePort {
@@ -86,7 +85,7 @@ export class RelayedPort implements FramePort {
 
   #ask(): Promise<Buffer> {
     const frame = this.#caller.call(methods.nextRelayed, this.#number);
-    frame.catch(nothing); // `#receive` awaits it later.
+    frame.catch(harmless('`#receive` awaits it later'));
     return frame;
   }
 

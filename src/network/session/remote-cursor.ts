@@ -1,5 +1,6 @@
 /** A cursor at the other end of a connection; a scan requests each page ahead of time. */
 
+import { harmless } from '../../runtime/base/index.js';
 import type { StoreCursor, StoreEntry } from '../../storage/state/index.js';
 import type { Caller } from '../frames/index.js';
 import { closeResource, methods } from './calls/table.js';
@@ -27,7 +28,7 @@ export class RemoteCursor implements StoreCursor {
     this.#number = number;
     this.#opened = opened;
     this.#unpin = caller.pin();
-    opened.catch(() => undefined); // Readers see it in nextv.
+    opened.catch(harmless('`nextv` awaits it'));
   }
 
   /** Sets the first entries, which came with the answer to `openRange`. */
@@ -67,7 +68,7 @@ export class RemoteCursor implements StoreCursor {
 
   #askAhead(count: number): Promise<StoreEntry[]> {
     const page = this.#ask(count);
-    page.catch(() => undefined); // The next read gets it.
+    page.catch(harmless('the next read awaits it'));
     return page;
   }
 

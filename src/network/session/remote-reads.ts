@@ -2,7 +2,7 @@
 
 import { RemoteTransactions } from '../../protocols/transaction/index.js';
 import type { KeyRange } from '../../runtime/base/index.js';
-import { ThemisError } from '../../runtime/base/index.js';
+import { harmless, ThemisError } from '../../runtime/base/index.js';
 import { retainable } from '../../runtime/codec/index.js';
 import type { StoreCursor } from '../../storage/state/index.js';
 import type {
@@ -146,7 +146,7 @@ function remoteFollower({ caller, group, range }: FeedSource): ChangeFollower {
     next: async (edit) => caller.call(methods.nextChanges, group, range, number, edit),
     wake: () => {
       if (caller.ended !== null) return;
-      caller.call(methods.wakeChanges, number).catch(() => undefined); // `next` fails, too.
+      caller.call(methods.wakeChanges, number).catch(harmless('`next` fails, too'));
     },
     close: () => {
       if (!isClosed) closeResource(caller, number);

@@ -8,7 +8,7 @@ import {
   type UnfinishedTransactions,
 } from '../../protocols/transaction/index.js';
 import type { KeyRange } from '../../runtime/base/index.js';
-import { ThemisError } from '../../runtime/base/index.js';
+import { harmless, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { EventQuery, ThemisEvent } from '../../runtime/events/index.js';
 import { holdProcess, nodeClock, nodeTimers, RunDeadline } from '../../runtime/io/index.js';
@@ -261,21 +261,20 @@ export class RemoteStore implements PublicStore {
       return { connection, at: { kind: 'held', version: await connection.hold(isBackup) } };
     });
     const snapshot: RemoteReadSnapshot = { taken, held: null };
-    taken.then(
-      (held) => {
-        snapshot.held = held;
-      },
-      () => undefined, // Reads at the snapshot get the error.
-    );
+    taken.then((held) => {
+      snapshot.held = held;
+    }, harmless('reads at the snapshot get the error'));
     this.#snapshots.set(this.#nextSnapshot, snapshot);
     return this.#nextSnapshot++;
   }
 
   releaseSnapshot(snapshot: number): void {
-    this.#snapshots.get(snapshot)?.taken.then(
-      ({ connection, at }) => connection.release(at.version),
-      () => undefined, // Nothing is held.
-    );
+    this.#snapshots
+      .get(snapshot)
+      ?.taken.then(
+        ({ connection, at }) => connection.release(at.version),
+        harmless('nothing is held'),
+      );
     this.#snapshots.delete(snapshot);
   }
 
@@ -381,7 +380,7 @@ function repair(
       onChange(job);
     }
   };
-  follow().catch(() => undefined); // The repair itself fails with the connection.
+  follow().catch(harmless('the repair itself fails with the connection'));
   return ended;
 }
 

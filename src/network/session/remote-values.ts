@@ -1,4 +1,6 @@
 /** Large values behind a connection. They travel in chunks, a bounded number of them in flight. */
+
+import { harmless } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { ValueService } from '../../store/contract/index.js';
 import { StreamSource } from '../../store/writes/index.js';
@@ -25,7 +27,7 @@ export function remoteValues(answered: Answered): ValueService {
     },
     abandon: (manifest) => {
       const abandoned = answered((caller) => caller.call(methods.abandonValue, manifest));
-      abandoned.catch(() => undefined); // The node deletes it later.
+      abandoned.catch(harmless('the node deletes the value later'));
     },
     async *read(manifest, range) {
       yield* await answered(async (caller) => {
@@ -47,7 +49,7 @@ export async function* readChunks(
     for (;;) {
       while (asked.length < limits.streamWindowChunks) {
         const ahead = caller.call(methods.nextChunk, number);
-        ahead.catch(() => undefined); // It is awaited below, unless the reader has stopped.
+        ahead.catch(harmless('it is awaited below, unless the reader has stopped'));
         asked.push(ahead);
       }
       const [, chunk] = await Promise.all([opened, asked.shift()]);
@@ -75,10 +77,10 @@ export async function sendChunks(
   const over = written.finally(() => {
     isOver = true;
   });
-  over.catch(() => undefined); // Awaited below.
+  over.catch(harmless('it is awaited below'));
   const send = (chunk: Uint8Array): Promise<void> => {
     const taken = caller.call(methods.addChunk, number, chunk);
-    taken.catch(() => undefined); // `written` fails, too.
+    taken.catch(harmless('`written` fails, too'));
     return taken;
   };
   try {

@@ -1,7 +1,7 @@
 /** A cursor that a caller reads page by page. */
 
 import type { KeyRange } from '../../runtime/base/index.js';
-import { assert, SerialQueue } from '../../runtime/base/index.js';
+import { assert, harmless, SerialQueue } from '../../runtime/base/index.js';
 import { BodyWriter } from '../../runtime/codec/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { BlobReference, omittedValue, type StoreEntry } from '../../storage/state/index.js';
@@ -55,7 +55,7 @@ export class ServedCursor implements Resource {
   }
 
   close(): void {
-    this.#cursor.close().catch(() => undefined); // No caller waits for it.
+    this.#cursor.close().catch(harmless('the reader is gone'));
   }
 
   async #page(count: number, target: Uint8Array | null): Promise<Uint8Array | undefined> {

@@ -1,5 +1,5 @@
 /** Answers the calls about values that travel in chunks, and about the fragments of large values. */
-import { ThemisError, Waiters } from '../../runtime/base/index.js';
+import { harmless, ThemisError, Waiters } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { ServedFragments, ValueService } from '../../store/contract/index.js';
 import type { Handlers, Resource, Resources } from '../frames/index.js';
@@ -61,7 +61,7 @@ export class ServedValue implements Resource {
   }
 
   close(): void {
-    this.#pieces.return(undefined).catch(() => undefined); // The reader is gone.
+    this.#pieces.return(undefined).catch(harmless('the reader is gone'));
   }
 }
 

@@ -1,5 +1,5 @@
 /** Acquires a lease by long polling. */
-import { isThemisError } from '../../runtime/base/index.js';
+import { harmless, isThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Timing } from '../../runtime/io/index.js';
 import { throughOutages } from '../../runtime/io/index.js';
@@ -80,7 +80,6 @@ function withdrawThroughOutage(
   const endMs = clock.monotonicMs() + ttlMs;
   const withdraw = () => arbitration.ask({ kind: 'withdraw', name, id });
   const withdrawn = throughOutages(timers, () => clock.monotonicMs() < endMs, withdraw);
-  // The caller already got the error of its request.
-  withdrawn.catch(() => undefined);
+  withdrawn.catch(harmless('the caller has the error of its request, which expires'));
   givingBack?.(withdrawn);
 }

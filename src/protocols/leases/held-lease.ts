@@ -3,7 +3,7 @@
  * arbiter from when it decided that request. So the signal aborts before the lease can be granted
  * again.
  */
-import { assert, type ThemisError } from '../../runtime/base/index.js';
+import { assert, harmless, type ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { TimerHandle, Timing } from '../../runtime/io/index.js';
 import { type LeaseGrant, validMsOf } from './acquire.js';
@@ -112,8 +112,7 @@ export class HeldLease implements Lease {
     const reason = fenced(this, 'was not renewed in time');
     if (this.#failure !== undefined) reason.cause = this.#failure;
     this.#released = Promise.resolve();
-    // The lease expires if the release fails.
-    const release = this.#giveBack().catch(() => null);
+    const release = this.#giveBack().catch(harmless('the lease expires'));
     this.#end(reason, release);
   }
 

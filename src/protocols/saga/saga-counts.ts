@@ -1,5 +1,5 @@
 /** Forwards saga metrics from the client that runs the sagas to a node. */
-import { assert, ThemisError } from '../../runtime/base/index.js';
+import { assert, harmless, ThemisError } from '../../runtime/base/index.js';
 import type { Timers } from '../../runtime/io/index.js';
 import type { SagaMeter } from './saga-metrics.js';
 
@@ -49,7 +49,7 @@ export class ReportedSagas implements SagaMeter {
   flush(): Promise<void> {
     const events = this.#events.splice(0);
     // A node of 0.1.0b lacks the call; the client's own metrics still have the counts.
-    if (events.length > 0) this.#sent = this.#send(events).catch(() => undefined);
+    if (events.length > 0) this.#sent = this.#send(events).catch(harmless('the counts are a copy'));
     return this.#sent;
   }
 

@@ -7,7 +7,7 @@
  * `sagaAbandonedMs`.
  */
 
-import { assert, isThemisError, ThemisError } from '../../runtime/base/index.js';
+import { assert, harmless, isThemisError, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { type Runtime, type TimerHandle, within } from '../../runtime/io/index.js';
 import { Closing } from './closing.js';
@@ -166,10 +166,11 @@ export class Sagas<Tx> {
     if (writes.size === 0) return;
     const released = [...writes].map(async ([id, write]) => {
       await Promise.allSettled([write]);
-      await database.update((records) => this.#release(records, id, running.get(id)));
+      const release = database.update((records) => this.#release(records, id, running.get(id)));
+      await release.catch(harmless('the saga is taken over as after a crash'));
     });
     const endHold = this.#deps.hold();
-    await within(this.#deps.timers, limits.sagaReleaseMs, Promise.allSettled(released));
+    await within(this.#deps.timers, limits.sagaReleaseMs, Promise.all(released));
     endHold();
   }
 
@@ -213,8 +214,7 @@ export class Sagas<Tx> {
       this.#running.delete(id);
       release();
     });
-    // A waiting caller gets the error; otherwise the next scan finds the saga.
-    ended.catch(() => undefined);
+    ended.catch(harmless('a waiting caller gets it, or the next scan finds the saga'));
     this.#running.set(id, { coordinator, ended });
   }
 
@@ -244,8 +244,7 @@ export class Sagas<Tx> {
   /** Heartbeats run independently, so that one unavailable shard does not delay the others. */
   #beat(): void {
     for (const { coordinator } of this.#running.values()) {
-      // One failure is harmless: the next heartbeat comes before any takeover.
-      coordinator.beat().catch(() => undefined);
+      coordinator.beat().catch(harmless('the next heartbeat comes before any takeover'));
     }
   }
 
@@ -254,8 +253,7 @@ export class Sagas<Tx> {
     if (this.#nextScan !== null) return this.#nextScan;
     const scan = this.#lastScan.then(() => {
       this.#nextScan = null;
-      // The next scan retries.
-      return this.#scanOnce().catch(() => undefined);
+      return this.#scanOnce().catch(harmless('the next scan retries'));
     });
     this.#nextScan = scan;
     this.#lastScan = scan;

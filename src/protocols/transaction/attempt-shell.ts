@@ -8,7 +8,7 @@
  */
 
 import type { KeyRange } from '../../runtime/base/index.js';
-import { groupBy, ThemisError } from '../../runtime/base/index.js';
+import { groupBy, harmless, ThemisError } from '../../runtime/base/index.js';
 import type { StoreCursor } from '../../storage/state/index.js';
 import type { AttemptDeps } from './attempts.js';
 import { isInSpans, joined, type KeySpan, keyOf, nameOf, spanOf } from './common/key-span.js';
@@ -112,8 +112,8 @@ export abstract class AttemptShell implements Attempt {
 
   end(error = endedError): void {
     if (this.#state.kind !== 'ended') this.#state = { kind: 'ended', error };
-    // A pending read gets the error; no other caller waits for the cursor.
-    for (const cursor of this.#cursors ?? []) cursor.close().catch(() => undefined);
+    for (const cursor of this.#cursors ?? [])
+      cursor.close().catch(harmless('a pending read gets it'));
     this.#cursors = null;
   }
 

@@ -8,7 +8,14 @@
  */
 
 import type { KeyRange } from '../../runtime/base/index.js';
-import { assert, groupBy, isThemisError, must, ThemisError } from '../../runtime/base/index.js';
+import {
+  assert,
+  groupBy,
+  harmless,
+  isThemisError,
+  must,
+  ThemisError,
+} from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { queueMicrotask } from '../../runtime/io/index.js';
 import { far, type StoreCursor } from '../../storage/state/index.js';
@@ -348,7 +355,7 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
 
   #beginEarly(number: number): void {
     const begun = this.#begin(number);
-    if (begun instanceof Promise) begun.catch(() => undefined); // Its first use gets the error.
+    if (begun instanceof Promise) begun.catch(harmless('its first use gets the error'));
   }
 
   #beginAt(number: number, shard: TransactionShard): ShardReads {

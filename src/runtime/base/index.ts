@@ -3,7 +3,7 @@
  * Imports nothing of Themis.
  */
 export { type HostPort, hostPortOf, isLoopback, isWildcard } from './address.js';
-export { assert, defect, failedAssertions, must, unreachable } from './assert.js';
+export { assert, defect, failedAssertions, harmless, must, unreachable } from './assert.js';
 export { ByteReader, invalidMessage, tryRead } from './byte-reader.js';
 export {
   alignUp,

@@ -41,8 +41,7 @@ export class SerialQueue {
 
   take<T>(work: () => Promise<T>): Promise<T> {
     const done = this.#last.then(work);
-    // The caller gets the failure.
-    this.#last = done.catch(() => undefined);
+    this.#last = done.catch(ignore); // The caller gets the failure.
     return done;
   }
 

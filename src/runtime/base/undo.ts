@@ -1,3 +1,5 @@
+import { harmless } from './assert.js';
+
 /** Cleanup steps, run newest first: when an open fails halfway, and when a store shuts down. */
 export class Undo {
   readonly #steps: (() => Promise<void>)[] = [];
@@ -8,7 +10,7 @@ export class Undo {
 
   /** Runs every step and ignores their errors, since the caller throws the original failure. */
   async runAfterFailure(): Promise<void> {
-    await this.run().catch(() => undefined); // The caller throws their cause.
+    await this.run().catch(harmless('the caller throws the original failure'));
   }
 
   /** Runs every step, even after one fails, and then throws the first failure. */

@@ -2,6 +2,8 @@
  * Persists a node's events across restarts, one JSON line each. Nothing depends on the file, so
  * damaged lines are skipped, and after a failed write the next one replaces the file.
  */
+
+import { harmless } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { type BackgroundFiles, type Timers, within } from '../io/index.js';
 import { eventLevels, type ThemisEvent } from './event.js';
@@ -29,8 +31,9 @@ export class EventFile {
   /** The caller holds the lock of the folder until `close`. */
   static async open(directory: string, deps: EventFileDeps): Promise<EventFile> {
     const path = `${directory}/${eventFileName}`;
-    // A file that cannot be read is replaced at the first event.
-    const bytes = await deps.files.read(path, 2 * limits.eventFileBytes).catch(() => null);
+    const bytes = await deps.files
+      .read(path, 2 * limits.eventFileBytes)
+      .catch(harmless('the first event replaces the file'));
     const text = Buffer.from(bytes ?? []).toString();
     deps.log.restore(text.split('\n').flatMap(parsed));
     return new EventFile(path, deps);

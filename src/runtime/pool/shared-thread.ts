@@ -3,6 +3,8 @@
  * user and ends shortly after the last one leaves, so a program that opens stores in sequence
  * starts it once. While a user is busy, later users share another thread.
  */
+
+import { harmless } from '../base/index.js';
 import type { TimerHandle, Timers } from '../io/index.js';
 import { ResidentThread, type ResidentThreadOptions, type ThreadPart } from './resident-thread.js';
 
@@ -116,8 +118,7 @@ export class SharedThread {
     const thread = new ResidentThread(this.#options);
     const words = new Int32Array(new SharedArrayBuffer(4 * (this.#options.wordsCount ?? 0)));
     const started = thread.start<null>(words);
-    // Each user awaits `started`, and gets the error there.
-    started.catch(() => undefined);
+    started.catch(harmless('each user awaits it'));
     const running: Running = { thread, words, started, users: new Set(), ending: null };
     thread.onExit = () => {
       if (this.#running === running) this.#running = null;

@@ -3,7 +3,7 @@
  * promise would add a tenth to a cached read, so above about 1,000 calls a second only a sample is
  * timed, and each sample is weighted by the calls that were skipped.
  */
-import { codeOf, ThemisError } from '../base/index.js';
+import { codeOf, harmless, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { Clock, TimerHandle, Timers } from '../io/index.js';
 import type { CallSampler, CallSubject, SampledKeys } from './call-sampler.js';
@@ -331,12 +331,11 @@ export class GivenUpCalls implements CallTimer {
   /** Never rejects, and may wait as long as a node is silent. */
   async flush(): Promise<void> {
     if (this.#counts.every((calls) => calls === 0)) return;
-    // The counts stay if no node is reached.
-    const send = await this.#reach().catch(() => null);
-    if (send === null) return;
+    const send = await this.#reach().catch(harmless('the counts stay for the next flush'));
+    if (send === undefined) return;
     const counts = this.#counts.map((calls) => Math.min(calls, limits.sloGivenUpCallsMax));
     this.#counts.fill(0);
-    await send(counts).catch(() => undefined); // A node of 0.1.0b lacks the call.
+    await send(counts).catch(harmless('a node of 0.1.0b lacks the call'));
   }
 
   close(): Promise<void> {

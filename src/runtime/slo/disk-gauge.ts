@@ -1,4 +1,6 @@
 /** The disk space and the data of one folder. A disk that hangs delays a caller briefly at most. */
+
+import { harmless } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { type DiskSpace, type HostMeter, type Timing, within } from '../io/index.js';
 
@@ -25,7 +27,7 @@ export class DiskGauge {
     const waitMs = isThorough || isFirst ? limits.sloDiskWaitMs : limits.sloScrapeWaitMs;
     if (isThorough) this.#walkedMs = Number.NEGATIVE_INFINITY;
     this.#measuring ??= this.#measure()
-      .catch(() => undefined) // The last results stay; health reports a disk that fails.
+      .catch(harmless('the last results stay, and health reports a disk that fails'))
       .finally(() => {
         this.#measuring = null;
       });

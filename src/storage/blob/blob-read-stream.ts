@@ -1,5 +1,5 @@
 /** Streams a value in verified chunks at constant memory, a few stripes ahead of the consumer. */
-import { must } from '../../runtime/base/index.js';
+import { harmless, must } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Manifest } from './manifest.js';
 import { type StripeRange, stripeRanges } from './stripe-layout.js';
@@ -17,8 +17,7 @@ export async function* readInChunks(
     while (next < ranges.length && ahead.length < limits.blobStreamStripes) {
       const range = must(ranges[next], 'the range is one of them');
       const chunk = read(range);
-      // Awaited below, in order; an early failure must not be an unhandled rejection.
-      chunk.catch(() => undefined);
+      chunk.catch(harmless('it is awaited below, in order'));
       ahead.push(chunk);
       next += 1;
     }

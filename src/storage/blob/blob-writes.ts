@@ -3,7 +3,7 @@
  * detects slow devices. Callers bound the number of waiting values; streams queue here.
  */
 
-import { assert, must, ThemisError } from '../../runtime/base/index.js';
+import { assert, harmless, must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { RandomStream, TimerHandle, Timers } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
@@ -139,7 +139,7 @@ export class BlobWrites implements WriterListener {
   /** Fails unfinished writes, and waits until no device uses the slab. */
   async close(): Promise<void> {
     this.#isClosed = true;
-    await this.#starting?.catch(() => undefined); // The write that started it receives the error.
+    await this.#starting?.catch(harmless('the write that started it gets the error'));
     const closed = new ThemisError(
       'THEMIS_CLOSED',
       'The store was closed before the value was kept.',

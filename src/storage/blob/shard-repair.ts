@@ -9,7 +9,7 @@
  * no durable state: after a restart or a change of leader, the first survey finds what is left.
  */
 
-import { isThemisError, ThemisError } from '../../runtime/base/index.js';
+import { harmless, isThemisError, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { EventRecorder } from '../../runtime/events/index.js';
 import type { TimerHandle, Timing } from '../../runtime/io/index.js';
@@ -230,7 +230,7 @@ export class ShardRepair {
 
   /** Surveys the whole catalog. First awaits a running survey, which may have missed a change. */
   async survey(): Promise<SurveyCounts> {
-    await this.#surveying?.catch(() => undefined); // Its own caller receives the error.
+    await this.#surveying?.catch(harmless('its own caller gets the error'));
     if (this.#surveying !== null) return this.#surveying;
     this.#isSurveyWanted = false;
     this.#surveying = this.#runSurvey();
@@ -273,7 +273,7 @@ export class ShardRepair {
     if (!this.#isRunning) return;
     this.#isSurveyWanted = true;
     if (this.#surveying !== null) return;
-    this.survey().catch(() => undefined); // #runSurvey has recorded the error.
+    this.survey().catch(harmless('`#runSurvey` has recorded the error'));
   }
 
   async #runSurvey(): Promise<SurveyCounts> {

@@ -6,7 +6,7 @@
  * only when tasks have waited `waitedMaxMs` together: in a long run of writes, or behind a hung
  * drive. Underused threads exit.
  */
-import { must } from '../../runtime/base/index.js';
+import { harmless, must } from '../../runtime/base/index.js';
 import type { TimerHandle, Timing } from '../../runtime/io/index.js';
 import { type ThreadPool, UserTasks } from '../../runtime/pool/index.js';
 import type { DeviceTasks, DeviceThreads } from './device-tasks.js';
@@ -87,10 +87,9 @@ export class SharedDeviceThreads {
       if (thread !== null && this.#threads.includes(thread)) settings.set(thread, setting);
     }
     const closing = Array.from(settings, ([{ pool }, setting]) =>
-      pool.run('close-files', { setting }),
+      pool.run('close-files', { setting }).catch(harmless('a thread that exited has no files')),
     );
-    // Failures are ignored: a thread that exited has no open files.
-    await Promise.allSettled(closing);
+    await Promise.all(closing);
   }
 
   #dispatch(): void {

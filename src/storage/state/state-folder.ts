@@ -22,6 +22,7 @@
 import {
   bufferOf,
   compareBytes,
+  harmless,
   isThemisError,
   messageOf,
   ThemisError,
@@ -240,7 +241,7 @@ async function fill(
     await written;
     onProgress?.(total);
     written = store.write(filling, { sync: false });
-    written.catch(() => undefined); // Its rejection is taken up by the next `await written`.
+    written.catch(harmless('the next `await written` throws it'));
     [filling, other] = [other, filling];
     filling.clear();
     operations = 0;

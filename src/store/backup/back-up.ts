@@ -5,7 +5,7 @@
  */
 
 import type { KeyRange } from '../../runtime/base/index.js';
-import { isThemisError, ThemisError, untilAborted } from '../../runtime/base/index.js';
+import { harmless, isThemisError, ThemisError, untilAborted } from '../../runtime/base/index.js';
 import { type ThemisOptions, validateOptions } from '../../runtime/config/index.js';
 import {
   type FileSystem,
@@ -93,8 +93,9 @@ export async function backUp(
   const progress = await retrying(copy, async (error, copies) => {
     if (copies === copiesMax || !isThemisError(error, 'THEMIS_UNAVAILABLE')) throw error;
     const paused = heldPause({ timers, hold: holdProcess }, retryMs);
-    // After an abort, the next copy throws the signal's error.
-    await (options.signal ? untilAborted(options.signal, paused).catch(() => undefined) : paused);
+    await (options.signal
+      ? untilAborted(options.signal, paused).catch(harmless('the next copy throws the abort'))
+      : paused);
   });
   return { ...progress, folder: target.folder, durationMs: clock.monotonicMs() - beganMs };
 }

@@ -13,7 +13,7 @@
  */
 import { randomUUID } from 'node:crypto';
 import type { KeyRange } from '../../runtime/base/index.js';
-import { isThemisError, ThemisError } from '../../runtime/base/index.js';
+import { harmless, isThemisError, ThemisError } from '../../runtime/base/index.js';
 import { holdProcess, type Timing } from '../../runtime/io/index.js';
 import {
   asInternal,
@@ -105,8 +105,9 @@ class Fill {
       await repeated(this.#outages, async () => beforeFinish?.(store));
       await repeated(this.#outages, () => this.#claim.finish());
     } catch (error) {
-      // If this fails, too, the next restore waits for the claim to lapse.
-      await (isUntouched ? this.#claim.finish() : this.#claim.leave()).catch(() => undefined);
+      await (isUntouched ? this.#claim.finish() : this.#claim.leave()).catch(
+        harmless('the claim lapses'),
+      );
       throw isUntouched ? error : unfinished(error);
     }
     return progress();

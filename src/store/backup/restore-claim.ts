@@ -10,7 +10,7 @@ import {
   defaultBudget,
   type TransactionOperation,
 } from '../../protocols/transaction/index.js';
-import { isThemisError, SerialQueue } from '../../runtime/base/index.js';
+import { harmless, isThemisError, SerialQueue } from '../../runtime/base/index.js';
 import { pause, retrying, type TimerHandle, type Timing } from '../../runtime/io/index.js';
 import {
   decodeRestore,
@@ -71,8 +71,10 @@ export class RestoreClaim {
       if (!isFound(now)) throw restoreRunning(now);
     }
     await this.#write(isFound, owner);
-    // After a takeover, the next write gets the error.
-    this.#timer ??= timers.every(renewMs, () => void this.#renew().catch(() => undefined));
+    this.#timer ??= timers.every(
+      renewMs,
+      () => void this.#renew().catch(harmless('a write notices a takeover')),
+    );
   }
 
   /** Writes a batch of one shard. Throws THEMIS_RESTORE_RUNNING after a takeover. */

@@ -1,5 +1,6 @@
 /** A node's part in a scan that pauses no shard: see router/unchanged-range.ts. */
 import { likelyShare, MergedCursor } from '../../protocols/transaction/index.js';
+import { harmless } from '../../runtime/base/index.js';
 import type { StoreCursor } from '../../storage/state/index.js';
 import type { ScanMemory } from '../scans/index.js';
 import { BoundedMerge } from '../scans/index.js';
@@ -26,10 +27,9 @@ export async function openRanges(
   const promised = witnessed.map(async (shard) => serviceOf(shard).promised());
   const [opened, promises] = await Promise.all([
     Promise.all(answers),
-    // The leader confirms in place of a witness that fails.
-    Promise.all(promised.map((promise) => promise.catch(() => null))),
+    Promise.all(promised.map(nullIfFailed)),
   ]).catch((error: unknown) => {
-    for (const answer of answers) answer.then(closeRange, () => undefined);
+    for (const answer of answers) answer.then(closeRange, harmless('the first error counts'));
     throw error;
   });
   const leaders = opened.map(({ point, voters }) => ({ point, voters }));
@@ -39,6 +39,10 @@ export async function openRanges(
   }
   for (const one of opened) closeRange(one);
   return { leaders, promises, cursor: null };
+}
+
+async function nullIfFailed<T>(witness: Promise<T>): Promise<T | null> {
+  return (await witness.catch(harmless('the leader confirms in place of the witness'))) ?? null;
 }
 
 /** A node counts the buffers in its `memory`. */
@@ -55,5 +59,5 @@ export function mergedCursor(
 
 /** Closes the cursor of an answer that gets no reader. */
 export function closeRange({ cursor }: Pick<OpenedRange, 'cursor'>): void {
-  cursor?.close().catch(() => undefined); // No caller waits for it.
+  cursor?.close().catch(harmless('the cursor has no reader'));
 }

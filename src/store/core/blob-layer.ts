@@ -7,7 +7,7 @@
  * deleted take space until the next open; `health` reports them, and no call fails.
  */
 
-import { ThemisError } from '../../runtime/base/index.js';
+import { harmless, ThemisError } from '../../runtime/base/index.js';
 import { limits, type ValidatedOptions } from '../../runtime/config/index.js';
 import {
   asThemisError,
@@ -201,8 +201,7 @@ export class BlobLayer implements BlobSource, BlobSink {
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#unreferenced = [];
-    // If the open failed, its caller has received the error.
-    const opened = await this.#opening?.catch(() => null);
+    const opened = await this.#opening?.catch(harmless('the opener got the error'));
     await this.#deleting;
     await this.#collecting;
     await opened?.repair.stop();

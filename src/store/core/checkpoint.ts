@@ -14,7 +14,7 @@
  * truncated. A crash at any point leaves more data than needed, never less. `shed` is the last
  * resort of a full disk.
  */
-import { isThemisError, MiB, messageOf, ThemisError } from '../../runtime/base/index.js';
+import { harmless, isThemisError, MiB, messageOf, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { SnapshotKind } from './backend/snapshot-tasks.js';
 import { FileConditions } from './file-conditions.js';
@@ -221,8 +221,7 @@ export class Checkpoint {
     const done = work().finally(() => {
       this.#running = null;
     });
-    // The caller handles the rejection, through `done`.
-    this.#running = done.catch(() => undefined);
+    this.#running = done.catch(harmless('the caller awaits the same promise'));
     return done;
   }
 

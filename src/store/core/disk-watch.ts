@@ -5,7 +5,7 @@
  * Invariants: the timer runs from the first refusal until a check finds room, and never after
  * `close`; the events `disk full` and `disk has room` alternate.
  */
-import { assert } from '../../runtime/base/index.js';
+import { assert, harmless } from '../../runtime/base/index.js';
 import type { EventRecorder } from '../../runtime/events/index.js';
 import type { TimerHandle } from '../../runtime/io/index.js';
 import { type Log, type SpaceLevel, spaceLevels } from '../../storage/wal/index.js';
@@ -56,8 +56,7 @@ export class DiskWatch {
 
   /** Releases the log's ballast for a state that has run out of space. */
   stateFull(): void {
-    // The log reports its failure to its own listener.
-    this.#deps.log.makeRoom().catch(() => undefined);
+    this.#deps.log.makeRoom().catch(harmless('the log reports its failure to its listener'));
     this.#filled();
   }
 

@@ -15,7 +15,7 @@
  * waits for at most one round of the log, and only if it reads a write of that round.
  */
 import type { ReplicatedLog } from '../../protocols/consensus/index.js';
-import { isThemisError } from '../../runtime/base/index.js';
+import { harmless, isThemisError } from '../../runtime/base/index.js';
 import type { HasExpired, PendingIndex, VersionedReader } from '../../storage/state/index.js';
 import type { Committer } from './committer.js';
 
@@ -89,7 +89,7 @@ export class ReadHorizon {
     const version = Math.min(written, this.#versionAt(wallMs));
     if (version <= log.committedIndex) return read(log.committedIndex, hasExpired);
     const result = read(version, hasExpired);
-    result.catch(() => undefined); // Unused if the version is not committed.
+    result.catch(harmless('it is returned if the version is committed'));
     const readable = await this.whenReadable(version);
     return readable === version ? result : read(readable, hasExpired);
   }

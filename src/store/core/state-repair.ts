@@ -6,7 +6,7 @@
  *   they are sound  the error has passed, or parity has repaired them: the store goes on
  *   they are not    health() and failed reads name the ranges, and the rebuild is tried again later
  */
-import { codeOf, messageOf, type ThemisError } from '../../runtime/base/index.js';
+import { codeOf, harmless, messageOf, type ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { isTransient, type TimerHandle, type Timing } from '../../runtime/io/index.js';
 import { losesKeys, rangeDamaged } from '../../storage/state/index.js';
@@ -112,8 +112,8 @@ export class StateRepair {
   }
 
   async #mark(cause: ThemisError): Promise<void> {
-    // A full disk may refuse the marker. The damage is then found again after the next open.
-    if (this.#cause === cause) await this.#deps.mark(cause.message).catch(() => undefined);
+    if (this.#cause === cause)
+      await this.#deps.mark(cause.message).catch(harmless('the damage is found again'));
   }
 
   #found(cause: ThemisError, finding: string): void {

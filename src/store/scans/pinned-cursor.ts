@@ -1,4 +1,6 @@
 /** A cursor with a pin: if its user leaves it open, it closes when the pin expires. */
+
+import { harmless } from '../../runtime/base/index.js';
 import {
   type EntryForm,
   type FormedEntry,
@@ -21,7 +23,7 @@ export class PinnedCursor implements StoreCursor {
   constructor(cursor: StoreCursor, pins: SnapshotPins, holder: PinHolder) {
     this.#cursor = cursor;
     this.#pin = pins.grant(holder, async () => {
-      await this.#reading.catch(() => undefined); // The reader gets the error.
+      await this.#reading.catch(harmless('the reader gets the error'));
       await cursor.close();
     });
     if (cursor.onClose !== undefined) cursor.onClose = () => this.#pin.close();

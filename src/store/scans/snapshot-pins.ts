@@ -3,7 +3,7 @@
  * an iterator is open, so a pin expires at a maximum age: its version is released after the reads
  * in flight, and later reads fail.
  */
-import { assert, ThemisError } from '../../runtime/base/index.js';
+import { assert, harmless, ThemisError } from '../../runtime/base/index.js';
 import { limits, type MemoryPlan, type ValidatedOptions } from '../../runtime/config/index.js';
 import type { Clock, TimerHandle, Timers } from '../../runtime/io/index.js';
 import { ScanMemory } from './scan-memory.js';
@@ -184,7 +184,7 @@ export class SnapshotPin {
   #releaseExpired(): void {
     if (this.#error === null || this.#reads > 0 || this.#isReleased) return;
     this.#isReleased = true;
-    this.#release().catch(() => undefined); // Its reads fail anyway.
+    this.#release().catch(harmless('its reads fail anyway'));
   }
 }
 

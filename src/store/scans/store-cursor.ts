@@ -2,7 +2,7 @@
 
 import { isInRange, nameOf } from '../../protocols/transaction/index.js';
 import type { KeyRange } from '../../runtime/base/index.js';
-import { compareBytes, isThemisError, lowerBound } from '../../runtime/base/index.js';
+import { compareBytes, harmless, lowerBound } from '../../runtime/base/index.js';
 import {
   type EntryForm,
   type FormedEntry,
@@ -53,8 +53,7 @@ export class WaitingCursor implements StoreCursor {
   constructor(opened: Promise<StoreCursor>, failed: (error: unknown) => void = () => undefined) {
     this.#opened = opened;
     this.#failed = failed;
-    // Avoids an unhandled rejection if the cursor is never read; `nextv` reports the error.
-    opened.catch(ignoreClosed);
+    opened.catch(harmless('`nextv` awaits it'));
   }
 
   async nextv(count: number): Promise<StoreEntry[]> {
@@ -71,7 +70,7 @@ export class WaitingCursor implements StoreCursor {
   }
 
   async close(): Promise<void> {
-    const cursor = await this.#opened.catch(ignoreClosed);
+    const cursor = await this.#opened.catch(harmless('no cursor is open'));
     await cursor?.close();
   }
 
@@ -123,10 +122,4 @@ export class ListCursor implements StoreCursor {
   async close(): Promise<void> {
     this.#at = this.#entries.length;
   }
-}
-
-/** Ignores a ThemisError, which the cursor's readers get. */
-function ignoreClosed(error: unknown): undefined {
-  if (isThemisError(error)) return undefined;
-  throw error;
 }

@@ -11,6 +11,7 @@ import {
   Deferred,
   type ErrorCode,
   errorCodes,
+  harmless,
   isThemisError,
   must,
 } from '../../runtime/base/index.js';
@@ -191,7 +192,7 @@ export class ValueWriter {
         return copyOf(staging[at] === null ? one : { ...one, type: 'blob', value: noManifest });
       });
       const ready = queued.ready(own);
-      ready.catch(() => undefined); // `#propose` gets it, unless the devices fail first.
+      ready.catch(harmless('`#propose` gets it, unless the devices fail first'));
       const values = await this.#whenDurable(staging);
       const named = ready.then((all) => all.map((one, at) => withValue(one, values[at] ?? null)));
       await this.#propose(queued, named, draftsOf(values), check);

@@ -1,6 +1,6 @@
 /** The watches of one store, before decoding. They share one reader of each shard's log. */
 import { generationOf, groupOf } from '../../protocols/metadata/index.js';
-import type { KeyRange } from '../../runtime/base/index.js';
+import { harmless, type KeyRange } from '../../runtime/base/index.js';
 import { eraOf, floorOf, versionFloorKey } from '../../storage/state/index.js';
 import { ChangeHub } from './change-hub.js';
 import { ChangeStream, type StreamStart } from './change-stream.js';
@@ -59,8 +59,7 @@ export class Watches implements StoreWatches {
   async fixEra(scratchEra: number | null = null): Promise<void> {
     this.#scratchEra = scratchEra;
     const [first = 0] = this.logs.shardsOf({});
-    // After a failure each watch reads the era itself, and gets the error.
-    this.#era = await this.#eraOf(first).catch(() => null);
+    this.#era = (await this.#eraOf(first).catch(harmless('each watch reads it again'))) ?? null;
   }
 
   open(range: KeyRange, { position, snapshot, isOrdered = false }: WatchSince = {}): ChangeStream {

@@ -1,7 +1,7 @@
 /** themis status: the status of a store. */
 
 import type { Themis } from '../../api/database/index.js';
-import { isThemisError } from '../../runtime/base/index.js';
+import { harmless, isThemisError } from '../../runtime/base/index.js';
 import { type ShardHealthReport, sumOfReports } from '../../storage/blob/index.js';
 import type {
   GroupStatus,
@@ -49,7 +49,7 @@ export async function run(context: CommandContext): Promise<Answer> {
 async function reportOf(store: Themis): Promise<StatusReport> {
   await surveyed(store);
   // Runs first, so that the health report includes any damage that counting finds.
-  const contents = await store.contents().catch(() => null);
+  const contents = (await store.contents().catch(harmless('health reports the cause'))) ?? null;
   return { status: await store.info(), health: await store.health(), contents };
 }
 

@@ -4,8 +4,10 @@ import * as assert from 'uvu/assert';
 import {
   assert as check,
   codeOf,
+  harmless,
   isThemisError,
   must,
+  ThemisError,
   unreachable,
 } from '../../../src/runtime/base/index.js';
 import { SimulationRun } from '../../simulation/simulation-run.js';
@@ -50,6 +52,30 @@ test('a failed assertion whose error is dropped is a warning, once', async () =>
   await new Promise(setImmediate);
   process.off('warning', note);
   assert.equal(warnings, ['THEMIS_ASSERTION Assertion failed: a duty holds']);
+});
+
+test('a harmless rejection is silent, unless it is a defect', async () => {
+  const warnings: string[] = [];
+  const note = (warning: Error) => warnings.push(`${codeOf(warning)} ${warning.message}`);
+  process.on('warning', note);
+  const silent = [new ThemisError('THEMIS_CLOSED', 'closed'), new Error('EIO'), undefined];
+  const defects = [
+    new TypeError('type'),
+    new RangeError('range'),
+    new ThemisError('THEMIS_ASSERTION', 'of another thread'),
+    new AggregateError([...silent, new ReferenceError('one of many')]),
+  ];
+  for (const error of [...silent, ...defects, ...defects]) {
+    assert.is(await Promise.reject(error).catch(harmless('a test')), undefined);
+  }
+  await new Promise(setImmediate);
+  process.off('warning', note);
+  const expected = ['type', 'range', 'of another thread', 'one of many'];
+  assert.equal(
+    warnings,
+    expected.map((message) => `THEMIS_ASSERTION ${message}`),
+  );
+  assert.is(harmless('one reason'), harmless('another'), 'no handler is allocated');
 });
 
 test('a failed assertion whose error is dropped fails a simulation', () => {

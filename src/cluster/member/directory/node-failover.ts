@@ -8,7 +8,7 @@ import type {
   NodeVitals,
   Topology,
 } from '../../../protocols/metadata/index.js';
-import { must, ThemisError } from '../../../runtime/base/index.js';
+import { harmless, must, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { within } from '../../../runtime/io/index.js';
 import { MetricsArena } from '../../../runtime/telemetry/index.js';
@@ -198,7 +198,8 @@ export class Failover {
       const answer = await links.callsOf(address).introduce(own);
       if (answer.membership?.clusterId === own.membership?.clusterId) answers.push(answer);
     });
-    await within(timers, limits.fenceAnswersMs, Promise.allSettled(calls));
+    const ended = calls.map((call) => call.catch(harmless('the node counts as silent')));
+    await within(timers, limits.fenceAnswersMs, Promise.all(ended));
     return [...answers];
   }
 

@@ -19,6 +19,7 @@ import type { Introduction, NodeMembership } from '../../../protocols/metadata/i
 import {
   assert,
   Deferred,
+  harmless,
   isThemisError,
   messageOf,
   ThemisError,
@@ -546,7 +547,7 @@ export class NodeProcess implements RunningNode, NodeContext {
 
   async #stopEngine(): Promise<void> {
     // The folder stays locked until an engine that is being opened has closed its files.
-    if (this.#engine === null) await this.#opening?.catch(() => null);
+    if (this.#engine === null) await this.#opening?.catch(harmless('the start reports it'));
     const engine = this.#engine;
     this.#engine = null;
     await engine?.stop();

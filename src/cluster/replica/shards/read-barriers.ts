@@ -6,7 +6,7 @@
 
 import { nameOf } from '../../../protocols/transaction/index.js';
 import type { KeyRange } from '../../../runtime/base/index.js';
-import { ThemisError } from '../../../runtime/base/index.js';
+import { harmless, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { RunDeadline, type Timers } from '../../../runtime/io/index.js';
 import { notLeader } from '../../../store/contract/index.js';
@@ -40,7 +40,7 @@ export class ReadBarriers {
     const { version } = horizon;
     if (version === this.#log.committedIndex) return { version, committed: null };
     const committed = this.#committer.whenCommitted(version);
-    committed.catch(() => undefined); // A clear needs the order only, and a read may fail earlier.
+    committed.catch(harmless('a read awaits it; a clear needs only the order'));
     return { version, committed };
   }
 

@@ -21,6 +21,7 @@ import {
 } from '../../../protocols/consensus/index.js';
 import {
   assert,
+  harmless,
   isThemisError,
   must,
   SerialQueue,
@@ -447,8 +448,9 @@ export class ReplicaHost implements GroupListener {
     const isWaiting = () => isCurrent() && node.isRunning && this.#failure.damage === null;
     const check = async (): Promise<void> => {
       const query = { ...setting, statePath: stateDirectory(setting.directory) };
-      // After an I/O error, go ahead: the restore reports it.
-      const space = await backend.compute('reopen-space', query).catch(() => 'ample');
+      const space = await backend
+        .compute('reopen-space', query)
+        .catch(harmless('the restore reports it'));
       if (!isWaiting()) return;
       const isTooEarly = space === 'scarce' && scarceChecks < scarceChecksMin;
       if (space === 'none') this.#awaitSpace(replica);
@@ -538,8 +540,7 @@ export class ReplicaHost implements GroupListener {
     this.#replica = null;
     this.#snapshots?.close();
     await this.#digests?.close();
-    // A failed state may also fail to close; `findings` reports its failure already.
-    await before?.close().catch(() => undefined);
+    await before?.close().catch(harmless('`findings` reports the failed state'));
   }
 
   /**

@@ -8,7 +8,13 @@ import {
   type TransactionShard,
 } from '../../../protocols/transaction/index.js';
 import type { KeyRange } from '../../../runtime/base/index.js';
-import { compareBytes, isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
+import {
+  compareBytes,
+  harmless,
+  isThemisError,
+  must,
+  ThemisError,
+} from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import {
   type CallMeter,
@@ -463,7 +469,7 @@ export class ReplicaService implements ShardService {
     const release = (): void => store.releaseSnapshot(version);
     const cursor = new HoldingCursor(store.iterate(range, version), release);
     const confirmed = (committed ?? Promise.resolve()).then(() => replica.confirm());
-    confirmed.catch(() => undefined); // Awaited by the first read.
+    confirmed.catch(harmless('the first read awaits it'));
     return readBy(cursor, async (count) => {
       try {
         await confirmed;
@@ -544,7 +550,7 @@ async function openRange(replica: ShardReplica, request: RangeRequest): Promise<
     const confirmed = request.confirms && cursor !== null ? replica.confirm() : null;
     await Promise.all([barriers.whenCommitted(version), confirmed]);
   } catch (error) {
-    cursor?.close().catch(() => undefined); // The caller gets the first error.
+    cursor?.close().catch(harmless('the caller gets the first error'));
     throw error;
   }
   return { point: { ballot, version }, voters, cursor };

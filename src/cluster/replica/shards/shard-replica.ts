@@ -16,7 +16,7 @@ import {
   recordKeys,
   type TransactionPeer,
 } from '../../../protocols/transaction/index.js';
-import { isThemisError, ThemisError } from '../../../runtime/base/index.js';
+import { harmless, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import {
   blobOf,
@@ -488,8 +488,7 @@ export class ShardReplica {
   }
 
   #serveWhenApplied(ballot: number): void {
-    // A failure of the state is reported through `stateFailed`.
-    this.#serveApplied(ballot).catch(() => undefined);
+    this.#serveApplied(ballot).catch(harmless('`stateFailed` reports a failed state'));
   }
 
   async #serveApplied(ballot: number): Promise<void> {
@@ -701,7 +700,7 @@ export class WriteSessions {
     const before = this.#attached.get(client);
     const attached = { sequence: 0, written: before?.written ?? Promise.resolve(), isOpen: false };
     this.#attached.set(client, attached);
-    await attached.written.catch(ignoreRefusal);
+    await attached.written.catch(harmless('the writer gets the error'));
     await decided();
     const session = this.#table.get(client);
     if (session === undefined) {
@@ -729,11 +728,6 @@ export class WriteSessions {
       if (this.#table.get(client) === undefined) this.#attached.delete(client);
     }
   }
-}
-
-/** Ignores the failure of a write, whose own caller receives it. Rethrows defects. */
-function ignoreRefusal(error: unknown): void {
-  if (!isThemisError(error)) throw error;
 }
 
 function gap(client: number, sequence: number): ThemisError {

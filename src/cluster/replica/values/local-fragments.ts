@@ -2,7 +2,7 @@
  * The fragments on a node's own devices, in its folder. The devices open with the first fragment,
  * or with the first query if they exist, so a node without large values has none.
  */
-import { must, ThemisError } from '../../../runtime/base/index.js';
+import { harmless, must, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { SystemError } from '../../../runtime/io/index.js';
 import {
@@ -256,7 +256,7 @@ export class LocalFragments implements FragmentNode {
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    const devices = await this.#opening?.catch(() => null); // Its caller got the error.
+    const devices = await this.#opening?.catch(harmless('the opener got the error'));
     await devices?.close();
     this.#slab.close();
   }
@@ -362,7 +362,7 @@ export class LocalFragments implements FragmentNode {
     for (const { number, role, state } of devices.devices) {
       if (role !== 'active' || state !== 'failed') continue;
       // The device is inside the node's folder, so if it is missing it was deleted, not unmounted.
-      await devices.remakeDevice(number).catch(() => null); // `findings` reports the device.
+      await devices.remakeDevice(number).catch(harmless('`findings` reports the device'));
     }
   }
 }

@@ -1,5 +1,5 @@
 /** Presents the nodes of a cluster to BlobWrites as devices. */
-import { ThemisError } from '../../../runtime/base/index.js';
+import { harmless, ThemisError } from '../../../runtime/base/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
 import { asThemisError, type WriteDevices } from '../../../storage/blob/index.js';
 import {
@@ -68,7 +68,7 @@ export class NodesAsDevices implements WriteDevices {
   forgetBlob(blob: number, stripes: number, width: number): void {
     for (const node of this.#nodes()) {
       const removed = node.remove([{ blob, stripes, width }]);
-      removed.catch(() => undefined); // The node's own upkeep deletes them later.
+      removed.catch(harmless('the upkeep of the node deletes them later'));
     }
   }
 

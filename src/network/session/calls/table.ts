@@ -12,7 +12,7 @@ import {
   votingAnswer,
   votingMessage,
 } from '../../../protocols/transaction/index.js';
-import { assert } from '../../../runtime/base/index.js';
+import { assert, harmless } from '../../../runtime/base/index.js';
 import {
   allOf,
   bytes,
@@ -363,5 +363,5 @@ export function atShard(answered: Answered, group: number): AtShard {
 /** Closes the resource with this number, without waiting for the answer. */
 export function closeResource(caller: Caller, number: number): void {
   if (caller.ended !== null) return;
-  caller.call(methods.close, number).catch(() => undefined); // The connection's end closes it, too.
+  caller.call(methods.close, number).catch(harmless('the end of the connection closes it'));
 }

@@ -1,5 +1,5 @@
 /** A commit over several shards, and the steps that the coordinators of all protocols share. */
-import { isThemisError, ThemisError } from '../../../runtime/base/index.js';
+import { harmless, isThemisError, ThemisError } from '../../../runtime/base/index.js';
 import type { VotingAnswer, VotingMessage } from './voting-messages.js';
 
 export type ProtocolName = 'two-phase' | 'three-phase' | 'percolator';
@@ -57,7 +57,7 @@ export function finishAll(
     open--;
     if (open === 0) written();
   };
-  for (const shard of shards) shard.finish(name, true).then(ended, ignoreThemisError);
+  for (const shard of shards) shard.finish(name, true).then(ended, leftToRecovery);
 }
 
 /** Waits for all calls to settle, then returns their results or rejects with the first failure. */
@@ -72,7 +72,7 @@ export function allEnded<T>(calls: readonly Promise<T>[]): Promise<T[]> {
 }
 
 export function abortAll({ name, home, others }: CrossShardCommit<StagingShard>): void {
-  for (const shard of [home, ...others]) shard.finish(name, false).catch(ignoreThemisError);
+  for (const shard of [home, ...others]) shard.finish(name, false).catch(leftToRecovery);
 }
 
 /** Whether the error means that the shard logged nothing, and never will. A retry may succeed. */
@@ -94,7 +94,5 @@ export function nothingWritten(cause: unknown): unknown {
   return new ThemisError('THEMIS_NOT_LEADER', `${message} Nothing was written.`, cause);
 }
 
-/** For cleanup calls, which may fail: orphan recovery finishes the parts that they leave. */
-export function ignoreThemisError(error: unknown): void {
-  if (!isThemisError(error)) throw error;
-}
+/** For cleanup calls, which may fail. */
+export const leftToRecovery = harmless('orphan recovery finishes the parts that are left');

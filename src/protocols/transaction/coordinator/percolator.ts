@@ -13,8 +13,8 @@ import {
   abortAll,
   type CrossShardCommit,
   finishAll,
-  ignoreThemisError,
   isNeverLogged,
+  leftToRecovery,
   nothingWritten,
   type StagingShard,
 } from '../common/cross-shard-commit.js';
@@ -47,6 +47,6 @@ export async function commitInOneRound(commit: CrossShardCommit<StagingShard>): 
   // The outcome is unknown, because a part may be logged. Orphan recovery resolves it.
   if (failures.length > 0) throw failures[0];
   finishAll(shards, name, () => {
-    for (const shard of shards) shard.forget(name).catch(ignoreThemisError);
+    for (const shard of shards) shard.forget(name).catch(leftToRecovery);
   });
 }

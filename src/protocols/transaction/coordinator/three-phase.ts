@@ -14,7 +14,7 @@ import {
   allEnded,
   type CommittingShard,
   type CrossShardCommit,
-  ignoreThemisError,
+  leftToRecovery,
   nothingWritten,
 } from '../common/cross-shard-commit.js';
 import {
@@ -47,7 +47,7 @@ export async function commitByMajority(commit: CrossShardCommit): Promise<void> 
     await prepare(commit, voters);
     if (commit.outlast !== undefined) await commit.outlast();
   } catch (error) {
-    sendToAll(shards, name, { kind: 'finish', verdict: 'abort' }).catch(ignoreThemisError);
+    sendToAll(shards, name, { kind: 'finish', verdict: 'abort' }).catch(leftToRecovery);
     throw nothingWritten(error);
   }
   const preCommit = { kind: 'attempt', number: coordinatorNumber, verdict: 'commit' } as const;
@@ -55,7 +55,7 @@ export async function commitByMajority(commit: CrossShardCommit): Promise<void> 
   if (!isLogged(answers, shards.length)) await resolveOutcome(voters);
   sendToAll(shards, name, { kind: 'finish', verdict: 'commit' })
     .then(() => sendToAll(shards, name, { kind: 'forget' }))
-    .catch(ignoreThemisError);
+    .catch(leftToRecovery);
 }
 
 async function prepare({ name, home, others }: CrossShardCommit, { shards }: Voters) {

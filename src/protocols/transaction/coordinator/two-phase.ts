@@ -15,8 +15,8 @@ import {
   allEnded,
   type CrossShardCommit,
   finishAll,
-  ignoreThemisError,
   isNeverLogged,
+  leftToRecovery,
   nothingWritten,
 } from '../common/cross-shard-commit.js';
 
@@ -43,5 +43,5 @@ export async function commitOverShards(commit: CrossShardCommit): Promise<void> 
     if (isNeverLogged(error)) abortAll(commit);
     throw error;
   }
-  finishAll([home, ...others], name, () => home.forget(name).catch(ignoreThemisError));
+  finishAll([home, ...others], name, () => home.forget(name).catch(leftToRecovery));
 }

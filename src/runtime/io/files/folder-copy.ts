@@ -15,7 +15,7 @@ import {
 } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { KiB, MiB } from '../../base/index.js';
+import { harmless, KiB, MiB } from '../../base/index.js';
 import { syncPath } from './background-files-node.js';
 
 const readBytes = 1 * MiB;
@@ -82,11 +82,8 @@ export function makeTemporaryFolder(): Promise<string> {
 }
 
 /** Creates a hard link; false where the file system has none, as on FAT. */
-function isLinked(from: string, to: string): Promise<boolean> {
-  return link(from, to).then(
-    () => true,
-    () => false,
-  );
+async function isLinked(from: string, to: string): Promise<boolean> {
+  return (await link(from, to).then(() => true, harmless('the file is copied instead'))) ?? false;
 }
 
 function shareBlocks(from: string, to: string): Promise<void> {

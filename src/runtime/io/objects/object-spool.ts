@@ -1,4 +1,6 @@
 /** Keeps downloaded objects in a temporary folder, for a reader that makes several passes. */
+
+import { harmless } from '../../base/index.js';
 import { makeTemporaryFolder, removeFolder } from '../files/folder-copy.js';
 import { objectFolder } from './object-folder.js';
 import type { ObjectStore } from './object-store.js';
@@ -12,8 +14,7 @@ export function spooledObjects(
   let isOpen = true;
   const close = async (): Promise<void> => {
     isOpen = false;
-    // A folder that could not be made needs no removal.
-    const path = await folder?.catch(() => null);
+    const path = await folder?.catch(harmless('no folder was made'));
     if (path) await removeFolder(path);
   };
   const spooled = async <T>(use: (spool: ObjectStore) => Promise<T>): Promise<T | null> => {
@@ -23,7 +24,7 @@ export function spooledObjects(
       return await use(objectFolder(await folder));
     } catch {
       // A full disk may be that of the restored store, which needs the space more.
-      await close().catch(() => undefined);
+      await close().catch(harmless('only a temporary folder stays'));
       return null;
     }
   };

@@ -1,6 +1,7 @@
 /** The machine as objectives and metrics measure it: disk, event loop, process. */
 import { readdir, readFile, statfs } from 'node:fs/promises';
 import { performance } from 'node:perf_hooks';
+import { harmless } from '../../base/index.js';
 import type { BackgroundFiles } from '../files/background-files.js';
 import { nodeBackgroundFiles } from '../files/background-files-node.js';
 import { diskSpaceOf } from '../files/file-system-node.js';
@@ -74,7 +75,7 @@ async function processUse(): Promise<ProcessUse> {
     heapBytes: heapUsed,
     startSeconds: Math.round(performance.timeOrigin / 1000),
     // Only Linux has these files, and reading them takes a descriptor.
-    descriptors: await descriptors().catch(() => null),
+    descriptors: (await descriptors().catch(harmless('the figure is optional'))) ?? null,
   };
 }
 

@@ -8,7 +8,7 @@
  * While one batch is written, the next one is gathered; under load batches grow up to their bounds.
  * Pruning runs when nothing waits to be applied.
  */
-import { defect, ThemisError } from '../../../runtime/base/index.js';
+import { defect, harmless, ThemisError } from '../../../runtime/base/index.js';
 import { type RingReader, unitsBetween } from '../../wal/index.js';
 import type { LiveSnapshots } from '../records/live-snapshots.js';
 import type { Applier } from './applier.js';
@@ -139,8 +139,7 @@ export class StateLoop {
     const position = this.#position;
     const before = this.#flight;
     const written = applier.flush({ sync: false });
-    // The rejection is handled in `#land`; until then it must not count as unhandled.
-    written.catch(() => undefined);
+    written.catch(harmless('`#land` awaits it'));
     this.#flight = { written, position, index: applier.appendedIndex };
     if (before !== null) await this.#publish(before);
   }

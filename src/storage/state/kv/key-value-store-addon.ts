@@ -4,7 +4,14 @@
  */
 
 import type { KeyRange } from '../../../runtime/base/index.js';
-import { boundsOf, copiedPart, copyBytes, readU64, viewOf } from '../../../runtime/base/index.js';
+import {
+  boundsOf,
+  copiedPart,
+  copyBytes,
+  harmless,
+  readU64,
+  viewOf,
+} from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { LevelCalls } from '../../../runtime/kernel/index.js';
 import { clearKeys, countKeys } from './key-pages.js';
@@ -103,8 +110,7 @@ export class AddonStore implements KeyValueStore {
       repairs: calls.repairs(level),
       prepareReopen: async () => {
         if (this.#writtenBytes <= limits.stateReplayBytesMax) return;
-        // The flush fails on a full disk; the next open then does the work.
-        await calls.flush(level).catch(() => undefined);
+        await calls.flush(level).catch(harmless('on a full disk, the next open does the work'));
       },
       link: async (folder, key) => {
         await calls.flush(level);

@@ -1,7 +1,7 @@
 /** Writes a store's archive. A writer lives for one `open`, or one term of the metadata leader. */
 import { randomUUID } from 'node:crypto';
 import { commandOperationBytes } from '../../../protocols/transaction/index.js';
-import { isThemisError, must, SerialQueue } from '../../../runtime/base/index.js';
+import { harmless, isThemisError, must, SerialQueue } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
 import { floorOf, versionFloorKey } from '../../../storage/state/index.js';
@@ -130,7 +130,7 @@ export class ArchiveWriter {
     if (this.#isCutting || this.#link?.shipper.isBegun === false) return;
     this.#cut().then(
       (held) => held.release(),
-      () => undefined, // The next round reports why there is no cut.
+      harmless('the next round reports why there is no cut'),
     );
   }
 

@@ -12,7 +12,7 @@ import {
   writeCommand,
 } from '../../../protocols/transaction/index.js';
 import type { KeyRange } from '../../../runtime/base/index.js';
-import { compareBytes } from '../../../runtime/base/index.js';
+import { compareBytes, harmless } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import {
   commandHeaderBytes,
@@ -105,7 +105,7 @@ export async function* readAhead<T>(
   for (let next = first; ; ) {
     while (next <= last && reads.length < ahead) {
       const begun = read(next++);
-      begun.catch(() => undefined); // Rethrown when it is awaited below.
+      begun.catch(harmless('it is awaited below'));
       reads.push(begun);
     }
     const oldest = reads.shift();

@@ -8,7 +8,7 @@
  *   no space   a new LevelDB opens the same tables there
  *   damage     the state is rebuilt from a snapshot and the log (state-rebuild.ts)
  */
-import { isThemisError, messageOf, ThemisError } from '../../../runtime/base/index.js';
+import { harmless, isThemisError, messageOf, ThemisError } from '../../../runtime/base/index.js';
 import { isTransient, pause, systemFailure } from '../../../runtime/io/index.js';
 import {
   type LiveSnapshots,
@@ -89,9 +89,10 @@ export class StateRenewal {
     appliedIndex: number,
     isWanted: () => boolean,
   ): Promise<RenewedState> {
-    // `rebuildFailed` has received the error.
-    const renewed = await this.#rebuild(why, appliedIndex, isWanted).catch(() => null);
-    if (renewed !== null) return renewed;
+    const renewed = await this.#rebuild(why, appliedIndex, isWanted).catch(
+      harmless('`rebuildFailed` has reported it'),
+    );
+    if (renewed) return renewed;
     const { backend, handle } = this.#deps;
     const meta = await readStateMeta(handle.current, backend.kernel.kernel);
     if (typeof meta === 'string') throw why;
@@ -205,8 +206,7 @@ export class StateRenewal {
     const { backend, setting } = this.#deps;
     const left: Promise<unknown> = closed
       .then(() => backend.compute('remove-state', { ...setting, statePath: path }))
-      // The next open removes the rest.
-      .catch(() => undefined)
+      .catch(harmless('the next open removes the rest'))
       .finally(() => this.#leaving.delete(left));
     this.#leaving.add(left);
   }

@@ -2,6 +2,8 @@
  * Writes a few new keys three times: beside a snapshot, after it, and after a watch since that
  * snapshot has begun. The snapshot and the watch together must show each write of a key once.
  */
+
+import { harmless } from '../../../runtime/base/index.js';
 import { within } from '../../../runtime/io/index.js';
 import { type ListWrite, rangeOf } from '../../checker/index.js';
 import { timed, type Workload, type WorkloadLane } from './workload.js';
@@ -45,7 +47,7 @@ async function watchSinceSnapshot(
   const seen = Object.fromEntries(Object.keys(plans).map((name) => [name, [] as string[]]));
   const see = (key: string, value: string) => seen[key.slice(prefix.length)]?.push(value);
   const racing = keys.batch(batchOf(prefix, 0));
-  racing.catch(() => undefined); // It is awaited below.
+  racing.catch(harmless('it is awaited below'));
   await sleep(random.below(snapshotDelayMsMax));
   const [snapshot, range] = [keys.snapshot(), rangeOf(prefix)];
   try {

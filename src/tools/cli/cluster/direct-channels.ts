@@ -7,7 +7,7 @@ import type { ReachedCluster } from '../../../api/client/index.js';
 import { clusterAt, type RpcChannel, statusOf } from '../../../network/rpc/index.js';
 import { checkCluster, notRelayed } from '../../../network/session/index.js';
 import type { NodeRecord } from '../../../protocols/metadata/index.js';
-import { isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
+import { harmless, isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 
 /** Given endpoints that the cluster does not list: forwarded ports, load balancers, aliases. */
@@ -62,7 +62,7 @@ class ChannelSearch {
           reject(unreached(address, failures));
         }, reject);
       });
-      result.catch(() => undefined); // The caller may not need this node.
+      result.catch(harmless('a caller that needs this node awaits it'));
       this.#results.set(address, result);
     }
   }

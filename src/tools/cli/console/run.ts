@@ -1,4 +1,6 @@
 /** themis console: serves the page until a signal. */
+
+import { harmless } from '../../../runtime/base/index.js';
 import { type ConsoleTarget, serveConsole } from '../../console/index.js';
 import type { CommandContext } from '../common/command.js';
 import { untilSignal } from '../common/with-store.js';
@@ -25,7 +27,7 @@ async function serve(context: CommandContext, target: ConsoleTarget): Promise<vo
     port: settings.number('port') ?? 0,
     signedIn: (url) => {
       // The console must keep running if the reader of stdout exits after the first URL.
-      announce('A browser has signed in. For another one:', url).catch(() => null);
+      announce('A browser has signed in. For another one:', url).catch(harmless('nobody reads it'));
     },
   });
   try {

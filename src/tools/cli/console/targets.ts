@@ -3,7 +3,7 @@
 import { observeCluster } from '../../../api/client/index.js';
 import type { Themis } from '../../../api/database/index.js';
 import { CertificateFolder, roles } from '../../../network/security/index.js';
-import { isThemisError, ThemisError, untilAborted } from '../../../runtime/base/index.js';
+import { harmless, isThemisError, ThemisError, untilAborted } from '../../../runtime/base/index.js';
 import { backgroundFilesOver } from '../../../runtime/io/index.js';
 import type { ClusterControl, ConsoleTarget } from '../../console/index.js';
 import { changeCluster, drainNode, fenceNode } from '../cluster/read.js';
@@ -47,8 +47,7 @@ class ReopenedStore {
   async close(): Promise<void> {
     const opening = this.#opening;
     this.#opening = null;
-    // The callers of `get` receive a failure to open.
-    await (await opening?.catch(() => null))?.close();
+    await (await opening?.catch(harmless('the callers of `get` got the error')))?.close();
   }
 }
 

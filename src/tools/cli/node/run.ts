@@ -10,7 +10,7 @@
 import { adminApis, nodePages } from '../../../api/server/index.js';
 import { type NodeOptions, type RunningNode, readinessOf } from '../../../cluster/member/index.js';
 import type { CallFailure } from '../../../network/frames/index.js';
-import { hostPortOf, messageOf, must } from '../../../runtime/base/index.js';
+import { harmless, hostPortOf, messageOf, must } from '../../../runtime/base/index.js';
 import { archiveOptionNames, limits } from '../../../runtime/config/index.js';
 import type { ThemisEvent } from '../../../runtime/events/index.js';
 import {
@@ -196,8 +196,7 @@ function watch(node: RunningNode, timers: Timers, { report, manager }: Observers
     report({ event: isReady ? 'ready' : 'not ready', level, reasons, notes }, text);
   };
   const timer = timers.every(limits.nodeWatchMs, look);
-  // A failure is handled elsewhere, where it ends the command.
-  void node.whenReady().then(look, () => undefined);
+  void node.whenReady().then(look, harmless('the command ends with the error'));
   look();
   return () => timer.cancel();
 }
