@@ -32,7 +32,13 @@ export type {
   SingleReport,
 } from './health-report.js';
 export { closeRange, mergedCursor, openRanges } from './node-ranges.js';
-export type { NodeAnswer, NodeReport, ReplicaReport, SplitReport } from './node-report.js';
+export type {
+  NodeAnswer,
+  NodeReport,
+  ReplicaReport,
+  ReportedFinding,
+  SplitReport,
+} from './node-report.js';
 export {
   type EncodedValue,
   type OpenStore,

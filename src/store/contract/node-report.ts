@@ -12,6 +12,8 @@ export interface NodeReport {
   readonly lacksLevelDb?: boolean;
   /** One sentence for each problem. */
   readonly findings: readonly string[];
+  /** `findings` as data. Absent up to release 0.2.0. */
+  readonly problems?: readonly ReportedFinding[];
   readonly groups: readonly ReplicaReport[];
   /**
    * Replicas that the directory no longer places on this node. They vote until their leader removes
@@ -55,6 +57,12 @@ export interface NodeReport {
   /** Absent at a node without an archive. */
   readonly archive?: ArchiveStatus;
 }
+
+export type ReportedFinding =
+  /** Several nodes may have this problem alike, and the verdict then names it once. */
+  | { readonly kind: 'shared'; readonly nodes: readonly number[]; readonly problem: string }
+  /** The part that has the problem has worded it. */
+  | { readonly kind: 'sentence'; readonly text: string };
 
 /** The part of a node's copy of the directory that changes while replicas move. */
 export interface ReportedDirectory {

@@ -1,6 +1,7 @@
 /** The findings of `health` about large values and their devices. */
 import type { ShardHealthReport } from '../../storage/blob/index.js';
 import type { ClusterReport, DeviceStatus } from '../contract/index.js';
+import { asFinding, type HealthFinding } from './findings.js';
 
 export const withoutParity =
   'Large values are stored without parity: each is unavailable without the node that has it.';
@@ -13,29 +14,17 @@ export function parityOf({ nodes }: ClusterReport): number {
 export function blobFindings(
   devices: readonly DeviceStatus[],
   reports: readonly ShardHealthReport[],
-): string[] {
-  const findings: string[] = [];
-  for (const { number, path, role, state, why } of devices) {
-    if (state === 'healthy') continue;
-    findings.push(`Device ${number} (${path}, ${role}) is ${state}: ${why}.`);
+): HealthFinding[] {
+  const findings: HealthFinding[] = [];
+  for (const device of devices) {
+    if (device.state !== 'healthy') findings.push({ ...device, kind: 'device' });
   }
   for (const report of reports) {
-    const { documentsDegraded, documentsUnrecoverable, redundancyLeft, lastError } = report;
-    if (documentsUnrecoverable > 0) {
-      findings.push(
-        `${valuesText(documentsUnrecoverable, 'has', 'have')} lost too many fragments.`,
-      );
-    }
-    if (documentsDegraded > 0) {
-      const many = redundancyLeft === 0 ? 'some' : 'each';
-      const left = `${documentsDegraded === 1 ? 'it' : many} can lose ${redundancyLeft || 'no'} more`;
-      findings.push(`${valuesText(documentsDegraded, 'lacks', 'lack')} fragments; ${left}.`);
-    }
-    if (lastError !== null && report.status !== 'HEALTHY') findings.push(lastError);
+    const { documentsDegraded: count, documentsUnrecoverable: lost, redundancyLeft } = report;
+    if (lost > 0) findings.push({ kind: 'values lost', count: lost });
+    if (count > 0) findings.push({ kind: 'values degraded', count, redundancyLeft });
+    const { lastError, status } = report;
+    if (lastError !== null && status !== 'HEALTHY') findings.push(asFinding(lastError));
   }
   return findings;
-}
-
-function valuesText(count: number, singular: string, plural: string): string {
-  return count === 1 ? `1 large value ${singular}` : `${count} large values ${plural}`;
 }

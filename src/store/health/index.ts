@@ -6,6 +6,7 @@
 export { caveatsOf, inMemoryOnly, neverSurveyed } from './caveats.js';
 export { differenceText } from './difference-text.js';
 export { durabilityOf } from './durability.js';
+export { asFinding, findingSentence } from './findings.js';
 export { judge, verdictCodes } from './judge.js';
 export { withoutNode } from './without-node.js';
 export { capitalized, counted, groupName, named } from './words.js';

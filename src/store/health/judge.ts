@@ -20,17 +20,16 @@ import { sumOfAudits } from '../contract/index.js';
 import { clusterActivities, repairActivities } from './activities.js';
 import { blobFindings, parityOf, withoutParity } from './blob-findings.js';
 import { caveatsOf } from './caveats.js';
+import { asFinding, findingSentence, type HealthFinding, joinShared } from './findings.js';
 import { judgeGroups, usedGroups } from './group-health.js';
+import { legacyFinding } from './legacy.js';
 import { withNewestDirectory } from './newest-directory.js';
-import { judgeNodes } from './node-health.js';
+import { judgeNodes, nodeFinding } from './node-health.js';
 import { lackOfNodes, replicaCaveats } from './replica-count.js';
-import { capitalized, counted, groupsName, named } from './words.js';
+import { capitalized, counted } from './words.js';
 
 /** The values of the gauge themis_health_verdict. */
 export const verdictCodes = { healthy: 0, degraded: 1, failed: 2 } as const;
-
-/** The verdict of a cluster is shown to callers without a role, and its events are not. */
-const whichKeys = 'The events name the keys: themis cluster events --level error.';
 
 export function judge(report: HealthReport): Health {
   return report.kind === 'single' ? judgeSingle(report) : judgeCluster(withNewestDirectory(report));
@@ -49,7 +48,7 @@ function judgeSingle({
   audit,
   ...report
 }: SingleReport): Health {
-  const findings = [...report.findings, ...blobFindings(devices, values)];
+  const findings = [...report.findings, ...blobFindings(devices, values).map(findingSentence)];
   const verdict = verdictOf(isFailed || sumOfReports(values).status === 'FAILED', findings);
   const wording = worded(findings, (causes) => {
     return verdict === 'healthy'
@@ -70,37 +69,45 @@ function judgeCluster(cluster: ClusterReport): Health {
   const groups = judgeGroups(cluster);
   const nodes = judgeNodes(cluster, groups, values);
   const used = usedGroups(groups);
-  const silent = nodes.filter(({ condition }) => condition === 'silent');
+  const ofNodes = cluster.nodes.flatMap((node) => nodeFinding(node, used, cluster) ?? []);
+  const silent = ofNodes.filter(({ kind }) => kind === 'silent');
   const numbers = silent.map(({ node }) => node);
   const outages = outagesOf(used);
   const problems = [
-    ...whyOf(nodes, ['starting', 'expired', 'not storing', 'cut off']),
-    ...cluster.nodes.flatMap(({ report }) => report?.findings ?? []),
+    ...ofNodes.filter(({ kind }) => kind !== 'silent' && kind !== 'behind'),
+    ...cluster.nodes.flatMap(
+      ({ report: one }) => one?.problems ?? one?.findings.map(legacyFinding) ?? [],
+    ),
     // After the findings, which may have its cause.
-    ...whyOf(nodes, ['behind']),
+    ...ofNodes.filter(({ kind }) => kind === 'behind'),
     ...missingReplicas(used, cluster),
     ...lackOfNodes(cluster),
     ...unequalLogs(cluster),
   ];
-  const notes = embedded?.notes ?? [];
-  const ofValues = [...blobFindings([], [sum]), ...(sum.status === 'FAILED' ? [whichKeys] : [])];
-  const whys = silent.map(({ why }) => why);
-  const findings = [...new Set([...notes, ...whys, ...problems, ...outages, ...ofValues])];
+  const notes = embedded?.notes.map(asFinding) ?? [];
+  const whichKeys: HealthFinding[] = sum.status === 'FAILED' ? [{ kind: 'keys in events' }] : [];
+  const ofValues = [...blobFindings([], [sum]), ...whichKeys];
+  const findings = sentences([...notes, ...silent, ...problems, ...outages, ...ofValues]);
   const verdict = verdictOf(outages.length > 0 || sum.status === 'FAILED', findings);
   const parity = parityOf(cluster);
   const spares = [...used.map(({ mayFail }) => mayFail), sum.redundancyLeft ?? Infinity, parity];
   const mayFail = verdict === 'failed' ? 0 : Math.max(0, Math.min(...spares, nodes.length));
-  const verb = `${numbers.length === 1 ? 'does' : 'do'} not ${embedded ? 'run' : 'answer'}`;
-  const silence = numbers.length === 0 ? [] : [`${named('Node', numbers)} ${verb}.`];
-  const causes = joined([...new Set([...silence, ...problems, ...ofValues, ...notes])]);
-  const lost = sum.status === 'FAILED' ? [...ofValues.slice(0, 1), whichKeys] : [];
+  const silence: HealthFinding = { kind: 'all silent', nodes: numbers, isEmbedded: !!embedded };
+  const causes = joinShared([
+    ...(silent.length > 0 ? [silence] : []),
+    ...problems,
+    ...ofValues,
+    ...notes,
+  ]);
+  const lost = sum.status === 'FAILED' ? [...ofValues.slice(0, 1), ...whichKeys] : [];
   const spare = `${mayFail || 'no'} ${numbers.length > 0 ? 'further ' : ''}node${mayFail > 1 ? 's' : ''} may fail`;
   const size = `${counted(nodes.length, 'node')}, ${counted(used.filter(({ group }) => group > 0).length, 'shard')}`;
   const { problemsInSentenceMax: most } = limits;
+  const available = `All data is available; ${spare}.`;
   const wordings = {
     healthy: worded([], () => `Healthy: ${size}; ${spare}.`),
-    degraded: worded(causes, (text) => `${text} All data is available; ${spare}.`, most),
-    failed: worded([...new Set([...outages, ...lost, ...causes])], (text) => text, most),
+    degraded: worded(sentences(causes), (text) => `${text} ${available}`, most),
+    failed: worded(sentences([...outages, ...lost, ...causes]), (text) => text, most),
   };
   return {
     verdict,
@@ -137,22 +144,17 @@ function auditOf({ nodes }: ClusterReport): Pick<Health, 'audit'> {
   return audits.length === 0 ? {} : { audit: sumOfAudits(audits) };
 }
 
-function whyOf(nodes: Health['nodes'], conditions: readonly string[]): string[] {
-  return nodes.filter(({ condition }) => conditions.includes(condition)).map(({ why }) => why);
-}
-
-function outagesOf(groups: readonly GroupHealth[]): string[] {
-  const sentence = (stopped: readonly GroupHealth[], what: string): string[] => {
-    if (stopped.length === 0) return [];
-    return [`${capitalized(groupsName(stopped.map(({ group }) => group)))} cannot be ${what}.`];
-  };
-  const unreadable = groups.filter(({ isReadable }) => !isReadable);
-  const readOnly = groups.filter(({ isReadable, isWritable }) => isReadable && !isWritable);
-  return [...sentence(unreadable, 'read or written'), ...sentence(readOnly, 'written')];
+function outagesOf(groups: readonly GroupHealth[]): HealthFinding[] {
+  const stopped = groups.filter(({ isReadable, isWritable }) => !isReadable || !isWritable);
+  const byKind = groupBy(stopped, ({ isReadable }) => (isReadable ? 'unwritable' : 'unreadable'));
+  return (['unreadable', 'unwritable'] as const).flatMap((kind) => {
+    const numbers = byKind.get(kind)?.map(({ group }) => group);
+    return numbers ? { kind, groups: numbers } : [];
+  });
 }
 
 /** Groups whose replicas are still being created, as while nodes join. */
-function missingReplicas(groups: readonly GroupHealth[], cluster: ClusterReport): string[] {
+function missingReplicas(groups: readonly GroupHealth[], cluster: ClusterReport): HealthFinding[] {
   const takers = cluster.nodes.filter(({ isSpare }) => !isSpare);
   const possible = Math.min(replicasWantedIn(cluster), takers.length);
   const short = groups
@@ -161,23 +163,12 @@ function missingReplicas(groups: readonly GroupHealth[], cluster: ClusterReport)
       return present.length < Math.max(placed.length, possible);
     })
     .map(({ group }) => group);
-  if (short.length === 0) return [];
-  return [`Not all replicas of ${groupsName(short)} are in place yet.`];
+  return short.length === 0 ? [] : [{ kind: 'replicas missing', groups: short }];
 }
 
-/**
- * Joins the findings that differ only in their node, so that one cause hides no other. Those about
- * a node's own parts ("its drive") have a cause each.
- */
-function joined(findings: readonly string[]): string[] {
-  const parts = findings.map((finding) => {
-    const [, node, text = finding] = /^Node (\d+)(: (?!its ).*)$/s.exec(finding) ?? [];
-    return { node, text };
-  });
-  return [...groupBy(parts, ({ text }) => text)].map(([text, same]) => {
-    const nodes = same.flatMap(({ node }) => (node === undefined ? [] : Number(node)));
-    return nodes.length === 0 ? text : named('Node', nodes) + text;
-  });
+/** Several nodes may report the same finding. */
+function sentences(findings: readonly HealthFinding[]): string[] {
+  return [...new Set(findings.map(findingSentence))];
 }
 
 /** `frame` makes a sentence of the text of some causes. */
@@ -194,15 +185,10 @@ function worded(
 }
 
 /** Nodes of 0.1.0b do not send their segment size to a joining node. */
-function unequalLogs({ nodes }: ClusterReport): string[] {
+function unequalLogs({ nodes }: ClusterReport): HealthFinding[] {
   const known = nodes.flatMap(({ node, report }) => {
     return report?.segmentBytes === undefined ? [] : { node, bytes: report.segmentBytes };
   });
   const limited = new Set(known.map(({ bytes }) => Math.min(bytes, limits.fullSegmentBytes)));
-  if (limited.size < 2) return [];
-  const sizes = known.map(({ node, bytes }) => `node ${node}: ${bytes}`).join(', ');
-  return [
-    `The nodes have unequal segmentBytes (${sizes}), and a long write ends those that it does ` +
-      'not fit. Empty the folder of each odd one in turn, and start it with the common size.',
-  ];
+  return limited.size < 2 ? [] : [{ kind: 'unequal logs', sizes: known }];
 }

@@ -11,6 +11,7 @@ import type {
   ReportedNode,
 } from '../contract/index.js';
 import { parityOf, withoutParity } from './blob-findings.js';
+import { findingSentence, type NodeFinding } from './findings.js';
 import { usedGroups } from './group-health.js';
 import {
   type QuorumLeft,
@@ -45,7 +46,7 @@ export function judgeNodes(
       ...record,
       version: report?.version ?? null,
       ...(report !== null && { release: releaseName(report) }),
-      ...conditionOf(reported, used, cluster.embedded === undefined ? 'answer' : 'run'),
+      ...conditionOf(reported, nodeFinding(reported, used, cluster)),
       leads: shards.filter(({ leader }) => leader === node).map(({ group }) => group),
       holds: shards.filter(({ nodes }) => nodes.includes(node)).map(({ group }) => group),
       whyNotStop:
@@ -78,25 +79,27 @@ function drainingInOrder({ nodes }: ClusterReport): number[] {
 }
 
 function conditionOf(
+  { report }: ReportedNode,
+  finding: NodeFinding | null,
+): Pick<NodeHealth, 'condition' | 'why' | 'reason'> {
+  if (finding === null)
+    return { condition: report?.phase === 'draining' ? 'draining' : 'ok', why: '' };
+  const reason = finding.kind === 'silent' && { reason: finding.reason };
+  return { condition: finding.kind, why: findingSentence(finding), ...reason };
+}
+
+export function nodeFinding(
   reported: ReportedNode,
   groups: readonly GroupHealth[],
-  verb: string,
-): Pick<NodeHealth, 'condition' | 'why' | 'reason'> {
+  { embedded }: ClusterReport,
+): NodeFinding | null {
   const { node, report } = reported;
-  const subject = `Node ${node}`;
-  if (report === null) {
-    const { why: reason } = reported;
-    return { condition: 'silent', why: `${subject} does not ${verb}: ${reason}`, reason };
-  }
-  if (report.waitsFor !== undefined) {
-    return { condition: 'starting', why: `${subject} does not serve yet: ${report.waitsFor}.` };
-  }
-  if (report.isExpired === true) {
-    return { condition: 'expired', why: `The certificate of node ${node} has expired.` };
-  }
-  if (report.notStoring !== undefined) {
-    return { condition: 'not storing', why: `${subject}: ${report.notStoring}.` };
-  }
+  if (report === null)
+    return { kind: 'silent', node, isEmbedded: !!embedded, reason: reported.why };
+  const { waitsFor, notStoring } = report;
+  if (waitsFor !== undefined) return { kind: 'starting', node, reason: waitsFor };
+  if (report.isExpired === true) return { kind: 'expired', node };
+  if (notStoring !== undefined) return { kind: 'not storing', node, reason: notStoring };
   const having = (problem: ReplicaHealth['problem']): number[] => {
     return groups
       .filter(({ replicas }) =>
@@ -105,14 +108,8 @@ function conditionOf(
       .map(({ group }) => group);
   };
   const [cutOff, behind] = [having('cut off'), having('behind')];
-  if (cutOff.length > 0) {
-    const why = `${subject} is cut off from the leader of ${groupsName(cutOff)}.`;
-    return { condition: 'cut off', why };
-  }
-  if (behind.length > 0) {
-    return { condition: 'behind', why: `${subject} has not caught up in ${groupsName(behind)}.` };
-  }
-  return { condition: report.phase === 'draining' ? 'draining' : 'ok', why: '' };
+  if (cutOff.length > 0) return { kind: 'cut off', node, groups: cutOff };
+  return behind.length > 0 ? { kind: 'behind', node, groups: behind } : null;
 }
 
 /** `stopping`: other nodes that are about to stop. */

@@ -4,17 +4,15 @@ import { groupBy } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { ClusterReport, GroupHealth } from '../contract/index.js';
 import { parityOf } from './blob-findings.js';
+import type { HealthFinding } from './findings.js';
 import { groupsName } from './words.js';
 
 /** A finding. Three replicas are only a default, so one or two nodes do not get it. */
-export function lackOfNodes(cluster: ClusterReport): string[] {
+export function lackOfNodes(cluster: ClusterReport): HealthFinding[] {
   const wanted = replicasWantedIn(cluster);
   const { length } = cluster.nodes.filter(({ isSpare }) => !isSpare);
   if (wanted === limits.replicasDefault || length >= wanted) return [];
-  return [
-    `${wanted} replicas need ${wanted} nodes, and the cluster has ${length}: add nodes, or run ` +
-      'themis cluster replicas 3.',
-  ];
+  return [{ kind: 'too few nodes', count: length, wanted }];
 }
 
 export function replicaCaveats(cluster: ClusterReport, groups: readonly GroupHealth[]): string[] {

@@ -104,7 +104,24 @@ test('a replica that is behind on a full disk does not make its shard writable',
   assert.ok(groups.every(({ isReadable, isWritable }) => isReadable && !isWritable));
 });
 
-test('a finding that nodes share is one part of the sentence', () => {
+test('problems are joined by their kind, whatever their words, also with those of 0.2.0', () => {
+  const shared = (node: number, problem: string) =>
+    ({ kind: 'shared', nodes: [node], problem }) as const;
+  const own = (node: number) => ({ kind: 'sentence', text: `Node ${node}: A fault.` }) as const;
+  const { causes, findings } = healthOf(3, {
+    1: { problems: [own(1), shared(1, 'its archive fails.'), shared(1, 'Fenced.')] },
+    2: { problems: [own(2), shared(2, 'its archive fails.'), shared(2, 'its archive fails.')] },
+    3: { findings: ['Node 3: Fenced.'] },
+  });
+  const joined = ['Nodes 1 and 2: its archive fails.', 'Nodes 1 and 3: Fenced.'];
+  assert.equal(causes.slice(0, 3), ['Node 1: A fault.', ...joined]);
+  assert.equal(findings, [
+    ...['Node 1: A fault.', 'Node 1: its archive fails.', 'Node 1: Fenced.'],
+    ...['Node 2: A fault.', 'Node 2: its archive fails.', 'Node 3: Fenced.'],
+  ]);
+});
+
+test('a finding that nodes of 0.2.0 share is one part of the sentence', () => {
   const fenced = (node: number) => `Node ${node}: The archive is fenced.`;
   const findings = (node: number, ...others: string[]) => ({ findings: [fenced(node), ...others] });
   const health = healthOf(3, { 1: findings(1), 2: findings(2), 3: findings(3, 'Node 3: Other.') });

@@ -19,6 +19,7 @@ import {
   decodeRestore,
   type Health,
   type NodeReport,
+  type ReportedFinding,
   restoreKey,
 } from '../../../store/contract/index.js';
 import {
@@ -28,6 +29,7 @@ import {
   scrapeText,
   unjudgedNode,
 } from '../../../store/core/index.js';
+import { asFinding, findingSentence } from '../../../store/health/index.js';
 import type { ReplicaSummary } from '../../replica/index.js';
 import { addressesOf, placedGroups } from '../directory/known-nodes.js';
 import type { NodeContext } from '../directory/node-context.js';
@@ -229,8 +231,6 @@ export class NodeObserver {
     const { links, clock, owner, archiver } = environment;
     const archive = archiver?.status();
     if (owner !== undefined) this.#sampleLags((group) => owner.committed(group));
-    const subject = `Node ${this.#self}`;
-    const elections = engine?.losses?.finding(clock.monotonicMs());
     // The nodes of an embedded store serve already before they have read the directory.
     const isStarting = phase === 'starting' && owner === undefined;
     const numbers = record.current?.nodes.map(({ node }) => node) ?? [];
@@ -241,6 +241,9 @@ export class NodeObserver {
     const parityMin = Math.min(...repairs.map((repair) => repair.parityMin));
     this.#noteLeaders(groups);
     if (phase === 'draining') this.#drainingSinceMs ??= clock.wallMs();
+    // Clients of 0.1.0b read only the findings.
+    const starting = findingSentence({ kind: 'starting', node: this.#self, reason: waitsFor });
+    const problems = isStarting ? [asFinding(starting)] : this.#problems(archive?.problem);
     return {
       kernel: engine?.kernel.name ?? '',
       lacksLevelDb: lacksLevelDb(engine?.kernel.name ?? ''),
@@ -248,19 +251,8 @@ export class NodeObserver {
       phase,
       drainingSinceMs: this.#drainingSinceMs,
       waitsFor: isStarting ? waitsFor : undefined,
-      // Clients of 0.1.0b read only the findings.
-      findings: isStarting
-        ? [`${subject} does not serve yet: ${waitsFor}.`]
-        : [
-            ...(engine?.findings() ?? []),
-            ...this.#slots.findings(),
-            ...this.#node.comparisons.findings,
-            ...(this.#isRestoring ? ['A restore is unfinished; wait, or run it again.'] : []),
-            ...this.#security().map((one) => `${subject}: ${one}`),
-            ...[elections, archive?.problem, whyNoThreads()].flatMap((one) =>
-              one ? `${subject}: ${one}` : [],
-            ),
-          ],
+      findings: problems.map(findingSentence),
+      problems,
       groups: this.#replicaReports(groups),
       outgoing: this.#replicaReports(engine?.openGroups().filter((one) => !isPlaced(one)) ?? []),
       shards: engine?.valueReports ?? [],
@@ -449,6 +441,17 @@ export class NodeObserver {
         hasLeftLeader: nowMs - leftMs < limits.leaderChangeMs,
       };
     });
+  }
+
+  #problems(ofArchive: string | null | undefined): ReportedFinding[] {
+    const { environment, engine, comparisons } = this.#node;
+    const own = [...(engine?.findings() ?? []), ...this.#slots.findings(), ...comparisons.findings];
+    if (this.#isRestoring) own.push('A restore is unfinished; wait, or run it again.');
+    const elections = engine?.losses?.finding(environment.clock.monotonicMs());
+    const shared = [...this.#security(), elections, ofArchive, whyNoThreads()].flatMap((problem) =>
+      problem ? ({ kind: 'shared', nodes: [this.#self], problem } as const) : [],
+    );
+    return [...own.map(asFinding), ...shared];
   }
 
   #security(): readonly string[] {
