@@ -6,7 +6,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { assert as check, isThemisError } from '../../src/runtime/base/index.js';
 import { userRange } from '../../src/storage/state/index.js';
-import type { Store } from '../../src/store/core/store.js';
+import type { PlainStore } from '../../src/store/core/plain-store.js';
 import type { MemoryFileSystem } from '../doubles/index.js';
 import {
   bytesOf,
@@ -92,7 +92,7 @@ function copyFile(from: MemoryFileSystem, to: MemoryFileSystem, path: string): v
 }
 
 /** Everything that a scan finds; null for a large value that is refused as lost. */
-async function foundIn(store: Store): Promise<Map<string, string | null>> {
+async function foundIn(store: PlainStore): Promise<Map<string, string | null>> {
   const found = new Map<string, string | null>();
   const cursor = store.iterate(userRange({}));
   for (;;) {

@@ -8,7 +8,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isThemisError, must, ThemisError } from '../../src/runtime/base/index.js';
 import { floorOf, userRange, versionFloorKey } from '../../src/storage/state/index.js';
-import type { Store } from '../../src/store/core/store.js';
+import type { PlainStore } from '../../src/store/core/plain-store.js';
 import { ManualClock } from '../doubles/index.js';
 import {
   bytesOf,
@@ -41,7 +41,7 @@ const named = ({ files }: Machine, end: string) => files.paths().filter((p) => p
 const segment = (machine: Machine, at: number) => must(named(machine, '.wal').at(at), 'a segment');
 
 /** Tokens of leases are versions, too. */
-async function lastVersion(store: Store): Promise<number> {
+async function lastVersion(store: PlainStore): Promise<number> {
   return floorOf(await store.get(versionFloorKey)) + store.committedIndex;
 }
 

@@ -12,7 +12,7 @@ import {
   type MemoryBackend,
 } from '../../src/store/core/backend/backend-memory.js';
 import { openStoreOn } from '../../src/store/core/open-store.js';
-import type { Store } from '../../src/store/core/store.js';
+import type { PlainStore } from '../../src/store/core/plain-store.js';
 import {
   type CrashChoice,
   ManualClock,
@@ -36,7 +36,7 @@ export interface Machine {
 }
 
 export interface OpenedStore {
-  readonly store: Store;
+  readonly store: PlainStore;
   /** Time passes when the test says so. */
   readonly clock: ManualClock;
   readonly backend: MemoryBackend;
@@ -111,7 +111,7 @@ export async function openOn(
 }
 
 /** Everything that a scan finds; a single read must find the same. */
-export async function contentsOf(store: Store): Promise<Contents> {
+export async function contentsOf(store: PlainStore): Promise<Contents> {
   const found = new Map<string, string>();
   const cursor = store.iterate({});
   for (;;) {
@@ -130,7 +130,7 @@ export async function contentsOf(store: Store): Promise<Contents> {
 }
 
 /** The bytes of a value, also when they lie on devices. */
-export async function wholeOf(store: Store, stored: StoredValue): Promise<Uint8Array> {
+export async function wholeOf(store: PlainStore, stored: StoredValue): Promise<Uint8Array> {
   return stored instanceof BlobReference ? store.whole(stored) : stored;
 }
 

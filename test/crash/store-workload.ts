@@ -6,7 +6,7 @@
  */
 import { assert, isThemisError, type ThemisError } from '../../src/runtime/base/index.js';
 import { type FileSystem, type RandomStream, seededRandom } from '../../src/runtime/io/index.js';
-import type { Store } from '../../src/store/core/store.js';
+import type { PlainStore } from '../../src/store/core/plain-store.js';
 import {
   bytesOf,
   contentsOf,
@@ -40,7 +40,7 @@ export interface StoreWorkloadOptions {
   /** Writes under way at once, at most. Default 4. */
   readonly atOnce?: number;
   /** Called after each operation, with nothing under way; null when the store is closed. */
-  readonly between?: (store: Store | null) => Promise<void>;
+  readonly between?: (store: PlainStore | null) => Promise<void>;
 }
 
 interface OldVersion {

@@ -34,9 +34,9 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'a put is acknowledged before it is written',
     file: 'src/store/core/committer.js',
-    find: `this.#pending.add(at, index);
+    find: `this.pending.add(at, index);
         return new Promise((resolve, reject) => this.#open.add(index, resolve, reject));`,
-    replace: `this.#pending.add(at, index);
+    replace: `this.pending.add(at, index);
         return Promise.resolve();`,
     test: powerCuts,
     expects: 'a power cut at a call loses nothing acknowledged',
@@ -454,8 +454,8 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'a read sees what is not committed yet',
     file: 'src/store/core/store.js',
-    find: 'this.#deps.reader.getString(key, version)',
-    replace: 'this.#deps.reader.getString(key, version + 1000)',
+    find: 'this.reader.getString(key, version)',
+    replace: 'this.reader.getString(key, version + 1000)',
     test: clientKills,
     expects: 'clients over',
   },

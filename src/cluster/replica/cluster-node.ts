@@ -431,7 +431,7 @@ export class ClusterNode {
     let isComplete = true;
     for (const host of this.hosts) {
       try {
-        if ((await host.replica?.freeSpace(paths)) === false) isComplete = false;
+        if ((await host.replica?.store.space.free(paths)) === false) isComplete = false;
       } catch (error) {
         metrics.countFailure(error);
         // The tables of a compaction that failed fill the disk until its state is opened again.

@@ -54,7 +54,12 @@ export { SwitchedStore } from './kv/switched-store.js';
 export { writePace } from './kv/write-pace.js';
 export { writeLinkedSnapshot } from './linked-snapshot-writer.js';
 export { type DigestQuery, digestRange, type RangeDigest } from './range-digest.js';
-export { far, type ValueOrPromise, VersionedReader } from './read/versioned-reader.js';
+export {
+  far,
+  type ValueOrPromise,
+  VersionedReader,
+  type VersionedReaderDeps,
+} from './read/versioned-reader.js';
 export {
   checkCommand,
   commandHeaderBytes,

@@ -26,7 +26,7 @@ export class AuditPace {
 }
 
 export interface AuditLoopDeps {
-  readonly timers: Timers;
+  readonly backend: { readonly timers: Timers };
   /** Null where there is no background audit: without the addon, and in a read-only store. */
   readonly pace: AuditPace | null;
 }
@@ -67,9 +67,9 @@ export class AuditLoop {
   }
 
   #schedule(delayMs: number): void {
-    const { timers, pace } = this.#deps;
+    const { backend, pace } = this.#deps;
     if (pace === null || this.#isClosed) return;
-    this.#timer = timers.after(delayMs, () => {
+    this.#timer = backend.timers.after(delayMs, () => {
       if (pace.waitMs > 0) this.#schedule(pace.waitMs);
       else void this.#run(pace).then((nextMs) => this.#schedule(nextMs));
     });

@@ -7,6 +7,7 @@
  * deleted take space until the next open; `health` reports them, and no call fails.
  */
 
+import type { ReplicatedLog } from '../../protocols/consensus/index.js';
 import { harmless, ThemisError } from '../../runtime/base/index.js';
 import { limits, type ValidatedOptions } from '../../runtime/config/index.js';
 import {
@@ -25,24 +26,18 @@ import {
 } from '../../storage/blob/index.js';
 import { DeviceSet, type DeviceView, tableName } from '../../storage/device/index.js';
 import type { BlobEntry, BlobReference } from '../../storage/state/index.js';
-import type { Identity } from '../../storage/wal/index.js';
 import type { BlobSource, DeviceStatus, RepairRequest, ValueStat } from '../contract/index.js';
-import type { BlobSink } from '../values/index.js';
 import type { Backend } from './backend/backend.js';
-import type { BlobCatalog } from './blob-catalog.js';
+import { BlobCatalog } from './blob-catalog.js';
+import type { OpenState } from './open-state.js';
+import type { StoreBlobs } from './store.js';
 import { rulesOf, storeRedundancy } from './store-redundancy.js';
 
 export interface BlobLayerDeps {
   readonly backend: Backend;
   readonly options: ValidatedOptions;
-  readonly identity: Identity;
-  readonly catalog: BlobCatalog;
-  /** Resolves when the state has applied all records that the open found in the log. */
-  readonly recovered: () => Promise<void>;
-  /** Resolves when the catalog has every commit, or cannot get it because the disk is full. */
-  readonly applied: () => Promise<unknown>;
-  /** See StateClient. */
-  readonly unlessStalled: (work: Promise<void>) => Promise<void>;
+  readonly log: Pick<ReplicatedLog, 'committedIndex'>;
+  readonly state: OpenState;
   /** Makes all committed entries durable. */
   readonly syncLog: () => Promise<void>;
   /** The blob that a key refers to now; null if the key is absent or its value is inline. */
@@ -59,8 +54,11 @@ interface OpenedLayer {
 /**
  * Invariants: the devices are opened once, and never after `close`; one deletion runs at a time.
  */
-export class BlobLayer implements BlobSource, BlobSink {
+export class BlobLayer implements BlobSource, StoreBlobs {
   readonly #deps: BlobLayerDeps;
+  readonly #catalog: BlobCatalog;
+  /** The newest record that the open has found in the log. */
+  readonly #openedIndex: number;
   #opening: Promise<OpenedLayer> | null = null;
   #opened: OpenedLayer | null = null;
   #unreferenced: BlobReference[] = [];
@@ -71,6 +69,8 @@ export class BlobLayer implements BlobSource, BlobSink {
 
   constructor(deps: BlobLayerDeps) {
     this.#deps = deps;
+    this.#catalog = new BlobCatalog(deps.state.store, deps.backend.kernel.kernel);
+    this.#openedIndex = deps.log.committedIndex;
   }
 
   /** True once the devices are open. */
@@ -87,6 +87,7 @@ export class BlobLayer implements BlobSource, BlobSink {
     return this.#opened?.devices.devices.map(statusOf) ?? [];
   }
 
+  /** True if large values are neither surveyed nor repaired. */
   get isReadOnly(): boolean {
     return this.#deps.options.readOnly;
   }
@@ -105,7 +106,8 @@ export class BlobLayer implements BlobSource, BlobSink {
   async repair(request: RepairRequest, onChange: (job: RepairJob) => void): Promise<RepairJob> {
     const { repair } = await this.#open();
     await this.#collecting;
-    await this.#deps.applied();
+    // On a full disk the catalog may lack the last commits.
+    await this.#deps.state.client.tryToApply(this.#deps.log.committedIndex);
     return repair.run(request, onChange);
   }
 
@@ -148,10 +150,10 @@ export class BlobLayer implements BlobSource, BlobSink {
    * DeviceSet.open.
    */
   async openIfUsed(): Promise<void> {
-    const { backend, options, catalog } = this.#deps;
+    const { backend, options } = this.#deps;
     const hasTable = backend.fileSystem.stat(`${options.location}/${tableName}`) !== null;
     const isNamed = options.devices !== undefined || options.spares !== undefined;
-    if (hasTable || isNamed || (await catalog.list(0, 1)).length > 0) await this.#open();
+    if (hasTable || isNamed || (await this.#catalog.list(0, 1)).length > 0) await this.#open();
   }
 
   async write(key: Uint8Array, value: Uint8Array, isStable: boolean): Promise<BlobDraft> {
@@ -198,6 +200,7 @@ export class BlobLayer implements BlobSource, BlobSink {
     });
   }
 
+  /** Writes nothing afterwards. */
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#unreferenced = [];
@@ -240,10 +243,10 @@ export class BlobLayer implements BlobSource, BlobSink {
   }
 
   #openDevices(width: number, redundancy: string): Promise<DeviceSet> {
-    const { backend, options, identity } = this.#deps;
+    const { backend, options, state } = this.#deps;
     const { fileSystem, clock, timers, random } = backend;
     return DeviceSet.open({
-      ...identity,
+      ...state.setting.identity,
       fileSystem,
       clock,
       timers,
@@ -263,7 +266,7 @@ export class BlobLayer implements BlobSource, BlobSink {
   }
 
   #createBlobs(devices: DeviceSet, rules: RedundancyRules): BlobStore {
-    const { backend, options, identity, catalog, recovered } = this.#deps;
+    const { backend, options, state } = this.#deps;
     const { fileSystem, clock, timers, random } = backend;
     return new BlobStore({
       devices,
@@ -276,12 +279,12 @@ export class BlobLayer implements BlobSource, BlobSink {
       coding: backend.coding().kernel,
       reads: backend.fragmentReads(),
       random: random.stream('blobs'),
-      clusterId: identity.clusterId,
+      clusterId: state.setting.identity.clusterId,
       memoryBytes: options.blobMemoryBytes,
       redundancyOf: (key) => rules.codeOf(key),
       knownBlobMax: async () => {
-        await this.#deps.unlessStalled(recovered());
-        return catalog.highest();
+        await state.client.unlessStalled(state.client.whenApplied(this.#openedIndex));
+        return this.#catalog.highest();
       },
     });
   }
@@ -294,10 +297,10 @@ export class BlobLayer implements BlobSource, BlobSink {
   }
 
   #createRepair(devices: DeviceSet, blobs: BlobStore): DeviceRepair {
-    const { backend, options, identity, catalog, find, metrics } = this.#deps;
+    const { backend, options, state, find, metrics } = this.#deps;
     const { location: directory } = options;
     const repair = new DeviceRepair({
-      catalog: { list: (after, count) => catalog.list(after, count), find },
+      catalog: { list: (after, count) => this.#catalog.list(after, count), find },
       devices,
       blobs,
       compute: backend.blobCompute,
@@ -307,7 +310,7 @@ export class BlobLayer implements BlobSource, BlobSink {
       random: backend.random.stream('repair'),
       events: backend.events,
       directory,
-      clusterId: identity.clusterId,
+      clusterId: state.setting.identity.clusterId,
       metrics,
       scrubBytesPerSecond: options.scrubBytesPerSecond,
       isBusy: () => blobs.active > 0,
@@ -327,9 +330,8 @@ export class BlobLayer implements BlobSource, BlobSink {
 
   /** After recovery, deletes the fragments of crashed writes and starts repair. */
   async #collect({ blobs, repair }: OpenedLayer): Promise<void> {
-    const { catalog, recovered } = this.#deps;
-    await recovered();
-    const named = await catalog.blobs();
+    await this.#deps.state.client.whenApplied(this.#openedIndex);
+    const named = await this.#catalog.blobs();
     await blobs.collectGarbage((blob) => named.has(blob));
     if (!this.#isClosed) repair.start();
   }

@@ -4,17 +4,15 @@ import { nameOf } from '../../protocols/transaction/index.js';
 import type { KeyRange } from '../../runtime/base/index.js';
 import { bufferOf, isThemisError, messageOf, must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { isReserved, type StoreCursor } from '../../storage/state/index.js';
+import { isReserved, type StoreCursor, type VersionedReader } from '../../storage/state/index.js';
 import { inFittingBatches } from '../writes/index.js';
 import type { Backend } from './backend/backend.js';
 import type { EngineMetrics } from './backend/metric-catalog.js';
-import type { StateReader } from './backend/state-reader.js';
 import type { Committer } from './committer.js';
 
 interface ClearedStore {
   readonly committer: Committer;
-  readonly reader: StateReader;
-  readonly metrics: Pick<EngineMetrics, 'countFailure'>;
+  readonly reader: VersionedReader;
 }
 
 /** Maximum keys that one batch deletes. */
@@ -26,6 +24,7 @@ const keysMax = 1000;
  */
 export async function clearEntries(
   store: ClearedStore,
+  metrics: EngineMetrics,
   cursor: StoreCursor,
   upTo: number,
   limit: number,
@@ -37,7 +36,7 @@ export async function clearEntries(
       if (entries.length === 0) break;
       left -= entries.length;
       const keys = entries.map(([key]) => key);
-      deleted += await deleteOlder(store, keys, upTo);
+      deleted += await deleteOlder(store, metrics, keys, upTo);
     }
   } finally {
     await cursor.close();
@@ -48,13 +47,14 @@ export async function clearEntries(
 /** Deletes the keys that were not written after version `upTo`; returns their number. */
 export async function deleteOlder(
   store: ClearedStore,
+  metrics: EngineMetrics,
   keys: readonly Uint8Array[],
   upTo: number,
 ): Promise<number> {
   let total = 0;
   await inFittingBatches(keys, async (batch) => {
     let deleted: number | null = null;
-    while (deleted === null) deleted = await tryToDelete(store, batch, upTo);
+    while (deleted === null) deleted = await tryToDelete(store, metrics, batch, upTo);
     total += deleted;
   });
   return total;
@@ -62,7 +62,8 @@ export async function deleteOlder(
 
 /** Returns null, and deletes nothing, if one of the keys was written concurrently. */
 async function tryToDelete(
-  { committer, reader, metrics }: ClearedStore,
+  { committer, reader }: ClearedStore,
+  metrics: EngineMetrics,
   keys: readonly Uint8Array[],
   upTo: number,
 ): Promise<number | null> {

@@ -53,7 +53,7 @@ import {
   isWriteReceipt,
   operationBytes,
   operationKinds,
-  type PendingIndex,
+  PendingIndex,
   staysWithShard,
   versionFloorKey,
   writeCommandHeader,
@@ -90,7 +90,6 @@ interface CommitWaiter {
 
 export interface CommitterOptions {
   readonly log: ReplicatedLog;
-  readonly pending: PendingIndex;
   readonly timers: Timers;
   /** Longest command that fits this log, in bytes. */
   readonly commandBytesMax: number;
@@ -108,7 +107,8 @@ export interface CommitterOptions {
 
 export class Committer {
   readonly #log: ReplicatedLog;
-  readonly #pending: PendingIndex;
+  /** The proposed operations that the state has not applied yet. */
+  readonly pending: PendingIndex;
   readonly #commandBytesMax: number;
   readonly #rejected: (error: unknown) => void;
   readonly #expiring: (expiresMs: number) => void;
@@ -138,7 +138,7 @@ export class Committer {
 
   constructor(options: CommitterOptions) {
     this.#log = options.log;
-    this.#pending = options.pending;
+    this.pending = new PendingIndex(options.log.memory);
     this.#commandBytesMax = options.commandBytesMax;
     this.#rejected = options.rejected;
     this.#expiring = options.expiring;
@@ -189,7 +189,7 @@ export class Committer {
     writeOperation(memory, at, operationKinds.put, key, value);
     const index = this.#log.propose(bytes);
     if (this.recentWrites.isRecording) this.recentWrites.add(key, index);
-    this.#pending.add(at, index);
+    this.pending.add(at, index);
     return new Promise((resolve, reject) => this.#open.add(index, resolve, reject));
   }
 
@@ -418,7 +418,7 @@ export class Committer {
   }
 
   #reserve({ bytes, count, isDelete, isPromised }: WriteSize): number {
-    const isCrowded = this.#pending.size + count > limits.pendingOperationsMax;
+    const isCrowded = this.pending.size + count > limits.pendingOperationsMax;
     const offset = isCrowded ? -1 : this.#log.reserve(bytes, isDelete, isPromised);
     if (offset < 0 && this.#isStalled?.() === true) throw noSpaceForState();
     return offset;
@@ -438,14 +438,14 @@ export class Committer {
       const { type, key, expiresMs } = operation;
       const next = writeCommandOperation(memory, at, operation);
       const isExpiry = type === 'del' && expiresMs !== undefined;
-      if (!isExpiry && !isWriteReceipt(key)) this.#pending.add(at, index);
+      if (!isExpiry && !isWriteReceipt(key)) this.pending.add(at, index);
       if (!isExpiry && expiresMs !== undefined) this.#expiring(expiresMs);
       // No transaction reads the records that stay with the shard.
       if (this.recentWrites.isRecording && !staysWithShard(key)) this.recentWrites.add(key, index);
       if (staysWithShard(key) && compareBytes(key, versionFloorKey) === 0) this.floorWrites++;
       at = next;
     }
-    if (isExpiryCommand(memory, offset)) indexLapsed(this.#pending, memory, offset, index);
+    if (isExpiryCommand(memory, offset)) indexLapsed(this.pending, memory, offset, index);
     const proposed = this.#log.propose(bytes, number, canWait);
     assert(proposed === index, 'a command gets the index that it was encoded for');
     return proposed;

@@ -6,20 +6,20 @@ import {
   type Expiry,
   earliestExpiries,
   haveExpiries,
-  type KeyValueStore,
   lapsedHeader,
 } from '../../storage/state/index.js';
 import type { Backend } from './backend/backend.js';
 import type { StateClient } from './backend/state-client.js';
 import { Committer, type CommitterOptions } from './committer.js';
 import { ExpirySweeper } from './expiry-sweeper.js';
+import type { OpenState } from './open-state.js';
 
 export interface ExpiringCommitterDeps
   extends Omit<CommitterOptions, 'expiring' | 'timers' | 'isStalled'> {
   readonly backend: Pick<Backend, 'expiryClock' | 'callTiming' | 'timers' | 'kernel'>;
-  readonly state: Pick<StateClient, 'whenApplied' | 'isStalled'>;
-  /** The applied state. */
-  readonly store: KeyValueStore;
+  readonly state: Pick<OpenState, 'store'> & {
+    readonly client: Pick<StateClient, 'whenApplied' | 'isStalled'>;
+  };
   /** False for a key that a split has copied, while another shard owns it. Default: true. */
   readonly owns?: (key: Uint8Array) => boolean;
 }
@@ -28,11 +28,11 @@ export function createExpiringCommitter(deps: ExpiringCommitterDeps): {
   readonly committer: Committer;
   readonly expiries: ExpirySweeper;
 } {
-  const { backend, state, store, log } = deps;
+  const { backend, state, log } = deps;
   const committer = new Committer({
     ...deps,
     timers: backend.timers,
-    isStalled: () => state.isStalled,
+    isStalled: () => state.client.isStalled,
     expiring: (expiresMs) => expiries.schedule(expiresMs),
   });
   const expiries: ExpirySweeper = new ExpirySweeper({
@@ -40,8 +40,8 @@ export function createExpiringCommitter(deps: ExpiringCommitterDeps): {
     timers: (backend.callTiming ?? backend).timers,
     earliest: async (count, after) => {
       await committer.whenCommitted(log.proposedIndex);
-      await state.whenApplied(log.committedIndex);
-      return earliestExpiries(store, count, after);
+      await state.client.whenApplied(log.committedIndex);
+      return earliestExpiries(state.store, count, after);
     },
     expire: async (due) => {
       if (!(await expire(deps, committer, due))) expiries.schedule(0);
@@ -56,7 +56,7 @@ export function createExpiringCommitter(deps: ExpiringCommitterDeps): {
  * remain for a later round, because their keys were written meanwhile or belong to another shard.
  */
 async function expire(
-  { backend, state, store, log, owns = () => true }: ExpiringCommitterDeps,
+  { backend, state, log, owns = () => true }: ExpiringCommitterDeps,
   committer: Committer,
   due: readonly Expiry[],
 ): Promise<boolean> {
@@ -69,8 +69,8 @@ async function expire(
   const overtaken = new ThemisError('THEMIS_TRANSACTION_CONFLICT', 'An expired key was written.');
   try {
     await committer.whenCommitted(reader.version);
-    await state.whenApplied(reader.version);
-    const areCurrent = await haveExpiries(store, backend.kernel.kernel, due);
+    await state.client.whenApplied(reader.version);
+    const areCurrent = await haveExpiries(state.store, backend.kernel.kernel, due);
     const lapsed = due.filter((expiry, at) => areCurrent[at] && isSettled(expiry));
     const replaced = due.filter((_, at) => !areCurrent[at]);
     if (lapsed.length + replaced.length === 0) return false;

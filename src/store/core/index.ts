@@ -63,7 +63,6 @@ export { StateClient } from './backend/state-client.js';
 export { findState } from './backend/state-copy.js';
 export { StateOpener } from './backend/state-opener.js';
 export type { PreparedState } from './backend/state-prepare.js';
-export { StateReader } from './backend/state-reader.js';
 export { stateDirectory } from './backend/state-service.js';
 export { volatileBackends } from './backend/volatile-backend.js';
 export { BlobCatalog } from './blob-catalog.js';
@@ -79,13 +78,9 @@ export {
   wholePaths,
 } from './database-options.js';
 export { DiskWatch } from './disk-watch.js';
-export { createExpiringCommitter } from './expiring-committer.js';
-export { ExpirySweeper } from './expiry-sweeper.js';
-export { Observation } from './observation.js';
+export type { OpenState } from './open-state.js';
 export { openStore, openStoreOn } from './open-store.js';
-export { ShardSpace } from './shard-space.js';
-export { freeSpace } from './space-relief.js';
 export { StateAudit } from './state-audit.js';
-export { Store } from './store.js';
+export { Store, type StoreBlobs, type StoreReplica } from './store.js';
 export { inWords } from './store-redundancy.js';
 export { unchangingStore } from './unchanging-store.js';

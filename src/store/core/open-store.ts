@@ -23,13 +23,12 @@ import { tableName } from '../../storage/device/index.js';
 import {
   BlobReference,
   guardedStore,
+  type KeyValueStore,
   LiveSnapshots,
-  PendingIndex,
   ReadCache,
   rangeDamaged,
   StateControl,
   SwitchedStore,
-  VersionedReader,
 } from '../../storage/state/index.js';
 import {
   isShortOfSpace,
@@ -39,12 +38,11 @@ import {
   withWholeReserve,
 } from '../../storage/wal/index.js';
 import { type RecoveryReport, skipLostVersions } from '../contract/index.js';
-import { createPins } from '../scans/index.js';
-import { ValueWriter } from '../values/index.js';
 import { unpackPage } from '../watch/index.js';
 import { AuditPace } from './audit-loop.js';
-import type { Backend, SharedDeps, StartedLogClient } from './backend/backend.js';
+import type { Backend, RenewState, SharedDeps, StartedLogClient } from './backend/backend.js';
 import { createNodeBackend, type NodeBackendOptions } from './backend/backend-node.js';
+import { findInLog, type LogBacklog, type LogLocation } from './backend/backlog-reader.js';
 import type { ComputeTarget } from './backend/compute-tasks.js';
 import { openFolder, prepareFolder } from './backend/folder.js';
 import { LogSearch } from './backend/log-search.js';
@@ -53,26 +51,19 @@ import { readLossNote, removeLossNote } from './backend/loss-note.js';
 import { defineMetrics, type EngineMetrics } from './backend/metric-catalog.js';
 import { createReadOnlyBackend, readOnlyError } from './backend/read-only-backend.js';
 import type { SnapshotSurvey } from './backend/snapshot-tasks.js';
-import type { StateClient } from './backend/state-client.js';
 import { StateOpener } from './backend/state-opener.js';
 import type { LoneStore, PreparedState } from './backend/state-prepare.js';
-import { findInLog, StateReader } from './backend/state-reader.js';
 import { StateRenewal } from './backend/state-renewal.js';
-import { stateDirectory } from './backend/state-service.js';
-import { BlobCatalog } from './blob-catalog.js';
+import { type StateServe, stateDirectory } from './backend/state-service.js';
 import { BlobLayer } from './blob-layer.js';
 import { Checkpoint } from './checkpoint.js';
-import type { Committer } from './committer.js';
 import { judgeLog, type LogVerdict } from './damage-verdict.js';
 import { DiskWatch } from './disk-watch.js';
-import { createExpiringCommitter } from './expiring-committer.js';
 import { FileConditions } from './file-conditions.js';
-import { Observation, type ObservedDeps } from './observation.js';
-import { ShardSpace } from './shard-space.js';
-import { freeSpace } from './space-relief.js';
+import type { OpenState } from './open-state.js';
+import { PlainStore } from './plain-store.js';
 import { StateAudit } from './state-audit.js';
 import { StateRepair } from './state-repair.js';
-import { Store } from './store.js';
 import type { ReadChanges } from './store-changes.js';
 
 /** Dependencies of every step. */
@@ -86,29 +77,34 @@ interface StoreOpening {
   readonly beganMs: number;
 }
 
-/** Results of steps 3 to 6. */
+/** Results of steps 3 to 5. */
 interface Recovered extends StartedLogClient {
-  readonly state: StateClient;
   readonly setting: ComputeTarget;
   readonly survey: SnapshotSurvey;
   readonly prepared: PreparedState;
   readonly verdict: LogVerdict;
   /** Losses that an earlier open accepted, which ended before it could report them. */
   readonly earlierLosses: readonly string[];
-  readonly readHandle: SwitchedStore;
+  /** The read handle of the prepared state. */
+  readonly handle: KeyValueStore;
+  /** The newest record that log or state had at the open. */
+  readonly lastIndex: number;
+}
+
+/** Results of steps 3 to 6. */
+interface ServedFolder extends Recovered {
+  readonly state: OpenState;
   readonly conditions: FileConditions;
   readonly repair: StateRepair;
   readonly renewal: StateRenewal;
   readonly replicated: ReplicatedLog;
-  /** The newest record that log or state had at the open. */
-  readonly lastIndex: number;
 }
 
 /** Opens the store of a folder that holds one log. */
 export const openStore = (
   options: ValidatedOptions,
   use: Pick<NodeBackendOptions, 'keepsExpired'> = {},
-): Promise<Store> => {
+): Promise<PlainStore> => {
   const { readOnly, location, kernel, coder, computeThreads, deviceThreads } = options;
   const { cacheBytes = limits.plainCacheBytes, compression } = options;
   const given = { kernel, coder, computeThreads, deviceThreads, cacheBytes, compression, ...use };
@@ -119,7 +115,10 @@ export const openStore = (
 /** Upper bound of a command's bytes beyond its key and value. */
 const commandOverheadBytes = 64;
 
-export async function openStoreOn(backend: Backend, options: ValidatedOptions): Promise<Store> {
+export async function openStoreOn(
+  backend: Backend,
+  options: ValidatedOptions,
+): Promise<PlainStore> {
   const undo = new Undo();
   undo.add(() => backend.close());
   if (options.onEvent !== undefined) backend.events.subscribe(options.onEvent);
@@ -142,7 +141,7 @@ export async function openStoreOn(backend: Backend, options: ValidatedOptions): 
   };
   try {
     checkReplicasObjective(options.slo, 1);
-    const store = await assemble(opening, await recover(opening));
+    const store = await assemble(opening, await serve(opening, await recover(opening)));
     await store.watches.fixEra();
     // Last, because only an open that returns reports the loss.
     if (!options.readOnly) removeLossNote(backend.fileSystem, options.location);
@@ -153,9 +152,9 @@ export async function openStoreOn(backend: Backend, options: ValidatedOptions): 
   }
 }
 
-/** Steps 1 to 6. */
+/** Steps 1 to 5. */
 async function recover(opening: StoreOpening): Promise<Recovered> {
-  const { backend, options, shared, undo } = opening;
+  const { backend, options, undo } = opening;
   const directory = options.location;
   prepareFolder(backend, options);
   undo.add(await backend.lock(directory).catch((error) => adviseSharing(error, options)));
@@ -178,72 +177,84 @@ async function recover(opening: StoreOpening): Promise<Recovered> {
   const verdict = judgeLog(report, appliedIndex, recoveryOf(options));
   if (verdict.restartLog) await log.restart(commandStream);
   const { damagedRanges } = prepared;
-  const handle = await opener.handle();
-  const readHandle = new SwitchedStore(
-    damagedRanges ? guardedStore(handle, damagedRanges) : handle,
-  );
-  const conditions = conditionsAtOpen(survey, prepared, verdict);
-  const running = (): Pick<Recovered, 'state' | 'renewal'> => ({ state, renewal });
-  const repair = createRepair(backend, { setting, prepared, conditions }, running);
-  const renewal = createRenewal(opening, {
-    setting,
-    log,
-    report,
-    readHandle,
-    repair,
-  });
-  undo.add(() => renewal.close());
-  undo.add(() => readHandle.close());
-  undo.add(() => repair.close());
+  const opened = await opener.handle();
+  const handle = damagedRanges ? guardedStore(opened, damagedRanges) : opened;
   const lastIndex = Math.max(report.lastIndex, appliedIndex);
-  shared.stateControl.reset(0, appliedIndex);
-  const { segmentBytes, tail, replayFrom } = report;
-  const files = { directory, segmentBytes, tail, replayFrom };
-  const { meta } = prepared;
-  const statePath = stateDirectory(directory);
-  const metrics = shared.metrics.layout('themis_state_');
-  const state = await backend.startState(
-    { kind: 'store', statePath, meta, stream: commandStream, lastIndex, ...files, metrics },
-    shared,
-    (why, isWanted, canStay) => {
-      const { appliedIndex: index } = shared.stateControl;
-      return canStay ? renewal.replace(why, index, isWanted) : renewal.renew(why, index, isWanted);
-    },
-  );
-  readHandle.repair = (damage) => repair.afterRepair(damage);
-  renewal.onStalled = () => state.restartStalled();
-  log.isStateFull = () => state.isStalled || state.interruption?.code === 'THEMIS_DISK_FULL';
-  undo.add(() => state.close());
-  const replicated = new SingleVoter({
-    storage: log,
-    stream: commandStream,
-    ballot: report.ballot,
-    lastIndex,
-  });
-  const current = withoutNewer(backend, directory, survey, lastIndex);
-  const found = { setting, survey: current, prepared, verdict, earlierLosses, lastIndex };
-  return { ...found, log, report, state, readHandle, conditions, repair, renewal, replicated };
+  return { log, report, setting, survey, prepared, verdict, earlierLosses, handle, lastIndex };
 }
 
-/** `running` is called only after the open, when state and renewal exist. */
-function createRepair(
-  backend: Backend,
-  { setting, prepared, conditions }: Pick<Recovered, 'setting' | 'prepared' | 'conditions'>,
-  running: () => Pick<Recovered, 'state' | 'renewal'>,
-): StateRepair {
-  return new StateRepair({
+/**
+ * Step 6. The parts of the state form the loop that repairs it: a failed read tells `repair`, which
+ * has `client` stop the thread; `renewal` rebuilds the state, switches `store` and tells `repair`.
+ */
+async function serve(opening: StoreOpening, recovered: Recovered): Promise<ServedFolder> {
+  const { backend, shared, undo, metrics } = opening;
+  const { log, report, setting, survey, prepared, verdict, lastIndex } = recovered;
+  const { liveSnapshots, stateControl } = shared;
+  const conditions = conditionsAtOpen(survey, prepared, verdict);
+  const store = new SwitchedStore(recovered.handle, (damage) => repair.afterRepair(damage));
+  const repair: StateRepair = new StateRepair({
     clock: backend.clock,
     timers: backend.timers,
     conditions,
     mark: (why) => backend.compute('mark-corrupt', { ...setting, why }),
     // A salvaged state has no source, and a rebuilt one would lack its guard.
-    rebuild: (why) => (prepared.damagedRanges ? undefined : running().state.replace(why)),
-    whenRebuilt: () => running().state.whenRestarted(),
-    verify: (stop) => {
-      const statePath = running().renewal.path;
-      return backend.compute('verify-tables', { ...setting, statePath, stop });
-    },
+    rebuild: (why) => (prepared.damagedRanges ? undefined : client.replace(why)),
+    whenRebuilt: () => client.whenRestarted(),
+    verify: (stop) => backend.compute('verify-tables', { ...setting, statePath: state.path, stop }),
   });
+  const renewal: StateRenewal = new StateRenewal({
+    backend,
+    setting,
+    handle: store,
+    liveSnapshots,
+    makeRoom: () => log.makeRoom(),
+    findLog: () => findLog(recovered),
+    stalled: () => client.restartStalled(),
+    rebuilt: () => {
+      repair.stateSound();
+      metrics.stateRebuilds.inc();
+    },
+    rebuildFailed: (why, error) => repair.rebuildFailed(why, error),
+  });
+  undo.add(() => renewal.close());
+  undo.add(() => store.close());
+  undo.add(() => repair.close());
+  stateControl.reset(0, prepared.meta.appliedIndex);
+  const renew: RenewState = (why, isWanted, canStay) => {
+    const index = stateControl.appliedIndex;
+    return canStay ? renewal.replace(why, index, isWanted) : renewal.renew(why, index, isWanted);
+  };
+  const client = await backend.startState(stateServeOf(opening, recovered), shared, renew);
+  undo.add(() => client.close());
+  log.isStateFull = () => client.isStalled || client.interruption?.code === 'THEMIS_DISK_FULL';
+  const state: OpenState = {
+    setting,
+    client,
+    store,
+    liveSnapshots,
+    get path() {
+      return renewal.path;
+    },
+  };
+  const { ballot } = report;
+  const replicated = new SingleVoter({ storage: log, stream: commandStream, ballot, lastIndex });
+  const current = withoutNewer(backend, setting.directory, survey, lastIndex);
+  return { ...recovered, survey: current, state, conditions, repair, renewal, replicated };
+}
+
+function stateServeOf({ shared }: StoreOpening, recovered: Recovered): StateServe {
+  const { setting, report, prepared, lastIndex } = recovered;
+  const [{ directory }, { segmentBytes, tail, replayFrom }] = [setting, report];
+  const state = { statePath: stateDirectory(directory), meta: prepared.meta };
+  const log = { stream: commandStream, lastIndex, directory, segmentBytes, tail, replayFrom };
+  return { kind: 'store', ...state, ...log, metrics: shared.metrics.layout('themis_state_') };
+}
+
+/** Locates the log, including all committed records. */
+async function findLog({ log, report, setting }: Recovered): Promise<LogLocation> {
+  const { position: limit } = await log.status<LogWriterStatus>();
+  return { directory: setting.directory, segmentBytes: report.segmentBytes, limit };
 }
 
 function aloneOf(opening: StoreOpening, setting: ComputeTarget): LoneStore {
@@ -271,31 +282,6 @@ function adviseSharing(error: unknown, { readOnly, shared }: ValidatedOptions): 
   if (readOnly || shared || !isThemisError(error, 'LEVEL_LOCKED')) throw error;
   const advice = 'To use it from several processes, open it with shared: true in each.';
   throw new ThemisError(error.code, `${error.message} ${advice}`);
-}
-
-function createRenewal(
-  { backend, shared, metrics }: StoreOpening,
-  found: Pick<Recovered, 'setting' | 'log' | 'report' | 'readHandle' | 'repair'>,
-): StateRenewal {
-  const { setting, log, report, readHandle: handle, repair } = found;
-  const { directory } = setting;
-  const { segmentBytes } = report;
-  return new StateRenewal({
-    backend,
-    setting,
-    handle,
-    liveSnapshots: shared.liveSnapshots,
-    makeRoom: () => log.makeRoom(),
-    findLog: async () => {
-      const { position: limit } = await log.status<LogWriterStatus>();
-      return { directory, segmentBytes, limit };
-    },
-    rebuilt: () => {
-      repair.stateSound();
-      metrics.stateRebuilds.inc();
-    },
-    rebuildFailed: (why, error) => repair.rebuildFailed(why, error),
-  });
 }
 
 /**
@@ -392,82 +378,73 @@ function syncModeOf(options: ValidatedOptions) {
   return options.syncMode === 'auto' ? 'direct' : options.syncMode;
 }
 
-async function assemble(opening: StoreOpening, recovered: Recovered): Promise<Store> {
-  const { backend, shared, undo, metrics, options } = opening;
-  const { log, report, state, replicated, readHandle } = recovered;
-  const { liveSnapshots } = shared;
-  const { kernel } = backend.kernel;
-  const pending = new PendingIndex(shared.ring);
-  const commandBytesMax = Math.min(limits.commandBytesMax, report.batchBytesMax - 64);
-  const { committer, expiries } = createExpiringCommitter({
+async function assemble(opening: StoreOpening, served: ServedFolder): Promise<PlainStore> {
+  const { backend, options, shared, metrics, calls, undo } = opening;
+  const { log: wal, replicated: log, report, state, repair, renewal } = served;
+  const blobs = new BlobLayer({
     backend,
-    log: replicated,
+    options,
+    log,
     state,
-    store: readHandle,
-    pending,
-    commandBytesMax,
-    rejected: metrics.countFailure,
+    syncLog: () => wal.sync(),
+    // Only repair calls it, after the open.
+    find: async (key) => {
+      const value = await store.reader.get(key, log.committedIndex);
+      if (!(value instanceof BlobReference)) return null;
+      return { blob: value.blob, key: bufferOf(key), manifest: value.manifest };
+    },
+    metrics: metrics.repair,
   });
-  const reader = createReader(opening, recovered, pending);
-  const blobs = createBlobLayer(opening, recovered, reader);
-  const checkpoint = createCheckpoint(opening, recovered);
-  const audit = createAudit(opening, recovered, checkpoint);
-  watchDisk(opening, recovered, checkpoint, committer);
-  const pins = createPins({ ...backend, ...backend.callTiming }, options, metrics);
-  const parts = { pending, liveSnapshots, pins, checkpoint, blobs };
-  const observation = createObservation(opening, recovered, parts, committer);
-  undo.add(() => observation.close());
-  await observation.listen();
+  undo.add(() => blobs.close());
+  const checkpoint = createCheckpoint(opening, served);
+  const audit = createAudit(opening, served, checkpoint);
+  const recovery = reportRecovery(opening, served);
   await blobs.openIfUsed();
-  const inlineBytesMax = inlineBytesMaxOf(options, commandBytesMax);
-  const writer = new ValueWriter({
-    committer,
-    blobs,
-    timers: backend.timers,
-    inlineBytesMax,
-    rejected: metrics.countFailure,
-  });
-  const store = new Store({
-    ...parts,
-    log: replicated,
-    reader,
-    state,
+  const commandBytesMax = Math.min(limits.commandBytesMax, report.batchBytesMax - 64);
+  const store: PlainStore = new PlainStore({
     backend,
-    storeId: Buffer.from(recovered.setting.identity.clusterId).toString('hex'),
-    isShared: options.shared,
-    confirm: async () => undefined,
-    readChanges: createChangeReader(opening, recovered),
-    committer,
-    writer,
-    audit,
-    expiries,
-    space: new ShardSpace({ ...parts, store: readHandle, kernel, state, log: replicated }),
-    observation,
-    measured: observation.metrics,
     metrics,
-    dropHistory: () => cutLog(recovered, checkpoint),
-    endLog: () => log.close(),
+    log,
+    state,
+    checkpoint,
+    cache: new ReadCache(backend.cacheBytes, metrics.cachedReads),
+    blobs,
+    commandBytesMax,
+    inlineBytesMax: inlineBytesMaxOf(options, commandBytesMax),
+    readChanges: createChangeReader(opening, served),
+    readFailed: (error) => repair.readFailed(error),
+    backlog: backlogOf(opening, served),
+    options,
+    wal,
+    syncMode: report.mode,
+    audit,
+    renewal,
+    recovery,
+    arena: shared.metrics,
+    calls,
     shutDown: () => undo.run(),
   });
-  observation.health = () => store.health();
+  watchDisk(opening, served, store, checkpoint);
+  undo.add(() => store.measured.close());
+  await store.listen();
   if (options.readOnly) return store;
-  await settleDamage(opening, recovered, store, checkpoint);
+  await settleDamage(opening, served, store, checkpoint);
   // The log measures free space only after a write, but health() must report a full disk at once.
-  if (isShortOfSpace(backend.fileSystem, options.location, 2)) await log.makeRoom();
-  expiries.start();
+  if (isShortOfSpace(backend.fileSystem, options.location, 2)) await wal.makeRoom();
+  store.expiries.start();
   return store;
 }
 
 async function settleDamage(
   { options, backend }: StoreOpening,
-  { verdict, state, log, report, prepared, earlierLosses }: Recovered,
-  store: Store,
+  { verdict, state, log, report, prepared, earlierLosses }: ServedFolder,
+  store: PlainStore,
   checkpoint: Checkpoint,
 ): Promise<void> {
   const isLossy = prepared.acceptedLoss !== undefined || earlierLosses.length > 0;
   if (isLossy || verdict.snapshotWanted || report.firstIndex > checkpoint.index + 1) {
     // Until the snapshot is written, only the state has the records that the log lacks.
-    await state.unlessStalled(state.sync());
+    await state.client.unlessStalled(state.client.sync());
     checkpoint.want();
   }
   const isCut = options.recovery === 'accept-loss' && verdict.notes.length > 0;
@@ -477,69 +454,27 @@ async function settleDamage(
   if (options.durability === 'buffered') await log.sync();
 }
 
-function createObservation(
-  opening: StoreOpening,
-  recovered: Recovered,
-  parts: Pick<ObservedDeps, 'pending' | 'liveSnapshots' | 'pins' | 'checkpoint' | 'blobs'>,
-  committer: Committer,
-): Observation {
-  const { log, report, state, renewal, replicated } = recovered;
-  return new Observation({
-    ...opening,
-    ...parts,
-    arena: opening.shared.metrics,
-    log,
-    replicated,
-    state,
-    recovery: recoveryReport(opening, recovered),
-    rebuilds: renewal,
-    syncMode: report.mode,
-    openWriters: () => committer.openWriters,
-    failure: () => committer.failure,
-  });
-}
-
 /** A value that fits no command of this log goes to the devices, whatever the options say. */
 function inlineBytesMaxOf(options: ValidatedOptions, commandBytesMax: number): number {
   const carried = Math.max(0, commandBytesMax - limits.keyBytesMax - commandOverheadBytes);
   return Math.min(options.inlineBytesMax ?? limits.inlineBytesMax, carried);
 }
 
-function createBlobLayer(
-  opening: StoreOpening,
-  recovered: Recovered,
-  reader: StateReader,
-): BlobLayer {
-  const { backend, options, metrics, undo } = opening;
-  const { log, state, replicated, readHandle, lastIndex, setting } = recovered;
-  const blobs = new BlobLayer({
-    backend,
-    options,
-    identity: setting.identity,
-    catalog: new BlobCatalog(readHandle, backend.kernel.kernel),
-    recovered: () => state.whenApplied(lastIndex),
-    applied: () => state.tryToApply(replicated.committedIndex),
-    unlessStalled: (work) => state.unlessStalled(work),
-    syncLog: () => log.sync(),
-    find: async (key) => {
-      const value = await reader.get(key, replicated.committedIndex);
-      if (!(value instanceof BlobReference)) return null;
-      return { blob: value.blob, key: bufferOf(key), manifest: value.manifest };
-    },
-    metrics: metrics.repair,
-  });
-  undo.add(() => blobs.close());
-  return blobs;
-}
-
-function recoveryReport(opening: StoreOpening, recovered: Recovered): RecoveryReport {
-  const { report, prepared, survey, verdict, replicated } = recovered;
+/** Also sets the metrics of the recovery. */
+function reportRecovery(opening: StoreOpening, recovered: Recovered): RecoveryReport {
+  const { backend, metrics, beganMs } = opening;
+  const { report, prepared, survey, verdict, lastIndex } = recovered;
   const { torn } = report;
+  const durationMs = backend.clock.monotonicMs() - beganMs;
+  metrics.recoverySeconds.set(durationMs / 1000);
+  metrics.recoveryRecords.set(report.records);
+  metrics.recoveryCutBytes.set(torn?.bytes ?? 0);
+  if (prepared.rebuilt !== null) metrics.stateRebuilds.inc();
   return {
-    durationMs: opening.backend.clock.monotonicMs() - opening.beganMs,
+    durationMs,
     logRecords: report.records,
     logBytes: report.bytes,
-    replayedRecords: replicated.committedIndex - prepared.meta.appliedIndex,
+    replayedRecords: lastIndex - prepared.meta.appliedIndex,
     tornTail: torn === null ? null : { ...torn, aside: torn.aside.join(', ') },
     damages: [
       ...recovered.earlierLosses.map((loss) => `An interrupted open has accepted a loss: ${loss}`),
@@ -556,90 +491,53 @@ function recoveryOf({ recovery }: ValidatedOptions): 'refuse' | 'accept-loss' {
   return recovery === 'accept-loss' ? recovery : 'refuse';
 }
 
-/** Reads pending writes, the backlog and the state; marks the state corrupt on a damaged record. */
-function createReader(opening: StoreOpening, recovered: Recovered, pending: PendingIndex) {
-  const { backend, shared, metrics } = opening;
-  const { readHandle: store, repair } = recovered;
-  const versioned = new VersionedReader({
-    store,
-    kernel: backend.kernel.kernel,
-    pending,
-    memory: shared.ring,
-    liveSnapshots: shared.liveSnapshots,
-    cache: new ReadCache(backend.cacheBytes, metrics.cachedReads),
-    failed: (error) => {
-      metrics.countFailure(error);
-      repair.readFailed(error);
-    },
-    wallMs: () => backend.expiryClock.wallMs(),
-    endOfTurn: (task) => backend.endOfTurn(task),
-    defer: backend.isVolatile === true ? (task) => backend.timers.defer(task) : undefined,
-    clock: backend.clock,
-  });
-  return createStateReader(opening, recovered, versioned, pending);
-}
-
-function createStateReader(
+function backlogOf(
   { backend, metrics }: StoreOpening,
-  { report, setting, state }: Recovered,
-  reader: VersionedReader,
-  pending: PendingIndex,
-): StateReader {
+  { report, setting, state }: ServedFolder,
+): LogBacklog | undefined {
   const { backlog, segmentBytes, tail } = report;
+  if (backlog === null) return undefined;
   const limit = tail.sequence * segmentBytes + tail.offset;
-  const log = { directory: setting.directory, segmentBytes, limit };
+  const query = { log: { directory: setting.directory, segmentBytes, limit }, backlog };
   const { fileSystem } = backend;
   const { kernel } = backend.kernel;
-  const query = (keys: readonly Uint8Array[]) => {
-    return { log, backlog: must(backlog, 'there is a backlog to read'), keys };
-  };
+  const isNeeded = () => state.client.appliedIndex < backlog.lastIndex;
   const search = new LogSearch({
-    find: (keys) => backend.compute('find-in-log', { ...setting, ...query(keys) }),
-    isNeeded: () => state.appliedIndex < (backlog?.lastIndex ?? 0),
+    find: (keys) => backend.compute('find-in-log', { ...setting, ...query, keys }),
+    isNeeded,
   });
   let staging: Uint8Array | null = null;
-  return new StateReader({
-    reader,
-    pending,
-    backlog,
+  return {
+    data: backlog,
+    isNeeded,
     findSync: (key) => {
       staging ??= alignedBytes(stagingBytes);
-      const [found] = findInLog(query([key]), { fileSystem, kernel, staging });
+      const [found] = findInLog({ ...query, keys: [key] }, { fileSystem, kernel, staging });
       return must(found, 'one answer for one key');
     },
     find: (key) => search.find(key),
     failed: metrics.countFailure,
-  });
-}
-
-function createChangeReader(
-  { backend }: StoreOpening,
-  { log, report, setting }: Recovered,
-): ReadChanges {
-  const { directory } = setting;
-  const { segmentBytes } = report;
-  return async (place, range, upTo) => {
-    // `upTo` is committed, so the log's position is past it.
-    const { position: limit } = await log.status<LogWriterStatus>();
-    const query = { ...place, range, upTo, stream: commandStream };
-    const page = await backend.compute('read-changes', {
-      ...setting,
-      ...query,
-      log: { directory, segmentBytes, limit },
-    });
-    return unpackPage(page);
   };
 }
 
-function createCheckpoint(opening: StoreOpening, recovered: Recovered): Checkpoint {
+function createChangeReader({ backend }: StoreOpening, recovered: Recovered): ReadChanges {
+  return async (place, range, upTo) => {
+    // `upTo` is committed, so the log's position is past it.
+    const query = { ...place, range, upTo, stream: commandStream, log: await findLog(recovered) };
+    return unpackPage(await backend.compute('read-changes', { ...recovered.setting, ...query }));
+  };
+}
+
+function createCheckpoint(opening: StoreOpening, served: ServedFolder): Checkpoint {
   const { backend, options, metrics } = opening;
-  const { state, log, replicated, survey, report, setting, renewal, repair } = recovered;
+  const { log, replicated, survey, report, setting, renewal, repair } = served;
+  const { client } = served.state;
   const checkpoint: Checkpoint = new Checkpoint({
     snapshotLogBytes: options.snapshotLogBytes,
     snapshots: survey.snapshots,
     loggedBytes: report.grownBytes,
     logStart: report.firstIndex - 1,
-    whenApplied: () => state.whenApplied(replicated.committedIndex),
+    whenApplied: () => client.whenApplied(replicated.committedIndex),
     write: async (order) => {
       if (options.readOnly) throw readOnlyError();
       const wallMs = backend.clock.wallMs();
@@ -653,13 +551,13 @@ function createCheckpoint(opening: StoreOpening, recovered: Recovered): Checkpoi
     },
     prune: async (kept, kind) => {
       // A running rebuild may be reading the previous snapshot.
-      await state.whenRestarted();
+      await client.whenRestarted();
       await backend.compute('prune-snapshots', { ...setting, kept, kind });
     },
     // A state that is ahead of the log after a power cut is refused at the next open.
     syncState: async () => {
       if (options.durability === 'buffered') await log.sync();
-      return state.sync();
+      return client.sync();
     },
     truncateLog: async (index) => {
       const isKept = checkpoint.newest?.kind === 'links' && (await isWholeLogKept(log, options));
@@ -668,7 +566,7 @@ function createCheckpoint(opening: StoreOpening, recovered: Recovered): Checkpoi
     logBytes: () => log.appendedBytes,
     taken: () => metrics.snapshotsTaken.inc(),
     spaceLeft: () => log.spaceLeft,
-    conditions: recovered.conditions,
+    conditions: served.conditions,
     verifyTables: async (stop) => {
       const read = { ...setting, statePath: renewal.path, stop };
       return (await backend.compute('verify-tables', read))?.tables ?? [];
@@ -687,34 +585,20 @@ async function isWholeLogKept(log: Log, { snapshotLogBytes }: ValidatedOptions):
   return segments === sequence && bytesInUse < Math.min(snapshotLogBytes, log.spaceLeft);
 }
 
-/** After a requested snapshot: truncates the log up to it, and drops the history for watches. */
-async function cutLog({ log }: Recovered, { newest }: Checkpoint): Promise<void> {
-  if (newest?.kind === 'links') await log.truncate(commandStream, newest.index);
-  await log.dropHistory();
-}
-
 function createAudit(
   { backend, options, undo }: StoreOpening,
-  { setting, renewal, report, prepared, readHandle, repair }: Recovered,
+  { state, report, prepared, repair }: ServedFolder,
   checkpoint: Checkpoint,
 ): StateAudit {
-  const { segmentBytes } = report;
   const { repairs = 0, unreadBytes = 0 } = prepared.checked ?? {};
   const isAudited = backend.repairsTables && !options.readOnly;
   const audit = new StateAudit({
-    timers: backend.timers,
+    backend,
+    state,
     pace: isAudited ? new AuditPace(backend.clock, options.scrubBytesPerSecond) : null,
     checkpoint,
-    step: (position) =>
-      backend.compute('audit-step', {
-        ...setting,
-        statePath: renewal.path,
-        segmentBytes,
-        position,
-      }),
+    segmentBytes: report.segmentBytes,
     opened: { repairs, unreadBytes: unreadBytes + report.unreadBytes },
-    events: backend.events,
-    tables: () => readHandle.tables,
     stateDamaged: (error) => repair.readFailed(error),
     isReadOnly: options.readOnly,
   });
@@ -724,9 +608,9 @@ function createAudit(
 
 function watchDisk(
   { backend, metrics, undo }: StoreOpening,
-  { log, replicated, state, readHandle, renewal, setting }: Recovered,
+  { log, replicated }: ServedFolder,
+  { space, committer }: PlainStore,
   checkpoint: Checkpoint,
-  committer: Committer,
 ): void {
   const { clock, timers, events } = backend;
   const watch = new DiskWatch({
@@ -736,17 +620,7 @@ function watchDisk(
     events,
     checkMs: limits.fullDiskCheckMs,
     committedIndex: () => replicated.committedIndex,
-    free: () =>
-      freeSpace({
-        applied: () => state.whenApplied(replicated.committedIndex),
-        state: readHandle,
-        stepAfter: (after) => {
-          const paths = { statePath: renewal.path, statePaths: [renewal.path] };
-          return backend.compute('plan-compaction', { ...setting, ...paths, after });
-        },
-        syncState: () => state.sync(),
-        checkpoint,
-      }),
+    free: () => space.free(),
     failed: metrics.countFailure,
     shed: () => {
       // Keep one record: from an empty log, the next open could not tell that records are missing.

@@ -10,14 +10,14 @@ import {
   type ThemisError,
 } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import type { EventRecorder } from '../../runtime/events/index.js';
-import { type StoreTables, toUserKey, userKeysEnd } from '../../storage/state/index.js';
+import { toUserKey, userKeysEnd } from '../../storage/state/index.js';
 import { AuditLoop, type AuditLoopDeps } from './audit-loop.js';
+import type { Backend } from './backend/backend.js';
+import type { OpenState } from './open-state.js';
 
 export interface OrderAuditDeps extends AuditLoopDeps {
-  readonly events: EventRecorder;
-  /** Of the state that is in use; undefined while none is open. */
-  readonly tables: () => StoreTables | undefined;
+  readonly backend: Backend;
+  readonly state: OpenState;
   readonly stateDamaged: (error: ThemisError) => void;
 }
 
@@ -51,7 +51,7 @@ export class OrderAudit {
 
   async #step(): Promise<{ readonly bytes: number; readonly endsPass: boolean }> {
     try {
-      const step = await this.#deps.tables()?.checkOrder(limits.stateFileBytes);
+      const step = await this.#deps.state.store.tables?.checkOrder(limits.stateFileBytes);
       if (step === undefined) return { bytes: limits.stateFileBytes, endsPass: false };
       if (step.fixed !== null) this.#report(step.fixed);
       return step;
@@ -69,6 +69,6 @@ export class OrderAudit {
     const key = printableText(beginningOf(isOwn ? stored : toUserKey(stored), shownKeyBytes));
     const subject = isOwn ? 'An internal key' : `The key ${key}`;
     const message = `${subject} had an outdated version that hid the newest, which is fixed.`;
-    this.#deps.events.record('warn', 'stale key fixed', message, { key });
+    this.#deps.backend.events.record('warn', 'stale key fixed', message, { key });
   }
 }

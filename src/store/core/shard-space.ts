@@ -1,29 +1,25 @@
 /** Disk usage of one log and its state. */
 import { compareBytes } from '../../runtime/base/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
 import { decodeManifest } from '../../storage/blob/index.js';
 import {
   historyBound,
-  type KeyValueStore,
-  type LiveSnapshots,
   reservedKeysStart,
   toStoredKey,
   versionsKey,
 } from '../../storage/state/index.js';
 import type { KeyTotals, StoreContents, StoreSpace } from '../contract/index.js';
-import type { StateClient } from './backend/state-client.js';
+import type { Backend } from './backend/backend.js';
 import { BlobCatalog } from './blob-catalog.js';
 import type { Checkpoint } from './checkpoint.js';
 import { estimateKeys } from './key-estimate.js';
+import type { OpenState } from './open-state.js';
+import { freeSpace } from './space-relief.js';
 
 export interface ShardSpaceDeps {
-  /** The applied state. */
-  readonly store: KeyValueStore;
-  readonly kernel: Kernel;
-  readonly state: Pick<StateClient, 'tryToApply' | 'unlessStalled' | 'whenApplied' | 'whenPruned'>;
+  readonly backend: Backend;
   readonly log: { readonly committedIndex: number };
-  readonly liveSnapshots: LiveSnapshots;
-  readonly checkpoint: Pick<Checkpoint, 'newest' | 'take'>;
+  readonly state: OpenState;
+  readonly checkpoint: Checkpoint;
 }
 
 /** Keys that are counted exactly, which takes about 50 ms. The rest is estimated by size. */
@@ -38,34 +34,50 @@ export class ShardSpace implements StoreSpace {
 
   constructor(deps: ShardSpaceDeps) {
     this.#deps = deps;
-    this.#catalog = new BlobCatalog(deps.store, deps.kernel);
+    this.#catalog = new BlobCatalog(deps.state.store, deps.backend.kernel.kernel);
   }
 
   async approximateSize(start: Uint8Array, end: Uint8Array): Promise<number> {
-    const { store, state, log } = this.#deps;
+    const { state, log } = this.#deps;
     if (compareBytes(start, end) >= 0) return 0;
-    await state.tryToApply(log.committedIndex);
-    const stateBytes = await store.approximateBytes(toStoredKey(start), toStoredKey(end));
+    await state.client.tryToApply(log.committedIndex);
+    const stateBytes = await state.store.approximateBytes(toStoredKey(start), toStoredKey(end));
     const isInside = (key: Uint8Array) =>
       compareBytes(start, key) <= 0 && compareBytes(key, end) < 0;
     return stateBytes + (await this.#large(isInside)).bytes;
   }
 
   async compact(start: Uint8Array, end: Uint8Array): Promise<void> {
-    const { store, state, log, liveSnapshots, checkpoint } = this.#deps;
+    const { log, checkpoint } = this.#deps;
+    const { client, store, liveSnapshots } = this.#deps.state;
     if (compareBytes(start, end) >= 0) return;
-    await state.unlessStalled(state.whenApplied(log.committedIndex));
-    await state.unlessStalled(state.whenPruned(liveSnapshots));
+    await client.unlessStalled(client.whenApplied(log.committedIndex));
+    await client.unlessStalled(client.whenPruned(liveSnapshots));
     // Old versions for snapshots are stored in separate key ranges, in the same order.
     for (const boundOf of [toStoredKey, historyBound, versionsKey]) {
       await store.compact(boundOf(start), boundOf(end));
     }
     // A linked snapshot keeps the tables that were replaced.
-    if (checkpoint.newest?.kind === 'links') await state.unlessStalled(checkpoint.take());
+    if (checkpoint.newest?.kind === 'links') await client.unlessStalled(checkpoint.take());
+  }
+
+  /** On a full disk: frees the space of deleted entries. `statePaths`: all states on that disk. */
+  free(statePaths?: readonly string[]): Promise<boolean> {
+    const { backend, log, state, checkpoint } = this.#deps;
+    return freeSpace({
+      applied: () => state.client.whenApplied(log.committedIndex),
+      state: state.store,
+      stepAfter: (after) => {
+        const paths = { statePath: state.path, statePaths: statePaths ?? [state.path] };
+        return backend.compute('plan-compaction', { ...state.setting, ...paths, after });
+      },
+      syncState: () => state.client.sync(),
+      checkpoint,
+    });
   }
 
   async totals(): Promise<KeyTotals> {
-    const isApplied = await this.#deps.state.tryToApply(this.#deps.log.committedIndex);
+    const isApplied = await this.#deps.state.client.tryToApply(this.#deps.log.committedIndex);
     const { count, bytes } = await this.#large(() => true);
     const { keys, isExact } = await this.#keys();
     return { keys, isExact: isExact && isApplied, largeValues: count, largeBytes: bytes };
@@ -73,7 +85,7 @@ export class ShardSpace implements StoreSpace {
 
   /** Counts the first keys, and estimates the others. */
   async #keys(): Promise<Pick<StoreContents, 'keys' | 'isExact'>> {
-    const { store } = this.#deps;
+    const { store } = this.#deps.state;
     const { keys, last } = await store.countKeys({ lt: keysEnd }, countedKeysMax);
     if (keys < countedKeysMax || last === null) return { keys, isExact: true };
     return { keys: keys + (await estimateKeys(store, last, keysEnd)), isExact: false };
@@ -86,7 +98,7 @@ export class ShardSpace implements StoreSpace {
       for (const { blob, key, manifest } of entries) {
         after = blob;
         if (!isWanted(key)) continue;
-        const { length, data, parity } = decodeManifest(this.#deps.kernel, manifest);
+        const { length, data, parity } = decodeManifest(this.#deps.backend.kernel.kernel, manifest);
         count++;
         bytes += Math.round((length * (data + parity)) / data);
       }

@@ -9,7 +9,7 @@ import { limits } from '../../runtime/config/index.js';
 import type { TimerHandle } from '../../runtime/io/index.js';
 import type { AuditProgress } from '../contract/index.js';
 import { AuditLoop } from './audit-loop.js';
-import type { AuditedStep, AuditFinding, AuditPosition } from './backend/audit-step.js';
+import type { AuditFinding, AuditPosition } from './backend/audit-step.js';
 import type { Checkpoint } from './checkpoint.js';
 import { OrderAudit, type OrderAuditDeps } from './order-audit.js';
 
@@ -17,10 +17,11 @@ import { OrderAudit, type OrderAuditDeps } from './order-audit.js';
 const protectMsMax = 60_000;
 
 export interface StateAuditDeps extends OrderAuditDeps {
-  readonly checkpoint: Pick<Checkpoint, 'alone' | 'begin' | 'conditions' | 'protect'>;
+  readonly checkpoint: Checkpoint;
   /** True for a store that takes no snapshots. */
   readonly isReadOnly?: boolean;
-  readonly step: (position: AuditPosition | null) => Promise<AuditedStep>;
+  /** Of the log of a plain store, which is audited with its state. */
+  readonly segmentBytes?: number;
   /** From the check at the open; see CheckedState. */
   readonly opened: { readonly repairs?: number; readonly unreadBytes?: number };
 }
@@ -52,7 +53,7 @@ export class StateAudit {
   }
 
   get progress(): AuditProgress {
-    const byReads = this.#deps.tables()?.repairs ?? 0;
+    const byReads = this.#deps.state.store.tables?.repairs ?? 0;
     return { ...this.#progress, repairedTables: this.#repairs + byReads };
   }
 
@@ -79,10 +80,10 @@ export class StateAudit {
   }
 
   #protectLater(delayMs: number): void {
-    const { checkpoint, timers, isReadOnly } = this.#deps;
+    const { checkpoint, backend, isReadOnly } = this.#deps;
     const isNeeded = () => checkpoint.conditions.plan.action === 'protect';
     if (isReadOnly === true || this.#isClosed || this.#protectTimer !== null || !isNeeded()) return;
-    this.#protectTimer = timers.after(delayMs, () => {
+    this.#protectTimer = backend.timers.after(delayMs, () => {
       this.#protectTimer = null;
       if (isNeeded()) checkpoint.protect();
       this.#protectLater(Math.min(2 * delayMs, protectMsMax));
@@ -90,8 +91,11 @@ export class StateAudit {
   }
 
   async #step(): Promise<{ readonly bytes: number; readonly endsPass: boolean }> {
-    const { checkpoint, step } = this.#deps;
-    const done = await checkpoint.alone(() => step(this.#position));
+    const { backend, state, checkpoint, segmentBytes } = this.#deps;
+    const done = await checkpoint.alone(() => {
+      const step = { statePath: state.path, segmentBytes, position: this.#position };
+      return backend.compute('audit-step', { ...state.setting, ...step });
+    });
     const { position, bytes, leftBytes, totalBytes } = done;
     this.#position = position;
     this.#progress = {

@@ -61,7 +61,7 @@ export class StateRepair {
     });
   }
 
-  /** For SwitchedStore.repair. */
+  /** The repair that a SwitchedStore waits for. */
   async afterRepair(error: ThemisError): Promise<boolean> {
     if (this.#loss !== null) throw this.#loss;
     this.readFailed(error);

@@ -8,6 +8,7 @@ import { nameOf } from '../../protocols/transaction/index.js';
 import type { KeyRange } from '../../runtime/base/index.js';
 import { assert, MiB, ThemisError } from '../../runtime/base/index.js';
 import type { TimerHandle } from '../../runtime/io/index.js';
+import type { VersionedReader } from '../../storage/state/index.js';
 import { RingReader } from '../../storage/wal/index.js';
 import {
   type ChangeFeed,
@@ -23,7 +24,6 @@ import {
 } from '../watch/index.js';
 import type { Backend } from './backend/backend.js';
 import type { StateClient } from './backend/state-client.js';
-import type { StateReader } from './backend/state-reader.js';
 import { TailPages } from './tail-pages.js';
 
 /** Reads the commands from a position up to a committed version. */
@@ -35,7 +35,7 @@ export type ReadChanges = (
 
 export interface StoreChangesDeps {
   readonly log: Pick<ReplicatedLog, 'committedIndex' | 'memory'>;
-  readonly reader: Pick<StateReader, 'newestVersions'>;
+  readonly reader: Pick<VersionedReader, 'newestVersions'>;
   readonly state: Pick<StateClient, 'whenApplied'>;
   readonly backend: Pick<Backend, 'timers'>;
   readonly readChanges: ReadChanges;

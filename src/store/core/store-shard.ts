@@ -27,6 +27,7 @@ import {
   omittedValues,
   type PendingIndex,
   type StoreCursor,
+  type VersionedReader,
   versionFloorKey,
 } from '../../storage/state/index.js';
 import { WaitingCursor } from '../scans/index.js';
@@ -36,7 +37,6 @@ import type { Backend } from './backend/backend.js';
 import type { EngineMetrics } from './backend/metric-catalog.js';
 import type { StateClient } from './backend/state-client.js';
 import { noSpaceForState } from './backend/state-client.js';
-import type { StateReader } from './backend/state-reader.js';
 import type { Committer } from './committer.js';
 import type { ReadHorizon } from './read-horizon.js';
 
@@ -57,7 +57,7 @@ interface StoreShardDeps {
   readonly committer: Committer;
   readonly writer: ValueWriter;
   readonly pending: PendingIndex;
-  readonly reader: StateReader;
+  readonly reader: VersionedReader;
   readonly state: StateClient;
   readonly confirm: () => Promise<unknown>;
   readonly backend: Pick<Backend, 'timers' | 'clock'>;

@@ -96,21 +96,10 @@ function unchangingBlobs(blobs: BlobSource): BlobSource {
     get devices() {
       return blobs.devices;
     },
-    get reports() {
-      return blobs.reports;
-    },
-    get garbageFailure() {
-      return blobs.garbageFailure;
-    },
-    read: (reference) => blobs.read(reference),
-    readSync: (reference) => blobs.readSync(reference),
     readStream: (reference, range) => blobs.readStream(reference, range),
-    stat: (reference) => blobs.stat(reference),
     repair: refuse,
     addDevice: refuse,
     replaceDevice: refuse,
     removeDevice: refuse,
-    unreferenced: () => undefined,
-    close: () => blobs.close(),
   };
 }

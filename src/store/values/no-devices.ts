@@ -2,17 +2,12 @@
 import { ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { BlobSource } from '../contract/index.js';
-import type { BlobSink } from './value-writer.js';
 
-function refused(): ThemisError {
+function refuseValue(): never {
   const message =
     `Here values travel in the log, up to ${limits.valueBytesMax} bytes; use a store that has ` +
     'devices for larger ones.';
-  return new ThemisError('THEMIS_VALUE_TOO_LARGE', message);
-}
-
-async function refuse(): Promise<never> {
-  throw refused();
+  throw new ThemisError('THEMIS_VALUE_TOO_LARGE', message);
 }
 
 async function refuseWork(): Promise<never> {
@@ -22,26 +17,12 @@ async function refuseWork(): Promise<never> {
   throw new ThemisError('THEMIS_CONFIG_INVALID', message);
 }
 
-function refuseNow(): never {
-  throw refused();
-}
-
-export const noDevices: BlobSource & BlobSink = {
+export const noDevices: BlobSource = {
   inUse: false,
   devices: [],
-  reports: [],
-  garbageFailure: null,
-  read: refuse,
-  readSync: refuseNow,
-  readStream: refuseNow,
-  stat: refuse,
+  readStream: refuseValue,
   repair: refuseWork,
   addDevice: refuseWork,
   replaceDevice: refuseWork,
   removeDevice: refuseWork,
-  write: refuse,
-  openWriteStream: refuse,
-  settle: () => undefined,
-  unreferenced: () => undefined,
-  close: async () => undefined,
 };

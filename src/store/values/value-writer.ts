@@ -44,7 +44,8 @@ export interface ValueStream extends Pick<BlobWriteStream, 'write' | 'abort'> {
 export interface BlobSink {
   /** The value's bytes may change as soon as the call has returned, unless they are stable. */
   write(key: Uint8Array, value: Uint8Array, isStable: boolean): Promise<WrittenValue>;
-  openWriteStream(key: Uint8Array, signal?: AbortSignal): Promise<ValueStream>;
+  /** Absent in a replica: routers take the streams of a cluster. */
+  openWriteStream?(key: Uint8Array, signal?: AbortSignal): Promise<ValueStream>;
   settle(draft: BlobDraft, outcome: 'committed' | 'abandoned'): void;
   /** Lets a write name a value that another node may have staged; throws if it is gone. */
   keep?(manifest: Uint8Array): Promise<void>;
@@ -231,7 +232,7 @@ export class ValueWriter {
         head.push(Uint8Array.from(chunk));
         headBytes += chunk.length;
         if (headBytes <= inlineBytesMax) continue;
-        stream = await blobs.openWriteStream(key, signal);
+        stream = await must(blobs.openWriteStream?.(key, signal), 'this store takes streams');
         for (const early of head.splice(0)) await stream.write(early);
       }
       if (stream === null) {

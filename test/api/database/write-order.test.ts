@@ -5,7 +5,7 @@
 import fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Store } from '../../../src/store/core/store.js';
+import type { PlainStore } from '../../../src/store/core/plain-store.js';
 import { StreamSource } from '../../../src/store/writes/stream-source.js';
 import {
   bytesOf,
@@ -89,7 +89,7 @@ async function* chunksOf(value: Uint8Array, turns: number): AsyncGenerator<Uint8
 }
 
 /** Calls the store, and writes over the memory that it was given as soon as it returns. */
-function start(store: Store, model: Model, one: Call, number: number): Promise<void> {
+function start(store: PlainStore, model: Model, one: Call, number: number): Promise<void> {
   switch (one.kind) {
     case 'put': {
       const value = model.put(one.key, number, sizes[one.size]);

@@ -14,7 +14,7 @@ import {
 } from '../../../src/protocols/transaction/index.js';
 import { assert } from '../../../src/runtime/base/index.js';
 import { type RandomStream, seededRandom } from '../../../src/runtime/io/index.js';
-import type { Store } from '../../../src/store/core/store.js';
+import type { PlainStore } from '../../../src/store/core/plain-store.js';
 import {
   bytesOf,
   contentsOf,
@@ -124,7 +124,12 @@ export class SerialWorld {
     return next;
   }
 
-  async #client(store: Store, runner: Runner, called: Command[], commands: number): Promise<void> {
+  async #client(
+    store: PlainStore,
+    runner: Runner,
+    called: Command[],
+    commands: number,
+  ): Promise<void> {
     for (let i = 0; i < commands; i++) {
       const id = this.#nextId++;
       const to = Number.POSITIVE_INFINITY;
@@ -138,7 +143,7 @@ export class SerialWorld {
     }
   }
 
-  async #writePlainly(store: Store, command: Command): Promise<void> {
+  async #writePlainly(store: PlainStore, command: Command): Promise<void> {
     const writes = Array.from({ length: 1 + this.#random.below(2) }, () => this.#randomWrite());
     command.steps = writes;
     await store.write([...writes, markerOf(command)].map(operationOf));
@@ -198,7 +203,7 @@ export class SerialWorld {
   }
 
   /** Replays what the log has, and finds a place for every command that only read. */
-  async #check(store: Store, called: readonly Command[]): Promise<void> {
+  async #check(store: PlainStore, called: readonly Command[]): Promise<void> {
     const placed: { readonly index: number; readonly command: Command }[] = [];
     const readers = new Set<Command>();
     for (const command of [...this.#written, ...called]) {

@@ -4,14 +4,14 @@ import * as assert from 'uvu/assert';
 import { RecentWrites, type TransactionAttempt } from '../../../src/protocols/transaction/index.js';
 import { codeOf } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
-import type { Store } from '../../../src/store/core/store.js';
+import type { PlainStore } from '../../../src/store/core/plain-store.js';
 import { bytesOf, newMachine, openOn, textOf } from '../../crash/memory-machine.js';
 
 const key = bytesOf('k');
 
 /** Reads `k`, lets `meanwhile` happen, and writes `done`; resolves with the number of attempts. */
 async function transact(
-  store: Store,
+  store: PlainStore,
   meanwhile: (attempt: TransactionAttempt) => Promise<unknown>,
   budget = { timeoutMs: 1_000, attemptsMax: 50 },
 ): Promise<number> {

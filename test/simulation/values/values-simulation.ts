@@ -14,7 +14,7 @@ import {
 } from '../../../src/runtime/kernel/index.js';
 import { createMemoryBackend } from '../../../src/store/core/backend/backend-memory.js';
 import { openStoreOn } from '../../../src/store/core/open-store.js';
-import type { Store } from '../../../src/store/core/store.js';
+import type { PlainStore } from '../../../src/store/core/plain-store.js';
 import { MemoryFileSystem, MemoryStores } from '../../doubles/index.js';
 import { copyFolder, rot } from '../../storage/device/device-damage.js';
 import { Scheduler } from '../scheduler.js';
@@ -115,7 +115,7 @@ export class ValuesSimulation {
     await this.#close(store);
   }
 
-  async #open(): Promise<Store> {
+  async #open(): Promise<PlainStore> {
     coding ??= loadCodingKernel();
     this.#isAlive = true;
     this.#opens += 1;
@@ -137,12 +137,12 @@ export class ValuesSimulation {
     return openStoreOn(backend, { ...options, segmentBytes: 64 * KiB, ringBytes: 256 * KiB });
   }
 
-  async #close(store: Store): Promise<void> {
+  async #close(store: PlainStore): Promise<void> {
     await store.close();
     this.#isAlive = false;
   }
 
-  async #step(store: Store, random: RandomStream): Promise<void> {
+  async #step(store: PlainStore, random: RandomStream): Promise<void> {
     const key = `k${random.below(this.#swarm.keys)}`;
     this.#operations += 1;
     if (random.chance(0.2)) {
@@ -161,7 +161,7 @@ export class ValuesSimulation {
   }
 
   /** Reads a part of a value, or all of it. */
-  async #read(store: Store, key: string, random: RandomStream): Promise<void> {
+  async #read(store: PlainStore, key: string, random: RandomStream): Promise<void> {
     const expected = this.#values.get(key);
     if (expected === undefined) {
       check((await store.get(Buffer.from(key))) === undefined, `durability: ${key} was deleted`);
@@ -176,7 +176,7 @@ export class ValuesSimulation {
     check(isRight, `right bytes: [${start}, ${end}) of ${key}`);
   }
 
-  async #readAll(store: Store): Promise<void> {
+  async #readAll(store: PlainStore): Promise<void> {
     for (const [key, value] of this.#values) {
       for (let i = 0; i < 3; i++) await this.#read(store, key, this.#random);
       const whole = await store.get(Buffer.from(key));
@@ -185,7 +185,7 @@ export class ValuesSimulation {
   }
 
   /** Time passes until every value has all of its fragments. */
-  async #whole(store: Store): Promise<void> {
+  async #whole(store: PlainStore): Promise<void> {
     const untilMs = this.#scheduler.nowMs + lifeMs;
     await store.blobs.repair({ kind: 'scrub' }, () => undefined);
     while (store.health().verdict !== 'healthy') {

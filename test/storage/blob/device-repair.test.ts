@@ -7,7 +7,7 @@ import * as assert from 'uvu/assert';
 import { limits } from '../../../src/runtime/config/index.js';
 import type { RepairJob } from '../../../src/storage/blob/index.js';
 import type { RepairRequest } from '../../../src/store/contract/status.js';
-import type { Store } from '../../../src/store/core/store.js';
+import type { PlainStore } from '../../../src/store/core/plain-store.js';
 import {
   bytesOf,
   finished,
@@ -40,11 +40,11 @@ async function filled(machine: Machine, extra: object = {}): Promise<OpenedStore
   return opened;
 }
 
-async function assertReads(store: Store): Promise<void> {
+async function assertReads(store: PlainStore): Promise<void> {
   for (const key of keys) assert.is(textOf(await store.get(bytesOf(key))), contentOf(key), key);
 }
 
-async function assertWhole(store: Store): Promise<void> {
+async function assertWhole(store: PlainStore): Promise<void> {
   for (const key of keys) {
     const large = (await store.stat(bytesOf(key)))?.large;
     assert.is(large?.present, large?.fragments, key);

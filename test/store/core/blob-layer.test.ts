@@ -5,7 +5,7 @@ import { codeOf } from '../../../src/runtime/base/index.js';
 import { limits, type ValidatedOptions } from '../../../src/runtime/config/index.js';
 import type { BlobCompute } from '../../../src/storage/blob/index.js';
 import type { ReadArgument } from '../../../src/storage/blob/read-pieces.js';
-import type { Store } from '../../../src/store/core/store.js';
+import type { PlainStore } from '../../../src/store/core/plain-store.js';
 import { StreamSource } from '../../../src/store/writes/stream-source.js';
 import {
   bytesOf,
@@ -29,7 +29,7 @@ async function settle(): Promise<void> {
   for (let i = 0; i < 20; i++) await new Promise((resolve) => setImmediate(resolve));
 }
 
-function fragmentsOf(store: Store): number {
+function fragmentsOf(store: PlainStore): number {
   return store.blobs.devices.reduce((sum, { fragments }) => sum + fragments, 0);
 }
 

@@ -5,7 +5,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { ThemisError } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
-import { PendingIndex } from '../../../src/storage/state/index.js';
+import type { PendingIndex } from '../../../src/storage/state/index.js';
 import { Committer } from '../../../src/store/core/committer.js';
 import { ManualClock, memoryTimers } from '../../doubles/index.js';
 import { codeOfFailure, codeThrown } from '../../fixtures/failures.js';
@@ -26,11 +26,9 @@ function world(
   waitingBytesMax: number = limits.writersWaitingBytesMax,
 ): World {
   const log = new LogInMemory();
-  const pending = new PendingIndex(log.memory);
   const rejected: unknown[] = [];
   const committer = new Committer({
     log,
-    pending,
     timers: memoryTimers(new ManualClock()),
     commandBytesMax,
     waitingBytesMax,
@@ -44,7 +42,7 @@ function world(
       (error: ThemisError) => heard.push(`${name} ${error.code}`),
     );
   };
-  return { log, pending, committer, rejected, heard, put };
+  return { log, pending: committer.pending, committer, rejected, heard, put };
 }
 
 async function turn(): Promise<void> {

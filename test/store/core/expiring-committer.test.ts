@@ -3,7 +3,6 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { limits } from '../../../src/runtime/config/index.js';
 import { loadKernel } from '../../../src/runtime/kernel/index.js';
-import { PendingIndex } from '../../../src/storage/state/index.js';
 import { expiryKey } from '../../../src/storage/state/records/state-key.js';
 import { createExpiringCommitter } from '../../../src/store/core/expiring-committer.js';
 import { ManualClock, MemoryStores, memoryTimers } from '../../doubles/index.js';
@@ -15,10 +14,8 @@ test('a value whose write takes longer than it lives is deleted, too', async () 
   const store = await new MemoryStores().open('/state');
   const { committer, expiries } = createExpiringCommitter({
     backend: { expiryClock: clock, timers: memoryTimers(clock), kernel: loadKernel() },
-    state: { whenApplied: async () => undefined, isStalled: false },
-    store,
+    state: { store, client: { whenApplied: async () => undefined, isStalled: false } },
     log,
-    pending: new PendingIndex(log.memory),
     commandBytesMax: limits.commandBytesMax,
     rejected: () => undefined,
   });

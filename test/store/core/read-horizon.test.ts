@@ -10,8 +10,8 @@ import { seededRandom } from '../../../src/runtime/io/index.js';
 import { loadKernel } from '../../../src/runtime/kernel/index.js';
 import { createMemoryBackend } from '../../../src/store/core/backend/backend-memory.js';
 import { openStoreOn } from '../../../src/store/core/open-store.js';
+import type { PlainStore } from '../../../src/store/core/plain-store.js';
 import { ReadHorizon } from '../../../src/store/core/read-horizon.js';
-import type { Store } from '../../../src/store/core/store.js';
 import { location, newMachine, segmentBytes } from '../../crash/memory-machine.js';
 import { ManualClock, memoryTimers } from '../../doubles/index.js';
 
@@ -41,7 +41,7 @@ async function openStalling() {
 }
 
 /** Every read of the newest value that can wait. */
-async function isNewEverywhere(store: Store): Promise<boolean[]> {
+async function isNewEverywhere(store: PlainStore): Promise<boolean[]> {
   const cursor = store.iterate({ gte: key });
   const values = await Promise.all([
     store.get(key),
@@ -56,7 +56,7 @@ async function isNewEverywhere(store: Store): Promise<boolean[]> {
 }
 
 /** Calls that order the write of `key` before the expiry of `brief`. */
-const beforeExpiry: Record<string, (store: Store) => Promise<unknown>> = {
+const beforeExpiry: Record<string, (store: PlainStore) => Promise<unknown>> = {
   'a transaction that wrote it': (store) => {
     const { run } = readingWork((attempt) => attempt.get(brief));
     return store.transactions.run({ run, commit: (tx) => tx.commit([put]) }, defaultBudget);

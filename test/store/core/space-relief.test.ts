@@ -9,7 +9,7 @@ import { type FileSystem, nodeFileSystem } from '../../../src/runtime/io/index.j
 import { loadKernel } from '../../../src/runtime/kernel/index.js';
 import { openLevelStore } from '../../../src/storage/state/index.js';
 import { nextCompactionStep, removeUnusedTables } from '../../../src/storage/tables/index.js';
-import { freeSpace } from '../../../src/store/core/index.js';
+import { freeSpace } from '../../../src/store/core/space-relief.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 import { until } from '../../promises/trial.js';
 

@@ -4,11 +4,8 @@ import * as assert from 'uvu/assert';
 import { codeOf, messageOf } from '../../../src/runtime/base/index.js';
 import { noDevices } from '../../../src/store/values/index.js';
 
-test('writes of large values and work on devices are refused by name', async () => {
-  const key = Uint8Array.of(1);
+test('work on devices is refused by name', async () => {
   const refused: readonly [() => Promise<unknown>, string, RegExp][] = [
-    [() => noDevices.write(key, key, false), 'THEMIS_VALUE_TOO_LARGE', /16777216 bytes/],
-    [() => noDevices.openWriteStream(key), 'THEMIS_VALUE_TOO_LARGE', /16777216 bytes/],
     [() => noDevices.addDevice('/x', false), 'THEMIS_CONFIG_INVALID', /look after their devices/],
     [
       () => noDevices.repair({ kind: 'survey' }, () => undefined),
@@ -22,7 +19,6 @@ test('writes of large values and work on devices are refused by name', async () 
     assert.match(messageOf(error), message);
   }
   assert.is(noDevices.inUse, false);
-  await noDevices.close();
 });
 
 test.run();

@@ -20,9 +20,9 @@ export class ReadBarriers {
   readonly #store: Store;
   readonly #timers: Timers;
 
-  constructor(log: ShardLog, committer: Committer, store: Store, timers: Timers) {
+  constructor(log: ShardLog, store: Store, timers: Timers) {
     this.#log = log;
-    this.#committer = committer;
+    this.#committer = store.committer;
     this.#store = store;
     this.#timers = timers;
   }

@@ -3,14 +3,14 @@
  * applies the shard's ring; the main loop reads through a handle of its own.
  */
 
-import { type KeyValueStore, LiveSnapshots, StateControl } from '../../../storage/state/index.js';
+import { LiveSnapshots, StateControl } from '../../../storage/state/index.js';
 import { hasLinkedAside } from '../../../storage/tables/index.js';
 import {
   type Backend,
   type ComputeTarget,
+  type OpenState,
   type PreparedState,
   type SnapshotSurvey,
-  type StateClient,
   StateOpener,
   stateDirectory,
 } from '../../../store/core/index.js';
@@ -52,10 +52,7 @@ export function lacksTable(
 }
 
 /** An open state whose loop is running. */
-export interface ReplicaState {
-  readonly client: StateClient;
-  readonly store: KeyValueStore;
-  readonly liveSnapshots: LiveSnapshots;
+export interface ReplicaState extends OpenState {
   readonly ring: Uint8Array;
   /** The applied index at the open. */
   readonly openedIndex: number;
@@ -86,5 +83,6 @@ export async function openReplicaState(
     await client.close();
     await store.close();
   };
-  return { client, store, liveSnapshots, ring, openedIndex: meta.appliedIndex, close };
+  const openedIndex = meta.appliedIndex;
+  return { setting, path: statePath, client, store, liveSnapshots, ring, openedIndex, close };
 }

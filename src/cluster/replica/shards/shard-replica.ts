@@ -29,16 +29,13 @@ import {
   operationKind,
   operationKinds,
   operationValue,
-  PendingIndex,
+  type PendingIndex,
   pagesOf,
   ReadCache,
   type StoreCursor,
-  VersionedReader,
 } from '../../../storage/state/index.js';
 import { isStateBroken } from '../../../storage/tables/index.js';
-import { spaceLevels } from '../../../storage/wal/index.js';
 import {
-  ArchiveBinding,
   notLeader,
   type SessionWrite,
   type WriteSessionPosition,
@@ -48,22 +45,13 @@ import {
   type Backend,
   BlobCatalog,
   type Checkpoint,
-  type Committer,
   type ComputeTarget,
-  createExpiringCommitter,
   type EngineMetrics,
-  type ExpirySweeper,
-  freeSpace,
-  type Observation,
   type OperationKind,
-  ShardSpace,
   StateAudit,
-  StateReader,
   Store,
-  stateDirectory,
+  type StoreReplica,
 } from '../../../store/core/index.js';
-import { SnapshotPins } from '../../../store/scans/index.js';
-import { ValueWriter } from '../../../store/values/index.js';
 import type { WriteOperation } from '../../../store/writes/index.js';
 import type { ClusterValues } from '../values/cluster-values.js';
 import { ShardValues } from '../values/shard-values.js';
@@ -115,7 +103,7 @@ export interface ShardReplicaDeps extends HostedDeps {
  * Invariants: it serves only under the ballot at which it has restored its transactions and its
  * slots; its cache, expiry sweeper and repair run only while it serves.
  */
-export class ShardReplica {
+export class ShardReplica implements StoreReplica {
   readonly log: ShardLog;
   readonly store: Store;
   readonly checkpoint: Checkpoint;
@@ -123,16 +111,13 @@ export class ShardReplica {
   readonly territory: ShardTerritory;
   readonly barriers: ReadBarriers;
   readonly #deps: ShardReplicaDeps;
-  readonly #pending: PendingIndex;
   /** Used only while this replica serves: entries of other leaders bypass the pending index. */
   readonly #cache: ReadCache;
   readonly #memory: GroupMemory;
-  readonly #committer: Committer;
-  readonly #reader: VersionedReader;
   readonly #sessions: WriteSessions;
   readonly #values: ShardValues;
-  /** Runs while this replica serves. */
-  readonly #expiries: ExpirySweeper;
+  /** The bytes of log that `#memory` has been told of. */
+  #reportedBytes = 0;
   #confirming: Promise<number> | null = null;
   #hasStateFailed = false;
   /** Present once the state has stopped for lack of disk space; it can still be read. */
@@ -140,10 +125,9 @@ export class ShardReplica {
   #isClosed = false;
 
   constructor(deps: ShardReplicaDeps) {
-    const { state, metrics, commandBytesMax, backend } = deps;
+    const { backend, metrics, state, opened } = deps;
     this.#deps = deps;
     this.log = this.#createLog();
-    this.#pending = new PendingIndex(state.ring);
     const meter = usingMemory(metrics.cachedReads, () => this.#memory);
     this.#cache = new ReadCache(backend.cacheBytes, meter);
     this.#cache.pause();
@@ -152,142 +136,53 @@ export class ShardReplica {
       groupBuffers(deps, { ring: this.log.ring, cache: this.#cache }),
     );
     this.#sessions = new WriteSessions(deps.sessions);
-    const { committer, expiries } = createExpiringCommitter({
-      backend,
-      log: this.log,
-      state: state.client,
-      store: state.store,
-      pending: this.#pending,
-      owns: (key) => this.territory.owns(key),
-      commandBytesMax,
-      rejected: (error) => {
-        metrics.countFailure(error);
-        this.#sessions.refused();
-      },
-      sessionRefused: (session) => this.#sessions.refused(session),
-    });
-    this.#committer = committer;
-    this.#expiries = expiries;
     this.#values = this.#createValues();
     this.checkpoint = deps.checkpoint(this);
-    this.audit = this.#createAudit();
-    this.#reader = this.#createReader();
-    this.territory = new ShardTerritory({
+    this.audit = new StateAudit({
       backend,
-      group: deps.group,
-      slots: deps.slots,
-      log: this.log,
       state,
-      reader: this.#reader,
-      committer,
-      store: () => this.store,
-      confirm: () => this.confirm(),
+      opened,
+      pace: deps.auditPace,
+      checkpoint: this.checkpoint,
+      stateDamaged: (error) => this.stateFailed(error),
     });
     this.store = this.#createStore();
-    this.barriers = new ReadBarriers(this.log, committer, this.store, backend.timers);
-    this.#listenToState();
+    const { log, store } = this;
+    this.territory = new ShardTerritory({ ...deps, log, store, confirm: () => this.confirm() });
+    this.barriers = new ReadBarriers(log, store, backend.timers);
   }
 
-  /** The same `Store` as a plain one, over the log of the group. */
   #createStore(): Store {
-    const { backend, group, setting, node, state, metrics, values, readJournalChanges } =
-      this.#deps;
-    const { log, checkpoint } = this;
-    const [pending, committer] = [this.#pending, this.#committer];
-    const { client, liveSnapshots, store } = state;
-    const reader = new StateReader({
-      reader: this.#reader,
-      pending,
-      backlog: null,
-      findSync: () => ({ kind: 'absent' }),
-      find: async () => ({ kind: 'absent' }),
-      failed: metrics.countFailure,
-      shown: (cursor, version) => this.territory.shown(cursor, version),
-    });
-    const writer = new ValueWriter({
-      committer,
-      blobs: this.#values,
-      timers: backend.timers,
-      inlineBytesMax: values.inlineBytesMax,
-      rejected: metrics.countFailure,
-    });
+    const { backend, group, node, state, metrics, values, commandBytesMax } = this.#deps;
     const changes = new GroupChanges({
       replica: () => (node.isRunning ? node.replica(group) : undefined),
-      readJournalChanges,
+      readJournalChanges: this.#deps.readJournalChanges,
     });
     return new Store({
       backend,
-      storeId: Buffer.from(setting.identity.clusterId).toString('hex'),
-      confirm: () => this.confirm(),
-      readChanges: ({ after }, range, upTo) => changes.read(after, range, upTo),
-      log,
-      pending,
-      reader,
-      state: client,
-      liveSnapshots,
-      pins: new SnapshotPins({ ...backend, secondsMax: 0 }),
-      committer,
-      writer,
-      checkpoint,
-      audit: this.audit,
-      expiries: this.#expiries,
-      space: new ShardSpace({
-        store,
-        kernel: backend.kernel.kernel,
-        state: client,
-        log,
-        liveSnapshots,
-        checkpoint,
-      }),
-      observation: { ...unobserved, archive: new ArchiveBinding(backend.events) },
-      measured: null,
       metrics,
-      blobs: this.#values,
-      dropHistory: async () => undefined,
-      endLog: async () => undefined,
-      shutDown: () => state.close(),
-    });
-  }
-
-  #createAudit(): StateAudit {
-    const { backend, setting, state, auditPace: pace, opened } = this.#deps;
-    const statePath = stateDirectory(setting.directory);
-    return new StateAudit({
-      timers: backend.timers,
-      pace,
+      log: this.log,
+      state,
       checkpoint: this.checkpoint,
-      step: (position) => backend.compute('audit-step', { ...setting, statePath, position }),
-      opened,
-      events: backend.events,
-      tables: () => state.store.tables,
-      stateDamaged: (error) => this.stateFailed(error),
+      cache: this.#cache,
+      blobs: this.#values,
+      commandBytesMax,
+      inlineBytesMax: values.inlineBytesMax,
+      readChanges: ({ after }, range, upTo) => changes.read(after, range, upTo),
+      readFailed: (error) => this.#readFailed(error),
+      replica: this,
     });
   }
 
-  /**
-   * Wraps the store's listener. A plain store ends when its state fails; a replica is restored
-   * while the others serve.
-   */
-  #listenToState(): void {
-    const { state, metrics } = this.#deps;
-    const { listener } = state.client;
-    let reportedBytes = 0;
-    state.client.listener = {
-      ...listener,
-      applied: (index, position) => {
-        metrics.appliedBatches.inc();
-        listener.applied(index, position);
-        const { takenBytes } = this.log;
-        this.#memory.applied(takenBytes - reportedBytes);
-        reportedBytes = takenBytes;
-      },
-      failed: (error) => this.stateFailed(error),
-      unreferenced: (blobs) => {
-        this.#values.upkeep.repair?.unreferenced(blobs);
-        // After a slot move another shard may refer to them; nodes then ask all shards first.
-        if (this.territory.isWhole) listener.unreferenced(blobs);
-      },
-    };
+  writesRefused(session?: number): void {
+    this.#sessions.refused(session);
+  }
+
+  applied(): void {
+    const { takenBytes } = this.log;
+    this.#deps.metrics.appliedBatches.inc();
+    this.#memory.applied(takenBytes - this.#reportedBytes);
+    this.#reportedBytes = takenBytes;
   }
 
   get group(): number {
@@ -299,7 +194,7 @@ export class ShardReplica {
   }
 
   get pendingOperations(): number {
-    return this.#pending.size;
+    return this.store.committer.pending.size;
   }
 
   get cacheBytes(): number {
@@ -316,7 +211,7 @@ export class ShardReplica {
   }
 
   get openWriters(): number {
-    return this.#committer.openWriters;
+    return this.store.committer.openWriters;
   }
 
   /** Whether it leads, and has applied the entries of earlier leaders. */
@@ -356,7 +251,7 @@ export class ShardReplica {
 
   /** See ShardService. */
   async attachSession(client: number | null): Promise<WriteSessionPosition> {
-    const decided = () => this.#committer.whenCommitted(this.log.proposedIndex);
+    const decided = () => this.store.committer.whenCommitted(this.log.proposedIndex);
     if (client !== null) return { client, newest: await this.#sessions.attach(client, decided) };
     const opened = await this.#openSession();
     return { client: opened, newest: await this.#sessions.attach(opened, decided) };
@@ -388,11 +283,11 @@ export class ShardReplica {
     const { operations } = write;
     if (!isUpkeepKey(operations[0]?.key)) this.#deps.metrics.operations[kindOf(operations)].inc();
     if (!operations.some(({ type }) => type === 'blob')) {
-      return this.#committer.write(operations, write);
+      return this.store.committer.write(operations, write);
     }
     this.#values.checkKept(operations);
     const values = operations.flatMap((one) => (one.type === 'blob' ? [blobOf(one.value)] : []));
-    const written = this.#committer.write(operations, write);
+    const written = this.store.committer.write(operations, write);
     return written.then(() => this.#values.named(values));
   }
 
@@ -409,42 +304,27 @@ export class ShardReplica {
   leadershipLost(): void {
     if (this.#isClosed) return;
     this.log.resumeAll();
-    this.#expiries.stop();
+    this.store.expiries.stop();
     this.#values.upkeep.stop();
     this.#cache.pause();
     this.#sessions.refused();
     const firstUnproposed = this.log.leadershipLost();
-    this.#pending.dropAbove(this.log.committedIndex);
-    this.#committer.leadershipLost(firstUnproposed);
+    this.store.committer.pending.dropAbove(this.log.committedIndex);
+    this.store.committer.leadershipLost(firstUnproposed);
     this.store.feed.wakeAll();
     // Last, because it drops locks and claims: no waiting write may be proposed then.
     this.store.transactionShard.participant.stop();
     this.store.transactionShard.recorded.stop();
   }
 
-  /** On a full disk: frees the space of deleted entries. `statePaths`: all states of the node. */
-  freeSpace(statePaths: readonly string[]): Promise<boolean> {
-    const { backend, setting, state } = this.#deps;
-    const { client, store } = state;
-    const query = { ...setting, statePath: stateDirectory(setting.directory), statePaths };
-    return freeSpace({
-      applied: () => client.whenApplied(this.log.committedIndex),
-      state: store,
-      stepAfter: (after) => backend.compute('plan-compaction', { ...query, after }),
-      syncState: () => client.sync(),
-      checkpoint: this.checkpoint,
-    });
-  }
-
-  /** Resolves when all local proposals have settled. */
-  answered(): Promise<void> {
-    return this.#committer.answered();
-  }
-
   /** The host closes and restores the state, while the other replicas serve. */
   stateFailed(error: ThemisError): void {
     if (error.code === 'THEMIS_DISK_FULL' && this.#deps.state.client.isStalled) {
-      this.#unapplied ??= new UnappliedEntries(this.log, this.#pending, this.appliedIndex);
+      this.#unapplied ??= new UnappliedEntries(
+        this.log,
+        this.store.committer.pending,
+        this.appliedIndex,
+      );
     } else this.#hasStateFailed = true;
     if (error.code === 'THEMIS_DISK_FULL') this.node.room?.disk.stateFull();
     this.#deps.stateFailed(this, error);
@@ -454,7 +334,10 @@ export class ShardReplica {
     this.leadershipLost();
     this.#isClosed = true;
     this.#memory.leave();
-    await this.store.close();
+    this.audit.close();
+    await this.store.stop();
+    await this.store.committer.answered();
+    await this.#deps.state.close();
   }
 
   /** The index of a session's first entry is its id. */
@@ -469,7 +352,7 @@ export class ShardReplica {
     this.log.checkDeletes();
     const draft = { payload: new Uint8Array(0), client: 0, clientSequence: 0 };
     const index = node.propose(group, [{ ...draft, kind: entryKinds.sessionStart }]);
-    await this.#committer.whenCommitted(index);
+    await this.store.committer.whenCommitted(index);
     return index;
   }
 
@@ -477,13 +360,13 @@ export class ShardReplica {
     try {
       await this.#values.prepare(this.#unapplied?.highestBlob);
     } catch (error) {
+      this.#deps.metrics.countFailure(error);
       this.#readFailed(error);
       throw error;
     }
   }
 
   #readFailed(error: unknown): void {
-    this.#deps.metrics.countFailure(error);
     if (isStateBroken(error)) this.stateFailed(error);
   }
 
@@ -498,7 +381,7 @@ export class ShardReplica {
     // This state cannot serve; the host hands leadership to another replica.
     if (!isApplied && (!this.isStalled || this.log.isBusy)) return;
     const { participant } = this.store.transactionShard;
-    const records = this.#reader[isApplied ? 'iterate' : 'iteratePending'](
+    const records = this.store.reader[isApplied ? 'iterate' : 'iteratePending'](
       recordKeys,
       committedIndex,
     );
@@ -513,7 +396,7 @@ export class ShardReplica {
     this.log.serve(ballot);
     this.store.transactionShard.beginTerm();
     this.#cache.resume();
-    if (this.#deps.isReadOnly !== true) this.#expiries.start();
+    if (this.#deps.isReadOnly !== true) this.store.expiries.start();
     this.#values.upkeep.start();
     participant.start(peerOf);
     serves();
@@ -553,22 +436,7 @@ export class ShardReplica {
       timers: backend.timers,
       events: backend.events,
       metrics: metrics.repair,
-    });
-  }
-
-  #createReader(): VersionedReader {
-    const { backend, state } = this.#deps;
-    return new VersionedReader({
-      store: state.store,
-      kernel: backend.kernel.kernel,
-      pending: this.#pending,
-      memory: state.ring,
-      liveSnapshots: state.liveSnapshots,
-      cache: this.#cache,
-      failed: (error) => this.#readFailed(error),
-      wallMs: () => backend.expiryClock.wallMs(),
-      endOfTurn: (task) => backend.endOfTurn(task),
-      clock: backend.clock,
+      isWhole: () => this.territory.isWhole,
     });
   }
 }
@@ -577,14 +445,6 @@ function kindOf([first, second]: readonly WriteOperation[]): OperationKind {
   if (first === undefined || second !== undefined) return 'batch';
   return first.type === 'del' ? 'delete' : 'put';
 }
-
-/** A replica has no status of its own; its node reports for it. */
-const unobserved: Pick<Observation, 'status' | 'spaceLevel'> = {
-  spaceLevel: spaceLevels.ok,
-  status: () => {
-    throw new ThemisError('THEMIS_ASSERTION', 'A replica has no status of its own.');
-  },
-};
 
 /**
  * Records per tick. All at once could block a leader until it loses its followers; small pages cost

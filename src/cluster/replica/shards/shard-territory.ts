@@ -14,10 +14,9 @@ import {
   staysWithShard,
   territoryKey,
   transactionKeysStart,
-  type VersionedReader,
 } from '../../../storage/state/index.js';
 import { notLeader, type SlotPage } from '../../../store/contract/index.js';
-import type { Backend, Committer, Store } from '../../../store/core/index.js';
+import type { Backend, Store } from '../../../store/core/index.js';
 import { inFittingBatches } from '../../../store/writes/index.js';
 import type { ReplicaState } from './replica-state.js';
 import type { ShardLog } from './shard-log.js';
@@ -30,9 +29,7 @@ export interface ShardTerritoryDeps {
   readonly slots: () => SlotMap | null;
   readonly log: ShardLog;
   readonly state: Pick<ReplicaState, 'client' | 'liveSnapshots'>;
-  readonly reader: VersionedReader;
-  readonly committer: Committer;
-  readonly store: () => Store;
+  readonly store: Store;
   /** Resolves when this replica has confirmed its leadership. */
   readonly confirm: () => Promise<unknown>;
 }
@@ -100,7 +97,8 @@ export class ShardTerritory {
    * lock. Idempotent.
    */
   async end(generation: number, slots: readonly number[]): Promise<number> {
-    const { committer, log, confirm } = this.#deps;
+    const { log, confirm } = this.#deps;
+    const { committer } = this.#deps.store;
     const former = this.#current;
     const { ballot } = log;
     if (former.generation < generation) await this.#begin(former, generation, slots);
@@ -119,14 +117,14 @@ export class ShardTerritory {
    * values move too, so that their next owner deletes them and watches learn of it.
    */
   async entries(slots: ReadonlySet<number>, after: Uint8Array | null): Promise<SlotPage> {
-    const { reader, log, state, confirm } = this.#deps;
+    const { store, log, state, confirm } = this.#deps;
     const { client, liveSnapshots } = state;
     const version = log.committedIndex;
     const range = { ...(after === null ? {} : { gt: after }), lt: transactionKeysStart };
     liveSnapshots.acquire(version);
     try {
       await client.whenApplied(version);
-      const cursor = reader.iterate(range, version, () => false);
+      const cursor = store.reader.iterate(range, version, () => false);
       const read = await cursor.nextv(pageKeysMax).finally(() => cursor.close());
       await confirm();
       return this.#pageOf(read, slots);
@@ -144,7 +142,7 @@ export class ShardTerritory {
     await inFittingBatches(deletions, (batch) => {
       // The record comes first, so that watches see that the new owner still has these keys.
       const record = { type: 'put', key: territoryKey, value: this.#current.encode() } as const;
-      return this.#deps.committer.write([record, ...batch]);
+      return this.#deps.store.committer.write([record, ...batch]);
     });
     return upTo;
   }
@@ -161,10 +159,10 @@ export class ShardTerritory {
   }
 
   async #read(): Promise<Territory> {
-    const { reader, log } = this.#deps;
-    const record = await reader.get(territoryKey, log.committedIndex);
+    const { store, log } = this.#deps;
+    const record = await store.reader.get(territoryKey, log.committedIndex);
     if (!(record instanceof Buffer)) return Territory.whole;
-    const [version = 0] = await reader.newestVersions([territoryKey]);
+    const [version = 0] = await store.reader.newestVersions([territoryKey]);
     return Territory.decode(record, version);
   }
 
@@ -183,14 +181,14 @@ export class ShardTerritory {
   }
 
   async #begin(former: Territory, generation: number, slots: readonly number[]): Promise<void> {
-    const { committer, log, store } = this.#deps;
+    const { log, store } = this.#deps;
     const { ballot } = log;
     // Set at once: later calls could be proposed after the record.
     this.#current = former.without(slots, generation, Number.MAX_SAFE_INTEGER);
     // Running transactions get a conflict, unless they hold locks.
-    store().transactionShard = store().transactionShard.next();
+    store.transactionShard = store.transactionShard.next();
     try {
-      await committer.writeAt((index) => {
+      await store.committer.writeAt((index) => {
         this.#current = former.without(slots, generation, index);
         return [{ type: 'put', key: territoryKey, value: this.#current.encode() }];
       });
@@ -209,8 +207,8 @@ export class ShardTerritory {
 
   /** No transaction that began in an earlier generation has a lock here. */
   get #isQuiet(): boolean {
-    const { committer, store } = this.#deps;
-    return committer.locks.isEmpty && store().transactionShard.participant.open === 0;
+    const { committer, transactionShard } = this.#deps.store;
+    return committer.locks.isEmpty && transactionShard.participant.open === 0;
   }
 
   #slotOf(key: Uint8Array): number {

@@ -11,32 +11,25 @@ import {
   stripeCount,
 } from '../../../storage/blob/index.js';
 import { type BlobReference, blobOf } from '../../../storage/state/index.js';
-import { type BlobSource, lostBeforeWrite, type ValueStat } from '../../../store/contract/index.js';
-import {
-  type BlobSink,
-  noDevices,
-  orInline,
-  type WrittenValue,
-} from '../../../store/values/index.js';
+import { lostBeforeWrite, type ValueStat } from '../../../store/contract/index.js';
+import type { StoreBlobs } from '../../../store/core/index.js';
+import { orInline, type WrittenValue } from '../../../store/values/index.js';
 import type { WriteOperation } from '../../../store/writes/index.js';
 import { ValueRepair, type ValueRepairDeps } from './value-repair.js';
 
-export class ShardValues implements BlobSource, BlobSink {
-  readonly #deps: ValueRepairDeps;
+interface ShardValuesDeps extends ValueRepairDeps {
+  /** See ShardTerritory. */
+  readonly isWhole: () => boolean;
+}
+
+export class ShardValues implements StoreBlobs {
+  readonly #deps: ShardValuesDeps;
   #inUse = false;
-  readonly devices = noDevices.devices;
-  readonly reports = noDevices.reports;
-  readonly garbageFailure = null;
-  readonly repair = noDevices.repair;
-  readonly addDevice = noDevices.addDevice;
-  readonly replaceDevice = noDevices.replaceDevice;
-  readonly removeDevice = noDevices.removeDevice;
-  readonly openWriteStream = noDevices.openWriteStream;
 
   /** Runs while this replica serves. */
   readonly upkeep: ValueRepair;
 
-  constructor(deps: ValueRepairDeps) {
+  constructor(deps: ShardValuesDeps) {
     this.#deps = deps;
     this.upkeep = new ValueRepair(deps);
   }
@@ -137,7 +130,9 @@ export class ShardValues implements BlobSource, BlobSink {
   }
 
   unreferenced(blobs: readonly BlobReference[]): void {
-    if (this.#deps.fence().ballot === 0) return;
+    this.upkeep.repair?.unreferenced(blobs);
+    // After a slot move another shard may refer to them; nodes then ask all shards first.
+    if (!this.#deps.isWhole() || this.#deps.fence().ballot === 0) return;
     this.#remove(blobs).catch((error: unknown) => {
       // The node is stopping; the upkeep of each node deletes the rest.
       if (!isThemisError(error, 'THEMIS_CLOSED')) throw error;
@@ -154,11 +149,6 @@ export class ShardValues implements BlobSource, BlobSink {
 
   #hasSnapshotsElsewhere(): Promise<boolean> {
     return this.#deps.values.hasSnapshots(this.#deps.fence().group);
-  }
-
-  /** The node closes the shared ClusterValues. */
-  async close(): Promise<void> {
-    return undefined;
   }
 }
 

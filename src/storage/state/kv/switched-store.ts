@@ -50,17 +50,20 @@ function closing(at: CountedStore, inner: { close(): Promise<void> }): () => Pro
 /** Maximum store exchanges that one read waits for; each rebuilds the damage found so far. */
 const repairsMax = 16;
 
+/**
+ * Called when a read meets damage or an error of the device. Resolves when the store was
+ * exchanged, or cannot be; with true if its files are sound again. If it rejects, the read fails
+ * with that error.
+ */
+type Repair = (damage: ThemisError) => Promise<boolean>;
+
 export class SwitchedStore implements KeyValueStore {
-  /**
-   * Called when a read meets damage or an error of the device. Resolves when the store was
-   * exchanged, or cannot be; with true if its files are sound again. If it rejects, the read fails
-   * with that error.
-   */
-  repair: (damage: ThemisError) => Promise<boolean> = async () => false;
+  readonly #repair: Repair;
   #current: CountedStore;
   readonly #closing = new Set<CountedStore>();
 
-  constructor(store: KeyValueStore) {
+  constructor(store: KeyValueStore, repair: Repair = async () => false) {
+    this.#repair = repair;
     this.#current = counted(store);
   }
 
@@ -166,7 +169,7 @@ export class SwitchedStore implements KeyValueStore {
   /** Waits for the repair, if the error is damage of the current store. True to repeat the read. */
   async #isRepaired(at: CountedStore, error: unknown): Promise<boolean> {
     if (!isStateBroken(error)) return false;
-    const isSound = at === this.#current && (await this.repair(error));
+    const isSound = at === this.#current && (await this.#repair(error));
     return isSound || at !== this.#current;
   }
 

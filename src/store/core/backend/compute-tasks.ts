@@ -31,6 +31,7 @@ import {
 import { adoptSnapshot, type Identity } from '../../../storage/wal/index.js';
 import { type PackedPage, packPage } from '../../watch/index.js';
 import { type AuditedStep, type AuditStep, auditStep } from './audit-step.js';
+import { findInLog, type LogQuery } from './backlog-reader.js';
 import {
   readCorruptionMarker,
   removeCorruptionMarker,
@@ -55,7 +56,6 @@ import {
 } from './snapshot-tasks.js';
 import { adoptMovedState, copyState, type StateCopy } from './state-copy.js';
 import { type PreparedState, prepareState, type StatePrepare } from './state-prepare.js';
-import { findInLog, type LogQuery } from './state-reader.js';
 import { type RebuiltState, rebuildState, type StateRebuild } from './state-rebuild.js';
 import { stateDirectory } from './state-service.js';
 import { asideSnapshotPaths } from './state-sources.js';

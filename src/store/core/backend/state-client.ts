@@ -13,6 +13,8 @@ import { unitBytes, unitsBetween } from '../../../storage/wal/index.js';
 export interface StateListener {
   /** Everything up to `index` is applied and readable; the ring may be freed up to `position`. */
   applied(index: number, position: number): void;
+  /** `isStalled` has become true. */
+  stalled(): void;
   /** No readable value refers to these blobs any more, and none will. */
   unreferenced(blobs: readonly BlobReference[]): void;
   /** The state has stopped applying; reads of applied records may still work. */
@@ -86,10 +88,9 @@ export class StateClient {
   #isClosed = false;
   /** The newest commit that arrived during `hold`. */
   #next: { readonly position: number; readonly index: number } | null = null;
-  /** Called when `isStalled` has become true. */
-  onStalled: () => void = () => undefined;
   listener: StateListener = {
     applied: () => undefined,
+    stalled: () => undefined,
     unreferenced: () => undefined,
     failed: () => undefined,
   };
@@ -328,7 +329,7 @@ export class StateClient {
     this.#rejectOnStall.clear();
     this.#wakeRestartWaiters();
     if (this.#isClosing) this.#rejectAll(noSpaceForState());
-    if (!wasStalled) this.onStalled();
+    if (!wasStalled) this.listener.stalled();
   }
 
   /** Restarts the loop if LevelDB refused writes; any other error fails the state. */

@@ -6,13 +6,13 @@ import { ThemisError } from '../../../runtime/base/index.js';
 import { alignedBytes, unchangedFiles } from '../../../runtime/io/index.js';
 import { Applier, LiveSnapshots, LogReplay } from '../../../storage/state/index.js';
 import { type Identity, LogReader } from '../../../storage/wal/index.js';
+import type { LogLocation } from './backlog-reader.js';
 import { removeCorruptionMarker } from './corruption-marker.js';
 import { firstIndexIn, sequencesOf } from './log-changes.js';
 import { commandStream, stagingBytes } from './log-service.js';
 import { checkStop, findSnapshots, type StoredSnapshot } from './snapshot-tasks.js';
 import { copyingPath } from './state-copy.js';
 import { prepareState } from './state-prepare.js';
-import type { LogLocation } from './state-reader.js';
 import type { StateDeps } from './state-service.js';
 
 /** Plain data, sent between threads. */

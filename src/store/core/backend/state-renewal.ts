@@ -17,8 +17,8 @@ import {
 } from '../../../storage/state/index.js';
 import type { StateRebuildReport } from '../../contract/index.js';
 import type { Backend, RenewedState } from './backend.js';
+import type { LogLocation } from './backlog-reader.js';
 import type { ComputeTarget } from './compute-tasks.js';
-import type { LogLocation } from './state-reader.js';
 import { stateDirectory } from './state-service.js';
 
 /** Delay before the second attempt; it doubles up to the maximum. */
@@ -36,6 +36,8 @@ export interface StateRenewalDeps {
   readonly makeRoom: () => Promise<void>;
   /** Locates the log, including all committed records. */
   readonly findLog: () => Promise<LogLocation>;
+  /** Called whenever the new state has found no disk space. */
+  readonly stalled: () => void;
   /** Called after each rebuild. */
   readonly rebuilt: () => void;
   /** Called after each attempt that has failed. */
@@ -55,8 +57,6 @@ export class StateRenewal {
   #last: StateRebuildReport | null = null;
   /** The applied index of the last rebuild. */
   #lastIndex = 0;
-  /** Called whenever the new state has found no disk space. */
-  onStalled: () => void = () => undefined;
 
   constructor(deps: StateRenewalDeps) {
     this.#deps = deps;
@@ -132,7 +132,7 @@ export class StateRenewal {
     } catch (error) {
       const failure = systemFailure('Opening the state again', error);
       if (!isTransient(failure)) throw failure;
-      if (failure.code === 'THEMIS_DISK_FULL') this.onStalled();
+      if (failure.code === 'THEMIS_DISK_FULL') this.#deps.stalled();
       return null;
     }
   }

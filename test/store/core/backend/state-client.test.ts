@@ -54,6 +54,7 @@ function world(applied = 10, committed = applied) {
   const client = new StateClient(control, driver, committed);
   const heard: string[] = [];
   client.listener = {
+    ...client.listener,
     applied: (index, position) => heard.push(`${index} at ${position}`),
     unreferenced: (blobs) => heard.push(`died ${blobs.map(({ blob }) => blob).join()}`),
     failed: (error) => heard.push(error.code),

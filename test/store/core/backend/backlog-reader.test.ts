@@ -4,11 +4,14 @@ import * as assert from 'uvu/assert';
 import { codeOf, must } from '../../../../src/runtime/base/index.js';
 import {
   BacklogBuilder,
+  type KeyValueStore,
+  LiveSnapshots,
   PendingIndex,
-  type VersionedReader,
+  toUserKey,
 } from '../../../../src/storage/state/index.js';
+import { encodeCurrent, valueKinds } from '../../../../src/storage/state/records/state-record.js';
 import { recoverLog } from '../../../../src/storage/wal/index.js';
-import { findInLog, StateReader } from '../../../../src/store/core/backend/state-reader.js';
+import { BacklogReader, findInLog } from '../../../../src/store/core/backend/backlog-reader.js';
 import type { MemoryFileSystem } from '../../../doubles/index.js';
 import { hasCode } from '../../../fixtures/failures.js';
 import { type Change, commandOf, writeCommandRecord } from '../../../storage/state/commands.js';
@@ -29,28 +32,23 @@ function change(key: string, value: string | null): Change {
   return { key: Buffer.from(key), value: value === null ? null : Buffer.from(value) };
 }
 
-/** The state, where every key has the value `state`; it counts what it is asked. */
-class StateOfOneValue {
-  asked = 0;
+/** The state, where every key has the value `state`. */
+const store = {
+  getSync: recordOf,
+  get: async (key) => recordOf(key),
+  getMany: async (keys) => keys.map(recordOf),
+} as Partial<KeyValueStore> as KeyValueStore;
 
-  getSync(): Buffer {
-    this.asked++;
-    return Buffer.from('state');
-  }
-
-  async get(): Promise<Buffer> {
-    return this.getSync();
-  }
-
-  async getMany(keys: readonly Uint8Array[]): Promise<Buffer[]> {
-    return keys.map(() => this.getSync());
-  }
-
-  readonly hasExpired = (): boolean => false;
-
-  get asReader(): VersionedReader {
-    return this as Partial<VersionedReader> as VersionedReader;
-  }
+function recordOf(stored: Uint8Array): Buffer {
+  return Buffer.from(
+    encodeCurrent(
+      kernel,
+      toUserKey(Buffer.from(stored)),
+      1,
+      Buffer.from('state'),
+      valueKinds.inline,
+    ),
+  );
 }
 
 /** A log with these commands, one in each batch, of which the state has the first `applied`. */
@@ -72,15 +70,15 @@ function world(commands: readonly (readonly Change[])[], applied = 0) {
   const around = { fileSystem: fs, kernel, staging: new Uint8Array(segmentBytes) };
   const memory = new Uint8Array(4096);
   const pending = new PendingIndex(memory);
-  const state = new StateOfOneValue();
+  const state = { appliedIndex: applied };
   const failures: unknown[] = [];
   const backlog = must(builder.finish(), 'the state lacks a record');
   const find = (keys: readonly Uint8Array[]) => findInLog({ log, backlog, keys }, around);
   const findOne = (key: Uint8Array) => must(find([key])[0], 'one answer a key');
-  const reader = new StateReader({
-    reader: state.asReader,
-    pending,
-    backlog,
+  const reading = { store, kernel, pending, memory, liveSnapshots: new LiveSnapshots() };
+  const reader = new BacklogReader(reading, {
+    data: backlog,
+    isNeeded: () => state.appliedIndex < backlog.lastIndex,
     findSync: findOne,
     find: async (key) => structuredClone(findOne(key)),
     failed: (error) => failures.push(error),
@@ -136,19 +134,18 @@ test('what the state has already is asked of the state', async () => {
 });
 
 test('a pending write is newer than all of the log', async () => {
-  const { pending, memory, reader, state } = world([[change('a', '1')]]);
+  const { pending, memory, reader } = world([[change('a', '1')]]);
   const record = { index: 2, ballot: 1, stream };
   const [at] = writeCommandRecord(memory, 0, record, [change('a', 'pending')]);
   pending.add(at ?? -1, 2);
-  assert.is(reader.getSync(Buffer.from('a'), latest)?.toString(), 'state');
-  assert.is(state.asked, 1, 'the reader of the state looks pending writes up');
+  assert.is(reader.getSync(Buffer.from('a'), latest)?.toString(), 'pending');
 });
 
 test('when all of it is applied the log is asked no more', async () => {
-  const { reader, read } = world([[change('a', '1')], [change('a', '2')]]);
-  reader.applied(1);
+  const { state, read } = world([[change('a', '1')], [change('a', '2')]]);
+  state.appliedIndex = 1;
   assert.is(await read('a'), '2');
-  reader.applied(2);
+  state.appliedIndex = 2;
   assert.is(await read('a'), 'state');
 });
 

@@ -22,7 +22,8 @@ import {
   type StoreCursor,
   type StoredValue,
   type ValueOrPromise,
-  type VersionedReader,
+  VersionedReader,
+  type VersionedReaderDeps,
 } from '../../../storage/state/index.js';
 import { LogReader } from '../../../storage/wal/index.js';
 import type { LogFiles } from './log-service.js';
@@ -93,144 +94,98 @@ function nextPlaces(searches: readonly KeySearch[]): Map<number, Map<number, Key
   return batches;
 }
 
-export interface StateReaderOptions {
-  readonly reader: VersionedReader;
-  readonly pending: PendingIndex;
-  readonly backlog: BacklogData | null;
+export interface LogBacklog {
+  readonly data: BacklogData;
+  /** False once the state has applied all of it. */
+  readonly isNeeded: () => boolean;
   /** Reads the log on the calling thread. */
   readonly findSync: (key: Uint8Array) => KeyOperation;
   /** Reads the log in another thread. */
   readonly find: (key: Uint8Array) => Promise<KeyOperation>;
   /** Called with the error of a failed read of the log. */
   readonly failed: (error: unknown) => void;
-  /** Filters out entries that the state has but its shard does not own. Default: no filter. */
-  readonly shown?: (cursor: StoreCursor, version: number) => StoreCursor;
 }
 
 /** Invariant: once the backlog is applied, it is never read again. */
-export class StateReader {
-  readonly #options: StateReaderOptions;
-  readonly #reader: VersionedReader;
-  #backlog: Backlog | null;
+export class BacklogReader extends VersionedReader {
+  readonly #pending: PendingIndex;
+  readonly #log: LogBacklog;
+  #index: Backlog | null;
 
-  constructor(options: StateReaderOptions) {
-    this.#options = options;
-    this.#reader = options.reader;
-    this.#backlog = options.backlog === null ? null : new Backlog(options.backlog);
+  constructor(deps: VersionedReaderDeps, backlog: LogBacklog) {
+    super(deps);
+    this.#pending = deps.pending;
+    this.#log = backlog;
+    this.#index = new Backlog(backlog.data);
   }
 
-  /** Everything up to `index` is in the state. */
-  applied(index: number): void {
-    if (this.#backlog !== null && index >= this.#backlog.lastIndex) this.#backlog = null;
-  }
-
-  getSync(key: Uint8Array, version: number): StoredValue | undefined {
-    const backlog = this.#backlogFor(key, version);
-    if (backlog?.mayHold(key) === true) {
+  override getSync(key: Uint8Array, version: number): StoredValue | undefined {
+    if (this.#mayHold(key, version)) {
       const found = this.#findSync(key);
       if (found.kind !== 'absent') return this.#valueAfter(key, found);
     }
-    return this.#reader.getSync(key, version);
+    return super.getSync(key, version);
   }
 
-  /** See VersionedReader. */
-  getNear(
-    key: Uint8Array,
-    version: number,
-    hasExpired: HasExpired,
-  ): StoredValue | undefined | typeof far {
-    return this.#backlog === null ? this.#reader.getNear(key, version, hasExpired) : far;
+  override getNear(key: Uint8Array, version: number, hasExpired: HasExpired) {
+    return this.#backlog === null ? super.getNear(key, version, hasExpired) : far;
   }
 
-  /** See VersionedReader. */
-  getString(key: Uint8Array, version: number): ValueOrPromise | string | Promise<string> {
-    return this.#backlog === null ? this.#reader.getString(key, version) : this.get(key, version);
+  override getString(key: Uint8Array, version: number) {
+    return this.#backlog === null ? super.getString(key, version) : this.get(key, version);
   }
 
-  get(key: Uint8Array, version: number, hasExpired?: HasExpired): ValueOrPromise {
-    const backlog = this.#backlogFor(key, version);
-    if (backlog?.mayHold(key) !== true) return this.#reader.get(key, version, hasExpired);
-    return this.#getThroughBacklog(key, version, hasExpired);
+  override get(key: Uint8Array, version: number, hasExpired?: HasExpired): ValueOrPromise {
+    if (!this.#mayHold(key, version)) return super.get(key, version, hasExpired);
+    // The caller may reuse the key's buffer before the read ends.
+    return this.#getThroughBacklog(Uint8Array.from(key), version, hasExpired);
   }
 
-  getMany(
-    keys: readonly Uint8Array[],
-    version: number,
-    hasExpired?: HasExpired,
-  ): Promise<(StoredValue | undefined)[]> {
-    if (this.#backlog === null) return this.#reader.getMany(keys, version, hasExpired);
+  override getMany(keys: readonly Uint8Array[], version: number, hasExpired?: HasExpired) {
+    if (this.#backlog === null) return super.getMany(keys, version, hasExpired);
     return Promise.all(keys.map((key) => this.get(key, version, hasExpired)));
   }
 
-  /** See VersionedReader. */
-  get wallMs(): number {
-    return this.#reader.wallMs;
-  }
-
-  /** See VersionedReader. */
-  expiredBy(wallMs: number): HasExpired {
-    return this.#reader.expiredBy(wallMs);
-  }
-
-  /** See VersionedReader. */
-  set foundExpired(listener: VersionedReader['foundExpired']) {
-    this.#reader.foundExpired = listener;
-  }
-
-  /** See VersionedReader. The backlog must be applied. */
-  newestVersions(keys: readonly Uint8Array[], hasExpired?: HasExpired): Promise<number[]> {
-    return this.#reader.newestVersions(keys, hasExpired);
-  }
-
-  iterate(range: KeyRange, version: number, hasExpired?: HasExpired): StoreCursor {
-    const cursor = this.#reader.iterate(range, version, hasExpired);
-    return this.#options.shown?.(cursor, version) ?? cursor;
-  }
-
-  /** See VersionedReader. Throws THEMIS_DISK_FULL while there is a backlog, which is not sorted. */
-  iteratePending(range: KeyRange, version: number, hasExpired?: HasExpired): StoreCursor {
+  /** Throws THEMIS_DISK_FULL while there is a backlog, which is not sorted. */
+  override iteratePending(range: KeyRange, version: number, hasExpired?: HasExpired): StoreCursor {
     if (this.#backlog !== null) throw noSpaceForState();
-    const cursor = this.#reader.iteratePending(range, version, hasExpired);
-    return this.#options.shown?.(cursor, version) ?? cursor;
+    return super.iteratePending(range, version, hasExpired);
   }
 
-  /** The backlog, if it must be searched before the state and no pending write has the key. */
-  #backlogFor(key: Uint8Array, version: number): Backlog | null {
-    if (this.#backlog === null || this.#options.pending.find(key, version) >= 0) return null;
-    return this.#backlog;
+  get #backlog(): Backlog | null {
+    if (this.#index !== null && !this.#log.isNeeded()) this.#index = null;
+    return this.#index;
+  }
+
+  /** Whether the backlog must be searched before the state: no pending write has the key. */
+  #mayHold(key: Uint8Array, version: number): boolean {
+    const backlog = this.#backlog;
+    return backlog !== null && this.#pending.find(key, version) < 0 && backlog.mayHold(key);
   }
 
   #findSync(key: Uint8Array): KeyOperation {
     try {
-      return this.#options.findSync(key);
+      return this.#log.findSync(key);
     } catch (error) {
-      this.#options.failed(error);
-      throw error;
-    }
-  }
-
-  async #find(key: Uint8Array): Promise<KeyOperation> {
-    try {
-      return await this.#options.find(key);
-    } catch (error) {
-      this.#options.failed(error);
+      this.#log.failed(error);
       throw error;
     }
   }
 
   async #getThroughBacklog(key: Uint8Array, version: number, hasExpired?: HasExpired) {
-    // The caller may reuse the key's buffer before the read ends.
-    const own = Uint8Array.from(key);
-    const found = await this.#find(own);
-    if (found.kind === 'absent') return this.#reader.get(own, version, hasExpired);
-    return this.#valueAfter(own, found, hasExpired);
+    const found = await this.#log.find(key).catch((error: unknown) => {
+      this.#log.failed(error);
+      throw error;
+    });
+    if (found.kind === 'absent') return super.get(key, version, hasExpired);
+    return this.#valueAfter(key, found, hasExpired);
   }
 
   /** The value of a key after this operation. */
   #valueAfter(
     key: Uint8Array,
     found: KeyOperation,
-    hasExpired = this.#reader.hasExpired,
+    hasExpired = this.hasExpired,
   ): StoredValue | undefined {
     if (found.kind !== 'put') return undefined;
     if (hasExpired(found.expiresMs, key)) return undefined;

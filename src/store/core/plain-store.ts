@@ -1,0 +1,350 @@
+/**
+ * A store without replicas. It adds to `Store` what routers and nodes do in a cluster: the writes
+ * of callers, transactions, leases, watches, status, health and metrics.
+ */
+
+import { LeaseArbiter } from '../../protocols/leases/index.js';
+import {
+  localAttempts,
+  ResultGroups,
+  type TransactionAttempt,
+  TransactionRunner,
+} from '../../protocols/transaction/index.js';
+import { codeOf, type KeyRange } from '../../runtime/base/index.js';
+import type { ValidatedOptions } from '../../runtime/config/index.js';
+import { type EventQuery, selectEvents, type ThemisEvent } from '../../runtime/events/index.js';
+import { whyNoThreads } from '../../runtime/io/index.js';
+import { lacksLevelDb } from '../../runtime/kernel/index.js';
+import {
+  type CallMeter,
+  type Measurements,
+  type MonitoredStore,
+  SloMonitor,
+  type SloQuestion,
+} from '../../runtime/slo/index.js';
+import type { MetricsArena, Scrape } from '../../runtime/telemetry/index.js';
+import { versionFloorKey } from '../../storage/state/index.js';
+import { type Log, spaceLevels } from '../../storage/wal/index.js';
+import {
+  ArchiveBinding,
+  type Health,
+  type PublicStore,
+  type RecoveryReport,
+  type StoreStatus,
+} from '../contract/index.js';
+import { caveatsOf, durabilityOf, inMemoryOnly, judge, neverSurveyed } from '../health/index.js';
+import { createPins, type SnapshotPins } from '../scans/index.js';
+import { logsOfOne, Watches } from '../watch/index.js';
+import type {
+  OrderedWrites,
+  StreamExpiry,
+  StreamSource,
+  WriteHooks,
+  WriteOperation,
+} from '../writes/index.js';
+import { commandStream } from './backend/log-service.js';
+import type { EngineMetrics } from './backend/metric-catalog.js';
+import { Metrics } from './backend/metrics.js';
+import type { StateRenewal } from './backend/state-renewal.js';
+import type { BlobLayer } from './blob-layer.js';
+import { clearEntries, recordedClear } from './clear-entries.js';
+import type { StateAudit } from './state-audit.js';
+import { Store, type StoreDeps } from './store.js';
+import { type StoreRedundancy, storeRedundancy } from './store-redundancy.js';
+
+export interface PlainStoreDeps extends StoreDeps {
+  readonly options: ValidatedOptions;
+  readonly blobs: BlobLayer;
+  /** The storage of `log`, and its sync mode. */
+  readonly wal: Log;
+  readonly syncMode: string;
+  readonly audit: StateAudit;
+  readonly renewal: StateRenewal;
+  readonly recovery: RecoveryReport;
+  readonly arena: MetricsArena;
+  readonly calls: CallMeter;
+  /** Ends threads and releases files and locks, in order. */
+  readonly shutDown: () => Promise<void>;
+}
+
+export class PlainStore extends Store implements PublicStore {
+  readonly #deps: PlainStoreDeps;
+  readonly #count: EngineMetrics['operations'];
+  readonly #redundancy: StoreRedundancy;
+  readonly measured: Metrics;
+  readonly archive: ArchiveBinding;
+  readonly blobs: BlobLayer;
+  readonly calls: CallMeter;
+  readonly pins: SnapshotPins;
+  readonly sagaMeter: EngineMetrics['sagas'];
+  readonly watches: Watches;
+  readonly transactions: TransactionRunner<TransactionAttempt>;
+  readonly arbitration: LeaseArbiter;
+
+  constructor(deps: PlainStoreDeps) {
+    super(deps);
+    const { backend, options, metrics, arena } = deps;
+    const { clock, timers } = backend.callTiming ?? backend;
+    this.#deps = deps;
+    this.#count = metrics.operations;
+    this.#redundancy = storeRedundancy(backend, options);
+    this.archive = new ArchiveBinding(backend.events);
+    this.blobs = deps.blobs;
+    this.calls = deps.calls;
+    this.pins = createPins({ ...backend, clock, timers }, options, metrics);
+    this.sagaMeter = metrics.sagas;
+    this.measured = new Metrics({
+      archive: this.archive,
+      arena,
+      backend,
+      monitor: this.#createMonitor(),
+      sample: () => this.#sample(),
+    });
+    this.watches = this.#createWatches();
+    const attempts = localAttempts({
+      shardOf: () => 0,
+      shardOfRange: () => 0,
+      open: () => this.transactionShard,
+      write: (_, shard, operations, check) => shard.writeChecked(operations, check),
+    });
+    const { conflicted } = metrics.transactions.percolator;
+    const groups = new ResultGroups(backend.endOfTurn);
+    const runner = { ...backend, clock, timers, attempts, conflicted, groups };
+    this.transactions = new TransactionRunner(runner);
+    this.arbitration = new LeaseArbiter({
+      transactions: this.transactions,
+      clock,
+      timers,
+      // Only in a shared folder do the holders of leases outlive this process.
+      termOf: options.shared ? () => this.transactionShard.term() : null,
+      floorRecordOf: () => this.get(versionFloorKey),
+    });
+  }
+
+  /** Starts the objectives, and opens the port if there is one. Throws THEMIS_PORT_UNAVAILABLE. */
+  listen(): Promise<void> {
+    this.measured.monitor.start();
+    return this.measured.listen(this.#deps.options, () => this.committer.failure?.message ?? null);
+  }
+
+  get order(): OrderedWrites {
+    return this.writer.order;
+  }
+
+  put(key: Uint8Array, value: Uint8Array, hooks?: WriteHooks): Promise<void> {
+    this.#count.put.inc();
+    try {
+      return this.writer.put(key, value, hooks);
+    } catch (error) {
+      throw this.counted(error);
+    }
+  }
+
+  delete(key: Uint8Array, hooks?: WriteHooks): Promise<void> {
+    this.#count.delete.inc();
+    try {
+      return this.writer.delete(key, hooks);
+    } catch (error) {
+      throw this.counted(error);
+    }
+  }
+
+  write(operations: readonly WriteOperation[], hooks?: WriteHooks): Promise<void> {
+    this.#count.batch.inc();
+    try {
+      return this.writer.write(operations, hooks);
+    } catch (error) {
+      throw this.counted(error);
+    }
+  }
+
+  putStream(key: Uint8Array, source: StreamSource, expiresMs?: StreamExpiry): Promise<void> {
+    this.#count.put.inc();
+    return this.writer.putStream(key, source, expiresMs, this);
+  }
+
+  /**
+   * Deletes up to `limit` keys that a range has at the call, in bounded batches. Each batch is
+   * atomic, the whole is not. Later writes are kept.
+   */
+  clear(range: KeyRange, limit: number, version?: number, beforeSend?: () => void): Promise<void> {
+    this.#count.clear.inc();
+    return this.order.clear({ range, limit, snapshot: version, beforeSend }, (marked) => {
+      const clear = async (): Promise<number> => {
+        const marking = this.mark();
+        // The committer keeps later writes after the mark. A limit must not count their keys.
+        if (limit === Number.POSITIVE_INFINITY) marked();
+        const markedAt = await marking;
+        const cursor = this.cursor(range, version ?? this.committedIndex);
+        if (limit !== Number.POSITIVE_INFINITY) marked();
+        return clearEntries(this, this.#deps.metrics, cursor, markedAt, limit);
+      };
+      const cleared = recordedClear(this.#deps.backend, { shard: null, what: range }, clear);
+      return cleared.then(() => undefined);
+    });
+  }
+
+  async takeSnapshot(): Promise<void> {
+    const { state, checkpoint, metrics } = this.#deps;
+    const taken = checkpoint.take().then(() => this.#cutLog());
+    await state.client.unlessStalled(taken).catch((error: unknown) => {
+      // Counted as an error, but not against the service level objectives.
+      metrics.countError(codeOf(error) ?? 'other');
+      throw error;
+    });
+  }
+
+  /** After a requested snapshot: truncates the log up to it, and drops the history for watches. */
+  async #cutLog(): Promise<void> {
+    const { wal, checkpoint } = this.#deps;
+    const { newest } = checkpoint;
+    if (newest?.kind === 'links') await wal.truncate(commandStream, newest.index);
+    await wal.dropHistory();
+  }
+
+  status(): StoreStatus {
+    const { options, backend, wal, state, checkpoint, recovery, renewal } = this.#deps;
+    return {
+      location: options.location,
+      kernel: { name: backend.kernel.kernel.name, reason: backend.kernel.reason },
+      durability: options.durability,
+      syncMode: this.#deps.syncMode,
+      ...this.#redundancy,
+      committedIndex: this.committedIndex,
+      appliedIndex: state.client.appliedIndex,
+      pendingOperations: this.committer.pending.size,
+      openWriters: this.committer.openWriters,
+      ringUsedBytes: wal.usedBytes,
+      ringBytes: wal.memory.length,
+      liveSnapshots: state.liveSnapshots.count,
+      oldestSnapshot: this.pins.oldest,
+      snapshotIndex: checkpoint.index,
+      stateRebuilds: renewal.rebuilds + (recovery.rebuilt === null ? 0 : 1),
+      lastRebuild: renewal.lastRebuild ?? recovery.rebuilt,
+      recovery,
+      ...this.archive.fields,
+    };
+  }
+
+  health(): Health {
+    const { backend, wal, state, checkpoint, audit, blobs } = this.#deps;
+    const { failure } = this;
+    const findings: string[] = [];
+    if (failure !== null) findings.push(failure.message);
+    const { isVolatile = false } = backend;
+    const threads = isVolatile ? null : whyNoThreads();
+    if (threads !== null) findings.push(threads);
+    const { interruption } = state.client;
+    if (interruption !== null) findings.push(interruption.message);
+    const snapshot = checkpoint.failure;
+    if (snapshot !== null) findings.push(`The last snapshot failed: ${snapshot.message}`);
+    const isFull = wal.spaceLevel > spaceLevels.ok;
+    if (isFull)
+      findings.push('The drive is full, and puts are refused. Delete entries, or free space.');
+    const { lastRebuild, recovery, kernel } = this.status();
+    if (lastRebuild)
+      findings.push(`The state was rebuilt: ${lastRebuild.why.replace(/\.?$/, '.')}`);
+    findings.push(...audit.findings, ...recovery.damages, ...this.archive.findings);
+    const { devices, reports: values, garbageFailure } = blobs;
+    if (garbageFailure !== null) {
+      findings.push(`Deleted values still take space on the devices: ${garbageFailure.message}`);
+    }
+    const caveats = isVolatile
+      ? [inMemoryOnly]
+      : caveatsOf(kernel.name, 'This store', lacksLevelDb(kernel.name));
+    if (blobs.isReadOnly && values.length > 0) caveats.push(neverSurveyed);
+    const isFailed = failure !== null || isFull || checkpoint.conditions.plan.verdict === 'failed';
+    return judge({
+      kind: 'single',
+      isFailed,
+      findings,
+      caveats,
+      devices,
+      values,
+      audit: audit.progress,
+    });
+  }
+
+  metrics(): Promise<string> {
+    return this.measured.metricsText();
+  }
+
+  scrape(): Promise<Scrape> {
+    return this.measured.scrape();
+  }
+
+  observe(question: SloQuestion): Promise<Measurements> {
+    return this.measured.monitor.observe(question);
+  }
+
+  async events(query: EventQuery): Promise<ThemisEvent[]> {
+    return selectEvents(this.#deps.backend.events.all, query);
+  }
+
+  /** Settles proposed writes and releases the folder. Unapplied records stay in the log. */
+  async close(): Promise<void> {
+    const { audit, wal, shutDown } = this.#deps;
+    if (this.archive.running !== null) await this.archive.running.close();
+    audit.close();
+    this.watches.close();
+    this.arbitration.close();
+    this.transactions.close();
+    await this.stop();
+    try {
+      // Writes the proposed records, as far as there is space.
+      await wal.close();
+      await this.committer.answered();
+    } finally {
+      await shutDown();
+    }
+  }
+
+  #sample(): void {
+    const { backend, metrics, wal, state, cache } = this.#deps;
+    metrics.ringUsedBytes.set(wal.usedBytes);
+    metrics.pendingOperations.set(this.committer.pending.size);
+    metrics.cacheBytes.set(cache.bytes);
+    metrics.showPins(this.pins);
+    metrics.computeQueued.set(backend.computeQueued);
+    metrics.applyLagOperations.set(this.committedIndex - state.client.appliedIndex);
+    this.blobs.sample();
+    metrics.showHealth(this.health());
+  }
+
+  /** A plain store has one shard, number 1, which works unless its log or state has failed. */
+  #createMonitor(): SloMonitor {
+    const { calls, options, backend, arena } = this.#deps;
+    const { clock, timers, host } = backend;
+    // A closing store has not failed; its last measurement runs during the close.
+    const works = () => (this.committer.failure?.code ?? 'THEMIS_CLOSED') === 'THEMIS_CLOSED';
+    const store: MonitoredStore = {
+      node: 0,
+      isOneShard: true,
+      calls,
+      states: () => new Map([[1, works()]]),
+      lags: () => new Map(),
+      syncs: () => arena.totals('themis_log_sync_seconds'),
+      durability: () => durabilityOf(this.health()),
+    };
+    const { slo: objectives, location: directory, readOnly } = options;
+    const saves = readOnly ? 'none' : 'used';
+    return new SloMonitor({ store, objectives, directory, saves, clock, timers, host });
+  }
+
+  #createWatches(): Watches {
+    const { backend, state } = this.#deps;
+    return new Watches(
+      logsOfOne({
+        storeId: Buffer.from(state.setting.identity.clusterId).toString('hex'),
+        timers: backend.timers,
+        hold: () => backend.hold(),
+        feed: async () => this.feed,
+        records: {
+          get: (key) => this.getRecord(key),
+          put: async (key, value) => this.writer.write([{ type: 'put', key, value }]),
+        },
+        versionAt: (snapshot) => snapshot ?? this.committedIndex,
+      }),
+    );
+  }
+}
