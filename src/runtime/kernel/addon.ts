@@ -185,6 +185,7 @@ const levelFunctions = [
   'compact',
   'flush',
   'linkTables',
+  'checkOrder',
   'repairs',
   'repairTable',
   'addParity',
