@@ -12,7 +12,7 @@ import { runModel } from './run.js';
 const seed = Number(process.argv[2] ?? randomInt(2 ** 31));
 /** The smallest sizes that the addon accepts. classic-level raises them to 64 KiB and 1 MiB. */
 const tables = { writeBufferBytes: 8 * 1024, fileBytes: 4 * 1024 };
-const common = { seed, tables, lives: 4, shards: 1, keysPerCall: 120, writeWeight: 1 };
+const common = { seed, tables, lives: 4, keysPerCall: 120, writeWeight: 1 };
 
 /** Also asserts what the run has reached, so that no change of sizes makes it hollow. */
 async function check(plan: Plan, compactionsMin: number): Promise<readonly number[]> {

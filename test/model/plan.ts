@@ -20,8 +20,6 @@ export interface Plan {
   readonly writeWeight: number;
   /** Lives of the store: each begins with an open, and ends with a close or a kill. */
   readonly lives: number;
-  /** Of the forms that have shards. */
-  readonly shards: number;
   /** Null for the real sizes. With others, `deepen` runs after the first life. */
   readonly tables: TableSizes | null;
 }
@@ -34,7 +32,7 @@ export function realPlan(form: Form, seed: number, bytes: number): Plan {
   const keys = Math.ceil(Math.min(bytes / 5, liveBytesMax) / valueBytes);
   // A life must be long enough to compact under its iterators, and each costs a backup or more.
   const lives = Math.min(24, 4 + Math.floor(bytes / 5e8));
-  const fixed = { keysPerCall: 300, writeWeight: 6, shards: 4, tables: null };
+  const fixed = { keysPerCall: 300, writeWeight: 6, tables: null };
   return { form, seed, bytes, keys, valueBytes, lives, ...fixed };
 }
 

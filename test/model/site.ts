@@ -10,6 +10,9 @@ export function kernelOption(plan: Plan): { readonly kernel?: 'portable' } {
   return plan.form === 'portable' ? { kernel: 'portable' } : {};
 }
 
+/** One LevelDB of each replica gets all the data, and so the most levels. */
+const shards = 1;
+
 export class Site {
   readonly db: Themis;
   readonly #folder: string;
@@ -23,7 +26,7 @@ export class Site {
 
   /** Nodes run in this process, at `addresses`, so a kill ends all of them at once. */
   static async open(plan: Plan, folder: string, addresses: readonly string[]): Promise<Site> {
-    const { form, shards } = plan;
+    const { form } = plan;
     if (form !== 'nodes') {
       const options = form === 'replicas' ? { replicas: 3, shards } : kernelOption(plan);
       return new Site(await open(folder, options), folder, []);
