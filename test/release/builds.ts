@@ -31,6 +31,7 @@ export const releases: readonly Release[] = [
     lacks: ['archive', 'coordinator', 'drain', 'leases', 'sagas in backups'],
   },
   { name: '0.1.0c', commit: 'dcc745e3c666522e1b40ddc54b69f1b5893da2e2', lacks: [] },
+  { name: '0.2.0', commit: '1ca27a3d47d49cd73764bbfe1d3ac3cc102d5f7f', lacks: [] },
 ];
 
 export function has({ lacks }: Pick<Release, 'lacks'>, feature: Feature): boolean {
