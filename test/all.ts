@@ -1,22 +1,24 @@
 /**
- * `npm run test:all`: the suites of runner/suites.ts, and one table of their results.
+ * `npm run test:all`, and with `--nightly` `npm run test:nightly`: the suites of runner/suites.ts,
+ * and one table of their results.
  *
- *   node dist/test/all.js [suite or part ...] [--list] [--minutes n] [--ci commit] [--no-install]
- *                         [--histories folder] [--record] [--coverage folder] [--jobs n]
+ *   node dist/test/all.js [suite or part ...] [--nightly] [--list] [--minutes n] [--install]
+ *                         [--histories folder] [--record] [--jobs n]
  *
- * `--list` prints the suites, and with names or `--ci` also their parts in order; it runs nothing.
- * `--ci` takes the suites whose needs `.ci/run` installs, in an order that the commit decides.
+ * `--list` prints the suites, and with names also their parts in order; it runs nothing.
  * `--record` writes the measured durations to runner/costs.json.
+ * A nightly run leaves out the parts that have passed on this very tree, unless they are named.
  */
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { runCommand, runnerOf, sharedOptions } from './runner/command.js';
 import { recordCosts, withCosts } from './runner/costs.js';
 import { describeNeed, extendPath, install, isMet } from './runner/needs.js';
-import type { PartResult } from './runner/part.js';
+import type { Part, PartResult } from './runner/part.js';
+import { Passes } from './runner/passes.js';
 import { tableOf, totalsOf } from './runner/report.js';
-import { inTurnOf, longestFirst } from './runner/schedule.js';
-import { allSuites, type Suite, takesTurnsInCi } from './runner/suites.js';
+import { longestFirst } from './runner/schedule.js';
+import { dailySuites, nightlySuites, type Suite } from './runner/suites.js';
 
 /** The named suites, and those with named parts reduced to these. Without names, all. */
 function choose(suites: readonly Suite[], names: readonly string[]): readonly Suite[] {
@@ -60,41 +62,44 @@ await runCommand(async () => {
     options: {
       ...sharedOptions,
       list: { type: 'boolean', default: false },
-      ci: { type: 'string' },
-      'no-install': { type: 'boolean', default: false },
+      nightly: { type: 'boolean', default: false },
+      install: { type: 'boolean', default: false },
       histories: { type: 'string' },
       record: { type: 'boolean', default: false },
     },
   });
-  const run = runnerOf(values);
-  const { ci, histories } = values;
-  const estimated = allSuites(histories === undefined ? undefined : resolve(histories));
-  const suites = choose(estimated, positionals)
-    .filter((suite) => ci === undefined || takesTurnsInCi(suite))
-    .map((suite) => ({ ...suite, parts: withCosts(suite.parts) }));
-  const inOrder = (some: readonly Suite[]) => {
-    const parts = some.flatMap((suite) => suite.parts);
-    return ci === undefined ? longestFirst(parts) : inTurnOf(ci, parts);
-  };
+  const passes = values.nightly ? new Passes() : null;
+  const run = runnerOf(values, (result) => passes?.note(result));
+  const daily = dailySuites();
+  const nightly = nightlySuites(values.histories && resolve(values.histories));
+  const isDue = (part: Part) => positionals.includes(part.name) || !passes?.isCurrent(part);
+  const chosen = choose(values.nightly ? nightly : daily, positionals).map((suite) => {
+    return { ...suite, parts: withCosts(suite.parts) };
+  });
+  const inOrder = (some: readonly Suite[]) => longestFirst(some.flatMap(({ parts }) => parts));
   if (values.list) {
-    const parts = positionals.length > 0 || ci !== undefined ? inOrder(suites) : [];
-    for (const { name, seconds } of parts) console.log(`${`${seconds}`.padStart(5)} s  ${name}`);
-    console.log(listOf(suites));
+    for (const part of positionals.length > 0 ? inOrder(chosen) : []) {
+      const last = passes === null ? '' : `  (last pass: ${passes.lastOf(part) ?? 'none'})`;
+      console.log(`${`${part.seconds}`.padStart(5)} s  ${part.name}${last}`);
+    }
+    console.log(listOf(chosen));
     return null;
   }
 
+  const suites = chosen
+    .map((suite) => ({ ...suite, parts: suite.parts.filter(isDue) }))
+    .filter(({ parts }) => parts.length > 0);
+  const done = inOrder(chosen).length - inOrder(suites).length;
+  if (done > 0) console.log(`${done} parts have passed on this tree, and do not run again.`);
+  if (done > 0 && suites.length === 0) return null;
+
   extendPath();
-  if (!values['no-install'])
-    install(suites.flatMap(({ needs = [], uses = [] }) => [...needs, ...uses]));
+  if (values.install) install(suites.flatMap(({ needs = [], uses = [] }) => [...needs, ...uses]));
   const lacking = suites.map(({ needs = [] }) => {
     return needs.flatMap((need) => (isMet(need) ? [] : [describeNeed(need)])).join(', ');
   });
   const results = await run(inOrder(suites.filter((_, at) => lacking[at] === '')));
-  if (values.record)
-    recordCosts(
-      estimated.flatMap(({ parts }) => parts),
-      results,
-    );
+  if (values.record) recordCosts(inOrder([...daily, ...nightly]), results);
 
   const head = ['suite', 'parts', 'passed', 'failed', 'skipped', 'minutes', ''];
   const rows = suites.map((suite, at) => rowOf(suite, results, lacking[at] ?? ''));

@@ -1,7 +1,7 @@
 /**
- * `npm run test:all -- histories --histories <folder>`: the linearizability checker must give each
- * published history its published verdict. The repository does not contain them. The folder has
- * them, and `verdicts.csv`: a header, then lines such as `etcd/etcd_000.log,false`.
+ * `npm run test:nightly -- histories --histories <folder>`: the linearizability checker must give
+ * each published history its published verdict. The repository does not contain them. The folder
+ * has them, and `verdicts.csv`: a header, then lines such as `etcd/etcd_000.log,false`.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-/** `npm run test:all -- bench`: the benchmark suites that take long even with tiny inputs. */
+/** `npm run test:nightly -- bench`: the benchmark suites that take long even with tiny inputs. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { runErasureSuite } from '../../bench/erasure/index.js';

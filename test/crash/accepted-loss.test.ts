@@ -1,4 +1,5 @@
 /** A loss is announced as it will be, is no larger than it must be, and is never forgotten. */
+// own process: it sets the sizes of all tables
 
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';

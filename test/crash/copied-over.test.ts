@@ -2,6 +2,7 @@
  * A backup that is copied over a folder that was not emptied, whole or in part. The store serves
  * the backup or the newer folder, or refuses with a typed error; it never serves a mixture.
  */
+// long: each case backs up, copies and opens a store
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { assert as check, isThemisError } from '../../src/runtime/base/index.js';

@@ -1,4 +1,5 @@
 /** Power cuts on real file systems, in small; `npm run sweep -- power-cuts` tries more. */
+// long: it cuts the power of real file systems
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type FileSystemKind, missingFor } from '../drives/disk.js';

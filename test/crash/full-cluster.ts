@@ -1,6 +1,6 @@
 /**
  * The disks of all nodes fill up: the cluster behaves as a plain store on a full disk does.
- * `npm run test:all -- disks` runs it; it needs the right to mount.
+ * `npm run test:nightly -- disks` runs it; it needs the right to mount.
  */
 // real-time: nodes gossip, elect leaders and look for free space by the real clock
 import { randomBytes } from 'node:crypto';

@@ -1,6 +1,7 @@
 /**
  * Replicas whose states are large: their snapshots are links, and other nodes are their spare copy.
  */
+// long: it damages and copies states of real size
 // real-time: a state waits half a second at most for its hash to begin
 import { existsSync, readdirSync, rmSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';

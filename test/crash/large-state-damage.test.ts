@@ -2,6 +2,7 @@
  * A large state has no second copy. Still any one of its files may suffer anything while the store
  * is closed: no call fails, and every value is the right one.
  */
+// long: it damages states of real size
 import { randomBytes } from 'node:crypto';
 import { readdirSync, readFileSync, rmSync, statSync, truncateSync } from 'node:fs';
 import { basename, join, relative } from 'node:path';

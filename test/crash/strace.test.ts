@@ -4,6 +4,7 @@
  * restart. strace also is the witness: it sees which batches were synced, so that the number of
  * acknowledgements can be checked from outside the process.
  */
+// long: it traces whole processes
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

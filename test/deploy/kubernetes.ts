@@ -1,5 +1,5 @@
 /**
- * `npm run test:all -- kubernetes`: the Helm chart on a real control plane; pods are processes.
+ * `npm run test:nightly -- kubernetes`: the Helm chart on a real control plane; pods are processes.
  * The tests are the life of one release, so each needs those before it.
  * Needs root, iproute2, bubblewrap, openssl, etcd, helm, kubectl and the Kubernetes servers.
  */

@@ -1,5 +1,5 @@
 /**
- * `npm run test:all -- operations`: on the cluster of `themis demo`, under a real
+ * `npm run test:nightly -- operations`: on the cluster of `themis demo`, under a real
  * Prometheus, the dashboard has data, the tutorial works, and each alert is caused and its runbook
  * followed to a healthy end. An argument selects tests by a pattern of their names.
  */

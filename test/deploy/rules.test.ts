@@ -1,4 +1,5 @@
 /** The alert rules pass their unit tests, and each has one, and a runbook. */
+// long: Prometheus evaluates every rule
 import { spawnSync } from 'node:child_process';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';

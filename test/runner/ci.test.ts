@@ -1,5 +1,4 @@
-/** `.ci/run` with stand-ins for npm, git and the package manager; and the table of `test:all`. */
-// real-time: the runner must start a test file within its limit of one minute
+/** `.ci/run` with stand-ins for npm and the package manager; and the table of `test:all`. */
 import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
@@ -23,7 +22,6 @@ function runCi(steps: Partial<typeof passing>) {
   });
   const programs = {
     npm: `case " $* " in ${cases.join(' ')} esac`,
-    git: 'echo abc123',
     'apt-get': 'false',
     sudo: 'false',
   };
@@ -48,25 +46,23 @@ for (const [what, steps, verdict] of [
   });
 }
 
-test('CI gives the other suites its commit and the rest of 25 minutes', () => {
-  const minutes = Number(/--ci abc123 .*--minutes (\S+)/.exec(runCi({}).stdout)?.[1]);
-  assert.ok(minutes > 20 && minutes < 25, `${minutes}`);
+test('CI names only suites and parts that exist', () => {
+  const names = /test:all -- (.*) --minutes/.exec(runCi({}).stdout)?.[1]?.split(' ') ?? [];
+  assert.ok(names.length > 0);
+  assert.is(runAll('--list', ...names).status, 0);
 });
 
 function runAll(...words: readonly string[]) {
-  const command = [join(testRoot, 'all.js'), '--no-install', ...words];
+  const command = [join(testRoot, 'all.js'), ...words];
   return spawnSync(process.execPath, command, { encoding: 'utf8' });
 }
 
 test('the table names a suite that lacks something, and one that found no time', () => {
-  const file = 'simulation/scheduler.test.js';
-  const { stdout, status } = runAll(file, 'histories', 'changing', '--minutes', '1');
-  assert.match(stdout, /^files +1 of 1 +\d+ +0 +0 +[\d.]+ +ok$/m);
-  assert.match(stdout, /^changing +0 of 2 .* 2 not run: no time$/m);
+  const { stdout, status } = runAll('--nightly', 'histories', 'planted', '--minutes', '0.001');
+  assert.match(stdout, /^planted +0 of \d+ .* \d+ not run: no time$/m);
   assert.match(stdout, /^histories +0 of 1 .* not run: needs --histories <folder>$/m);
-  assert.match(stdout, /\n\d+ passed, 0 failed, 1 skipped\n$/);
-  assert.is(status, 0);
-  assert.is(runAll('histories').status, 1, 'nothing ran');
+  assert.match(stdout, /\nNo test ran.\n0 passed, 0 failed, 1 skipped\n$/);
+  assert.is(status, 1);
   assert.is(runAll('no-such-suite').status, 2);
 });
 

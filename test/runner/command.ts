@@ -1,4 +1,4 @@
-/** The options, the deadline and the exit codes that `npm test` and `npm run test:all` share. */
+/** The options, the deadline and the exit codes that the commands for tests share. */
 import { availableParallelism } from 'node:os';
 import { resolve } from 'node:path';
 import { codeOf, messageOf } from '../../src/runtime/base/index.js';
@@ -21,7 +21,7 @@ type SharedValues = { readonly [Name in keyof typeof sharedOptions]?: string | u
 export type Runner = (parts: readonly Part[]) => Promise<PartResult[]>;
 
 /** `--minutes` count from the start of this process. A signal moves the deadline to the present. */
-export function runnerOf(values: SharedValues): Runner {
+export function runnerOf(values: SharedValues, onResult?: (result: PartResult) => void): Runner {
   const positive = (name: keyof SharedValues): number | null => {
     if (values[name] === undefined) return null;
     if (Number(values[name]) > 0) return Number(values[name]);
@@ -41,6 +41,7 @@ export function runnerOf(values: SharedValues): Runner {
     const result = await runPart(part, settings, othersDone);
     console.log(summaryOf(result));
     if (result.verdict === 'failed') console.log(outputOf(result));
+    onResult?.(result);
     return result;
   };
   return async (parts) => {
@@ -51,7 +52,7 @@ export function runnerOf(values: SharedValues): Runner {
         stop.abort();
       });
     }
-    const results = await runParts(parts, { jobs, secondsLeft, run, say: console.log });
+    const results = await runParts(parts, { jobs, secondsLeft, run });
     for (const line of exceptionsOf(results)) console.log(line);
     return results;
   };

@@ -1,7 +1,7 @@
 /**
  * Measured durations of parts in seconds, kept in `costs.json`. They decide the order of parts,
- * their time limits, and whether a part still fits before a deadline.
- * `npm run test:all -- --record` rewrites those of the parts that pass.
+ * their time limits, whether a part still fits before a deadline, and which chaos scenarios wait
+ * for the night. `--record` rewrites those of the parts that pass.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
@@ -19,7 +19,7 @@ export function withCosts<T extends Part>(parts: readonly T[], path = costsPath)
   return parts.map((part) => ({ ...part, seconds: costs.get(part.name) ?? part.seconds }));
 }
 
-/** `estimated` has every part that exists. Only those whose estimate is wrong get an entry. */
+/** `estimated` has every part that exists. Each one that has ever passed has an entry. */
 export function recordCosts(
   estimated: readonly Part[],
   results: readonly PartResult[],
@@ -30,7 +30,7 @@ export function recordCosts(
     if (verdict === 'passed') costs.set(part.name, Math.ceil(seconds));
   }
   const entries = estimated
-    .filter(({ name, seconds }) => Math.abs((costs.get(name) ?? seconds) - seconds) > 1)
+    .filter(({ name }) => costs.has(name))
     .map(({ name }) => [name, costs.get(name)] as const)
     .sort(([a], [b]) => (a < b ? -1 : 1));
   writeFileSync(path, `${JSON.stringify(Object.fromEntries(entries), null, 2)}\n`);

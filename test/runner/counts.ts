@@ -21,7 +21,25 @@ export const noCounts: Counts = { passed: 0, failed: 0, skipped: 0, skips: [], d
 
 const escapes = new RegExp(`${String.fromCharCode(27)}\\[[0-9;]*m`, 'g');
 
+/** Begins the output of each file in a process that runs several. */
+export const fileHeading = '--- file ';
+
 export function readCounts(output: string): Counts {
+  const [whole = '', ...files] = output.split(new RegExp(`^${fileHeading}`, 'm'));
+  if (files.length === 0) return readFileCounts(whole);
+  return files.reduce((sum: Counts, file) => {
+    const { passed, failed, skipped, skips, defect } = readFileCounts(file);
+    return {
+      passed: sum.passed + passed,
+      failed: sum.failed + failed,
+      skipped: sum.skipped + skipped,
+      skips: [...sum.skips, ...skips],
+      defect: sum.defect ?? (defect === null ? null : `${file.split('\n', 1)[0]}: ${defect}`),
+    };
+  }, noCounts);
+}
+
+function readFileCounts(output: string): Counts {
   const text = output.replace(escapes, '').replace(/\r/g, '');
   const skips = [...text.matchAll(/^(?:[•✘] )*(skip: .+)$/gm)].map((match) => match[1] as string);
   return readUvu(text, skips) ?? readTap(text, skips) ?? nothing(skips);
@@ -39,6 +57,7 @@ function readUvu(text: string, skips: readonly string[]): Counts | null {
   const match = [...text.matchAll(pattern)].at(-1);
   if (match === undefined) return null;
   const [total, passed, silent] = [Number(match[1]), Number(match[2]), Number(match[3])];
+  if (total + silent === 0) return null;
   const inside = Math.max(0, skips.length - silent);
   const unexplained = Math.max(0, silent - skips.length);
   return {

@@ -1,40 +1,60 @@
-/** Finds the compiled test files below a folder, and sorts them into three suites. */
+/** Finds the compiled test files below a folder, and sorts them into suites and parts. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { join, posix, relative, resolve, sep } from 'node:path';
+import { join, relative, resolve, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Part } from './part.js';
 
-export interface TestFile extends Part {
-  /** `quick` is `npm test`; `long` has the files with a line `// long: <why>`. */
-  readonly suite: 'quick' | 'files' | 'long';
+export interface TestFile {
+  /** The path below the root. */
+  readonly name: string;
+  readonly path: string;
+  /** `quick` is `npm test`. A line in the file chooses `real-time` or `long`. */
+  readonly suite: 'quick' | 'files' | 'real-time' | 'long';
+  /** The file has a line `// real-time: <cause>`. */
+  readonly isRealTime: boolean;
+  /** It has that line, `// long: <why>` or `// own process: <why>`. */
+  readonly hasOwnProcess: boolean;
 }
 
 /** The compiled tests of this checkout. */
 export const testRoot = fileURLToPath(new URL('..', import.meta.url));
 
-/** `npm test` runs the files whose names begin so, and those that import from `test/contract`. */
+/**
+ * `npm test` runs the files whose names begin so, except the long ones. A name that ends with a
+ * slash also leaves out those on the real clock.
+ */
 export const quickFiles: readonly string[] = [
-  // The contracts of the public API.
-  ...['promises/', 'api/database/abstract-level.'],
-  // The tree and the manual, the places of planted bugs, and the cost of this list.
-  ...['tidy/', 'manual/', 'scenario/readme.', 'scenario/reference.', 'scenario/types.'],
-  ...['planted/', 'runner/schedule.'],
-  // The files of a put, and seeds of every simulated world but the slow one of nodes.
+  // The promises in every form, and a store against a map.
+  ...['plain', 'memory', 'replicas', 'connect', 'lists'].map((name) => `promises/${name}.`),
+  ...['api/database/memory/abstract-level.', 'model/model.'],
+  // The contracts of log, state, coding, consensus, transactions and wire.
+  ...['storage/wal/', 'storage/state/', 'runtime/kernel/', 'protocols/consensus/'],
+  ...['protocols/transaction/', 'network/frames/', 'network/session/', 'cluster/router/'],
+  // Seeds of every simulated world but the slow one of nodes.
   ...['simulation/seeds.', 'simulation/engine/', 'simulation/values/'],
-  ...['simulation/nodes/put-path.', 'simulation/sagas/', 'simulation/transactions/'],
-  // A store against a map, through all levels of LevelDB.
-  'model/',
-  // Kills, power cuts, failing calls and damage.
-  ...['crash/kill.', 'crash/engine-', 'crash/wal-crashes.', 'crash/device-crashes.'],
-  'crash/fault-pairs.',
+  ...['simulation/sagas/', 'simulation/transactions/'],
+  // Kills and power cuts.
+  ...['crash/kill.', 'crash/wal-crashes.'],
+  // The rules of the tree and of the manual, and the cost of this list.
+  ...['tidy/tidy.', 'manual/', 'scenario/reference.', 'runner/schedule.'],
+];
+
+/** These would each take a twentieth of `npm test`. They are in the suite `files`. */
+const slowFiles: readonly string[] = [
+  'protocols/consensus/log-choice.test.js',
+  'protocols/consensus/scripted-storm.test.js',
+  'protocols/transaction/two-phase/losses.test.js',
+  'storage/state/kv/key-value-store-leveldb.test.js',
 ];
 
 /** Files that only compute, on clocks of their own, so that no deadline passes while they wait. */
 const virtualTime =
-  /^(simulation\/|protocols\/consensus\/|runtime\/kernel\/coder|storage\/blob\/blob-crash|crash\/(engine|device|repair|wal)-)/;
+  /^(simulation\/|protocols\/consensus\/|storage\/blob\/blob-crash|crash\/(engine|device|repair|wal)-)/;
 
-/** Estimates for files that costs.json does not list. */
-const usualSeconds = { long: 60, realTime: 15, other: 2 };
+/** Estimates for files of parts that costs.json does not list. */
+const usualSeconds = { long: 60, own: 15, shared: 2 };
+
+const host = fileURLToPath(new URL('./host.js', import.meta.url));
 
 /**
  * Below `dist/test`, a file whose source is gone is left out: an earlier build wrote it, and it
@@ -59,24 +79,50 @@ export function findTestFiles(root: string): TestFile[] {
 }
 
 function describe(name: string, path: string, source: string): TestFile {
-  const realTime = /^\/\/ real-time: (\S.*)$/m.exec(source)?.[1] ?? null;
-  const isLong = /^\/\/ long: \S/m.test(source);
-  const isQuick = quickFiles.some((start) => name.startsWith(start)) || runsContract(name, source);
+  const says = (word: string): boolean => new RegExp(`^// ${word}: \\S`, 'm').test(source);
+  const [isRealTime, isLong] = [says('real-time'), says('long')];
+  const isListed = (start: string) =>
+    name.startsWith(start) && !(isRealTime && start.endsWith('/'));
+  const isQuick = quickFiles.some(isListed) && !slowFiles.includes(name);
+  const suite = isLong ? 'long' : isQuick ? 'quick' : isRealTime ? 'real-time' : 'files';
+  const hasOwnProcess = isRealTime || isLong || says('own process');
+  return { name, path, suite, isRealTime, hasOwnProcess };
+}
+
+/**
+ * The files of one suite and folder share a process, since loading `dist/src` takes longer than
+ * most of them do. The groups depend on nothing but the tree, so a failure can be repeated.
+ */
+export function partsOf(files: readonly TestFile[]): Part[] {
+  const groups = new Map<string, TestFile[]>();
+  for (const file of files.filter(({ hasOwnProcess }) => !hasOwnProcess)) {
+    const folder = file.name.split('/').slice(0, -1).slice(0, 2);
+    const name = [file.suite, ...folder].join('/');
+    groups.set(name, [...(groups.get(name) ?? []), file]);
+  }
+  const single = files.filter(({ hasOwnProcess }) => hasOwnProcess).map(partOfFile);
+  return [...single, ...[...groups].map(([name, group]) => partOfGroup(name, group))];
+}
+
+export function partOfFile({ name, path, suite, isRealTime }: TestFile): Part {
   return {
     name,
     command: [process.execPath, path],
     kind: 'tests',
-    lane: realTime === null && virtualTime.test(name) ? 'virtual' : 'shared',
-    realTime,
+    lane: !isRealTime && virtualTime.test(name) ? 'virtual' : 'shared',
     // Tests on the real clock run whole stores. Those of one class also try its assertions.
-    failsAssertions: realTime === null,
-    seconds: usualSeconds[isLong ? 'long' : realTime === null ? 'other' : 'realTime'],
-    suite: isLong ? 'long' : isQuick ? 'quick' : 'files',
+    failsAssertions: !isRealTime,
+    seconds: usualSeconds[suite === 'long' ? 'long' : 'own'],
   };
 }
 
-function runsContract(name: string, source: string): boolean {
-  return [...source.matchAll(/^(?:import .*|\}) from '(\..*)';$/gm)].some(([, target = '']) =>
-    posix.join(posix.dirname(name), target).startsWith('contract/'),
-  );
+function partOfGroup(name: string, files: readonly TestFile[]): Part {
+  return {
+    name,
+    command: [process.execPath, host, ...files.map(({ path }) => path)],
+    kind: 'tests',
+    lane: files.every((file) => virtualTime.test(file.name)) ? 'virtual' : 'shared',
+    failsAssertions: true,
+    seconds: usualSeconds.shared * files.length,
+  };
 }

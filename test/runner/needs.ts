@@ -79,8 +79,8 @@ export function describeNeed(need: Need): string {
 }
 
 /**
- * Installs Debian's packages as root or by a `sudo` that asks for no password, and those of
- * conda-forge by `micromamba` into `build/conda`. A failure leaves the need unmet.
+ * For `--install`. Installs Debian's packages as root or by a `sudo` that asks for no password, and
+ * those of conda-forge by `micromamba` into `build/conda`. A failure leaves the need unmet.
  */
 export function install(wanted: readonly Need[]): void {
   const missing = [...new Set(wanted)].filter((need) => !isMet(need));

@@ -2,7 +2,7 @@
 import type { Counts } from './counts.js';
 
 export interface Part {
-  /** The path of a test file below the root, or `<suite>/<name>`. */
+  /** The path of a test file below the root, `<suite>/<folder>` or `<suite>/<name>`. */
   readonly name: string;
   /** The program and its arguments. It runs in the root of the repository. */
   readonly command: readonly string[];
@@ -14,8 +14,6 @@ export interface Part {
    * `alone`: keeps the machine busy by itself and has deadlines, so nothing runs beside it.
    */
   readonly lane: 'shared' | 'virtual' | 'alone';
-  /** Why a busy machine can fail it; null if it cannot. */
-  readonly realTime: string | null;
   /** It may break invariants on purpose. Any other part fails by the warning of an assertion. */
   readonly failsAssertions?: boolean;
   /** Expected duration on two slow cores. */

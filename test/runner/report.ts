@@ -1,4 +1,5 @@
 /** The lines that the runner prints. */
+import { fileHeading, readCounts } from './counts.js';
 import type { PartResult } from './part.js';
 
 export interface Totals {
@@ -21,9 +22,16 @@ export function summaryOf({ part, verdict, counts, seconds, fault }: PartResult)
   return `${word} ${seconds.toFixed(1).padStart(6)} s  ${part.name} (${detail})${why}`;
 }
 
+/** The output of a part that failed, without that of its files that passed. */
 export function outputOf(result: PartResult): string {
   const bar = '-'.repeat(20);
-  return `${bar} ${result.part.name}\n${result.output.trimEnd()}\n${bar}`;
+  const files = result.output.split(new RegExp(`^(?=${fileHeading})`, 'm'));
+  // Of several files, the last one may have ended the process.
+  const shown = files.filter((text, at) => {
+    const { failed, defect } = readCounts(text);
+    return failed > 0 || defect !== null || at === files.length - 1;
+  });
+  return `${bar} ${result.part.name}\n${shown.join('').trimEnd()}\n${bar}`;
 }
 
 /** Names every skipped test, and every part that was cut off or has failed. */

@@ -1,5 +1,4 @@
 /** The runner against files that pass, fail, hang, crash and say nothing. */
-// real-time: its fixtures must start within the runner's limit of four seconds
 import { spawn } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -40,6 +39,8 @@ function run(folder: string, ...options: string[]): Promise<Outcome> {
 }
 
 const uvuFile = (body: string): string => `import { test } from '${uvu}';\n${body}\ntest.run();\n`;
+const apart = (text: string): string => `// own process: it is no test of uvu\n${text}`;
+const hang = 'setInterval(() => {}, 1000)';
 
 test('counts passes of several files and ends with the verdict alone', async () => {
   const folder = write('passing', {
@@ -73,23 +74,29 @@ test('simulations run beside the other files, at the lowest priority', async () 
   const priority = (wanted: string) =>
     uvuFile(`import { getPriority } from 'node:os';
       test('priority', () => { if (getPriority() !== ${wanted}) throw new Error('other'); });`);
-  const usual = priority('getPriority(process.ppid)');
+  const usual = apart(priority('getPriority(process.ppid)'));
   const files = { 'package.json': '{"type":"module"}', 'a.test.js': usual, 'b.test.js': usual };
   const folder = write('background', files);
   write('background/simulation', { 'c.test.js': priority('19') });
   assert.is((await run(folder, '--jobs', '2')).lines.at(-1), '3 passed, 0 failed');
 });
 
-test('long files run with --long, and no others do', async () => {
-  const passing = uvuFile(`test('one', () => {});`);
-  const files = {
-    'a.test.js': passing,
-    'b.test.js': passing,
-    'c.test.js': `// long: slow\n${passing}`,
-  };
-  const folder = write('long', { 'package.json': '{"type":"module"}', ...files });
-  assert.is((await run(folder)).lines.at(-1), '2 passed, 0 failed');
-  assert.is((await run(folder, '--long')).lines.at(-1), '1 passed, 0 failed');
+test('the files of a folder share a process, unless they say why not', async () => {
+  const first = `if (globalThis.isUsed) throw new Error('shared'); globalThis.isUsed = true;`;
+  const file = uvuFile(`test('is the first of its process', () => { ${first} });`);
+  const folder = write('sharing', { 'package.json': '{"type":"module"}', 'a.test.js': file });
+  write('sharing/two', {
+    'b.test.js': file,
+    'c.test.js': file,
+    'd.test.js': apart(file),
+    'e.test.js': `// long: slow\n${file}`,
+    'f.test.js': uvuFile("test('runs after a failure', () => {});"),
+  });
+  const { code, lines } = await run(folder);
+  assert.is(lines.at(-1), '5 passed, 1 failed');
+  assert.ok(lines.some((line) => line.endsWith('c.test.js')));
+  assert.not.ok(lines.some((line) => line.endsWith('b.test.js')));
+  assert.is(code, 1);
 });
 
 test('shows the whole output of a failing file and exits with 1', async () => {
@@ -105,84 +112,43 @@ test('shows the whole output of a failing file and exits with 1', async () => {
   assert.is(code, 1);
 });
 
-test('kills a file that hangs, with the process that it started, and goes on', async () => {
-  const grandchild = join(root, 'grandchild');
-  const folder = write('hanging', {
-    'package.json': '{"type":"module"}',
-    'a.test.js': `
-      import { spawn } from 'node:child_process';
-      import { writeFileSync } from 'node:fs';
-      const child = spawn(process.execPath, ['-e', 'setInterval(() => {}, 1000)']);
-      writeFileSync('${grandchild}', String(child.pid));
-      setInterval(() => {}, 1000);`,
-    'b.test.js': uvuFile("test('after it', () => {});"),
-  });
-  const { code, lines } = await run(folder, '--timeout', '4', '--jobs', '1');
-  assert.is(lines.at(-1), '1 passed, 1 failed');
-  assert.ok(lines.some((line) => line.includes('a.test.js') && line.includes('no end after 4 s')));
+test('kills a file that hangs, in a test or after its last one', async () => {
+  const hanging = (name: string, body: string) =>
+    write(name, { 'package.json': '{"type":"module"}', 'a.test.js': uvuFile(body) });
+  const during = hanging('during', `test('hangs', () => new Promise(() => ${hang}));`);
+  assert.match(
+    (await run(during, '--timeout', '0.2')).lines[0] ?? '',
+    'no end after 0.2 s, killed',
+  );
+  const after = hanging('after', `test('leaves a timer', () => { ${hang}; });`);
+  const { code, lines } = await run(after, '--teardown', '0.2');
+  assert.match(lines[0] ?? '', 'no end 0.2 s after its last test, killed');
   assert.is(code, 1);
-  assert.not.ok(isRunning(Number(readFileSync(grandchild, 'utf8'))));
 });
 
-/** Fails, or does not end, unless it ran before. */
-const unsteadyFile = (name: string, trouble: string): string => `
-  import { existsSync, writeFileSync } from 'node:fs';
-  const seen = '${join(root, name)}';
-  const isFirst = !existsSync(seen);
-  writeFileSync(seen, '');
-  ${uvuFile(`test('fine', () => { if (isFirst) ${trouble}; });`)}`;
-
-const hang = 'setInterval(() => {}, 1000)';
-
-const realTime = (text: string): string => `// real-time: waits for an election\n${text}`;
-
-test('a deterministic file that fails has failed', async () => {
+test('a file on the real clock gets no second run', async () => {
+  const seen = join(root, 'seen');
   const folder = write('once', {
     'package.json': '{"type":"module"}',
-    'a.test.js': unsteadyFile('deterministic', 'throw 1'),
-    'b.test.js': `// real-time: \n${unsteadyFile('without a cause', 'throw 1')}`,
+    'a.test.js': `// real-time: waits for an election
+      import { existsSync, writeFileSync } from 'node:fs';
+      const isFirst = !existsSync('${seen}');
+      writeFileSync('${seen}', '');
+      ${uvuFile("test('passes later', () => { if (isFirst) throw new Error('too busy'); });")}`,
   });
   const { code, lines } = await run(folder);
-  assert.is(lines.at(-1), '0 passed, 2 failed');
+  assert.is(lines.at(-1), '0 passed, 1 failed');
   assert.is(code, 1);
-});
-
-test('files that depend on real time run once more, alone, and that decides', async () => {
-  const folder = write('again', {
-    'package.json': '{"type":"module"}',
-    'always.test.js': realTime(uvuFile(`test('fine', () => { ${hang}; });`)),
-    'hangs.test.js': realTime(unsteadyFile('hangs', hang)),
-    'throws.test.js': realTime(unsteadyFile('throws', "throw new Error('too busy')")),
-  });
-  const { code, lines } = await run(folder, '--teardown', '2');
-  assert.is(lines.at(-1), '3 passed, 1 failed');
-  assert.ok(lines.some((line) => line.includes('no end 2 s after its last test, killed')));
-  assert.ok(lines.some((line) => line.includes('too busy')));
-  const unsteady = lines.filter((line) => line.startsWith('unsteady: '));
-  assert.equal(unsteady.sort(), [
-    'unsteady: hangs.test.js (real time: waits for an election)',
-    'unsteady: throws.test.js (real time: waits for an election)',
-  ]);
-  assert.is(code, 1);
-});
-
-test('of many files that fail none runs again', async () => {
-  const names = ['a', 'b', 'c', 'd'];
-  const files = names.map((name) => [`${name}.test.js`, realTime(unsteadyFile(name, 'throw 1'))]);
-  const folder = write('broken', {
-    'package.json': '{"type":"module"}',
-    ...Object.fromEntries(files),
-  });
-  const { lines } = await run(folder);
-  assert.is(lines.at(-1), '0 passed, 4 failed');
 });
 
 test('counts a crash as a failure and names how the process ended', async () => {
   const folder = write('crashing', {
     'package.json': '{"type":"module"}',
-    'signal.test.js': "process.kill(process.pid, 'SIGKILL'); setInterval(() => {}, 1000);",
-    'throw.test.js': "throw new Error('at import');",
-    'late.test.js': uvuFile("test('fine', () => { setTimeout(() => process.exit(3), 50); });"),
+    'signal.test.js': apart(`process.kill(process.pid, 'SIGKILL'); ${hang};`),
+    'throw.test.js': apart("throw new Error('at import');"),
+    'late.test.js': apart(
+      uvuFile("test('fine', () => { setTimeout(() => process.exit(3), 50); });"),
+    ),
   });
   const { code, lines } = await run(folder);
   assert.is(lines.at(-1), '1 passed, 3 failed');
@@ -193,10 +159,14 @@ test('counts a crash as a failure and names how the process ended', async () => 
 });
 
 test('counts a file that ends well without a test as a failure', async () => {
-  const folder = write('silent', { 'a.test.js': 'console.log("hello");' });
+  const folder = write('silent', {
+    'package.json': '{"type":"module"}',
+    'a.test.js': 'console.log("hello");',
+    'b.test.js': uvuFile("test('beside it', () => {});"),
+  });
   const { code, lines } = await run(folder);
-  assert.is(lines.at(-1), '0 passed, 1 failed');
-  assert.ok(lines.some((line) => line.includes('no counted test')));
+  assert.is(lines.at(-1), '1 passed, 1 failed');
+  assert.ok(lines.some((line) => line.includes('a.test.js: no counted test')));
   assert.is(code, 1);
 });
 
@@ -221,8 +191,8 @@ test('counts and prints skipped tests with their reason', async () => {
 
 test('counts TAP, and refuses a plan that was not kept', async () => {
   const folder = write('tap', {
-    'kept.test.js': 'console.log("TAP version 13\\nok 1 a\\nok 2 b # SKIP no disk\\n1..2");',
-    'broken.test.js': 'console.log("TAP version 13\\nok 1 a\\n1..2");',
+    'kept.test.js': apart('console.log("TAP version 13\\nok 1 a\\nok 2 b # SKIP no disk\\n1..2");'),
+    'broken.test.js': apart('console.log("TAP version 13\\nok 1 a\\n1..2");'),
   });
   const { lines } = await run(folder);
   assert.is(lines.at(-1), '2 passed, 1 failed, 1 skipped');
@@ -242,21 +212,22 @@ test('gives a test file neither the environment of the caller nor exposed intern
   assert.is((await run(folder)).lines.at(-1), '1 passed, 0 failed');
 });
 
-test('the deadline cuts a part off without a verdict, and leaves nothing of it', async () => {
+test('a signal cuts a part off without a verdict, and leaves nothing of it', async () => {
   const traces = join(root, 'traces');
   const folder = write('deadline', {
     'package.json': '{"type":"module"}',
-    'a.test.js': uvuFile("test('in time', () => {});"),
-    'b.test.js': `
+    'a.test.js': apart(uvuFile("test('in time', () => {});")),
+    'b.test.js': apart(`
       import { spawn } from 'node:child_process';
       import { writeFileSync } from 'node:fs';
       const { pid } = spawn(process.execPath, ['-e', '${hang}'], { detached: true });
-      writeFileSync('${traces}', JSON.stringify([pid, process.env.TMPDIR]));`,
+      writeFileSync('${traces}', JSON.stringify([pid, process.env.TMPDIR]));
+      process.kill(process.ppid, 'SIGTERM');`),
     'c.test.js': uvuFile("test('too late', () => {});"),
   });
-  const { code, lines } = await run(folder, '--minutes', '0.12', '--jobs', '1');
+  const { code, lines } = await run(folder, '--jobs', '1');
   assert.equal(lines.slice(-2), ['not run, cut off: b.test.js', '1 passed, 0 failed']);
-  assert.is(code, 0);
+  assert.is(code, 1);
   const [pid, temporary] = JSON.parse(readFileSync(traces, 'utf8'));
   assert.not.ok(isRunning(pid));
   assert.not.ok(existsSync(temporary));

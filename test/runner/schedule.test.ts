@@ -7,44 +7,34 @@ import * as assert from 'uvu/assert';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import { recordCosts, withCosts } from './costs.js';
 import { noCounts } from './counts.js';
-import { quickFiles } from './discover.js';
+import { findTestFiles, quickFiles, testRoot } from './discover.js';
 import { repository } from './execute.js';
 import type { Part, PartResult } from './part.js';
-import { inTurnOf, runParts } from './schedule.js';
-import { allSuites, needsOfCi, takesTurnsInCi } from './suites.js';
+import { Passes } from './passes.js';
+import { longestFirst, runParts } from './schedule.js';
+import { dailySuites, needsOfCi, nightlySuites } from './suites.js';
 
 function partOf(name: string, seconds: number, traits: Partial<Part> = {}): Part {
-  return { name, seconds, command: [], kind: 'tests', lane: 'shared', realTime: null, ...traits };
+  return { name, seconds, command: [], kind: 'tests', lane: 'shared', ...traits };
 }
 
 function resultOf(part: Part, verdict: PartResult['verdict'], seconds: number): PartResult {
   return { part, verdict, seconds, counts: noCounts, output: '', fault: null };
 }
 
-interface World {
-  readonly limit: number;
-  /** Parts take so many times their expected duration. */
-  readonly slowness?: number;
-  /** Parts whose first run fails. */
-  readonly unsteady?: readonly Part[];
-}
-
 /** Runs the parts in two lanes. Fails if anything runs beside a part that must be alone. */
-async function simulate(parts: readonly Part[], { limit, slowness = 1, unsteady = [] }: World) {
+async function simulate(parts: readonly Part[], limit: number, slowness = 1) {
   let now = 0;
-  const started = new Set<Part>();
   const running: { end: number; isAlone: boolean; finish(): void }[] = [];
   const run = (part: Part) =>
     new Promise<PartResult>((resolve) => {
       const due = now + part.seconds * slowness;
-      const fails = unsteady.includes(part) && !started.has(part);
-      const verdict = due > limit ? 'cut' : fails ? 'failed' : 'passed';
+      const verdict = due > limit ? 'cut' : 'passed';
       const finish = () => resolve(resultOf(part, verdict, part.seconds));
-      const isAlone = part.lane === 'alone' || started.has(part);
+      const isAlone = part.lane === 'alone';
       running.push({ end: Math.min(due, limit), isAlone, finish });
-      started.add(part);
     });
-  const results = runParts(parts, { jobs: 2, secondsLeft: () => limit - now, run, say: () => {} });
+  const results = runParts(parts, { jobs: 2, secondsLeft: () => limit - now, run });
   for (await setImmediate(); running.length > 0; await setImmediate()) {
     assert.ok(running.length === 1 || !running.some(({ isAlone }) => isAlone));
     const [first] = running.sort((a, b) => a.end - b.end).splice(0, 1);
@@ -54,61 +44,52 @@ async function simulate(parts: readonly Part[], { limit, slowness = 1, unsteady 
   return { results: await results, now };
 }
 
-const suites = allSuites(undefined);
-const all = withCosts(suites.flatMap(({ parts }) => parts));
-const ofCi = withCosts(suites.filter(takesTurnsInCi).flatMap(({ parts }) => parts));
-/** The time that a slow host has left after the build, the linter and `npm test`. */
-const ciSeconds = 12 * 60;
+const daily = dailySuites();
+const all = withCosts([...daily, ...nightlySuites(undefined)].flatMap(({ parts }) => parts));
 
 test('without a deadline, every part of every suite runs once', async () => {
-  const { results } = await simulate(all, { limit: Number.POSITIVE_INFINITY });
+  const { results } = await simulate(all, Number.POSITIVE_INFINITY);
   assert.is(new Set(results.map(({ part }) => part.name)).size, all.length);
   assert.is(results.length, all.length);
 });
 
-test('in CI the commit decides, the time is used, and every part gets its turn', async () => {
-  assert.equal(inTurnOf('a', ofCi), inTurnOf('a', ofCi.toReversed()));
-  const waiting = new Set(ofCi);
-  for (let commit = 0; waiting.size > 0; commit++) {
-    assert.ok(commit < 1_000, `no turn for ${[...waiting].map(({ name }) => name)}`);
-    const { results, now } = await simulate(inTurnOf(`${commit}`, ofCi), { limit: ciSeconds });
-    assert.ok(now > 0.95 * ciSeconds, `commit ${commit} ends after ${now} s`);
-    for (const { part, verdict } of results) if (verdict === 'passed') waiting.delete(part);
-  }
+test('test:all runs every test file once', () => {
+  const words = daily.flatMap(({ parts }) => parts).flatMap(({ command }) => command);
+  const files = findTestFiles(testRoot).map(({ path }) => path);
+  assert.equal(words.filter((word) => word.endsWith('.test.js')).sort(), files.sort());
 });
 
 test('on a host that is three times slower, the deadline fails no part', async () => {
-  const { results } = await simulate(inTurnOf('a', ofCi), { limit: ciSeconds, slowness: 3 });
+  const { results } = await simulate(all, 600, 3);
   assert.equal(new Set(results.map(({ verdict }) => verdict)), new Set(['passed', 'cut']));
 });
 
-test('a second run and a part that runs alone keep their time from later parts', async () => {
-  const shaky = partOf('shaky', 20, { realTime: 'elections' });
-  const fillers = Array.from({ length: 200 }, (_, at) => partOf(`${at}`, 2));
-  const parts = [shaky, partOf('alone', 30, { lane: 'alone' }), ...fillers];
-  const { results } = await simulate(parts, { limit: 120, unsteady: [shaky] });
-  const passed = results.filter(({ verdict }) => verdict === 'passed').map(({ part }) => part);
-  assert.ok(parts.slice(0, 3).every((part) => passed.includes(part)));
+test('npm test takes under 4 minutes by the recorded costs, and no rule is idle', async () => {
+  const quick = withCosts(daily.find(({ name }) => name === 'quick')?.parts ?? []);
+  const { now } = await simulate(longestFirst(quick), Number.POSITIVE_INFINITY);
+  assert.ok(now < 4 * 60, `${now} s: shorten quickFiles in discover.ts`);
+  const names = findTestFiles(testRoot).flatMap(({ name, suite }) =>
+    suite === 'quick' ? name : [],
+  );
+  const idle = quickFiles.filter((start) => !names.some((name) => name.startsWith(start)));
+  assert.equal(idle, []);
 });
 
-test('a failure whose second run finds no time is no verdict', async () => {
-  const shaky = partOf('shaky', 20, { realTime: 'elections' });
-  for (const limit of [30, 35]) {
-    const { results } = await simulate([shaky], { limit, slowness: 1.5, unsteady: [shaky] });
-    assert.equal(
-      results.map(({ verdict }) => verdict),
-      ['cut'],
-    );
-  }
-});
-
-test('npm test is expected to take under 6.5 minutes in two lanes, and no rule is idle', () => {
-  const quick = withCosts(suites.find(({ name }) => name === 'quick')?.parts ?? []);
-  const seconds = quick.reduce((sum, part) => sum + part.seconds, 0);
-  assert.ok(seconds / 2 < 6.5 * 60, `${seconds} s: shorten quickFiles in discover.ts`);
+test('a nightly run resumes with the parts that have not passed on this tree', () => {
+  const path = join(temporaryFolder(), 'nightly.json');
+  const parts = ['passed', 'failed', 'cut'].map((name) => partOf(name, 1));
+  const before = new Passes(path, 'old');
+  for (const part of parts) before.note(resultOf(part, 'passed', 1));
+  const first = new Passes(path, 'new');
+  for (const part of parts) first.note(resultOf(part, part.name as PartResult['verdict'], 1));
+  const resumed = new Passes(path, 'new');
   assert.equal(
-    quickFiles.filter((start) => !quick.some(({ name }) => name.startsWith(start))),
-    [],
+    parts.map((part) => [resumed.isCurrent(part), resumed.lastOf(part)]),
+    [
+      [true, 'new'],
+      [false, undefined],
+      [false, 'old'],
+    ],
   );
 });
 

@@ -1,15 +1,16 @@
-/** The table of all suites: what each needs, and its parts with their estimated seconds. */
+/** The table of the suites of `test:all` and `test:nightly`: what each needs, and its parts with their estimated seconds. */
 import { join } from 'node:path';
 import { chaosScenarios } from '../../src/tools/chaos/index.js';
 import { sweeps } from '../crash/all-sweeps.js';
 import { alertNames } from '../deploy/files.js';
 import { simulatedBugs, testedBugs } from '../planted/catalog.js';
 import { chaosBugs } from '../planted/chaos-bugs.js';
-import { releases } from '../release/builds.js';
+import { type Release, releases } from '../release/builds.js';
 import { nodeScenarios } from '../release/node-scenarios.js';
 import { storeScenarios } from '../release/store-scenarios.js';
 import type { Profile } from '../simulation/swarm.js';
-import { findTestFiles, type TestFile, testRoot } from './discover.js';
+import { withCosts } from './costs.js';
+import { findTestFiles, partsOf, type TestFile, testRoot } from './discover.js';
 import { type Need, needs } from './needs.js';
 import type { Part } from './part.js';
 
@@ -28,13 +29,7 @@ export const needsOfCi: readonly Need[] = [
   ...[needs.pythonGrpc, needs.fenceAgents, needs.openssl, needs.compiler, needs.mounts],
 ];
 
-/** CI runs `quick` as `npm test`, and parts of these suites after it. */
-export function takesTurnsInCi(suite: Suite): boolean {
-  return suite.name !== 'quick' && (suite.needs ?? []).every((need) => needsOfCi.includes(need));
-}
-
-const onClock = { realTime: 'it has deadlines on the real clock' } as const;
-const alone = { ...onClock, lane: 'alone' } as const;
+const alone = { lane: 'alone' } as const;
 const virtual = { lane: 'virtual' } as const;
 const uvu = { kind: 'tests' } as const;
 
@@ -46,7 +41,7 @@ function script(
   traits: Partial<Part> = {},
 ): Part {
   const command = [process.execPath, join(testRoot, path), ...words];
-  return { name, seconds, command, kind: 'script', lane: 'shared', realTime: null, ...traits };
+  return { name, seconds, command, kind: 'script', lane: 'shared', ...traits };
 }
 
 /** Seeds of one part, which takes about a minute, and the number of parts. */
@@ -98,15 +93,15 @@ function diskParts(): Part[] {
   return [
     ...sweepsOnDisks.map((name) => {
       // One life and one round on each kind of disk.
-      return script(`disks/${name}`, 180, ['sweep.js', name, '--operations', '100'], onClock);
+      return script(`disks/${name}`, 180, ['sweep.js', name, '--operations', '100']);
     }),
-    script('disks/full-cluster', 120, ['crash/full-cluster.js'], { ...uvu, ...onClock }),
+    script('disks/full-cluster', 120, ['crash/full-cluster.js'], uvu),
   ];
 }
 
 function plantedParts(): Part[] {
   const kinds = [
-    { kind: 'tests', bugs: testedBugs, size: 5, traits: onClock },
+    { kind: 'tests', bugs: testedBugs, size: 5, traits: {} },
     { kind: 'seeds', bugs: simulatedBugs, size: 3, traits: {} },
     { kind: 'chaos', bugs: chaosBugs, size: 1, traits: alone },
   ];
@@ -120,12 +115,13 @@ function plantedParts(): Part[] {
 }
 
 /** The suite `release` has the upgrade. A seed chooses the protocol, so each scenario has its own. */
-function chaosParts(): Part[] {
+function chaosParts(length: 'short' | 'long'): Part[] {
   const scenarios = chaosScenarios.filter(({ isUpgrade }) => isUpgrade !== true);
-  return scenarios.map(({ name }, at) => {
+  const parts = scenarios.map(({ name }, at) => {
     const words = ['chaos', 'run', name, '--seed', `${at}`, '--page', `dist/chaos-${name}.html`];
     return script(`chaos/${name}`, 40, ['../bundle/admin/cli/main.js', ...words], alone);
   });
+  return withCosts(parts).filter(({ seconds }) => length === (seconds < 60 ? 'short' : 'long'));
 }
 
 function operationParts(): Part[] {
@@ -138,8 +134,8 @@ function operationParts(): Part[] {
 }
 
 /** Scenarios are named `<kind>: <case>`. The first part of a release also builds it. */
-function releaseParts(): Part[] {
-  return releases.flatMap((release) => {
+function releaseParts(some: readonly Release[]): Part[] {
+  return some.flatMap((release) => {
     const titles = Object.keys({ ...storeScenarios(release), ...nodeScenarios(release) });
     return [...new Set(titles.map((title) => title.replace(/:.*/, '')))].map((kind) => {
       const name = `release/${release.name}-${kind.replaceAll(' ', '-')}`;
@@ -150,7 +146,7 @@ function releaseParts(): Part[] {
 
 function changingParts(): Part[] {
   return ['replicas', 'connect'].map((form) =>
-    script(`changing/${form}`, 180, [`promises/${form}-changing.js`], { ...uvu, ...onClock }),
+    script(`changing/${form}`, 180, [`promises/${form}-changing.js`], uvu),
   );
 }
 
@@ -161,14 +157,15 @@ const kernelTests = [
 ].join(' && ');
 
 /** Each part has its own folders in build/, so they may run side by side. */
-function nativeParts(): Part[] {
-  const part = (name: string, seconds: number, line: string): Part =>
-    script(`native/${name}`, seconds, [], { command: ['sh', '-c', line] });
+function nativePart(name: string, seconds: number, line: string): Part {
+  return script(`native/${name}`, seconds, [], { command: ['sh', '-c', line] });
+}
+
+function sanitizerParts(): Part[] {
   return [
-    part('kernel', 90, kernelTests),
-    part('address', 300, 'node native/test/sanitizers.mjs address'),
-    part('thread', 300, 'node native/test/sanitizers.mjs thread'),
-    part('patches', 420, 'node native/test/patches.mjs'),
+    nativePart('kernel', 90, kernelTests),
+    nativePart('address', 300, 'node native/test/sanitizers.mjs address'),
+    nativePart('thread', 300, 'node native/test/sanitizers.mjs thread'),
   ];
 }
 
@@ -183,35 +180,47 @@ function single(
   return { name, parts: [script(name, seconds, command, traits)], ...wanted };
 }
 
-/** `histories` is the folder of published histories, which the repository does not contain. */
-export function allSuites(histories: string | undefined): Suite[] {
+/** The suites of `npm run test:all`. */
+export function dailySuites(): Suite[] {
   const files = findTestFiles(testRoot);
-  const filesOf = (name: TestFile['suite']): TestFile[] =>
-    files.filter(({ suite }) => suite === name);
+  const ofFiles = (name: TestFile['suite'], uses: readonly Need[]): Suite => {
+    return { name, parts: partsOf(files.filter(({ suite }) => suite === name)), uses };
+  };
+  return [
+    ofFiles('quick', []),
+    ofFiles('files', needsOfCi),
+    ofFiles('real-time', needsOfCi),
+    ofFiles('long', needsOfCi),
+    { name: 'changing', parts: changingParts() },
+    { name: 'chaos', parts: chaosParts('short') },
+    { name: 'native', parts: sanitizerParts(), needs: [needs.compiler] },
+    { name: 'release', parts: releaseParts(releases.slice(-1)), needs: [needs.history] },
+  ];
+}
+
+/** `histories` is the folder of published histories, which the repository does not contain. */
+export function nightlySuites(histories: string | undefined): Suite[] {
   const probe = histories === undefined ? 'false' : 'true';
   const published: Need = { from: 'machine', what: '--histories <folder>', probe };
   const fuzz = { ...uvu, env: { THEMIS_FUZZ_RUNS: '100000' } };
-  const weed = { ...uvu, ...onClock, env: { THEMIS_TEST_S3: 'weed' } };
+  const weed = { ...uvu, env: { THEMIS_TEST_S3: 'weed' } };
   const scale = { ...uvu, ...virtual, env: { NODE_OPTIONS: '--max-old-space-size=8192' } };
+  const patches = nativePart('patches', 420, 'node native/test/patches.mjs');
   const uvuAlone = { ...uvu, ...alone };
   const { compiler, etcd, fileSystems, h2load, mounts, openssl } = needs;
   return [
-    { name: 'quick', parts: filesOf('quick') },
-    { name: 'files', parts: filesOf('files'), uses: needsOfCi },
-    { name: 'long', parts: filesOf('long'), uses: [fileSystems, mounts] },
-    { name: 'changing', parts: changingParts() },
     { name: 'seeds', parts: seedParts() },
     { name: 'sweeps', parts: sweepParts() },
     { name: 'disks', parts: diskParts(), needs: [fileSystems, mounts] },
     { name: 'planted', parts: plantedParts() },
-    { name: 'chaos', parts: chaosParts() },
+    { name: 'chaos', parts: chaosParts('long') },
     { name: 'operations', parts: operationParts(), needs: [needs.prometheus] },
     single('archive', 120, ['store/backup/archive/on-nodes.js'], uvuAlone),
     single('bench', 180, ['bench/long-suites.js'], uvuAlone, { uses: [etcd, h2load] }),
     single('fuzz', 120, ['network/rpc/bare-server.test.js'], fuzz),
     single('scale', 240, ['simulation/nodes/scale.js'], scale),
-    { name: 'native', parts: nativeParts(), needs: [compiler] },
-    { name: 'release', parts: releaseParts(), needs: [needs.history] },
+    { name: 'native', parts: [patches], needs: [compiler] },
+    { name: 'release', parts: releaseParts(releases.slice(0, -1)), needs: [needs.history] },
     single('histories', 30, ['histories.js', histories ?? ''], {}, { needs: [published] }),
     single('console', 240, ['tools/console/browser.js'], alone, { needs: [needs.chromium] }),
     single('s3', 60, ['store/backup/archive/bucket.test.js'], weed, { needs: [needs.seaweed] }),

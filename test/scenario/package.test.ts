@@ -2,6 +2,7 @@
  * The package as its users get it: packed, installed into an empty folder without any install
  * script, and used from an ES module, from CommonJS and from TypeScript.
  */
+// long: it packs and installs the package
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

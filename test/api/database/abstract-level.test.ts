@@ -1,4 +1,5 @@
 /** abstract-level's compliance suite on real folders, on the database and on a sublevel. */
+// own process: the suite is written for tape
 
 import { Themis } from '../../../src/index.js';
 import { openStore } from '../../../src/store/core/open-store.js';

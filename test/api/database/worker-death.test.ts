@@ -5,6 +5,7 @@
  * The threads are reached without the engine's help: Node's Worker is replaced before piscina
  * makes one, by one that remembers which entry file it was told to run.
  */
+// own process: it replaces the class Worker
 import { once } from 'node:events';
 import { rmSync } from 'node:fs';
 import { createRequire, syncBuiltinESMExports } from 'node:module';

@@ -2,6 +2,7 @@
  * Seeds of nodes and clients that are processes of their own: whatever befalls machines, disks and
  * links, clients lose nothing, and the cluster is whole in the end.
  */
+// long: each seed simulates a cluster for seconds
 import { test } from 'uvu';
 import { testSeeds } from '../seed-tests.js';
 

@@ -1,4 +1,5 @@
 /** abstract-level's compliance suite on a database in memory. */
+// own process: the suite is written for tape
 import { MemoryThemis } from '../../../../src/api/database/open-memory.js';
 import { runLevelSuite } from '../level-suite.js';
 

@@ -1,4 +1,5 @@
 /** What `openMemory` takes from the machine, and what it refuses. */
+// own process: it measures the heap
 import { spawnSync } from 'node:child_process';
 import { setImmediate } from 'node:timers';
 import { fileURLToPath } from 'node:url';

@@ -1,4 +1,5 @@
 /** The version of a read while its leader is deposed. */
+// own process: it takes every unhandled rejection
 import { setImmediate } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
