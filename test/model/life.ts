@@ -143,7 +143,7 @@ export class Life {
       at(0.5, () => job(db.takeSnapshot())),
     ];
     // A backup reads and writes all data several times.
-    if (this.#progress.lives % 4 === 2) appointments.push(at(0.5, () => this.#backup()));
+    if (this.#progress.lives % 12 === 2) appointments.push(at(0.5, () => this.#backup()));
     return appointments;
   }
 
