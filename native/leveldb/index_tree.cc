@@ -3,7 +3,6 @@
 
 #ifdef THEMIS_LEVELDB
 #include <algorithm>
-#include <cstdlib>
 
 #include "table_file.h"
 
@@ -39,7 +38,8 @@ constexpr size_t kHeights = 16;
 constexpr size_t kCachedNodeBytes = 160;
 
 constexpr size_t kNodeHeaderBytes = 21;
-constexpr size_t kChildBytes = 8;
+constexpr size_t kChildBytes = 12;
+constexpr size_t kStampBytes = 4;
 constexpr uint32_t kWholeKey = 1u << 31;
 // Sequence and type, at the end of an internal key.
 constexpr size_t kTagBytes = 8;
@@ -96,6 +96,7 @@ struct Node {
     handle.set_size(DecodeFixed32(entry(at)) - start - leveldb::kBlockTrailerSize);
     return handle;
   }
+  Slice stamp(uint32_t at) const { return Slice(entry(at) + 8, kStampBytes); }
 
   // The first child whose bound admits an internal key; count() if there is none.
   uint32_t find(Slice key) const {
@@ -158,9 +159,7 @@ constexpr uint64_t kRootOffset = UINT64_MAX;
 class TableNodes {
  public:
   TableNodes(const NodeCache& folder, const std::string& name)
-      : cache_(*folder.cache),
-        folder_(folder.id),
-        table_(std::strtoull(name.c_str() + name.rfind('/') + 1, nullptr, 10)) {}
+      : cache_(*folder.cache), folder_(folder.id), table_(number_in(name)) {}
 
   bool look_up(uint64_t offset, HeldNode& node) const {
     node.cached = cache_.Lookup(Key{folder_, table_, offset}.bytes());
@@ -201,15 +200,16 @@ class TableNodes {
 };
 
 Status read_verified(leveldb::RandomAccessFile* file, const BlockHandle& handle,
-                     BlockContents& contents) {
+                     BlockContents& contents, Slice stamp = {}) {
   leveldb::ReadOptions options;
   options.verify_checksums = true;
-  return read_block(file, options, handle, &contents);
+  return read_block(file, options, handle, &contents, stamp);
 }
 
-Status read_node(leveldb::RandomAccessFile* file, const BlockHandle& handle, HeldNode& node) {
+Status read_node(leveldb::RandomAccessFile* file, const BlockHandle& handle, Slice stamp,
+                 HeldNode& node) {
   BlockContents contents;
-  const Status status = read_verified(file, handle, contents);
+  const Status status = read_verified(file, handle, contents, stamp);
   if (!status.ok()) return status;
   node = {{contents.data.data()}, nullptr};
   if (node.is_well_formed(contents.data.size())) return status;
@@ -217,7 +217,8 @@ Status read_node(leveldb::RandomAccessFile* file, const BlockHandle& handle, Hel
   return Status::Corruption(name_of(file), "its index tree names a block that is no node");
 }
 
-bool find_root(leveldb::RandomAccessFile* file, uint64_t table_bytes, BlockHandle& root) {
+bool find_root(leveldb::RandomAccessFile* file, uint64_t table_bytes, BlockHandle& root,
+               std::string& stamp) {
   char bytes[leveldb::Footer::kEncodedLength];
   Slice read;
   leveldb::Footer footer;
@@ -233,7 +234,11 @@ bool find_root(leveldb::RandomAccessFile* file, uint64_t table_bytes, BlockHandl
   entry->Seek(kIndexTreeName);
   if (!entry->Valid() || entry->key() != kIndexTreeName) return false;
   Slice handles = entry->value();
-  return BlockHandle().DecodeFrom(&handles).ok() && root.DecodeFrom(&handles).ok();
+  if (!BlockHandle().DecodeFrom(&handles).ok() || handles.size() < kStampBytes) return false;
+  handles.remove_prefix(kStampBytes);
+  if (!root.DecodeFrom(&handles).ok()) return false;
+  stamp = handles.ToString();
+  return true;
 }
 
 struct OpenTree : IndexTree {
@@ -302,9 +307,13 @@ class Cursor : public leveldb::Iterator {
     handle_.clear();
     while (status_.ok() && path_[depth_].at < path_[depth_].node.count()) {
       const auto& [node, at] = path_[depth_];
-      if (node.height() == 0) return node.child(at).EncodeTo(&handle_);
+      if (node.height() == 0) {
+        node.child(at).EncodeTo(&handle_);
+        handle_.append(node.stamp(at).data(), kStampBytes);
+        return;
+      }
       Step& below = path_[depth_ + 1];
-      status_ = hold(node.child(at), below.node);
+      status_ = hold(node.child(at), node.stamp(at), below.node);
       if (!status_.ok()) return;
       depth_ += 1;
       below.at = choose(below.node);
@@ -314,9 +323,9 @@ class Cursor : public leveldb::Iterator {
     }
   }
 
-  Status hold(const BlockHandle& handle, HeldNode& node) const {
+  Status hold(const BlockHandle& handle, Slice stamp, HeldNode& node) const {
     if (tree_.nodes.look_up(handle.offset(), node)) return Status::OK();
-    const Status status = read_node(tree_.file, handle, node);
+    const Status status = read_node(tree_.file, handle, stamp, node);
     if (status.ok() && fills_cache_) tree_.nodes.insert(handle.offset(), handle.size(), node);
     return status;
   }
@@ -334,7 +343,7 @@ class Cursor : public leveldb::Iterator {
   const bool fills_cache_, is_filtered_;
   Step path_[kHeights];
   size_t depth_ = 0;
-  // Of the data block; empty where there is none.
+  // Of the data block, with its stamp; empty where there is none.
   std::string handle_;
   Status status_;
 };
@@ -347,13 +356,17 @@ leveldb::Iterator* OpenTree::new_lookup() const { return new Cursor(*this, true,
 
 }  // namespace
 
-IndexTree* IndexTree::open(leveldb::RandomAccessFile* file, uint64_t table_bytes) {
+IndexTree* IndexTree::open(leveldb::RandomAccessFile* file, uint64_t table_bytes, Status* status) {
   const TableNodes nodes(node_cache_of(file), name_of(file));
   HeldNode root;
   if (!nodes.look_up(kRootOffset, root)) {
     BlockHandle handle;
-    if (!find_root(file, table_bytes, handle)) return nullptr;
-    if (!read_node(file, handle, root).ok()) return nullptr;
+    std::string stamp;
+    if (!find_root(file, table_bytes, handle, stamp)) return nullptr;
+    // LevelDB's filter must not serve instead: it may be another table's, too.
+    const Status read = read_node(file, handle, stamp, root);
+    if (status != nullptr) *status = read;
+    if (!read.ok()) return nullptr;
     nodes.insert(kRootOffset, handle.size(), root);
   }
   return new OpenTree(file, nodes, root);
@@ -372,7 +385,7 @@ void IndexTreeBuilder::add_block(const BlockHandle& block, Slice last, Slice nex
           ? last
           : Slice(next.data(), shared_bytes(ExtractUserKey(last), ExtractUserKey(next)) + 1);
   const uint64_t end = block.offset() + block.size() + leveldb::kBlockTrailerSize;
-  add_child({block.offset(), end, bound.ToString(), is_whole_key});
+  add_child({block.offset(), end, block_stamp, bound.ToString(), is_whole_key});
 }
 
 std::string IndexTreeBuilder::finish(uint64_t offset, BlockHandle& root) {
@@ -418,6 +431,7 @@ void IndexTreeBuilder::end_node() {
     bound_end += child.bound.size() - prefix_bytes;
     put(child.end - first);
     put(bound_end | (child.is_whole_key ? kWholeKey : 0));
+    put(child.stamp);
   }
   block_.append(children_.front().bound, 0, prefix_bytes);
   for (const Child& child : children_) block_.append(child.bound, prefix_bytes);
@@ -430,9 +444,12 @@ void IndexTreeBuilder::end_node() {
     });
   }
   block_.push_back(leveldb::kNoCompression);
-  put(leveldb::crc32c::Mask(leveldb::crc32c::Value(block_.data() + start, block_.size() - start)));
+  const uint32_t checksum =
+      leveldb::crc32c::Mask(leveldb::crc32c::Value(block_.data() + start, block_.size() - start));
+  put(checksum);
+  const uint32_t stamp = stamp_of(checksum, table_number);
   Child& last = children_.back();
-  nodes_.push_back({start, block_.size(), std::move(last.bound), last.is_whole_key});
+  nodes_.push_back({start, block_.size(), stamp, std::move(last.bound), last.is_whole_key});
   children_.clear();
   hashes_.clear();
   bounds_bytes_ = 0;

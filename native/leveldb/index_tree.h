@@ -4,8 +4,8 @@
 // LevelDB loads the whole index and filter of a table, some 200 KiB, before it reads one block.
 // That is 1 % of the data, and no memory holds it for a large store. Each table therefore also has
 // this tree, as a meta block that other LevelDBs ignore. Its entry in the metaindex has the block's
-// handle and then the root's. The block is a series of nodes: the leaves, then each height above
-// them. A node ends with the trailer of a LevelDB block, so each is verified by itself.
+// handle and then the root's, each with its stamp (table_file.h). The block is a series of nodes:
+// the leaves, then each height above them. A node ends with the trailer of a LevelDB block.
 //
 //   node   offset     size  field
 //               0        8  offset in the table of the first child; the other children follow it
@@ -13,8 +13,9 @@
 //              12        4  bytes of the prefix
 //              16        4  bytes of the filter
 //              20        1  height: 0 for a leaf, whose children are data blocks
-//              21  8 count  for each child: its end, counted from the first child's offset, and the
-//                           end of its bound, counted from the first bound; bit 31: a whole key
+//              21 12 count  for each child: its end, counted from the first child's offset; the end
+//                           of its bound, counted from the first bound (bit 31: a whole key); and
+//                           its stamp
 //                           the prefix that all bounds share, the rest of each bound, the filter
 //
 // A bound is the shortest user key that is above all keys of its child and not above the next
@@ -38,7 +39,7 @@ class BlockHandle;
 namespace themis::store {
 
 // The key of the tree in a table's metaindex. Another format takes another name.
-inline constexpr char kIndexTreeName[] = "index-tree.themis.1";
+inline constexpr char kIndexTreeName[] = "index-tree.themis.2";
 
 class IndexTreeBuilder {
  public:
@@ -48,10 +49,16 @@ class IndexTreeBuilder {
   void add_block(const leveldb::BlockHandle& block, leveldb::Slice last, leveldb::Slice next);
   // The meta block that is to be written at `offset`. The table has a data block at least.
   std::string finish(uint64_t offset, leveldb::BlockHandle& root);
+  uint32_t root_stamp() const { return nodes_[0].stamp; }
+
+  uint64_t table_number = 0;
+  // Of the block that `add_block` gets next.
+  uint32_t block_stamp = 0;
 
  private:
   struct Child {
     uint64_t offset, end;
+    uint32_t stamp;
     std::string bound;
     bool is_whole_key;
   };
@@ -87,11 +94,13 @@ class IndexTree {
  public:
   virtual ~IndexTree() = default;
 
-  // Null if the table has no tree, or its root cannot be read: LevelDB's index then serves.
-  static IndexTree* open(leveldb::RandomAccessFile* file, uint64_t table_bytes);
+  // Null if the table has no tree: LevelDB's index then serves. Also null, with a failure in
+  // `status`, if its root cannot be read.
+  static IndexTree* open(leveldb::RandomAccessFile* file, uint64_t table_bytes,
+                         leveldb::Status* status = nullptr);
 
-  // These stand in for an iterator of LevelDB's index: the values are the handles of data blocks.
-  // They have no keys, which no reader of an index asks for.
+  // These stand in for an iterator of LevelDB's index: the values are the handles of data blocks,
+  // with their stamps. They have no keys, which no reader of an index asks for.
   virtual leveldb::Iterator* new_scan(bool fills_cache) const = 0;
   // Its Seek also ends without a block if the filter rules the key out.
   virtual leveldb::Iterator* new_lookup() const = 0;

@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <cstdlib>
 #include <cstring>
 #include <mutex>
 
@@ -18,6 +19,7 @@
 #include "port/port.h"
 #include "table/format.h"
 #include "table_parity.h"
+#include "util/coding.h"
 
 namespace themis::store {
 
@@ -103,7 +105,11 @@ class TableFile : public leveldb::RandomAccessFile {
   // `descriptor` is -1 for a file that is opened for each read.
   TableFile(const std::string& name, int descriptor, std::atomic<uint32_t>& repairs,
             const NodeCache& cache)
-      : nodes(cache), name_(name), descriptor_(descriptor), repairs_(repairs) {}
+      : number(number_in(name)),
+        nodes(cache),
+        name_(name),
+        descriptor_(descriptor),
+        repairs_(repairs) {}
   ~TableFile() override {
     if (descriptor_ < 0) return;
     close(descriptor_);
@@ -147,13 +153,15 @@ class TableFile : public leveldb::RandomAccessFile {
 
   // Damage that cannot be repaired names the file, so that it can be rebuilt from others.
   Status named(const Status& status) const {
-    return status.IsCorruption() ? Status::Corruption(name_, status.ToString()) : status;
+    const bool lacks_name = status.IsCorruption() && status.ToString().find(name_) == name_.npos;
+    return lacks_name ? Status::Corruption(name_, status.ToString()) : status;
   }
 
   const std::string& name() const { return name_; }
 
   // Of the table, without its parity.
   uint64_t bytes = 0;
+  const uint64_t number;
   const NodeCache& nodes;
 
  private:
@@ -195,6 +203,27 @@ class TableFile : public leveldb::RandomAccessFile {
   std::atomic<bool> has_patches_{false};
 };
 
+// A table for one call of ReadBlock, which reads a block with its trailer.
+class StampedRead : public leveldb::RandomAccessFile {
+ public:
+  StampedRead(const TableFile& table, Slice stamp) : table_(table), stamp_(stamp) {}
+
+  Status Read(uint64_t offset, size_t length, Slice* result, char* scratch) const override {
+    const Status status = table_.Read(offset, length, result, scratch);
+    if (!status.ok() || result->size() != length || stamp_.size() < sizeof(uint32_t)) return status;
+    const char* const checksum = result->data() + length - sizeof(uint32_t);
+    const uint32_t found = stamp_of(leveldb::DecodeFixed32(checksum), table_.number);
+    if (found == leveldb::DecodeFixed32(stamp_.data())) return status;
+    // A salvage replaces damaged blocks by zeros with a valid checksum.
+    const bool is_blank = std::all_of(result->data(), checksum, [](char one) { return one == 0; });
+    return is_blank ? status : Status::Corruption("a block is not the one that was written");
+  }
+
+ private:
+  const TableFile& table_;
+  const Slice stamp_;
+};
+
 }  // namespace
 
 WithoutWaiting::WithoutWaiting() { may_wait = has_failed = false; }
@@ -225,6 +254,10 @@ Status open_table_file(const std::string& name, std::atomic<uint32_t>& repairs,
   return Status::OK();
 }
 
+uint64_t number_in(const std::string& table_name) {
+  return std::strtoull(table_name.c_str() + table_name.rfind('/') + 1, nullptr, 10);
+}
+
 const std::string& name_of(leveldb::RandomAccessFile* file) {
   return static_cast<TableFile*>(file)->name();
 }
@@ -234,15 +267,16 @@ const NodeCache& node_cache_of(leveldb::RandomAccessFile* file) {
 }
 
 Status read_block(leveldb::RandomAccessFile* file, const leveldb::ReadOptions& options,
-                  const leveldb::BlockHandle& handle, leveldb::BlockContents* result) {
+                  const leveldb::BlockHandle& handle, leveldb::BlockContents* result, Slice stamp) {
   auto& table = *static_cast<TableFile*>(file);
   // No checksum covers the handles of a footer, and LevelDB allocates what they say.
   if (handle.size() > table.bytes || handle.offset() > table.bytes) {
     return Status::Corruption("a block lies outside its table");
   }
-  const Status status = leveldb::ReadBlock(file, options, handle, result);
+  StampedRead block(table, stamp);
+  const Status status = leveldb::ReadBlock(&block, options, handle, result);
   if (status.ok()) return status;
-  return table.named(table.repair() ? leveldb::ReadBlock(file, options, handle, result) : status);
+  return table.named(table.repair() ? leveldb::ReadBlock(&block, options, handle, result) : status);
 }
 
 Status open_table(const leveldb::Options& options, leveldb::RandomAccessFile* file, uint64_t bytes,

@@ -42,9 +42,18 @@ leveldb::Status open_table_file(const std::string& name, std::atomic<uint32_t>& 
 const std::string& name_of(leveldb::RandomAccessFile* file);
 const NodeCache& node_cache_of(leveldb::RandomAccessFile* file);
 
+// A block of an older table passes its own checksum, as when the disk has lost a write. So a
+// block's handle is followed by its stamp, 4 bytes that other LevelDBs ignore.
+inline uint32_t stamp_of(uint32_t stored_checksum, uint64_t table_number) {
+  return stored_checksum ^ static_cast<uint32_t>(table_number);
+}
+uint64_t number_in(const std::string& table_name);
+
 // LevelDB's ReadBlock and Table::Open, which repair the file and try again after a failure.
+// `stamp` is empty in tables that another LevelDB wrote.
 leveldb::Status read_block(leveldb::RandomAccessFile* file, const leveldb::ReadOptions& options,
-                           const leveldb::BlockHandle& handle, leveldb::BlockContents* result);
+                           const leveldb::BlockHandle& handle, leveldb::BlockContents* result,
+                           leveldb::Slice stamp = {});
 leveldb::Status open_table(const leveldb::Options& options, leveldb::RandomAccessFile* file,
                            uint64_t bytes, leveldb::Table** table);
 

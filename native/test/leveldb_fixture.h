@@ -246,6 +246,7 @@ class Fixture {
     building.comparator = &order;
     const auto file = create(table_path(number));
     leveldb::TableBuilder builder(building, file.get());
+    builder.SetTableNumber(number);
     for (const Entry& entry : table.entries) builder.Add(key_of(entry).Encode(), entry.value);
     CHECK(builder.Finish().ok() && file->Sync().ok());
     edit.AddFile(table.level, number, builder.FileSize(), key_of(table.entries.front()),

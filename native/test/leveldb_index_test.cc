@@ -177,6 +177,31 @@ CASE(damage_gives_no_older_value) {
   }
 }
 
+// The tables have one layout, so every block of the older one passes its checksum in the newer.
+CASE(blocks_of_an_older_table_are_damage) {
+  constexpr int kKeys = 120;
+  Fixture fixture;
+  fixture.options.block_size = 1;
+  const uint64_t bytes = fixture.lay_out({table_of(1, kKeys, 1, 8), table_of(2, kKeys, 1, 8)})[0];
+  const auto contents_of = [&](uint64_t number) {
+    std::ifstream file(fixture.table_path(number), std::ios::binary);
+    return std::string(std::istreambuf_iterator<char>(file), {});
+  };
+  const std::string sound = contents_of(2), older = contents_of(3);
+  const auto fails_with_stale = [&](uint64_t from, uint64_t to, uint64_t file_bytes) {
+    std::string mixed = sound.substr(0, file_bytes);
+    mixed.replace(from, to - from, older, from, to - from);
+    std::ofstream(fixture.table_path(2), std::ios::binary) << mixed;
+    fixture.nodes->Prune();
+    return fails_or_is_right(fixture, kKeys);
+  };
+  CHECK(!fails_with_stale(0, 4 * KiB, sound.size()) && contents_of(2) == sound);
+  // Without parity: some data blocks, all that follows the data blocks, and the whole table.
+  CHECK(fails_with_stale(0, 390, bytes));
+  CHECK(fails_with_stale(kKeys * 39, bytes, bytes));
+  CHECK(fails_with_stale(0, bytes, bytes));
+}
+
 CASE(missing_table_is_damage) {
   Fixture fixture;
   fixture.lay_out({table_of(1, 1, 1, 8), table_of(2, 1, 1, 8)});

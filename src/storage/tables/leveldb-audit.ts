@@ -245,7 +245,8 @@ class Audit {
       const why = `it has ${size} bytes and should have ${bytes}`;
       return { kind: 'damaged', file: name, offset: size, why };
     }
-    const verdict = this.#check(name, (file) => checkTable(file, this.#kernel, bytes));
+    const table = { number: Number.parseInt(name, 10), bytes };
+    const verdict = this.#check(name, (file) => checkTable(file, this.#kernel, table));
     return verdict.kind === 'damaged' ? { ...verdict, file: name } : null;
   }
 

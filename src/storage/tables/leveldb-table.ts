@@ -7,22 +7,28 @@
  *   footer   handle of metaindex | handle of index | zeros to 40 | 0xdb4775248b80fb57
  *   handle   varint offset, varint size (of the contents, without the five bytes after them)
  *
- * The values in index and metaindex (leveldb-block.ts) are handles.
+ * The values in index and metaindex (leveldb-block.ts) are handles. In the addon's tables, those of
+ * the data blocks and of the index tree are followed by a stamp: the block's stored checksum XOR
+ * the table's number, as u32. A block of an older table, as a lost write leaves it, has another.
  *
  * The blocks must cover the file without gap or overlap, so every byte is under a checksum or
  * compared with its expected value.
  */
-import { type ByteReader, tryRead, viewOf } from '../../runtime/base/index.js';
+import { type ByteReader, isZero, tryRead, viewOf } from '../../runtime/base/index.js';
 import { type FileHandle, readDamaged, readWhole } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import { entriesOfBlock, type KeyVersion, parseInternalKey } from './leveldb-block.js';
 import { maskCrc, unmaskCrc } from './leveldb-log.js';
+import type { LiveTable } from './leveldb-version.js';
 import { snappyDecompress } from './snappy.js';
 
 const footerBytes = 48;
 const trailerBytes = 5;
 const magicLow = 0x8b80fb57;
 const magicHigh = 0xdb477524;
+const stampBytes = 4;
+/** See native/leveldb/index_tree.h. */
+const indexTreeName = Buffer.from('index-tree.themis.2');
 const chunkBytes = 1 << 20;
 /** Limit on a decompressed block; far above what the largest tables need. */
 const blockBytesMax = 1 << 28;
@@ -33,9 +39,14 @@ export type TableVerdict =
 
 type TableFile = Pick<FileHandle, 'read'>;
 
+/** From the MANIFEST; the table's parity may follow its bytes. */
+type ListedTable = Pick<LiveTable, 'number' | 'bytes'>;
+
 interface BlockHandle {
   readonly offset: number;
   readonly size: number;
+  /** As stored; known from the stamp, if there is one. */
+  readonly checksum?: number | undefined;
 }
 
 export interface DataBlock extends BlockHandle {
@@ -58,13 +69,9 @@ class TableDamage {
 }
 
 /** Checks a whole table. Memory is 1 MiB, or one block. */
-export function checkTable(
-  file: FileHandle,
-  kernel: Kernel,
-  /** From the MANIFEST; the table's parity may follow. */
-  fileBytes: number,
-): TableVerdict {
-  const handles = findBlocks(file, kernel, fileBytes);
+export function checkTable(file: FileHandle, kernel: Kernel, table: ListedTable): TableVerdict {
+  const fileBytes = table.bytes;
+  const handles = findBlocks(file, kernel, table);
   if (handles instanceof TableDamage) return damaged(handles);
   const gap = findGap(handles, fileBytes);
   if (gap !== null) return damaged(gap);
@@ -86,9 +93,14 @@ export function checkTable(
 }
 
 /** The data blocks of a table, in the order of their keys; null if its index is damaged. */
-export function dataBlocks(file: TableFile, kernel: Kernel, bytes: number): DataBlock[] | null {
-  const roots = readFooter(file, bytes);
-  const blocks = roots instanceof TableDamage ? roots : readIndex(file, kernel, roots.index);
+export function dataBlocks(
+  file: TableFile,
+  kernel: Kernel,
+  table: ListedTable,
+): DataBlock[] | null {
+  const roots = readFooter(file, table.bytes);
+  if (roots instanceof TableDamage) return null;
+  const blocks = readIndex(file, kernel, roots.index, table);
   return blocks instanceof TableDamage ? null : blocks;
 }
 
@@ -112,6 +124,13 @@ export function emptyBlock(size: number, kernel: Kernel): Uint8Array {
   const block = new Uint8Array(size + trailerBytes);
   viewOf(block).setUint32(size + 1, maskCrc(kernel.crc32c(block, 0, size + 1, 0)), true);
   return block;
+}
+
+/** Empties the metaindex, so that reads use neither filter nor index tree, which may be damaged. */
+export function hideMetaBlocks(table: Uint8Array, file: TableFile, kernel: Kernel): void {
+  const roots = readFooter(file, table.length);
+  if (roots instanceof TableDamage) return;
+  table.set(emptyBlock(roots.metaindex.size, kernel), roots.metaindex.offset);
 }
 
 /** A table of this length without entries: one empty block is its index and its metaindex. */
@@ -145,13 +164,13 @@ function damaged({ offset, why }: TableDamage): TableVerdict {
 function findBlocks(
   file: FileHandle,
   kernel: Kernel,
-  fileBytes: number,
+  table: ListedTable,
 ): readonly BlockHandle[] | TableDamage {
-  const roots = readFooter(file, fileBytes);
+  const roots = readFooter(file, table.bytes);
   if (roots instanceof TableDamage) return roots;
   const handles = [roots.index, roots.metaindex];
   for (const root of [roots.index, roots.metaindex]) {
-    const named = readIndex(file, kernel, root);
+    const named = readIndex(file, kernel, root, table, root === roots.metaindex);
     if (named instanceof TableDamage) return named;
     for (const found of named) handles.push(found);
   }
@@ -181,7 +200,13 @@ function readFooter(
 }
 
 /** The blocks that the index or the metaindex names. */
-function readIndex(file: TableFile, kernel: Kernel, root: BlockHandle): DataBlock[] | TableDamage {
+function readIndex(
+  file: TableFile,
+  kernel: Kernel,
+  root: BlockHandle,
+  table: ListedTable,
+  isMeta = false,
+): DataBlock[] | TableDamage {
   const contents = readBlock(file, kernel, root);
   if (contents instanceof TableDamage) return contents;
   const malformed = new TableDamage(root.offset, 'the entries of an index block');
@@ -189,9 +214,14 @@ function readIndex(file: TableFile, kernel: Kernel, root: BlockHandle): DataBloc
   if (entries === null) return malformed;
   const blocks: DataBlock[] = [];
   for (const { key, value } of entries) {
-    const handle = tryRead(value, readHandle);
-    if (handle === undefined) return malformed;
-    blocks.push({ offset: handle.offset, size: handle.size, bound: parseInternalKey(key).key });
+    const block = tryRead(value, (reader) => {
+      const { offset, size } = readHandle(reader);
+      const hasStamp = reader.left >= stampBytes && (!isMeta || indexTreeName.equals(key));
+      const checksum = hasStamp ? (reader.u32() ^ table.number) >>> 0 : undefined;
+      return { offset, size, checksum, bound: parseInternalKey(key).key };
+    });
+    if (block === undefined) return malformed;
+    blocks.push(block);
   }
   return blocks;
 }
@@ -251,10 +281,15 @@ function checkRun(
     ranges[2 * i + 1] = size + 1;
   }
   kernel.crc32cRanges(bytes, ranges, handles.length, crcs);
-  for (const [i, { offset, size }] of handles.entries()) {
+  for (const [i, { offset, size, checksum }] of handles.entries()) {
     const end = offset - start + size;
-    if (crcs[i] !== unmaskCrc(view.getUint32(end + 1, true))) {
+    const stored = view.getUint32(end + 1, true);
+    if (crcs[i] !== unmaskCrc(stored)) {
       return new TableDamage(offset, 'a block with a wrong checksum');
+    }
+    // `emptyBlock` may have replaced it.
+    if (stored !== (checksum ?? stored) && !isZero(bytes.subarray(offset - start, end))) {
+      return new TableDamage(offset, 'a block of another table');
     }
     if ((bytes[end] as number) > 1) return new TableDamage(offset, 'an unknown compression');
   }

@@ -113,7 +113,7 @@ class RunCursor {
     const name = tableName(table);
     const file = this.#files.fileSystem.open(`${this.#folder}/${name}`, { access: 'read' });
     this.#table = { name, file, blocks: [] };
-    this.#table.blocks = sound(dataBlocks(file, this.#files.kernel, table.bytes), name).reverse();
+    this.#table.blocks = sound(dataBlocks(file, this.#files.kernel, table), name).reverse();
     return true;
   }
 }

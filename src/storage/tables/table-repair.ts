@@ -2,7 +2,7 @@
 import { codeOf, isThemisError } from '../../runtime/base/index.js';
 import { type FileHandle, type FileSystem, withFile } from '../../runtime/io/index.js';
 import { type Kernel, loadKernel } from '../../runtime/kernel/index.js';
-import { checkTable, hasFooter } from './leveldb-table.js';
+import { blockEntries, checkTable, dataBlocks, hasFooter } from './leveldb-table.js';
 import type { LiveTable } from './leveldb-version.js';
 import { type TableFiles, tableFiles } from './table-files.js';
 
@@ -54,11 +54,12 @@ export function repairTable(folder: string, table: NamedTable, deps: TableDeps):
   const condition = tableFiles?.repair(path) ?? 'without parity';
   if (condition === 'repaired in memory') return 'repaired';
   if (condition === 'sound' || condition === 'repaired') {
-    // Another table's file would pass its own checksums, so check length and footer too.
-    return looksWhole(folder, table, deps) ? condition : 'damaged';
+    // Another table's file would pass its own checksums.
+    return passes(path, deps, (file) => isOwnFile(file, table, deps)) ? condition : 'damaged';
   }
   // The damage may lie in the parity alone.
-  if (!hasSoundBlocks(path, table, deps)) return 'damaged';
+  const isSound = (file: FileHandle) => checkTable(file, deps.kernel, table).kind === 'sound';
+  if (!passes(path, deps, isSound)) return 'damaged';
   try {
     tableFiles?.addParity(path, table.bytes);
   } catch (error) {
@@ -68,10 +69,15 @@ export function repairTable(folder: string, table: NamedTable, deps: TableDeps):
   return condition === 'beyond repair' ? 'repaired' : 'sound';
 }
 
-function hasSoundBlocks(path: string, { bytes }: NamedTable, deps: TableDeps): boolean {
+/** By its length, its footer, and the stamp of its first block. */
+function isOwnFile(file: FileHandle, table: NamedTable, { kernel }: TableDeps): boolean {
+  const [first] = dataBlocks(file, kernel, table) ?? [];
+  return first !== undefined && blockEntries(file, kernel, first) !== null;
+}
+
+function passes(path: string, deps: TableDeps, check: (file: FileHandle) => boolean): boolean {
   try {
-    const check = (file: FileHandle) => checkTable(file, deps.kernel, bytes);
-    return withFile(deps.fileSystem, path, { access: 'read' }, check).kind === 'sound';
+    return withFile(deps.fileSystem, path, { access: 'read' }, check);
   } catch (error) {
     if (codeOf(error) === 'EIO') return false;
     throw error;

@@ -9,7 +9,13 @@ import { codeOf, compareKeys, ThemisError } from '../../runtime/base/index.js';
 import { type FileHandle, readWhole, withFile, writeSmallFile } from '../../runtime/io/index.js';
 import { rewriteStaleKeys } from './classic-order.js';
 import { repairLevelDb } from './leveldb-audit.js';
-import { blockEntries, dataBlocks, emptyBlock, emptyTable } from './leveldb-table.js';
+import {
+  blockEntries,
+  dataBlocks,
+  emptyBlock,
+  emptyTable,
+  hideMetaBlocks,
+} from './leveldb-table.js';
 import { tablesIn } from './leveldb-unused.js';
 import type { LiveTable } from './leveldb-version.js';
 import { type LinkedSnapshot, linkedManifest } from './linked-snapshot.js';
@@ -148,8 +154,9 @@ function readSoundBlocks(
     withFile(fileSystem, path, { access: 'read' }, (file) => readPages(file, bytes));
   }
   const copy = { read: readerOf(bytes) };
-  const blocks = dataBlocks(copy, kernel, table.bytes);
+  const blocks = dataBlocks(copy, kernel, table);
   if (blocks === null) return { bytes: emptyTable(table.bytes, kernel), spans: [table] };
+  hideMetaBlocks(bytes, copy, kernel);
   const spans: BlockKeys[] = [];
   let isAfterDamage = false;
   for (const [at, block] of blocks.entries()) {

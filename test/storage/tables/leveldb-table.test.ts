@@ -32,7 +32,7 @@ function check(bytes: Uint8Array): { readonly verdict: TableVerdict; readonly re
     read += count;
     return count;
   };
-  return { verdict: checkTable(file, tableKernel, file.size()), read };
+  return { verdict: checkTable(file, tableKernel, { number: 5, bytes: file.size() }), read };
 }
 
 const texts = Array.from({ length: 60 }, (_, i) => `${i * 7919}`.repeat(1 + (i % 30)));

@@ -1,15 +1,20 @@
 /** The parity in a table's file: which damage a read repairs, and that it serves nothing else. */
 import { randomBytes } from 'node:crypto';
-import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync } from 'node:fs';
+import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, must } from '../../../src/runtime/base/index.js';
-import { nodeFileSystem } from '../../../src/runtime/io/index.js';
+import { hardLinks, nodeFileSystem } from '../../../src/runtime/io/index.js';
 import { loadLevelCalls } from '../../../src/runtime/kernel/index.js';
 import { type KeyValueStore, openLevelStore } from '../../../src/storage/state/index.js';
-import { tableFiles } from '../../../src/storage/tables/index.js';
+import {
+  repairTable,
+  salvageTables,
+  tableDeps,
+  tableFiles,
+} from '../../../src/storage/tables/index.js';
 import {
   changeFile,
   pageBytes,
@@ -136,6 +141,43 @@ testAddon('five pages of a stripe are an error that names the table', async () =
   assert.is(codeOf(error), 'THEMIS_STATE_CORRUPT');
   assert.match(String(error), basename(table));
   await store.close();
+});
+
+testAddon('the blocks of an older table are repaired or refused, and never read', async () => {
+  const { folder, sound: older } = await folderOf(250);
+  const newer = values.slice(250, 500);
+  let store = await openLevelStore(folder);
+  const batch = store.batch();
+  for (const [number, value] of newer.entries()) batch.put(keyOf(number), value);
+  await store.write(batch, { sync: false });
+  await store.compact(keyOf(0), keyOf(250));
+  await store.close();
+  const table = must(tablesOf(folder)[0], 'a table');
+  const sound = readFileSync(table);
+  const listed = { number: Number.parseInt(basename(table), 10), bytes: tableBytesOf(sound) };
+  const deps = { ...tableDeps(nodeFileSystem(), undefined), links: hardLinks };
+  for (const [from, to, finding] of [
+    [10 * pageBytes, 14 * pageBytes, 'sound'],
+    [10 * pageBytes, 30 * pageBytes, 'damaged'],
+    [0, sound.length, 'damaged'],
+  ] as const) {
+    writeFileSync(table, sound);
+    changeFile(table, (bytes) => older.copy(bytes, from, from, to));
+    store = await openLevelStore(folder);
+    assert.equal(
+      await scan(store).catch(codeOf),
+      finding === 'sound' ? newer : 'THEMIS_STATE_CORRUPT',
+    );
+    await store.close();
+    assert.is(repairTable(folder, listed, deps), finding);
+    const salvaged = join(temporaryFolder(), 'salvaged');
+    salvageTables(folder, salvaged, [], deps);
+    store = await openLevelStore(salvaged);
+    const kept = await scan(store);
+    await store.close();
+    assert.ok(kept.every((value) => newer.some((one) => one.equals(value))));
+    assert.ok(kept.length >= 240 - (to - from) / 1_000, `${kept.length} values are kept`);
+  }
 });
 
 testAddon('a table behind a symbolic link is repaired in memory, and stays as it is', async () => {

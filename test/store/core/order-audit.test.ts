@@ -1,7 +1,7 @@
 // real-time: the audit begins two seconds after an open
 /** Stores in which LevelDB 1.20 has left newer versions below older ones, through the public API. */
 import * as fs from 'node:fs';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open } from '../../../src/index.js';
@@ -28,7 +28,9 @@ function statesOf(folder: string): string[] {
 /** The first and the last internal key of a table. */
 function boundsOf(path: string, bytes: number): Buffer[] {
   const entries = withFile(files, path, { access: 'read' }, (file) => {
-    const blocks = dataBlocks(file, portableKernel, bytes) ?? [];
+    const blocks =
+      dataBlocks(file, portableKernel, { number: Number.parseInt(basename(path), 10), bytes }) ??
+      [];
     return blocks.flatMap((block) => blockEntries(file, portableKernel, block) ?? []);
   });
   return [...entries.slice(0, 1), ...entries.slice(-1)].map(({ key, sequence, isDeletion }) => {
