@@ -488,7 +488,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a write that is in the log is written again',
-    file: 'src/cluster/replica/shards/shard-replica.js',
+    file: 'src/cluster/replica/shards/write-sessions.js',
     find: `if (sequence <= attached.sequence)
             return attached.written;
         if (after !== attached.sequence)`,
@@ -498,7 +498,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a write is applied twice after a change of leaders',
-    file: 'src/cluster/replica/shards/shard-replica.js',
+    file: 'src/cluster/replica/shards/write-sessions.js',
     find: `const session = this.#table.get(client);
         if`,
     replace: `const known = this.#table.get(client);

@@ -24,10 +24,6 @@ export {
   type EntryName,
   entryKinds,
   logStart,
-  markIn,
-  rangeMark,
-  splitAt,
-  stateMark,
 } from './entry-block.js';
 export type { GroupEffect, GroupRole } from './group-effect.js';
 export type { GroupEvent, MembershipChange, RecoveredGroup } from './group-event.js';
@@ -61,3 +57,4 @@ export { PaxosNode } from './paxos-node.js';
 export type { ReplicatedLog, ReplicatedLogListener, WriteNumber } from './replicated-log.js';
 export { WriteSessionTable } from './session-table.js';
 export { SingleVoter } from './single-voter.js';
+export { markIn, rangeMark, splitAt, stateMark } from './state-marks.js';

@@ -9,6 +9,7 @@
  */
 
 import { assert } from '../../runtime/base/index.js';
+import { mayEnter } from './admission.js';
 import type { ClusterView } from './cluster-view.js';
 import { Connectivity, type ConnectivityTiming } from './connectivity.js';
 import type { GroupEffect } from './group-effect.js';
@@ -16,7 +17,7 @@ import type { GroupEvent } from './group-event.js';
 import type { GroupObserver } from './group-observer.js';
 import type { GroupReplica } from './group-replica.js';
 import { type MemberName, type Membership, memberOf } from './membership.js';
-import type { Envelope, GroupMessage, Message, StateHashMessage } from './message.js';
+import type { Envelope, Message, StateHashMessage } from './message.js';
 import type { NodeEffect, NodeEvent } from './node-event.js';
 import { type Divergence, StateHashes } from './state-hashes.js';
 
@@ -431,32 +432,4 @@ export class WakeQueue<T> {
     }
     heap[at] = entry;
   }
-}
-
-/**
- * Requests bind only the receiver and count towards no quorum. The sender counts the answers by its
- * own membership.
- */
-const requests: ReadonlySet<Message['type']> = new Set(['prepare', 'fetch', 'accept', 'snapshot']);
-
-/**
- * Decides whose messages a replica accepts. An acceptor that lost its disk has lost its promises,
- * and a removed member lacks later decisions, so messages of both are dropped
- * (docs/internals/CONSENSUS.md, Membership).
- *
- * Members are admitted; removed or replaced ones are not. An unknown node may be a leader or a
- * candidate, because this replica's log may end before the entry that added that node, or have a
- * hole there.
- */
-export function mayEnter(
-  from: MemberName,
-  message: GroupMessage | StateHashMessage,
-  { members, removed }: Membership,
-): boolean {
-  const { node, incarnation } = from;
-  const known = members.find((member) => member.node === node);
-  if (known?.incarnation === incarnation) return true;
-  if (known !== undefined && known.incarnation > incarnation) return false;
-  const isRemoved = removed.some((name) => name.node === node && name.incarnation >= incarnation);
-  return !isRemoved && requests.has(message.type);
 }

@@ -16,7 +16,6 @@ export {
   KiB,
   MiB,
   readU64,
-  ScratchBytes,
   smallBytes,
   utf8Bytes,
   viewOf,
@@ -53,4 +52,5 @@ export { KeyOrder } from './key-order.js';
 export { lowerBound } from './lower-bound.js';
 export { beginningOf, printableText } from './printable-bytes.js';
 export { Deferred, inLanes, SerialQueue, untilAborted, Waiters } from './promises.js';
+export { ScratchBytes } from './scratch-bytes.js';
 export { Undo } from './undo.js';

@@ -12,9 +12,7 @@ export {
   CallMeter,
   type CallMeterDeps,
   type CallTimer,
-  checkedGivenUp,
   endsCall,
-  GivenUpCalls,
   isGivenUp,
   unmeasured,
   untimed,
@@ -29,6 +27,7 @@ export type {
 } from './capacity.js';
 export { DiskGauge } from './disk-gauge.js';
 export { diskFamilies, monitorFamilies } from './families.js';
+export { checkedGivenUp, GivenUpCalls } from './given-up-calls.js';
 export { historyName } from './history-file.js';
 export {
   type MonitoredStore,

@@ -1,7 +1,7 @@
 /** Why a store is slow: its nodes, slow calls, keys and clients, from the nodes' observations. */
 import { limits } from '../config/index.js';
+import { busiestOf, type CallRates } from './busiest.js';
 import type { SlowCall } from './call-sampler.js';
-import { busiestOf, type CallRates } from './call-sampler.js';
 import type { Measurements, SloQuestion } from './observation.js';
 import { Tally } from './tally.js';
 import { type NodeUsage, nodeUsage } from './usage.js';

@@ -6,6 +6,7 @@
  * caller to look at.
  */
 
+import { mayEnter } from '../../../src/protocols/consensus/admission.js';
 import {
   type Ballot,
   type ConsensusTiming,
@@ -22,7 +23,6 @@ import {
   PaxosGroup,
   type RecoveredGroup,
 } from '../../../src/protocols/consensus/index.js';
-import { mayEnter } from '../../../src/protocols/consensus/paxos-node.js';
 import { assert, isThemisError, must } from '../../../src/runtime/base/index.js';
 import type { RandomStream } from '../../../src/runtime/io/index.js';
 import { portableKernel } from '../../../src/runtime/kernel/portable.js';

@@ -1,7 +1,7 @@
 /** Sessions at a leader: nothing enters the log twice, or behind what was refused. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { WriteSessions } from '../../../../src/cluster/replica/shards/shard-replica.js';
+import { WriteSessions } from '../../../../src/cluster/replica/shards/write-sessions.js';
 import { entryKinds, WriteSessionTable } from '../../../../src/protocols/consensus/index.js';
 import { codeOf, ThemisError } from '../../../../src/runtime/base/index.js';
 
