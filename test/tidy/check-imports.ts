@@ -34,7 +34,7 @@ function layerProblem(path: string, target: string): string | null {
   return banned ? `which the design keeps apart from ${from}` : null;
 }
 
-/** Every cycle is reported once, from its first file in the order of the alphabet. */
+/** Reports each cycle once, also one through `import()`, from its alphabetically first file. */
 export function checkCycles(tree: Tree): string[] {
   const problems: string[] = [];
   const done = new Set<string>();
@@ -46,7 +46,7 @@ export function checkCycles(tree: Tree): string[] {
     }
     if (done.has(path)) return;
     for (const { target, kind } of tree.get(path)?.imports ?? []) {
-      if (target !== null && kind === 'static') walk(target, [...trail, path]);
+      if (target !== null && kind !== 'url') walk(target, [...trail, path]);
     }
     done.add(path);
   };
@@ -62,7 +62,7 @@ export function checkInnerOrder(tree: Tree): string[] {
     const targets = edges.get(dirname(path)) ?? new Set<string>();
     edges.set(dirname(path), targets);
     for (const { target, kind } of imports) {
-      if (target === null || kind !== 'static' || folderOf(target) !== folderOf(path)) continue;
+      if (target === null || kind === 'url' || folderOf(target) !== folderOf(path)) continue;
       if (dirname(target) !== dirname(path)) targets.add(dirname(target));
     }
   }

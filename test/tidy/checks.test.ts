@@ -100,10 +100,10 @@ accepts(checkLayers, 'an import from above, or in a comment or a string', {
 
 rejects(
   checkCycles,
-  'a cycle, closed by a type',
+  'a cycle through import(), closed by a type',
   {
     'src/storage/wal/a.ts': "import { b } from './b.js';",
-    'src/storage/wal/b.ts': "import { c } from './c.js';",
+    'src/storage/wal/b.ts': "const { c } = await import('./c.js');",
     'src/storage/wal/c.ts': "import type { A } from './a.js';",
   },
   'import cycle: src/storage/wal/a.ts -> src/storage/wal/b.ts -> src/storage/wal/c.ts -> src/storage/wal/a.ts',

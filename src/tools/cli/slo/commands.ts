@@ -2,14 +2,7 @@
 import type { Command } from '../common/command.js';
 import { storeCommand } from '../common/define-command.js';
 import type { Flag } from '../common/flag.js';
-
-/** The window of each report, in seconds. */
-export const reportSeconds: Readonly<Record<string, number>> = {
-  hourly: 3_600,
-  daily: 86_400,
-  weekly: 7 * 86_400,
-  monthly: 30 * 86_400,
-};
+import { reportSeconds } from './report-windows.js';
 
 const slo = storeCommand('slo', async () => (await import('./slo.js')).run, {
   summary: 'show the objectives, their error budgets and burn rates',
