@@ -209,7 +209,7 @@ export class RoutedStore implements Routed {
   }
 
   delete(key: Uint8Array, hooks?: WriteHooks): Promise<void> {
-    return this.#writer.delete(key, hooks);
+    return this.#writer.write([{ type: 'del', key }], hooks);
   }
 
   write(operations: readonly WriteOperation[], hooks?: WriteHooks): Promise<void> {
@@ -392,7 +392,6 @@ export class RoutedStore implements Routed {
     return new ValueWriter({
       committer: {
         put: (key, value) => this.#write([{ type: 'put', key, value }]),
-        delete: (key) => this.#write([{ type: 'del', key }]),
         write: (operations) => this.#write(operations),
         flush: (keys) => this.#flush(keys),
         openWriters: 0,

@@ -19,7 +19,7 @@ import {
 import type { SnapshotPins } from '../scans/index.js';
 import type { ChangeFeed, StoreWatches } from '../watch/index.js';
 import type {
-  OrderedWrites,
+  WriteOrder,
   StreamExpiry,
   StreamSource,
   WriteHooks,
@@ -38,7 +38,7 @@ export type EncodedValue = string | Buffer | undefined;
  */
 export interface PublicStore extends Observable {
   /** Keeps the writes below in the order of their calls; conditional writes and commits use it. */
-  readonly order: OrderedWrites;
+  readonly order: WriteOrder;
   put(key: Uint8Array, value: Uint8Array, hooks?: WriteHooks): Promise<void>;
   delete(key: Uint8Array, hooks?: WriteHooks): Promise<void>;
   /** Writes an atomic batch. */

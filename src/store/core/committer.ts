@@ -193,10 +193,6 @@ export class Committer {
     return new Promise((resolve, reject) => this.#open.add(index, resolve, reject));
   }
 
-  delete(key: Uint8Array): Promise<void> {
-    return this.write([{ type: 'del', key }]);
-  }
-
   /** Writes an atomic batch, with its number if it belongs to a session. */
   write(operations: readonly WriteOperation[], number?: WriteNumber): Promise<void> {
     const bytes = checkedBytes(operations, this.#commandBytesMax);

@@ -143,7 +143,7 @@ export class PlainStore extends Store implements PublicStore {
   delete(key: Uint8Array, hooks?: WriteHooks): Promise<void> {
     this.#count.delete.inc();
     try {
-      return this.writer.delete(key, hooks);
+      return this.writer.write([{ type: 'del', key }], hooks);
     } catch (error) {
       throw this.counted(error);
     }

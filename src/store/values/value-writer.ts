@@ -54,7 +54,6 @@ export interface BlobSink {
 /** The log, as writers need it. */
 export interface WriteSink {
   put(key: Uint8Array, value: Uint8Array): Promise<void>;
-  delete(key: Uint8Array): Promise<void>;
   write(operations: readonly WriteOperation[]): Promise<void>;
   /** Absent where transactions commit elsewhere. */
   writeChecked?(operations: readonly WriteOperation[], check: WriteCheck): Promise<void>;
@@ -98,11 +97,6 @@ export class ValueWriter {
     const isSmall = value.length <= inlineBytesMax;
     if (isSmall && this.order.mayBypass(hooks)) return committer.put(key, value);
     return this.write([{ type: 'put', key, value }], hooks);
-  }
-
-  delete(key: Uint8Array, hooks?: WriteHooks): Promise<void> {
-    if (this.order.mayBypass(hooks)) return this.#deps.committer.delete(key);
-    return this.write([{ type: 'del', key }], hooks);
   }
 
   write(

@@ -9,6 +9,7 @@ export {
   OrderedWrites,
   type OrderedWritesDeps,
   type WriteHooks,
+  type WriteOrder,
 } from './ordered-writes.js';
 export { type SourceOptions, type StreamExpiry, StreamSource } from './stream-source.js';
 export { checkTtl, expiryOf, isTime, type Lifetime, stoppedClock } from './time-to-live.js';

@@ -77,6 +77,9 @@ export const drainStalledMs = limits.leaderWaitMs + limits.closeStalledMs;
 /** The holders of these latches end without an answer of the log to a conditional write. */
 const working: readonly LatchMode[] = ['write', 'checked', 'clear'];
 
+/** The order as the API uses it. Latches and their modes stay inside the stores. */
+export type WriteOrder = Pick<OrderedWrites, 'writeIf' | 'commit' | 'retry' | 'drain' | 'whenSent'>;
+
 export class OrderedWrites {
   readonly latches = new Latches();
   /** Rises whenever a write is called. */

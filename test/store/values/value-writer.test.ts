@@ -58,7 +58,6 @@ function played(failures: Failures = {}) {
       return openWriters;
     },
     allProposed: async () => undefined,
-    delete: (at: Uint8Array) => commit([{ type: 'del', key: at }]),
     put: (at: Uint8Array, value: Uint8Array) => commit([{ type: 'put', key: at, value }]),
     write: commit,
     writeChecked: commit,
@@ -223,7 +222,7 @@ test('a write that fails early does not let those behind it overtake those befor
       { type: 'put', key: Buffer.from('b'), value: large },
     ])
     .catch(codeOf);
-  const last = writer.delete(key);
+  const last = writer.write([{ type: 'del', key }]);
   await turns();
   release();
   await Promise.all([first, last]);
@@ -256,7 +255,7 @@ test('a stream holds back no write; one that succeeds replaces it, a failed one 
   assert.equal(heard, [`put key=${small}`, 'stream 1 of key: 11 bytes', '1 abandoned']);
   const failing = played({ log: 'THEMIS_OVERLOADED' });
   const second = failing.writer.putStream(key, new StreamSource(chunks(large))).catch(codeOf);
-  assert.is(await failing.writer.delete(key).catch(codeOf), 'THEMIS_OVERLOADED');
+  assert.is(await failing.writer.write([{ type: 'del', key }]).catch(codeOf), 'THEMIS_OVERLOADED');
   await second;
   assert.equal(failing.heard, [
     'del key',

@@ -26,16 +26,8 @@ import {
   type VersionedReaderDeps,
 } from '../../../storage/state/index.js';
 import { LogReader } from '../../../storage/wal/index.js';
-import type { LogFiles } from './log-service.js';
+import type { LogFiles, LogLocation } from './log-service.js';
 import { noSpaceForState } from './state-client.js';
-
-/** The location of a log; plain data. */
-export interface LogLocation {
-  readonly directory: string;
-  readonly segmentBytes: number;
-  /** Log position after the last record of the backlog. */
-  readonly limit: number;
-}
 
 /** Keys to find in the part of the log that the state has not applied. */
 export interface LogQuery {

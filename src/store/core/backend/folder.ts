@@ -30,6 +30,7 @@ import {
   deadLink,
   type FileHandle,
   type FileSystem,
+  type Runtime,
   makeFolder,
   makeWithParents,
   parentOf,
@@ -41,10 +42,10 @@ import {
   type BlockFormat,
   checkSeal,
   type Kernel,
+  type LoadedKernel,
   sealBlock,
 } from '../../../runtime/kernel/index.js';
 import { type Identity, identityBytes, releaseReserve } from '../../../storage/wal/index.js';
-import type { Backend } from './backend.js';
 import { checkFolderAt, type FolderFlags, invalidFolder, unusable } from './folder-doors.js';
 import { identityName, subfolders } from './folder-kind.js';
 
@@ -54,7 +55,10 @@ const fieldsEnd = 56;
 const crcOffset = limits.blockBytes - 4;
 const copies = 2;
 
-type FolderPorts = Pick<Backend, 'fileSystem' | 'clock' | 'random' | 'kernel'>;
+interface FolderPorts extends Pick<Runtime, 'clock' | 'random'> {
+  readonly fileSystem: FileSystem;
+  readonly kernel: LoadedKernel;
+}
 type FolderOptions = FolderFlags & { readonly location: string };
 
 export interface Folder extends Identity {

@@ -12,8 +12,7 @@ import {
   segmentSequence,
 } from '../../../storage/wal/index.js';
 import { type ChangePage, ChangePageBuilder, changesGone } from '../../watch/index.js';
-import type { LogLocation } from './backlog-reader.js';
-import type { LogFiles } from './log-service.js';
+import type { LogFiles, LogLocation } from './log-service.js';
 
 /** Plain data, sent between threads. */
 export interface ChangeQuery {

@@ -78,6 +78,14 @@ export interface LogStart {
   readonly journals?: JournalOptions;
 }
 
+/** The location of a log; plain data. */
+export interface LogLocation {
+  readonly directory: string;
+  readonly segmentBytes: number;
+  /** Log position after the last record to read. */
+  readonly limit: number;
+}
+
 export interface LogReport {
   /** The ballot of this run, higher than that of any earlier run. */
   readonly ballot: number;

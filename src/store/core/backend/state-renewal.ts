@@ -17,7 +17,7 @@ import {
 } from '../../../storage/state/index.js';
 import type { StateRebuildReport } from '../../contract/index.js';
 import type { Backend, RenewedState } from './backend.js';
-import type { LogLocation } from './backlog-reader.js';
+import type { LogLocation } from './log-service.js';
 import type { ComputeTarget } from './compute-tasks.js';
 import { stateDirectory } from './state-service.js';
 
