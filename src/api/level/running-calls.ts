@@ -2,7 +2,7 @@
  * Calls that need abstract-level open until they end, so `close` waits for them: transactions, and
  * calls that a new sublevel has deferred.
  */
-import { ThemisError, Waiters } from '../../runtime/base/index.js';
+import { closingError, Waiters } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { holdProcess, type Timers } from '../../runtime/io/index.js';
 
@@ -25,9 +25,7 @@ export class RunningCalls {
   /** Rejects with THEMIS_CLOSED after `close` was called. */
   begin<T>(transaction: () => Promise<T>): Promise<T> {
     if (this.#closing === null) return this.run(transaction);
-    return Promise.reject(
-      new ThemisError('THEMIS_CLOSED', 'The database is closing; open it again.'),
-    );
+    return Promise.reject(closingError());
   }
 
   async run<T>(call: () => Promise<T>): Promise<T> {

@@ -13,6 +13,7 @@ import type { LoadLimit } from '../../network/resilience/index.js';
 import { nameOf, readCommand, writeCommand } from '../../protocols/transaction/index.js';
 import {
   assert,
+  closingError,
   errorCodes,
   fellSilent,
   isThemisError,
@@ -248,7 +249,7 @@ export class SessionWriter {
   }
 
   close(): void {
-    this.#closed = new ThemisError('THEMIS_CLOSED', 'The database is closing; open it again.');
+    this.#closed = closingError();
     this.#attached = null;
     this.#rejectAll(this.#unanswered(), this.#closed);
     this.#aside.close(this.#closed);

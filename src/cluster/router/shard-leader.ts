@@ -13,7 +13,13 @@
 
 import { type CallPolicy, type LoadLimit, SilenceWatch } from '../../network/resilience/index.js';
 import { groupOf, shardTitle } from '../../protocols/metadata/index.js';
-import { assert, harmless, isThemisError, ThemisError } from '../../runtime/base/index.js';
+import {
+  assert,
+  closingError,
+  harmless,
+  isThemisError,
+  ThemisError,
+} from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import {
   EventLoopHold,
@@ -263,7 +269,7 @@ export class ShardLeader {
     this.#hold.release();
     this.#load?.silence.stop();
     this.#load?.awaited.close();
-    this.#rejectAll(closed());
+    this.#rejectAll(closingError());
   }
 
   #awaited<T>(call: AwaitedAnswer<T>): Promise<T> {
@@ -305,11 +311,11 @@ export class ShardLeader {
           return await work(service);
         } catch (error) {
           if (!this.isLost(service, error)) throw error;
-          if (this.#isClosed) throw closed();
+          if (this.#isClosed) throw closingError();
           if (deadline.isPassed) throw this.#unavailable(error);
           this.countRetries('read');
           await this.backOff(failures, error);
-          if (this.#isClosed) throw closed();
+          if (this.#isClosed) throw closingError();
         }
       }
     } finally {
@@ -318,7 +324,7 @@ export class ShardLeader {
   }
 
   #found(waitMs: number): Promise<ShardService> {
-    if (this.#isClosed) return Promise.reject(closed());
+    if (this.#isClosed) return Promise.reject(closingError());
     return new Promise((resolve, reject) => {
       const deadline = new RunDeadline(this.#deps.timers, waitMs, () => {
         this.#waiters.delete(waiter);
@@ -461,10 +467,6 @@ const nodeFailures: ReadonlySet<string> = new Set(['THEMIS_UNAVAILABLE', 'THEMIS
 /** Whether another node may answer the call that failed with this error. */
 export function isLeaderLost(error: unknown): error is ThemisError {
   return isThemisError(error, 'THEMIS_UNAVAILABLE') || isThemisError(error, 'THEMIS_NOT_LEADER');
-}
-
-function closed(): ThemisError {
-  return new ThemisError('THEMIS_CLOSED', 'The database is closing; open it again.');
 }
 
 interface OpenRead {

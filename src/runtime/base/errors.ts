@@ -205,3 +205,8 @@ export function messageOf(error: unknown): string {
 export function fellSilent(error: unknown): boolean {
   return isThemisError(error) && (error.hints.wasSilent === true || fellSilent(error.cause));
 }
+
+/** The refusal of a call that comes during a close. */
+export function closingError(): ThemisError {
+  return new ThemisError('THEMIS_CLOSED', 'The database is closing; open it again.');
+}

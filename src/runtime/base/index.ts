@@ -22,6 +22,7 @@ export {
   writeU64,
 } from './bytes.js';
 export {
+  closingError,
   codeOf,
   type ErrorCode,
   type ErrorHints,

@@ -5,7 +5,7 @@
  *   slots   lane 0: [ series a | series b | ... ]  lane 1: [ series a | series b | ... ]  ...
  */
 import { assert, must } from '../base/index.js';
-import { Counter, Gauge, Histogram } from './instruments.js';
+import { Counter, Histogram } from './instruments.js';
 import { type Labels, type MetricKind, type SeriesLayout, sameLabels } from './series.js';
 
 /** The lane of each thread. A lane has one writer. */
@@ -20,7 +20,6 @@ export interface ArenaLayout {
 /** Instruments of one lane. Unknown names are defects: the arena defines every series at start. */
 export interface MetricsLane {
   counter(name: string, labels?: Labels): Counter;
-  gauge(name: string, labels?: Labels): Gauge;
   histogram(name: string, labels?: Labels): Histogram;
 }
 
@@ -34,7 +33,6 @@ export function attachLane(layout: ArenaLayout, lane: keyof typeof metricLanes):
   };
   return {
     counter: (name, labels) => new Counter(slots, find('counter', name, labels).at),
-    gauge: (name, labels) => new Gauge(slots, find('gauge', name, labels).at),
     histogram: (name, labels) => {
       const series = find('histogram', name, labels);
       return new Histogram(slots, series.at, series.bounds);

@@ -5,7 +5,7 @@
  * - A number stands for one device forever; a device that replaces another has a new one.
  * - The last table written records for every device whether it holds all of its fragments.
  */
-import { must, SerialQueue, ThemisError } from '../../runtime/base/index.js';
+import { SerialQueue, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { RandomStream } from '../../runtime/io/index.js';
 import { Device, type DeviceListener } from './device.js';
@@ -19,10 +19,9 @@ import {
   recognizeDevices,
 } from './device-recognition.js';
 import type { DeviceSetDeps } from './device-set-deps.js';
-import { healthy, isFull } from './device-state.js';
+import { healthy } from './device-state.js';
 import type { DeviceRole, DeviceRow, DeviceTable } from './device-table.js';
 import type { ProbeResult } from './device-tasks.js';
-import { DeviceView } from './device-view.js';
 import type { FragmentIndex } from './fragment-index.js';
 import { whyNotOwn } from './recognition.js';
 
@@ -33,8 +32,7 @@ export class DeviceRegister {
   readonly #listener: DeviceListener;
   readonly #locks: DeviceLocks;
   readonly #devices = new Map<number, Device>();
-  readonly #viewOf = new Map<Device, DeviceView>();
-  #views: readonly DeviceView[] = [];
+  #listed: readonly Device[] = [];
   #table: DeviceTable;
   /** Rows of replaced devices that no longer belong to the store. */
   #replaced: readonly DeviceRow[];
@@ -64,8 +62,8 @@ export class DeviceRegister {
   }
 
   /** In path order. The array is immutable; it is replaced when a device is added or removed. */
-  get views(): readonly DeviceView[] {
-    return this.#views;
+  get listed(): readonly Device[] {
+    return this.#listed;
   }
 
   get size(): number {
@@ -85,9 +83,9 @@ export class DeviceRegister {
     return this.#devices.get(number);
   }
 
-  /** Undefined for a device that was removed. */
-  view(device: Device): DeviceView | undefined {
-    return this.#viewOf.get(device);
+  /** False for a device that was removed. */
+  has(device: Device): boolean {
+    return this.#devices.get(device.number) === device;
   }
 
   /**
@@ -113,7 +111,7 @@ export class DeviceRegister {
   initialize(): Promise<void> {
     return this.#initializing.take(async () => {
       const fresh = [...this.#devices.values()].filter(
-        ({ identity, state }) => identity === null && state.kind !== 'failed',
+        ({ identity, state }) => identity === null && state !== 'failed',
       );
       // One after the other, so that two paths to one folder are noticed.
       for (const device of fresh) await this.#make(device);
@@ -127,7 +125,7 @@ export class DeviceRegister {
   }
 
   /** Initializes an empty folder as a device, replacing `replaced` if given. */
-  async addEmpty(path: string, role: DeviceRole, replaced: Device | null): Promise<DeviceView> {
+  async addEmpty(path: string, role: DeviceRole, replaced: Device | null): Promise<Device> {
     this.#refuseTaken(path, replaced);
     const why = replaced === null ? null : `it replaces device ${replaced.number}`;
     const state = why === null ? healthy : ({ kind: 'rebuilding', isFull: false, why } as const);
@@ -150,20 +148,19 @@ export class DeviceRegister {
     this.#add(device, replaced);
     if (replaced !== null) await this.#retire(replaced);
     await this.writeTable();
-    return must(this.view(device), 'the view of a new device');
+    return device;
   }
 
   /** Removes a device and its fragments; the table keeps the row of a replaced one. */
   async remove(device: Device): Promise<void> {
-    const { id: deviceId, role, number, path, identity } = device;
+    const { deviceId, role, number, path, identity } = device;
     if (deviceId !== null && role === 'replaced') {
       const before = this.#table.rows.find((row) => row.number === number);
       const generation = identity?.generation ?? before?.generation ?? 0;
       const row = { number, role, isRebuilding: true, generation, deviceId, path };
       this.#replaced = [...this.#replaced, row].slice(-limits.devicesMax);
     }
-    const view = this.view(device);
-    this.#views = this.#views.filter((one) => one !== view);
+    this.#listed = this.#listed.filter((one) => one !== device);
     await this.#retire(device);
     await this.writeTable();
   }
@@ -218,11 +215,12 @@ export class DeviceRegister {
     }
     if (await device.initialize(this.#newIdentity(number))) return null;
     await this.#locks.release(number);
-    if (isFull(device.state)) {
+    if (device.isFull) {
       const message = `${path} was not made a device: its drive is full. Free some space.`;
       return new ThemisError('THEMIS_DEVICE_FULL', message);
     }
-    const problem = device.state.kind === 'failed' ? device.state.why : 'it takes no writes';
+    const problem =
+      device.condition.kind === 'failed' ? device.condition.why : 'it takes no writes';
     return new ThemisError('THEMIS_DEVICE_FAILED', `${path} was not made a device: ${problem}.`);
   }
 
@@ -239,19 +237,15 @@ export class DeviceRegister {
   }
 
   #add(device: Device, replaced: Device | null): void {
-    const view = new DeviceView(device);
-    const before = replaced === null ? undefined : this.view(replaced);
     this.#devices.set(device.number, device);
-    this.#viewOf.set(device, view);
-    this.#views =
-      before === undefined
-        ? [...this.#views, view]
-        : this.#views.map((one) => (one === before ? view : one));
+    this.#listed =
+      replaced !== null && this.has(replaced)
+        ? this.#listed.map((one) => (one === replaced ? device : one))
+        : [...this.#listed, device];
   }
 
   async #retire(device: Device): Promise<void> {
     this.#devices.delete(device.number);
-    this.#viewOf.delete(device);
     this.#index.removeDevice(device.number);
     await device.close();
     // Writes in flight during the removal may have reached the index.
@@ -271,7 +265,7 @@ export class DeviceRegister {
     const { threads, directory: path, clusterId, kernelName: kernel } = this.#deps;
     const setting = { path, clusterId, deviceId: new Uint8Array(idBytes), kernel };
     const rows = [...this.#devices.values()].flatMap((device) => {
-      const { number, role, identity, state, id: deviceId, path: at } = device;
+      const { number, role, identity, condition: state, deviceId, path: at } = device;
       if (deviceId === null) return [];
       const before = this.#table.rows.find((row) => row.number === number);
       const isRebuilding = state.kind === 'rebuilding' || state.kind === 'failed';

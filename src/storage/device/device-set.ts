@@ -12,7 +12,7 @@
 import { must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { queueMicrotask, type TimerHandle } from '../../runtime/io/index.js';
-import type { Device, DeviceListener } from './device.js';
+import type { Device, DeviceListener, DeviceView } from './device.js';
 import { faultOf } from './device-fault.js';
 import { DeviceLocks } from './device-locks.js';
 import { checkFolders, checkOwner, type FolderAtPath, unnamedRows } from './device-recognition.js';
@@ -20,7 +20,6 @@ import { DeviceRegister } from './device-register.js';
 import type { DeviceSetDeps } from './device-set-deps.js';
 import { readRank } from './device-state.js';
 import { type DeviceRole, type DeviceTable, readTable, tableName } from './device-table.js';
-import type { DeviceView } from './device-view.js';
 import { DeviceWatch } from './device-watch.js';
 import { type FragmentName, fragmentFootprint } from './fragment.js';
 import { FragmentIndex, type FragmentSpot, type IndexedFragment } from './fragment-index.js';
@@ -116,7 +115,7 @@ export class DeviceSet {
    * In path order, active devices first. The array is replaced when a device is added or removed.
    */
   get devices(): readonly DeviceView[] {
-    return this.#register.views;
+    return this.#register.listed;
   }
 
   set listener(listener: DeviceSetListener) {
@@ -287,9 +286,8 @@ export class DeviceSet {
   async removeDevice(device: number): Promise<void> {
     const old = this.#register.get(device);
     if (old === undefined) return;
-    const view = must(this.#register.view(old), 'the view of a device');
     await this.#awaited(this.#register.remove(old));
-    this.#notifyChanged(view);
+    this.#notifyChanged(old);
   }
 
   /** Waits until no write, compaction or probe is running. */
@@ -368,22 +366,20 @@ export class DeviceSet {
   }
 
   #changed(device: Device): void {
-    const view = this.#register.view(device);
-    if (view === undefined) return;
-    const isRemembered = device.state.kind !== 'degraded';
+    if (!this.#register.has(device)) return;
+    const isRemembered = device.state !== 'degraded';
     if (isRemembered && !this.#isClosed) void this.#register.writeTable();
-    this.#listener.deviceChanged?.(view);
+    this.#listener.deviceChanged?.(device);
   }
 
   #damaged(device: Device, name: FragmentName, why: string): void {
     device.apply({ kind: 'damage', why });
-    const view = this.#register.view(device);
-    if (view !== undefined) this.#listener.fragmentDamaged?.(view, name, why);
+    if (this.#register.has(device)) this.#listener.fragmentDamaged?.(device, name, why);
   }
 
   readonly #preference = (number: number): number | null => {
     const device = this.#register.get(number);
-    return device === undefined ? null : readRank(device.state);
+    return device === undefined ? null : readRank(device.condition);
   };
 
   #forget(name: FragmentName, spot: FragmentSpot): boolean {

@@ -51,12 +51,12 @@ export class DeviceWatch {
   }
 
   async #probe(device: Device): Promise<void> {
-    if (device.id === null && !isFull(device.state)) return;
+    if (device.deviceId === null && !isFull(device.condition)) return;
     const probe = await device.call.run('probe', {});
-    if (this.#isClosed || this.#register.view(device) === undefined) return;
+    if (this.#isClosed || !this.#register.has(device)) return;
     try {
       if (probe.kind === 'fault') device.faulted(probe.fault);
-      else if (device.id === null) await this.#register.initialize();
+      else if (device.deviceId === null) await this.#register.initialize();
       else await this.#judge(device, probe.value);
     } catch (error) {
       // No caller awaits the timer's probes, so their errors become faults of the device.
@@ -65,14 +65,14 @@ export class DeviceWatch {
   }
 
   async #judge(device: Device, { found, room }: ProbeResult): Promise<void> {
-    const id = must(device.id, 'the id of a device that was one before');
+    const id = must(device.deviceId, 'the id of a device that was one before');
     if (found.kind === 'device' && Buffer.compare(found.identity.deviceId, id) === 0) {
-      const isBack = device.state.kind === 'failed' && device.state.cause === 'vanished';
+      const isBack = device.condition.kind === 'failed' && device.condition.cause === 'vanished';
       if (isBack) await this.#takeBack(device, found.identity);
       if (room !== null) device.noteRoom(room);
       return;
     }
-    const isBroken = device.state.kind === 'failed' && device.state.cause === 'broken';
+    const isBroken = device.condition.kind === 'failed' && device.condition.cause === 'broken';
     if (!isBroken) device.apply({ kind: 'vanished', why: whyNotOwn(found) });
   }
 

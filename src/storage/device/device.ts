@@ -3,7 +3,7 @@
  * compaction. All file calls are made by its thread.
  */
 
-import { must, ThemisError } from '../../runtime/base/index.js';
+import { bufferOf, must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { queueMicrotask } from '../../runtime/io/index.js';
 import { type AppendJob, AppendQueue } from './append-queue.js';
@@ -55,7 +55,14 @@ export interface DeviceDeps {
 
 const noId = new Uint8Array(16);
 
+/** A device as placement, reads, repair and status see it. */
+export type DeviceView = Readonly<
+  Pick<Device, 'number' | 'id' | 'path' | 'role' | 'state' | 'why' | 'isWritable' | 'isFull'> &
+    Pick<Device, 'fragments' | 'liveBytes' | 'deadBytes' | 'freeBytes' | 'compactedBytes'>
+>;
+
 export class Device {
+  /** Unique within this store, and never reused. */
   readonly number: number;
   readonly path: string;
   readonly #deps: DeviceDeps;
@@ -100,16 +107,51 @@ export class Device {
     this.#deps.listener.changed(this);
   }
 
-  get state(): DeviceState {
+  get condition(): DeviceState {
     return this.#state;
+  }
+
+  get state(): DeviceState['kind'] {
+    return this.#state.kind;
+  }
+
+  /** Why it is not healthy; empty when it is. */
+  get why(): string {
+    return whyOf(this.#state);
+  }
+
+  /** True when it accepts no fragments until there is room again. */
+  get isFull(): boolean {
+    return isFull(this.#state);
+  }
+
+  /** Number of indexed fragments on this device. */
+  get fragments(): number {
+    return this.#book.fragments;
+  }
+
+  /** Bytes that its fragments occupy. */
+  get liveBytes(): number {
+    return this.#book.liveBytes;
+  }
+
+  /** Bytes that compaction can free. */
+  get deadBytes(): number {
+    return this.#book.deadBytes;
   }
 
   get identity(): DeviceIdentity | null {
     return this.#identity;
   }
 
+  /** 32 hexadecimal digits; empty while the folder is not a device yet. */
+  get id(): string {
+    const identity = this.#identity;
+    return identity === null ? '' : bufferOf(identity.deviceId).toString('hex');
+  }
+
   /** Null while the folder was never a device. */
-  get id(): Uint8Array | null {
+  get deviceId(): Uint8Array | null {
     return this.#identity?.deviceId ?? this.#deps.knownId;
   }
 
@@ -131,7 +173,7 @@ export class Device {
     return this.#freeBytes;
   }
 
-  /** True when fragments may be appended. */
+  /** True when fragments may be appended: not when it failed, is full, or takes no writes. */
   get isWritable(): boolean {
     return this.#refusal() === null;
   }

@@ -15,6 +15,8 @@
  * device-tasks.ts runs in threads; device-set.ts is the interface for the layers above. May import:
  * base, config, io, telemetry, kernel, pool.
  */
+
+export type { DeviceView } from './device.js';
 export {
   type DeviceGeneration,
   DeviceSet,
@@ -32,7 +34,6 @@ export {
   runDeviceTaskOn,
 } from './device-tasks.js';
 export { SharedDeviceThreads } from './device-threads.js';
-export type { DeviceView } from './device-view.js';
 export {
   type FragmentHeader,
   type FragmentName,

@@ -19,11 +19,11 @@ import {
 import type { SnapshotPins } from '../scans/index.js';
 import type { ChangeFeed, StoreWatches } from '../watch/index.js';
 import type {
-  WriteOrder,
   StreamExpiry,
   StreamSource,
   WriteHooks,
   WriteOperation,
+  WriteOrder,
 } from '../writes/index.js';
 import type { BlobSource } from './blob-source.js';
 import type { Health } from './health-report.js';

@@ -8,7 +8,7 @@
  */
 
 import type { ReplicatedLog } from '../../protocols/consensus/index.js';
-import { harmless, ThemisError } from '../../runtime/base/index.js';
+import { closingError, harmless, ThemisError } from '../../runtime/base/index.js';
 import { limits, type ValidatedOptions } from '../../runtime/config/index.js';
 import {
   asThemisError,
@@ -213,10 +213,7 @@ export class BlobLayer implements BlobSource, StoreBlobs {
   }
 
   #open(): Promise<OpenedLayer> {
-    if (this.#isClosed) {
-      const message = 'The database is closing; open it again.';
-      return Promise.reject(new ThemisError('THEMIS_CLOSED', message));
-    }
+    if (this.#isClosed) return Promise.reject(closingError());
     this.#opening ??= this.#openNow().catch((error: unknown) => {
       this.#opening = null;
       throw error;

@@ -38,6 +38,7 @@ import {
 } from '../../protocols/transaction/index.js';
 import {
   assert,
+  closingError,
   compareBytes,
   isThemisError,
   messageOf,
@@ -337,7 +338,7 @@ export class Committer {
 
   /** Rejects waiting writes and refuses new ones; proposed writes still settle. */
   close(): void {
-    this.#ended ??= new ThemisError('THEMIS_CLOSED', 'The database is closing; open it again.');
+    this.#ended ??= closingError();
     this.#refuseWaiting(this.#ended);
   }
 

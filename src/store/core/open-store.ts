@@ -46,7 +46,12 @@ import { findInLog, type LogBacklog } from './backend/backlog-reader.js';
 import type { ComputeTarget } from './backend/compute-tasks.js';
 import { openFolder, prepareFolder } from './backend/folder.js';
 import { LogSearch } from './backend/log-search.js';
-import { commandStream, type LogLocation, type LogStart, stagingBytes } from './backend/log-service.js';
+import {
+  commandStream,
+  type LogLocation,
+  type LogStart,
+  stagingBytes,
+} from './backend/log-service.js';
 import { readLossNote, removeLossNote } from './backend/loss-note.js';
 import { defineMetrics, type EngineMetrics } from './backend/metric-catalog.js';
 import { createReadOnlyBackend, readOnlyError } from './backend/read-only-backend.js';

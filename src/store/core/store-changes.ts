@@ -6,7 +6,7 @@
 import type { ReplicatedLog } from '../../protocols/consensus/index.js';
 import { nameOf } from '../../protocols/transaction/index.js';
 import type { KeyRange } from '../../runtime/base/index.js';
-import { assert, MiB, ThemisError } from '../../runtime/base/index.js';
+import { assert, closingError, MiB } from '../../runtime/base/index.js';
 import type { TimerHandle } from '../../runtime/io/index.js';
 import type { VersionedReader } from '../../storage/state/index.js';
 import { RingReader } from '../../storage/wal/index.js';
@@ -115,7 +115,7 @@ export class StoreChanges implements ChangeFeed {
     let isOpen = true;
     return {
       next: async (edit) => {
-        if (this.#isClosed || !isOpen) throw closed();
+        if (this.#isClosed || !isOpen) throw closingError();
         this.#edit(follower, edit);
         return this.#next(follower, recent);
       },
@@ -218,10 +218,6 @@ export class StoreChanges implements ChangeFeed {
     }
     return { after: this.version, page: pageAfter(this.version) };
   }
-}
-
-function closed(): ThemisError {
-  return new ThemisError('THEMIS_CLOSED', 'The database is closing; open it again.');
 }
 
 interface CommandRun {

@@ -24,11 +24,9 @@ test('a name that is unknown, has other labels or another kind is a defect', () 
   const arena = new MetricsArena();
   arena.gauge('themis_test_lag', 'x', { kind: 'a' });
   const lane = attachLane(arena.layout(), 'log');
-  assert.throws(() => lane.gauge('themis_test_gap'), /themis_test_gap\{\} is defined/);
-  assert.throws(() => lane.gauge('themis_test_lag'), /is defined/);
+  assert.throws(() => lane.counter('themis_test_gap'), /themis_test_gap\{\} is defined/);
+  assert.throws(() => lane.counter('themis_test_lag'), /is defined/);
   assert.throws(() => lane.counter('themis_test_lag', { kind: 'a' }), /is a gauge, not a counter/);
-  lane.gauge('themis_test_lag', { kind: 'a' }).set(4);
-  assert.is(arena.read('themis_test_lag').series[0]?.value, 4);
 });
 
 test('threads that count at the same time lose nothing', async () => {

@@ -38,7 +38,6 @@ function reportOf(overrides: Partial<LogReport> & { readonly batchNumber?: numbe
     damages: [],
     torn: null,
     cut: null,
-    repairedBlocks: 0,
     mode: 'dsync',
     batchBytesMax: 65536,
     records: 0,

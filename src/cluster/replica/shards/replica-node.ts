@@ -80,7 +80,6 @@ export interface ReplicaNodeOptions extends Omit<Runtime, 'hold'> {
   readonly keptBytesMax?: number;
   /** Bytes of entries in one message and one record, unless a single entry is longer. */
   readonly blockBytesMax?: number;
-  readonly journalWaitingBytesMax?: number;
   /** With more segments in the log, groups that pin old ones take a snapshot. Default 0. */
   readonly logSegmentsMax?: number;
   /** `logSegmentsMax` for linked snapshots, which are cheap. Absent where the node takes none. */
@@ -142,7 +141,6 @@ export class ReplicaNode {
       log,
       kernel,
       ballotCeiling,
-      waitingBytesMax: options.journalWaitingBytesMax,
       full: () => this.#logIsFull(),
       countsAsDeletes: () => options.room?.isNeededWhileFull === true,
       failed: (error) => this.#fail(error),

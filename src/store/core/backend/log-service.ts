@@ -106,7 +106,6 @@ export interface LogReport {
   readonly missing: RecoveredLog['missing'];
   readonly torn: RecoveredLog['torn'];
   readonly cut: RecoveredLog['cut'];
-  readonly repairedBlocks: number;
   /** The sync mode in force. */
   readonly mode: SyncMode;
   /** Most bytes of records that one batch can carry. */
@@ -260,7 +259,6 @@ function readLog(start: LogStart, deps: LogFiles, cut: LogCut) {
     missing: recovered.missing,
     torn: recovered.torn,
     cut: recovered.cut,
-    repairedBlocks: recovered.repaired.length,
     records: recovered.records,
     bytes: recovered.bytes,
     unreadBytes: recovered.skipped.reduce((sum, { bytes }) => sum + bytes, 0),

@@ -8,7 +8,7 @@ import { Applier, LiveSnapshots, LogReplay } from '../../../storage/state/index.
 import { type Identity, LogReader } from '../../../storage/wal/index.js';
 import { removeCorruptionMarker } from './corruption-marker.js';
 import { firstIndexIn, sequencesOf } from './log-changes.js';
-import { commandStream, stagingBytes, type LogLocation } from './log-service.js';
+import { commandStream, type LogLocation, stagingBytes } from './log-service.js';
 import { checkStop, findSnapshots, type StoredSnapshot } from './snapshot-tasks.js';
 import { copyingPath } from './state-copy.js';
 import { prepareState } from './state-prepare.js';

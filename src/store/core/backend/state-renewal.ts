@@ -17,8 +17,8 @@ import {
 } from '../../../storage/state/index.js';
 import type { StateRebuildReport } from '../../contract/index.js';
 import type { Backend, RenewedState } from './backend.js';
-import type { LogLocation } from './log-service.js';
 import type { ComputeTarget } from './compute-tasks.js';
+import type { LogLocation } from './log-service.js';
 import { stateDirectory } from './state-service.js';
 
 /** Delay before the second attempt; it doubles up to the maximum. */

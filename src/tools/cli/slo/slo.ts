@@ -7,8 +7,8 @@ import { absolute } from '../common/absolute.js';
 import type { Answer, CommandContext } from '../common/command.js';
 import { exitCodes } from '../common/exit-codes.js';
 import { writeText } from '../object/target-file.js';
-import { reportSeconds } from './report-windows.js';
 import { withObserved } from './observed.js';
+import { reportSeconds } from './report-windows.js';
 import { sloText } from './slo-text.js';
 
 export async function run(context: CommandContext): Promise<Answer> {
