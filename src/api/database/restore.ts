@@ -1,7 +1,6 @@
 /** Creates or fills a store from a backup, after verifying the whole backup. */
 
-import type { KeyRange } from '../../runtime/base/index.js';
-import { ThemisError } from '../../runtime/base/index.js';
+import { type KeyRange, ThemisError } from '../../runtime/base/index.js';
 import {
   archiveOptionNames,
   type ThemisOptions,

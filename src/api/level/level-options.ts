@@ -1,8 +1,7 @@
 /** The options that abstract-level passes to the private API, after it encoded keys and ranges. */
 import type { AbstractSnapshot } from 'abstract-level';
 import type { Attempt } from '../../protocols/transaction/index.js';
-import type { KeyRange } from '../../runtime/base/index.js';
-import { ThemisError } from '../../runtime/base/index.js';
+import { type KeyRange, ThemisError } from '../../runtime/base/index.js';
 import type { ByteRange } from '../../storage/blob/index.js';
 import type { Lifetime, SourceOptions } from '../../store/writes/index.js';
 import type { FormOptions } from './entry-form.js';

@@ -19,8 +19,7 @@ import {
   spanOf,
   type Transactions,
 } from '../../protocols/transaction/index.js';
-import type { KeyRange } from '../../runtime/base/index.js';
-import { ThemisError } from '../../runtime/base/index.js';
+import { type KeyRange, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 
 const context = new AsyncLocalStorage<RepeatedRun>();

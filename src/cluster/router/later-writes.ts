@@ -12,8 +12,7 @@ import {
   MergedCursor,
   nameOf,
 } from '../../protocols/transaction/index.js';
-import type { KeyRange } from '../../runtime/base/index.js';
-import { lowerBound, ThemisError } from '../../runtime/base/index.js';
+import { type KeyRange, lowerBound, ThemisError } from '../../runtime/base/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import {
   BlobReference,

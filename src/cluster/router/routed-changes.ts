@@ -17,8 +17,7 @@ import type {
   WatchStart,
 } from '../../store/watch/index.js';
 import type { Latches } from '../../store/writes/index.js';
-import type { FollowedSlots } from './followed-slots.js';
-import { slotOfRange } from './followed-slots.js';
+import { type FollowedSlots, slotOfRange } from './followed-slots.js';
 import { withoutOrigin } from './legacy.js';
 import type { RoutedCuts } from './routed-cuts.js';
 import type { SessionWriter } from './session-writer.js';

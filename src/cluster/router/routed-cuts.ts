@@ -1,7 +1,6 @@
 /** A router's scans and snapshots. Each reads a cut, and none shows a write called after it. */
 
-import type { KeyRange } from '../../runtime/base/index.js';
-import { must } from '../../runtime/base/index.js';
+import { type KeyRange, must } from '../../runtime/base/index.js';
 import type { StoreCursor, StoreEntry } from '../../storage/state/index.js';
 import type { Cut } from '../../store/contract/index.js';
 import { scanLost, snapshotClosed } from './cut-errors.js';

@@ -32,14 +32,7 @@ import {
   writesByShard,
   writtenKeys,
 } from '../../protocols/transaction/index.js';
-import type { KeyRange } from '../../runtime/base/index.js';
-import {
-  groupBy,
-  isThemisError,
-  must,
-  SerialQueue,
-  ThemisError,
-} from '../../runtime/base/index.js';
+import { type KeyRange, groupBy, isThemisError, must, SerialQueue, ThemisError } from '../../runtime/base/index.js';
 import { readBy, type StoreCursor } from '../../storage/state/index.js';
 import type { TransactionCommit } from '../../store/contract/index.js';
 import type { HeldVersion } from './held-shard.js';

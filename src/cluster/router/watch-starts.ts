@@ -15,8 +15,7 @@ import {
 import type { Kernel } from '../../runtime/kernel/index.js';
 import type { Versions } from '../../store/watch/index.js';
 import type { Latch, Latches } from '../../store/writes/index.js';
-import type { FollowedSlots } from './followed-slots.js';
-import { KeyShards } from './followed-slots.js';
+import { type FollowedSlots, KeyShards } from './followed-slots.js';
 
 export interface WatchStartsDeps {
   readonly timers: Timers;

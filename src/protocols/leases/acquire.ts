@@ -1,8 +1,7 @@
 /** Acquires a lease by long polling. */
 import { harmless, isThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import type { Timing } from '../../runtime/io/index.js';
-import { throughOutages } from '../../runtime/io/index.js';
+import { type Timing, throughOutages } from '../../runtime/io/index.js';
 import {
   type AcquireRequest,
   grantedLate,

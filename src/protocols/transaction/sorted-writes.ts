@@ -7,8 +7,7 @@
  * - Each run is more than twice as long as the next newer run.
  */
 
-import type { KeyRange } from '../../runtime/base/index.js';
-import { lowerBound } from '../../runtime/base/index.js';
+import { type KeyRange, lowerBound } from '../../runtime/base/index.js';
 import { isAboveRange, isBelowRange, isInRange } from './common/key-span.js';
 
 /** A write as the transaction's own cursors see it. */

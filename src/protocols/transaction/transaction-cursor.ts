@@ -6,8 +6,7 @@
  * insert is a conflict.
  */
 
-import type { KeyRange } from '../../runtime/base/index.js';
-import { must } from '../../runtime/base/index.js';
+import { type KeyRange, must } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { bytesOfEntry, type StoreCursor, type StoreEntry } from '../../storage/state/index.js';
 import { type KeySpan, keyOf, nameOf, spanOf } from './common/key-span.js';

@@ -1,7 +1,6 @@
 /** Writes of a transaction: the last operation on each key. */
 
-import type { KeyRange } from '../../runtime/base/index.js';
-import { ThemisError } from '../../runtime/base/index.js';
+import { type KeyRange, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { nameOf } from './common/key-span.js';
 import { type OwnCursor, SortedWrites } from './sorted-writes.js';

@@ -6,8 +6,7 @@
  * key, it compacts one table per level, which overlaps about a dozen tables below it.
  */
 import { compareBytes } from '../../runtime/base/index.js';
-import type { FileSystem } from '../../runtime/io/index.js';
-import { stateSpaceOf } from '../../runtime/io/index.js';
+import { type FileSystem, stateSpaceOf } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import { tablesIn } from './leveldb-unused.js';
 import type { LiveTable } from './leveldb-version.js';

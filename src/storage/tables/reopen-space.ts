@@ -1,7 +1,6 @@
 /** Whether a LevelDB that failed for lack of space would open again, once it is closed. */
 import { KiB } from '../../runtime/base/index.js';
-import type { FileSystem } from '../../runtime/io/index.js';
-import { stateSpaceOf } from '../../runtime/io/index.js';
+import { type FileSystem, stateSpaceOf } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import { tablesIn } from './leveldb-unused.js';
 

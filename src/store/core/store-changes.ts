@@ -5,8 +5,7 @@
 
 import type { ReplicatedLog } from '../../protocols/consensus/index.js';
 import { nameOf } from '../../protocols/transaction/index.js';
-import type { KeyRange } from '../../runtime/base/index.js';
-import { assert, closingError, MiB } from '../../runtime/base/index.js';
+import { type KeyRange, assert, closingError, MiB } from '../../runtime/base/index.js';
 import type { TimerHandle } from '../../runtime/io/index.js';
 import type { VersionedReader } from '../../storage/state/index.js';
 import { RingReader } from '../../storage/wal/index.js';

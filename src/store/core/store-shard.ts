@@ -15,8 +15,7 @@ import {
   type TransactionShard,
   type WriteCheck,
 } from '../../protocols/transaction/index.js';
-import type { KeyRange } from '../../runtime/base/index.js';
-import { assert, isThemisError } from '../../runtime/base/index.js';
+import { type KeyRange, assert, isThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import {
   BlobReference,
@@ -35,8 +34,7 @@ import type { ValueWriter } from '../values/index.js';
 import type { ChangeFeed } from '../watch/index.js';
 import type { Backend } from './backend/backend.js';
 import type { EngineMetrics } from './backend/metric-catalog.js';
-import type { StateClient } from './backend/state-client.js';
-import { noSpaceForState } from './backend/state-client.js';
+import { type StateClient, noSpaceForState } from './backend/state-client.js';
 import type { Committer } from './committer.js';
 import type { ReadHorizon } from './read-horizon.js';
 

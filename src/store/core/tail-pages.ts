@@ -4,8 +4,7 @@
  * second would cause several full garbage collections a second.
  */
 
-import type { KeyRange } from '../../runtime/base/index.js';
-import { KiB, MiB } from '../../runtime/base/index.js';
+import { type KeyRange, KiB, MiB } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { type ChangePage, isChangeOf, PageCommands, putsLarge } from '../watch/index.js';
 

@@ -10,8 +10,7 @@
 
 import { joined, nameOf, rangeOf } from '../../protocols/transaction/index.js';
 import { assert, ThemisError } from '../../runtime/base/index.js';
-import type { TimerHandle } from '../../runtime/io/index.js';
-import { throughOutages } from '../../runtime/io/index.js';
+import { type TimerHandle, throughOutages } from '../../runtime/io/index.js';
 import type { ChangeFeed, ChangeFollower, FollowedPage, SpanEdit } from './change-feed.js';
 import { type ChangePage, commitsOf, type LoggedChange } from './change-page.js';
 import { SpanIndex } from './span-index.js';

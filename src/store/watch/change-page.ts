@@ -4,8 +4,7 @@
  */
 
 import { isInRange, nameOf } from '../../protocols/transaction/index.js';
-import type { KeyRange } from '../../runtime/base/index.js';
-import { lowerBound, ThemisError } from '../../runtime/base/index.js';
+import { type KeyRange, lowerBound, ThemisError } from '../../runtime/base/index.js';
 import {
   commandHeaderBytes,
   commandOperations,

@@ -20,8 +20,7 @@
  * command. Once its operations are applied, `committed` is rewritten without them.
  */
 
-import type { KeyRange } from '../../../runtime/base/index.js';
-import { bufferOf, smallBytes, ThemisError } from '../../../runtime/base/index.js';
+import { type KeyRange, bufferOf, smallBytes, ThemisError } from '../../../runtime/base/index.js';
 import {
   BodyWriter,
   bodyReader,

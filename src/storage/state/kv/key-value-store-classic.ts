@@ -16,11 +16,9 @@
  */
 import { createRequire } from 'node:module';
 import type { ClassicLevel } from 'classic-level';
-import type { KeyRange } from '../../../runtime/base/index.js';
-import { assert, bufferOf, ThemisError } from '../../../runtime/base/index.js';
+import { type KeyRange, assert, bufferOf, ThemisError } from '../../../runtime/base/index.js';
 import { nodeTimers } from '../../../runtime/io/index.js';
-import type { FolderFiles, TableBorders } from '../../tables/index.js';
-import { watchBorders } from '../../tables/index.js';
+import { type FolderFiles, type TableBorders, watchBorders } from '../../tables/index.js';
 import { ClassicSnapshot, withSnapshot } from './classic-snapshot.js';
 import { clearKeys, countKeys } from './key-pages.js';
 import type {

@@ -11,8 +11,7 @@
  *                 with THEMIS_SNAPSHOT_EXPIRED, so that the new store is not treated as damaged
  */
 
-import type { KeyRange } from '../../../runtime/base/index.js';
-import { isThemisError, ThemisError } from '../../../runtime/base/index.js';
+import { type KeyRange, isThemisError, ThemisError } from '../../../runtime/base/index.js';
 import { isStateBroken } from '../../tables/index.js';
 import type {
   KeyCount,

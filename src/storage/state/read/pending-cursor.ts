@@ -3,13 +3,7 @@
  * pending writes in its range and merges them with the stored entries.
  */
 
-import type { KeyRange } from '../../../runtime/base/index.js';
-import {
-  compareKeys,
-  intervalFrom,
-  intervalOf,
-  type KeyInterval,
-} from '../../../runtime/base/index.js';
+import { type KeyRange, compareKeys, intervalFrom, intervalOf, type KeyInterval } from '../../../runtime/base/index.js';
 import {
   leavesNoValue,
   operationExpiry,

@@ -4,8 +4,7 @@
  * neither name nor list them: every key from a user is checked here.
  */
 
-import type { KeyRange } from '../../../runtime/base/index.js';
-import { compareBytes, ThemisError } from '../../../runtime/base/index.js';
+import { type KeyRange, compareBytes, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 
 const prefixBytes = 16;

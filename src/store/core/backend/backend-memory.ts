@@ -8,8 +8,7 @@
  */
 
 import { KiB, ThemisError } from '../../../runtime/base/index.js';
-import type { MemoryPlan } from '../../../runtime/config/index.js';
-import { limits } from '../../../runtime/config/index.js';
+import { type MemoryPlan, limits } from '../../../runtime/config/index.js';
 import { EventLog } from '../../../runtime/events/index.js';
 import {
   alignedBytes,

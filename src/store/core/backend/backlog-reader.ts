@@ -7,8 +7,7 @@
  * LevelDB's files.
  */
 
-import type { KeyRange } from '../../../runtime/base/index.js';
-import { bufferOf } from '../../../runtime/base/index.js';
+import { type KeyRange, bufferOf } from '../../../runtime/base/index.js';
 import {
   Backlog,
   type BacklogData,

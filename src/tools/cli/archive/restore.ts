@@ -6,8 +6,7 @@ import {
   storeOf,
   type Themis,
 } from '../../../api/database/index.js';
-import type { KeyRange } from '../../../runtime/base/index.js';
-import { ThemisError, untilAborted } from '../../../runtime/base/index.js';
+import { type KeyRange, ThemisError, untilAborted } from '../../../runtime/base/index.js';
 import { isUrl } from '../../../runtime/config/index.js';
 import { userRange } from '../../../storage/state/index.js';
 import {

@@ -1,8 +1,7 @@
 /** themis export: writes the entries of a store as lines of JSON. */
 
 import { readStoppedNode, storeOf } from '../../../api/database/index.js';
-import type { KeyRange } from '../../../runtime/base/index.js';
-import { ThemisError } from '../../../runtime/base/index.js';
+import { type KeyRange, ThemisError } from '../../../runtime/base/index.js';
 import { isOutage } from '../../../runtime/io/index.js';
 import { chunksOfKey } from '../../../storage/blob/index.js';
 import { BlobReference, readBy, userRange } from '../../../storage/state/index.js';
