@@ -14,9 +14,9 @@ import type { Network } from '../../src/runtime/io/index.js';
 import { MetricsArena } from '../../src/runtime/telemetry/index.js';
 import type { Log } from '../../src/storage/wal/index.js';
 import type { Backend } from '../../src/store/core/backend/backend.js';
-import { firstGroup, firstMembership } from '../../src/store/core/backend/first-group.js';
-import { openFolder, prepareFolder } from '../../src/store/core/backend/folder.js';
-import { defineMetrics } from '../../src/store/core/backend/metric-catalog.js';
+import { openFolder, prepareFolder } from '../../src/store/core/folder/folder.js';
+import { firstGroup, firstMembership } from '../../src/store/core/log/first-group.js';
+import { defineMetrics } from '../../src/store/core/metrics/metric-catalog.js';
 
 export interface IdleRun {
   readonly kind: 'idle';

@@ -109,7 +109,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'the log is truncated beyond the older snapshot',
-    file: 'src/store/core/checkpoint.js',
+    file: 'src/store/core/upkeep/checkpoint.js',
     find: `this.#snapshots[kept - 1]?.index`,
     replace: `this.#snapshots[0]?.index`,
     test: damage,

@@ -64,7 +64,7 @@ export const readBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a state that is rebuilt lacks the old values that open snapshots read',
-    file: 'src/store/core/backend/state-rebuild.js',
+    file: 'src/store/core/state/state-rebuild.js',
     find: `live.acquire(version);`,
     replace: `void version;`,
     test: 'test/crash/state-damage.test.js',

@@ -32,10 +32,10 @@ export const repairBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a full disk drops the parity of tables that nobody has read',
-    file: 'src/store/core/checkpoint.js',
+    file: 'src/store/core/upkeep/checkpoint.js',
     find: 'damaged.length > 0',
     replace: 'false',
-    test: 'test/store/core/checkpoint.test.js',
+    test: 'test/store/core/upkeep/checkpoint.test.js',
     expects: 'a full disk gives up a linked snapshot only over verified tables',
   },
   {
@@ -49,7 +49,7 @@ export const repairBugs: readonly PlantedBug[] = [
   },
   {
     name: 'the audit starts over after each restart',
-    file: 'src/store/core/backend/audit-step.js',
+    file: 'src/store/core/state/audit-step.js',
     find: '?.below ?? readNote(step, deps)',
     replace: '?.below ?? Number.MAX_SAFE_INTEGER',
     test: damage,
@@ -58,18 +58,18 @@ export const repairBugs: readonly PlantedBug[] = [
   },
   {
     name: 'the audit takes every missing table for one that a compaction has deleted',
-    file: 'src/store/core/backend/audit-step.js',
+    file: 'src/store/core/state/audit-step.js',
     find: 'finding: checkListing(step, deps)',
     replace: 'finding: null',
-    test: 'test/store/core/backend/audit-step.test.js',
+    test: 'test/store/core/state/audit-step.test.js',
     expects: 'a table that is deleted during a pass',
   },
   {
     name: 'the audit keeps its plan after a new snapshot',
-    file: 'src/store/core/backend/audit-step.js',
+    file: 'src/store/core/state/audit-step.js',
     find: 'earlier?.stamp === planStamp(step, deps)',
     replace: 'earlier !== undefined',
-    test: 'test/store/core/backend/audit-step.test.js',
+    test: 'test/store/core/state/audit-step.test.js',
     expects: 'a snapshot that was replaced during a pass',
   },
 ];

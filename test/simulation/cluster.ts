@@ -7,7 +7,7 @@ import type { Membership } from '../../src/protocols/consensus/index.js';
 import { codeOf, messageOf } from '../../src/runtime/base/index.js';
 import type { Random, RandomStream } from '../../src/runtime/io/index.js';
 import type { Kernel } from '../../src/runtime/kernel/index.js';
-import { firstMembership } from '../../src/store/core/backend/first-group.js';
+import { firstMembership } from '../../src/store/core/log/first-group.js';
 import { MemoryFileSystem } from '../doubles/index.js';
 import type { Oracles } from './oracles.js';
 import type { Scheduler } from './scheduler.js';

@@ -11,7 +11,7 @@ import {
   type TransactionOperation,
   type VersionRead,
 } from '../../protocols/transaction/index.js';
-import { type KeyRange, assert, ThemisError, Waiters } from '../../runtime/base/index.js';
+import { assert, type KeyRange, ThemisError, Waiters } from '../../runtime/base/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import { checkUserKey, pagesOf } from '../../storage/state/index.js';
 import { checkKey, copyOf } from '../../store/writes/index.js';

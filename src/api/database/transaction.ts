@@ -18,7 +18,7 @@ import type {
   AbstractValueIteratorOptions,
 } from 'abstract-level';
 import { type Attempt, nameOf } from '../../protocols/transaction/index.js';
-import { type KeyRange, harmless, must, ThemisError } from '../../runtime/base/index.js';
+import { harmless, type KeyRange, must, ThemisError } from '../../runtime/base/index.js';
 import { checkUserKey, far, type StoreCursor } from '../../storage/state/index.js';
 import { WaitingCursor } from '../../store/scans/index.js';
 import type { Lifetime } from '../../store/writes/index.js';

@@ -2,7 +2,7 @@
 
 import type { NodeData } from '../../cluster/member/index.js';
 import { peerText, type ShardingHandlers } from '../../network/rpc/index.js';
-import { type KeyRange, bufferOf, must } from '../../runtime/base/index.js';
+import { bufferOf, type KeyRange, must } from '../../runtime/base/index.js';
 import type { Clock, Timers } from '../../runtime/io/index.js';
 import { valueOfKey } from '../../storage/blob/index.js';
 import { ownRange } from '../../storage/state/index.js';

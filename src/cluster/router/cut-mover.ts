@@ -11,7 +11,14 @@
  * Only step 4 changes what a reader uses. After a failure it keeps its cut, and ends with the node.
  */
 import { isInRange, nameOf } from '../../protocols/transaction/index.js';
-import { type KeyRange, inLanes, isThemisError, must, SerialQueue, ThemisError } from '../../runtime/base/index.js';
+import {
+  inLanes,
+  isThemisError,
+  type KeyRange,
+  must,
+  SerialQueue,
+  ThemisError,
+} from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { TimerHandle, Timers } from '../../runtime/io/index.js';
 import {

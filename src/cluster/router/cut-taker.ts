@@ -3,7 +3,7 @@
  * and a client asks a node to do that. A client's scan first tries without a pause.
  */
 
-import { type KeyRange, isThemisError, must } from '../../runtime/base/index.js';
+import { isThemisError, type KeyRange, must } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import type { Cut, PausedShard, ShardService } from '../../store/contract/index.js';

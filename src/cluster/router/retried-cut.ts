@@ -4,7 +4,7 @@
  * released it, and its reads and cursors have ended.
  */
 
-import { type KeyRange, assert, harmless, must, Waiters } from '../../runtime/base/index.js';
+import { assert, harmless, type KeyRange, must, Waiters } from '../../runtime/base/index.js';
 import type { StoreCursor } from '../../storage/state/index.js';
 import type { Cut, ShardCut } from '../../store/contract/index.js';
 import { cutUnavailable } from './cut-errors.js';

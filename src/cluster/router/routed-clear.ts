@@ -6,7 +6,7 @@
  * when the earlier writes have an outcome, and later writes of the range wait for it.
  */
 
-import { type KeyRange, groupBy, isThemisError, ThemisError } from '../../runtime/base/index.js';
+import { groupBy, isThemisError, type KeyRange, ThemisError } from '../../runtime/base/index.js';
 import { asInternal, type StoreCursor } from '../../storage/state/index.js';
 import type { ShardService } from '../../store/contract/index.js';
 import type { ShardLeader } from './shard-leader.js';

@@ -2,7 +2,7 @@
  * A cut that this process reads at the shards' leaders, with the slot map under which it was taken.
  */
 
-import { type KeyRange, groupBy, must } from '../../runtime/base/index.js';
+import { groupBy, type KeyRange, must } from '../../runtime/base/index.js';
 import type { StoreCursor } from '../../storage/state/index.js';
 import type { Cut, ShardCut } from '../../store/contract/index.js';
 import { BoundedMerge, type ScanMemory } from '../../store/scans/index.js';

@@ -32,7 +32,14 @@ import {
   writesByShard,
   writtenKeys,
 } from '../../protocols/transaction/index.js';
-import { type KeyRange, groupBy, isThemisError, must, SerialQueue, ThemisError } from '../../runtime/base/index.js';
+import {
+  groupBy,
+  isThemisError,
+  type KeyRange,
+  must,
+  SerialQueue,
+  ThemisError,
+} from '../../runtime/base/index.js';
 import { readBy, type StoreCursor } from '../../storage/state/index.js';
 import type { TransactionCommit } from '../../store/contract/index.js';
 import type { HeldVersion } from './held-shard.js';

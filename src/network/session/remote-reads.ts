@@ -1,7 +1,7 @@
 /** Reads, watches and transactions of one shard over one connection; group 0 is a whole store. */
 
 import { RemoteTransactions } from '../../protocols/transaction/index.js';
-import { type KeyRange, harmless, ThemisError } from '../../runtime/base/index.js';
+import { harmless, type KeyRange, ThemisError } from '../../runtime/base/index.js';
 import { retainable } from '../../runtime/codec/index.js';
 import type { StoreCursor } from '../../storage/state/index.js';
 import type {

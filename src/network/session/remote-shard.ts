@@ -1,7 +1,7 @@
 /** One shard at a node behind a connection, as a router calls it. */
 
 import type { ShardCommits, TransactionShard } from '../../protocols/transaction/index.js';
-import { type KeyRange, assert, isThemisError, ThemisError } from '../../runtime/base/index.js';
+import { assert, isThemisError, type KeyRange, ThemisError } from '../../runtime/base/index.js';
 import { readBy, type StoreCursor, type StoreEntry } from '../../storage/state/index.js';
 import type {
   NodeCoordinator,

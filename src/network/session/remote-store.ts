@@ -7,7 +7,7 @@ import {
   type Transactions,
   type UnfinishedTransactions,
 } from '../../protocols/transaction/index.js';
-import { type KeyRange, harmless, ThemisError } from '../../runtime/base/index.js';
+import { harmless, type KeyRange, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { EventQuery, ThemisEvent } from '../../runtime/events/index.js';
 import { holdProcess, nodeClock, nodeTimers, RunDeadline } from '../../runtime/io/index.js';

@@ -1,6 +1,6 @@
 /** A cursor that a caller reads page by page. */
 
-import { type KeyRange, assert, harmless, SerialQueue } from '../../runtime/base/index.js';
+import { assert, harmless, type KeyRange, SerialQueue } from '../../runtime/base/index.js';
 import { BodyWriter } from '../../runtime/codec/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { BlobReference, omittedValue, type StoreEntry } from '../../storage/state/index.js';

@@ -7,7 +7,7 @@ import type {
   TransactionBudget,
   TransactionOperation,
 } from '../../protocols/transaction/index.js';
-import { type KeyRange, isThemisError } from '../../runtime/base/index.js';
+import { isThemisError, type KeyRange } from '../../runtime/base/index.js';
 import type { StoreCursor } from '../../storage/state/index.js';
 import type { Caller } from '../frames/index.js';
 import { methods } from './calls/table.js';

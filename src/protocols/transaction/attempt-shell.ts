@@ -7,7 +7,7 @@
  * call fails, so the callback never sees two versions; an ended attempt has no open cursor.
  */
 
-import { type KeyRange, groupBy, harmless, ThemisError } from '../../runtime/base/index.js';
+import { groupBy, harmless, type KeyRange, ThemisError } from '../../runtime/base/index.js';
 import type { StoreCursor } from '../../storage/state/index.js';
 import type { AttemptDeps } from './attempts.js';
 import { isInSpans, joined, type KeySpan, keyOf, nameOf, spanOf } from './common/key-span.js';

@@ -4,7 +4,7 @@
  * served-transaction.ts.
  */
 
-import { type KeyRange, Deferred, isThemisError, ThemisError } from '../../runtime/base/index.js';
+import { Deferred, isThemisError, type KeyRange, ThemisError } from '../../runtime/base/index.js';
 import { readBy, type StoreCursor } from '../../storage/state/index.js';
 import { AttemptShell } from './attempt-shell.js';
 import { writeConflict } from './attempts.js';

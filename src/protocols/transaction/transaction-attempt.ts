@@ -7,7 +7,15 @@
  * THEMIS_TRANSACTION_CONFLICT: the callback never sees two versions.
  */
 
-import { type KeyRange, assert, groupBy, harmless, isThemisError, must, ThemisError } from '../../runtime/base/index.js';
+import {
+  assert,
+  groupBy,
+  harmless,
+  isThemisError,
+  type KeyRange,
+  must,
+  ThemisError,
+} from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { queueMicrotask } from '../../runtime/io/index.js';
 import { far, type StoreCursor } from '../../storage/state/index.js';

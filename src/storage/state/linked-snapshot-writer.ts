@@ -1,7 +1,24 @@
 /** Takes a linked snapshot (linked-snapshot.ts) of a state that is in use. */
 import { isThemisError, ThemisError } from '../../runtime/base/index.js';
 import { type FileLinks, stateSpaceOf } from '../../runtime/io/index.js';
-import { type LiveTable, bytesOfTables, encodeGroup, groupsOf, type LinkedSnapshot, linkedPaths, linkedTables, nextLinkedPath, parityBytesOf, parityName, partialLinkedPath, readLinked, type TableDeps, type TableGroup, tableName, writeDescription } from '../tables/index.js';
+import {
+  bytesOfTables,
+  encodeGroup,
+  groupsOf,
+  type LinkedSnapshot,
+  type LiveTable,
+  linkedPaths,
+  linkedTables,
+  nextLinkedPath,
+  parityBytesOf,
+  parityName,
+  partialLinkedPath,
+  readLinked,
+  type TableDeps,
+  type TableGroup,
+  tableName,
+  writeDescription,
+} from '../tables/index.js';
 import type { Identity } from '../wal/index.js';
 import type { StoreTables } from './kv/key-value-store.js';
 import { metaKey } from './records/state-key.js';

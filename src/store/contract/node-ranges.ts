@@ -2,7 +2,7 @@
 import { likelyShare, MergedCursor } from '../../protocols/transaction/index.js';
 import { harmless } from '../../runtime/base/index.js';
 import type { StoreCursor } from '../../storage/state/index.js';
-import { type ScanMemory, BoundedMerge } from '../scans/index.js';
+import { BoundedMerge, type ScanMemory } from '../scans/index.js';
 import type { OpenedRange, OpenedRanges, RangesRequest, ShardService } from './shard-service.js';
 
 /**

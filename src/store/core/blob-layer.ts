@@ -28,8 +28,8 @@ import { DeviceSet, type DeviceView, tableName } from '../../storage/device/inde
 import type { BlobEntry, BlobReference } from '../../storage/state/index.js';
 import type { BlobSource, DeviceStatus, RepairRequest, ValueStat } from '../contract/index.js';
 import type { Backend } from './backend/backend.js';
+import type { OpenState } from './backend/open-state.js';
 import { BlobCatalog } from './blob-catalog.js';
-import type { OpenState } from './open-state.js';
 import type { StoreBlobs } from './store.js';
 import { rulesOf, storeRedundancy } from './store-redundancy.js';
 

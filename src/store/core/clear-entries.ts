@@ -7,8 +7,8 @@ import { limits } from '../../runtime/config/index.js';
 import { isReserved, type StoreCursor, type VersionedReader } from '../../storage/state/index.js';
 import { inFittingBatches } from '../writes/index.js';
 import type { Backend } from './backend/backend.js';
-import type { EngineMetrics } from './backend/metric-catalog.js';
 import type { Committer } from './committer.js';
+import type { EngineMetrics } from './metrics/metric-catalog.js';
 
 interface ClearedStore {
   readonly committer: Committer;

@@ -70,7 +70,7 @@ import {
   type WriteOperation,
   type WriteSize,
 } from '../writes/index.js';
-import { noSpaceForState } from './backend/state-client.js';
+import { noSpaceForState } from './state/state-client.js';
 import {
   type NewWrite,
   OpenProposals,

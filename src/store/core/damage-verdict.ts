@@ -10,7 +10,7 @@
  */
 import { ThemisError } from '../../runtime/base/index.js';
 import { type Damage, missingText } from '../../storage/wal/index.js';
-import { commandStream, isNeeded, type LogReport } from './backend/log-service.js';
+import { commandStream, isNeeded, type LogReport } from './log/log-service.js';
 
 /** Number of the first batch of a new log. */
 const firstBatchNumber = 1;

@@ -9,10 +9,10 @@ import {
   lapsedHeader,
 } from '../../storage/state/index.js';
 import type { Backend } from './backend/backend.js';
-import type { StateClient } from './backend/state-client.js';
+import type { OpenState } from './backend/open-state.js';
 import { Committer, type CommitterOptions } from './committer.js';
 import { ExpirySweeper } from './expiry-sweeper.js';
-import type { OpenState } from './open-state.js';
+import type { StateClient } from './state/state-client.js';
 
 export interface ExpiringCommitterDeps
   extends Omit<CommitterOptions, 'expiring' | 'timers' | 'isStalled'> {

@@ -1,10 +1,17 @@
 /**
- * core: one log and its state. backend/ has its threads, its folder and its metrics.
+ * core: one log and its state. Its own files have the paths of writes and reads, and the open.
+ *
+ *   folder/    kinds of folders, their identity and their lock
+ *   log/       the start of the log, and reads of its files
+ *   state/     the loop of the state, and the tasks on its files
+ *   backend/   where these run: in threads, in memory or read-only
+ *   upkeep/    snapshots, audits, repair and a full disk
+ *   metrics/   the catalog of metrics, and their export
+ *
  * Invariants: every write goes through the log; a read without a snapshot sees every
  * acknowledged write; nothing is served that failed its checksum.
  */
 
-export { AuditPace } from './audit-loop.js';
 export type { Backend } from './backend/backend.js';
 export {
   type ClusterBackends,
@@ -12,15 +19,29 @@ export {
   warmNodeThreads,
 } from './backend/backend-node.js';
 export type { ComputeTarget } from './backend/compute-tasks.js';
-export { firstGroup, firstMembership, firstRecord } from './backend/first-group.js';
+export type { OpenState } from './backend/open-state.js';
+export { readingOnly } from './backend/read-only-backend.js';
+export { StateOpener } from './backend/state-opener.js';
+export { volatileBackends } from './backend/volatile-backend.js';
+export { BlobCatalog } from './blob-catalog.js';
+export { recordedClear } from './clear-entries.js';
+export { Committer } from './committer.js';
+export { damageText } from './damage-verdict.js';
+export {
+  absolute,
+  databaseOptions,
+  pinnedIn,
+  pinnedOptions,
+  wholePaths,
+} from './database-options.js';
 export {
   hasOlderVersion,
   identityIn,
   openFolder,
   prepareFolder,
   requireWritable,
-} from './backend/folder.js';
-export { checkFolderAt, decisionAt, givingUp, rejoinAdvice } from './backend/folder-doors.js';
+} from './folder/folder.js';
+export { checkFolderAt, decisionAt, givingUp, rejoinAdvice } from './folder/folder-doors.js';
 export {
   auditFileName,
   clusterName,
@@ -37,50 +58,37 @@ export {
   nodeFileName,
   workFolderOf,
   workName,
-} from './backend/folder-kind.js';
+} from './folder/folder-kind.js';
 export {
   acquireFolderLock,
   acquireReadLock,
   type FolderLock,
   lockFileIn,
   useWhileLocked,
-} from './backend/folder-lock.js';
-export { addEntries, type JournalQuery } from './backend/journal-changes.js';
-export { reviveGroup } from './backend/journal-recovery.js';
-export type { LogReport } from './backend/log-service.js';
+} from './folder/folder-lock.js';
+export { firstGroup, firstMembership, firstRecord } from './log/first-group.js';
+export { addEntries, type JournalQuery } from './log/journal-changes.js';
+export { reviveGroup } from './log/journal-recovery.js';
+export type { LogReport } from './log/log-service.js';
 export {
   defineHealthGauges,
   defineMetrics,
   type EngineMetrics,
   type OperationKind,
   unjudgedNode,
-} from './backend/metric-catalog.js';
-export { arenaText, register, scrapeOf, scrapeText } from './backend/metric-export.js';
-export { Metrics } from './backend/metrics.js';
-export { readingOnly } from './backend/read-only-backend.js';
-export { findSnapshots, type SnapshotKind, type SnapshotSurvey } from './backend/snapshot-tasks.js';
-export { StateClient } from './backend/state-client.js';
-export { findState } from './backend/state-copy.js';
-export { StateOpener } from './backend/state-opener.js';
-export type { PreparedState } from './backend/state-prepare.js';
-export { stateDirectory } from './backend/state-service.js';
-export { volatileBackends } from './backend/volatile-backend.js';
-export { BlobCatalog } from './blob-catalog.js';
-export { Checkpoint, type CheckpointOptions, type CheckpointResult } from './checkpoint.js';
-export { recordedClear } from './clear-entries.js';
-export { Committer } from './committer.js';
-export { damageText } from './damage-verdict.js';
-export {
-  absolute,
-  databaseOptions,
-  pinnedIn,
-  pinnedOptions,
-  wholePaths,
-} from './database-options.js';
-export { DiskWatch } from './disk-watch.js';
-export type { OpenState } from './open-state.js';
+} from './metrics/metric-catalog.js';
+export { arenaText, register, scrapeOf, scrapeText } from './metrics/metric-export.js';
+export { Metrics } from './metrics/metrics.js';
 export { openStore, openStoreOn } from './open-store.js';
-export { StateAudit } from './state-audit.js';
+export { findSnapshots, type SnapshotKind, type SnapshotSurvey } from './state/snapshot-tasks.js';
+export { StateClient } from './state/state-client.js';
+export { findState } from './state/state-copy.js';
+export type { PreparedState } from './state/state-prepare.js';
+export { stateDirectory } from './state/state-service.js';
 export { Store, type StoreBlobs, type StoreReplica } from './store.js';
 export { inWords } from './store-redundancy.js';
 export { unchangingStore } from './unchanging-store.js';
+export { AuditPace } from './upkeep/audit-loop.js';
+export { Checkpoint, type CheckpointOptions, type CheckpointResult } from './upkeep/checkpoint.js';
+export { DiskWatch } from './upkeep/disk-watch.js';
+export { StateAudit } from './upkeep/state-audit.js';

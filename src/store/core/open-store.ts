@@ -39,37 +39,32 @@ import {
 } from '../../storage/wal/index.js';
 import { type RecoveryReport, skipLostVersions } from '../contract/index.js';
 import { unpackPage } from '../watch/index.js';
-import { AuditPace } from './audit-loop.js';
 import type { Backend, RenewState, SharedDeps, StartedLogClient } from './backend/backend.js';
 import { createNodeBackend, type NodeBackendOptions } from './backend/backend-node.js';
-import { findInLog, type LogBacklog } from './backend/backlog-reader.js';
 import type { ComputeTarget } from './backend/compute-tasks.js';
-import { openFolder, prepareFolder } from './backend/folder.js';
-import { LogSearch } from './backend/log-search.js';
-import {
-  commandStream,
-  type LogLocation,
-  type LogStart,
-  stagingBytes,
-} from './backend/log-service.js';
-import { readLossNote, removeLossNote } from './backend/loss-note.js';
-import { defineMetrics, type EngineMetrics } from './backend/metric-catalog.js';
+import type { OpenState } from './backend/open-state.js';
 import { createReadOnlyBackend, readOnlyError } from './backend/read-only-backend.js';
-import type { SnapshotSurvey } from './backend/snapshot-tasks.js';
 import { StateOpener } from './backend/state-opener.js';
-import type { LoneStore, PreparedState } from './backend/state-prepare.js';
-import { StateRenewal } from './backend/state-renewal.js';
-import { type StateServe, stateDirectory } from './backend/state-service.js';
 import { BlobLayer } from './blob-layer.js';
-import { Checkpoint } from './checkpoint.js';
 import { judgeLog, type LogVerdict } from './damage-verdict.js';
-import { DiskWatch } from './disk-watch.js';
-import { FileConditions } from './file-conditions.js';
-import type { OpenState } from './open-state.js';
+import { openFolder, prepareFolder } from './folder/folder.js';
+import { commandStream, type LogLocation, type LogStart, stagingBytes } from './log/log-service.js';
+import { defineMetrics, type EngineMetrics } from './metrics/metric-catalog.js';
 import { PlainStore } from './plain-store.js';
-import { StateAudit } from './state-audit.js';
-import { StateRepair } from './state-repair.js';
+import { findInLog, type LogBacklog } from './state/backlog-reader.js';
+import { LogSearch } from './state/log-search.js';
+import { readLossNote, removeLossNote } from './state/loss-note.js';
+import type { SnapshotSurvey } from './state/snapshot-tasks.js';
+import type { LoneStore, PreparedState } from './state/state-prepare.js';
+import { type StateServe, stateDirectory } from './state/state-service.js';
 import type { ReadChanges } from './store-changes.js';
+import { AuditPace } from './upkeep/audit-loop.js';
+import { Checkpoint } from './upkeep/checkpoint.js';
+import { DiskWatch } from './upkeep/disk-watch.js';
+import { FileConditions } from './upkeep/file-conditions.js';
+import { StateAudit } from './upkeep/state-audit.js';
+import { StateRenewal } from './upkeep/state-renewal.js';
+import { StateRepair } from './upkeep/state-repair.js';
 
 /** Dependencies of every step. */
 interface StoreOpening {

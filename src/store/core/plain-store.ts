@@ -42,15 +42,15 @@ import type {
   WriteHooks,
   WriteOperation,
 } from '../writes/index.js';
-import { commandStream } from './backend/log-service.js';
-import type { EngineMetrics } from './backend/metric-catalog.js';
-import { Metrics } from './backend/metrics.js';
-import type { StateRenewal } from './backend/state-renewal.js';
 import type { BlobLayer } from './blob-layer.js';
 import { clearEntries, recordedClear } from './clear-entries.js';
-import type { StateAudit } from './state-audit.js';
+import { commandStream } from './log/log-service.js';
+import type { EngineMetrics } from './metrics/metric-catalog.js';
+import { Metrics } from './metrics/metrics.js';
 import { Store, type StoreDeps } from './store.js';
 import { type StoreRedundancy, storeRedundancy } from './store-redundancy.js';
+import type { StateAudit } from './upkeep/state-audit.js';
+import type { StateRenewal } from './upkeep/state-renewal.js';
 
 export interface PlainStoreDeps extends StoreDeps {
   readonly options: ValidatedOptions;

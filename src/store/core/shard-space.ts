@@ -9,11 +9,11 @@ import {
 } from '../../storage/state/index.js';
 import type { KeyTotals, StoreContents, StoreSpace } from '../contract/index.js';
 import type { Backend } from './backend/backend.js';
+import type { OpenState } from './backend/open-state.js';
 import { BlobCatalog } from './blob-catalog.js';
-import type { Checkpoint } from './checkpoint.js';
 import { estimateKeys } from './key-estimate.js';
-import type { OpenState } from './open-state.js';
-import { freeSpace } from './space-relief.js';
+import type { Checkpoint } from './upkeep/checkpoint.js';
+import { freeSpace } from './upkeep/space-relief.js';
 
 export interface ShardSpaceDeps {
   readonly backend: Backend;

@@ -5,7 +5,7 @@
 
 import type { ReplicatedLog } from '../../protocols/consensus/index.js';
 import { nameOf } from '../../protocols/transaction/index.js';
-import { type KeyRange, assert, closingError, MiB } from '../../runtime/base/index.js';
+import { assert, closingError, type KeyRange, MiB } from '../../runtime/base/index.js';
 import type { TimerHandle } from '../../runtime/io/index.js';
 import type { VersionedReader } from '../../storage/state/index.js';
 import { RingReader } from '../../storage/wal/index.js';
@@ -22,7 +22,7 @@ import {
   SpanIndex,
 } from '../watch/index.js';
 import type { Backend } from './backend/backend.js';
-import type { StateClient } from './backend/state-client.js';
+import type { StateClient } from './state/state-client.js';
 import { TailPages } from './tail-pages.js';
 
 /** Reads the commands from a position up to a committed version. */

@@ -15,7 +15,7 @@ import {
   type TransactionShard,
   type WriteCheck,
 } from '../../protocols/transaction/index.js';
-import { type KeyRange, assert, isThemisError } from '../../runtime/base/index.js';
+import { assert, isThemisError, type KeyRange } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import {
   BlobReference,
@@ -33,10 +33,10 @@ import { WaitingCursor } from '../scans/index.js';
 import type { ValueWriter } from '../values/index.js';
 import type { ChangeFeed } from '../watch/index.js';
 import type { Backend } from './backend/backend.js';
-import type { EngineMetrics } from './backend/metric-catalog.js';
-import { type StateClient, noSpaceForState } from './backend/state-client.js';
 import type { Committer } from './committer.js';
+import type { EngineMetrics } from './metrics/metric-catalog.js';
 import type { ReadHorizon } from './read-horizon.js';
+import { noSpaceForState, type StateClient } from './state/state-client.js';
 
 interface ReadableStore {
   readonly horizon: ReadHorizon;

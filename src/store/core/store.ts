@@ -32,18 +32,18 @@ import { type BlobSink, ValueWriter } from '../values/index.js';
 import type { ChangeFeed } from '../watch/index.js';
 import { notFound } from '../writes/index.js';
 import type { Backend } from './backend/backend.js';
-import { BacklogReader, type LogBacklog } from './backend/backlog-reader.js';
-import type { EngineMetrics } from './backend/metric-catalog.js';
-import type { Checkpoint } from './checkpoint.js';
+import type { OpenState } from './backend/open-state.js';
 import { clearEntries, deleteOlder } from './clear-entries.js';
 import type { Committer } from './committer.js';
 import { createExpiringCommitter } from './expiring-committer.js';
 import type { ExpirySweeper } from './expiry-sweeper.js';
-import type { OpenState } from './open-state.js';
+import type { EngineMetrics } from './metrics/metric-catalog.js';
 import { ReadHorizon } from './read-horizon.js';
 import { ShardSpace } from './shard-space.js';
+import { BacklogReader, type LogBacklog } from './state/backlog-reader.js';
 import { type ReadChanges, StoreChanges } from './store-changes.js';
 import { StoreShard } from './store-shard.js';
+import type { Checkpoint } from './upkeep/checkpoint.js';
 import type { OperationsAt } from './write-queues.js';
 
 export interface StoreDeps {

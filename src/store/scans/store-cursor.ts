@@ -1,7 +1,7 @@
 /** Cursors that hold a version, that open later, or that read a list. */
 
 import { isInRange, nameOf } from '../../protocols/transaction/index.js';
-import { type KeyRange, compareBytes, harmless, lowerBound } from '../../runtime/base/index.js';
+import { compareBytes, harmless, type KeyRange, lowerBound } from '../../runtime/base/index.js';
 import {
   type EntryForm,
   type FormedEntry,

@@ -18,7 +18,20 @@ import {
 import { limits } from '../../runtime/config/index.js';
 import type { BlobDraft, BlobWriteStream } from '../../storage/blob/index.js';
 import { type FencedStore, RestoreFences } from '../contract/index.js';
-import { type StreamExpiry, type StreamSource, checkKey, checkOperationCount, checkPieceBytes, copyOf, keysOf, type LatchedWrite, OrderedWrites, type OrderedWritesDeps, type WriteHooks, type WriteOperation } from '../writes/index.js';
+import {
+  checkKey,
+  checkOperationCount,
+  checkPieceBytes,
+  copyOf,
+  keysOf,
+  type LatchedWrite,
+  OrderedWrites,
+  type OrderedWritesDeps,
+  type StreamExpiry,
+  type StreamSource,
+  type WriteHooks,
+  type WriteOperation,
+} from '../writes/index.js';
 
 /** Staged fragments, or the bytes of a value that has to go to the log after all. */
 export type WrittenValue = BlobDraft | { readonly inline: Uint8Array };

@@ -9,7 +9,7 @@
 
 import { generationOf, groupOf, shownVersion } from '../../protocols/metadata/index.js';
 import { isInOrderedSublevel, isInRange, nameOf } from '../../protocols/transaction/index.js';
-import { type KeyRange, assert, ThemisError, Waiters } from '../../runtime/base/index.js';
+import { assert, type KeyRange, ThemisError, Waiters } from '../../runtime/base/index.js';
 import { throughOutages } from '../../runtime/io/index.js';
 import type { ChangeHub } from './change-hub.js';
 import { type RawChange, Subscription } from './subscription.js';

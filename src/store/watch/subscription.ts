@@ -1,7 +1,7 @@
 /** One watch at one shard: how far its range was read, and the commits that it has yet to take. */
 
 import { type KeySpan, nameOf, spanOf } from '../../protocols/transaction/index.js';
-import { type KeyRange, assert } from '../../runtime/base/index.js';
+import { assert, type KeyRange } from '../../runtime/base/index.js';
 import type { FeedPosition } from './change-feed.js';
 
 /** Watches of the same key share the bytes. */

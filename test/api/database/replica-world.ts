@@ -26,9 +26,9 @@ import {
 } from '../../../src/runtime/io/index.js';
 import { portableKernel } from '../../../src/runtime/kernel/index.js';
 import { Log, LogInlineDriver, logControlWords } from '../../../src/storage/wal/index.js';
-import { firstGroup, firstMembership } from '../../../src/store/core/backend/first-group.js';
-import { reviveGroup } from '../../../src/store/core/backend/journal-recovery.js';
-import { startLog } from '../../../src/store/core/backend/log-service.js';
+import { firstGroup, firstMembership } from '../../../src/store/core/log/first-group.js';
+import { reviveGroup } from '../../../src/store/core/log/journal-recovery.js';
+import { startLog } from '../../../src/store/core/log/log-service.js';
 import { ManualClock, MemoryFileSystem, memoryTimers } from '../../doubles/index.js';
 
 export const segmentBytes = 64 * KiB;

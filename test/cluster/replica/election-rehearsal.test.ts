@@ -5,7 +5,7 @@ import { canElect } from '../../../src/cluster/replica/election-rehearsal.js';
 import { blockOf, logStart, type RecoveredGroup } from '../../../src/protocols/consensus/index.js';
 import { seededRandom } from '../../../src/runtime/io/index.js';
 import { portableKernel as kernel } from '../../../src/runtime/kernel/index.js';
-import { firstGroup, firstMembership } from '../../../src/store/core/backend/first-group.js';
+import { firstGroup, firstMembership } from '../../../src/store/core/log/first-group.js';
 import { command } from '../../api/database/replica-world.js';
 
 const names = [1, 2, 3].map((node) => ({ node, incarnation: 1 }));

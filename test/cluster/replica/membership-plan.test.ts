@@ -6,7 +6,7 @@ import { changesTo } from '../../../src/cluster/replica/membership-reconciler.js
 import type { MemberName, Membership } from '../../../src/protocols/consensus/index.js';
 import { changeOf } from '../../../src/protocols/consensus/membership-change.js';
 import { must } from '../../../src/runtime/base/index.js';
-import { firstMembership } from '../../../src/store/core/backend/first-group.js';
+import { firstMembership } from '../../../src/store/core/log/first-group.js';
 
 const everybody = { isReachable: () => true, isCaughtUp: () => true };
 

@@ -15,7 +15,7 @@ import {
 import { loadKernel } from '../../../src/runtime/kernel/index.js';
 import type { Backend } from '../../../src/store/core/backend/backend.js';
 import { createMemoryBackend } from '../../../src/store/core/backend/backend-memory.js';
-import { firstRecord } from '../../../src/store/core/backend/first-group.js';
+import { firstRecord } from '../../../src/store/core/log/first-group.js';
 import { clusterOptions } from '../../api/database/cluster-world.js';
 import {
   FaultyFileSystem,

@@ -20,7 +20,7 @@ import {
   firstGroup,
   firstMembership,
   firstRecord,
-} from '../../../src/store/core/backend/first-group.js';
+} from '../../../src/store/core/log/first-group.js';
 import { command } from '../../api/database/replica-world.js';
 
 const names = [1, 2, 3, 4, 5].map((node) => ({ node, incarnation: 1 }));

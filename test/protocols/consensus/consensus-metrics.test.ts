@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import { defineConsensusMetrics } from '../../../src/protocols/consensus/consensus-metrics.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import { MetricsArena } from '../../../src/runtime/telemetry/index.js';
-import { defineMetrics } from '../../../src/store/core/backend/metric-catalog.js';
+import { defineMetrics } from '../../../src/store/core/metrics/metric-catalog.js';
 
 const documented: Readonly<Record<string, string>> = {
   themis_paxos_role: 'gauge role,shard_id',

@@ -3,7 +3,7 @@
  * never lost anything. So whatever a node mends needs a fault that explains it.
  */
 import type { ComputeTasks } from '../../../src/store/core/backend/compute-tasks.js';
-import type { LogReport } from '../../../src/store/core/backend/log-service.js';
+import type { LogReport } from '../../../src/store/core/log/log-service.js';
 
 /**
  *   state   LevelDB or a thread refused something, or a record is damaged: files are as they were

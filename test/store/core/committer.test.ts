@@ -9,7 +9,7 @@ import type { PendingIndex } from '../../../src/storage/state/index.js';
 import { Committer } from '../../../src/store/core/committer.js';
 import { ManualClock, memoryTimers } from '../../doubles/index.js';
 import { codeOfFailure, codeThrown } from '../../fixtures/failures.js';
-import { LogInMemory, memoryBytes } from './backend/log-in-memory.js';
+import { LogInMemory, memoryBytes } from './log-in-memory.js';
 
 interface World {
   readonly log: LogInMemory;

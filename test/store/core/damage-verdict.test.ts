@@ -3,8 +3,8 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { ThemisError } from '../../../src/runtime/base/index.js';
 import type { Damage } from '../../../src/storage/wal/index.js';
-import { commandStream, type LogReport } from '../../../src/store/core/backend/log-service.js';
 import { judgeLog, type LogVerdict } from '../../../src/store/core/damage-verdict.js';
+import { commandStream, type LogReport } from '../../../src/store/core/log/log-service.js';
 
 const applied = 100;
 const file = '/data/log/0000000000000001.wal';

@@ -6,7 +6,7 @@ import { loadKernel } from '../../../src/runtime/kernel/index.js';
 import { expiryKey } from '../../../src/storage/state/records/state-key.js';
 import { createExpiringCommitter } from '../../../src/store/core/expiring-committer.js';
 import { ManualClock, MemoryStores, memoryTimers } from '../../doubles/index.js';
-import { LogInMemory } from './backend/log-in-memory.js';
+import { LogInMemory } from './log-in-memory.js';
 
 test('a value whose write takes longer than it lives is deleted, too', async () => {
   const log = new LogInMemory();

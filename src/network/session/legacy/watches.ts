@@ -1,6 +1,6 @@
 /** Watches at a node, or at the process of a store, that lacks `nextChanges`. */
 import { rangeOf } from '../../../protocols/transaction/index.js';
-import { type KeyRange, isThemisError } from '../../../runtime/base/index.js';
+import { isThemisError, type KeyRange } from '../../../runtime/base/index.js';
 import {
   type ChangeFeed,
   type ChangeFollower,

@@ -11,7 +11,7 @@
  * Writes and new locks also wait for earlier claims on their keys, so that no writer starves.
  */
 
-import { type KeyRange, assert, must, ThemisError } from '../../../runtime/base/index.js';
+import { assert, type KeyRange, must, ThemisError } from '../../../runtime/base/index.js';
 import { isInRange, isInSpans, joined, type KeySpan } from './key-span.js';
 import { orderKeyOf, withOrderKeys } from './ordered-keys.js';
 import type { Reads } from './recent-writes.js';

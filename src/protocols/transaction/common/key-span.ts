@@ -3,7 +3,7 @@
  * maps and sets.
  */
 
-import { type KeyRange, bufferOf, lowerBound } from '../../../runtime/base/index.js';
+import { bufferOf, type KeyRange, lowerBound } from '../../../runtime/base/index.js';
 import { type Codec, fields, orNull } from '../../../runtime/codec/index.js';
 
 /** All keys from `low` to `high`, both included; a null `high` is unbounded. */

@@ -20,7 +20,7 @@
  * command. Once its operations are applied, `committed` is rewritten without them.
  */
 
-import { type KeyRange, bufferOf, smallBytes, ThemisError } from '../../../runtime/base/index.js';
+import { bufferOf, type KeyRange, smallBytes, ThemisError } from '../../../runtime/base/index.js';
 import {
   BodyWriter,
   bodyReader,

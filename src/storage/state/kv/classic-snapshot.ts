@@ -8,7 +8,15 @@
  */
 import type { AbstractSnapshot } from 'abstract-level';
 import type { ClassicLevel } from 'classic-level';
-import { type KeyRange, bufferOf, compareKeys, intervalBetween, intervalOf, keyAfter, SerialQueue } from '../../../runtime/base/index.js';
+import {
+  bufferOf,
+  compareKeys,
+  intervalBetween,
+  intervalOf,
+  type KeyRange,
+  keyAfter,
+  SerialQueue,
+} from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { TimerHandle, Timers } from '../../../runtime/io/index.js';
 import { closedError } from '../../tables/index.js';

@@ -3,7 +3,16 @@
  * lacks those blocks (table-salvage.ts).
  */
 
-import { type KeyRange, beginningOf, boundsOf, bufferOf, compareKeys, keyAfter, printableText, ThemisError } from '../../../runtime/base/index.js';
+import {
+  beginningOf,
+  boundsOf,
+  bufferOf,
+  compareKeys,
+  type KeyRange,
+  keyAfter,
+  printableText,
+  ThemisError,
+} from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { DamagedKeyRange } from '../../tables/index.js';
 import { isReserved } from '../records/reserved-keys.js';

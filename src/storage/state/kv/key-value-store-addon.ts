@@ -3,7 +3,15 @@
  * (see `levelStores`).
  */
 
-import { type KeyRange, boundsOf, copiedPart, copyBytes, harmless, readU64, viewOf } from '../../../runtime/base/index.js';
+import {
+  boundsOf,
+  copiedPart,
+  copyBytes,
+  harmless,
+  type KeyRange,
+  readU64,
+  viewOf,
+} from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { LevelCalls } from '../../../runtime/kernel/index.js';
 import { clearKeys, countKeys } from './key-pages.js';

@@ -16,7 +16,7 @@
  */
 import { createRequire } from 'node:module';
 import type { ClassicLevel } from 'classic-level';
-import { type KeyRange, assert, bufferOf, ThemisError } from '../../../runtime/base/index.js';
+import { assert, bufferOf, type KeyRange, ThemisError } from '../../../runtime/base/index.js';
 import { nodeTimers } from '../../../runtime/io/index.js';
 import { type FolderFiles, type TableBorders, watchBorders } from '../../tables/index.js';
 import { ClassicSnapshot, withSnapshot } from './classic-snapshot.js';

@@ -3,7 +3,7 @@
  * snapshot or an iterator only keeps the root of its time.
  */
 
-import { type KeyRange, bufferOf, must, ThemisError } from '../../../runtime/base/index.js';
+import { bufferOf, type KeyRange, must, ThemisError } from '../../../runtime/base/index.js';
 import type { RandomStream } from '../../../runtime/io/index.js';
 import type {
   KeyCount,

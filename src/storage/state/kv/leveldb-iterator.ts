@@ -5,7 +5,7 @@
  */
 import type { AbstractSnapshot } from 'abstract-level';
 import type { ClassicLevel } from 'classic-level';
-import { type KeyRange, bufferOf } from '../../../runtime/base/index.js';
+import { bufferOf, type KeyRange } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { KeyValueEntry, KeyValueIterator } from './key-value-store.js';
 

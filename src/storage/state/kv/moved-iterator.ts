@@ -1,6 +1,6 @@
 /** Continues an iterator of a damaged state on the state that was rebuilt in its place. */
 
-import { type KeyRange, isThemisError } from '../../../runtime/base/index.js';
+import { isThemisError, type KeyRange } from '../../../runtime/base/index.js';
 import { historyRange, metaKey } from '../records/state-key.js';
 import type { KeyValueIterator, KeyValueSnapshot, KeyValueStore } from './key-value-store.js';
 import { nextPacked } from './packed-entries.js';

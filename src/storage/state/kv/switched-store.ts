@@ -11,7 +11,7 @@
  *                 with THEMIS_SNAPSHOT_EXPIRED, so that the new store is not treated as damaged
  */
 
-import { type KeyRange, isThemisError, ThemisError } from '../../../runtime/base/index.js';
+import { isThemisError, type KeyRange, ThemisError } from '../../../runtime/base/index.js';
 import { isStateBroken } from '../../tables/index.js';
 import type {
   KeyCount,

@@ -3,7 +3,13 @@
  * pending writes in its range and merges them with the stored entries.
  */
 
-import { type KeyRange, compareKeys, intervalFrom, intervalOf, type KeyInterval } from '../../../runtime/base/index.js';
+import {
+  compareKeys,
+  intervalFrom,
+  intervalOf,
+  type KeyInterval,
+  type KeyRange,
+} from '../../../runtime/base/index.js';
 import {
   leavesNoValue,
   operationExpiry,

@@ -3,7 +3,15 @@
  * it was when the cursor was created. A short range that is cached needs neither thread nor disk.
  */
 
-import { type KeyRange, intervalBetween, intervalFrom, intervalOf, type KeyInterval, keyAfter, ThemisError } from '../../../runtime/base/index.js';
+import {
+  intervalBetween,
+  intervalFrom,
+  intervalOf,
+  type KeyInterval,
+  type KeyRange,
+  keyAfter,
+  ThemisError,
+} from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
 import { isExpired } from '../cache/page-entries.js';

@@ -4,7 +4,7 @@
  * qualifies.
  */
 
-import { type KeyInterval, compareBytes } from '../../../runtime/base/index.js';
+import { compareBytes, type KeyInterval } from '../../../runtime/base/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
 import type { KeyValueIterator, KeyValueSnapshot } from '../kv/key-value-store.js';
 import { nextPacked, readEntries } from '../kv/packed-entries.js';

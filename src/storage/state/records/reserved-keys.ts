@@ -4,7 +4,7 @@
  * neither name nor list them: every key from a user is checked here.
  */
 
-import { type KeyRange, compareBytes, ThemisError } from '../../../runtime/base/index.js';
+import { compareBytes, type KeyRange, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 
 const prefixBytes = 16;

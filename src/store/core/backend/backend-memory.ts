@@ -8,7 +8,7 @@
  */
 
 import { KiB, ThemisError } from '../../../runtime/base/index.js';
-import { type MemoryPlan, limits } from '../../../runtime/config/index.js';
+import { limits, type MemoryPlan } from '../../../runtime/config/index.js';
 import { EventLog } from '../../../runtime/events/index.js';
 import {
   alignedBytes,
@@ -33,13 +33,13 @@ import {
 import type { BlobReference, KeyValueStores } from '../../../storage/state/index.js';
 import type { CheckedState } from '../../../storage/tables/index.js';
 import { Log, LogInlineDriver, logControlWords } from '../../../storage/wal/index.js';
+import { logMeter, startLog } from '../log/log-service.js';
+import { StateInlineDriver } from '../state/state-inline-driver.js';
+import { type StateServe, serveState } from '../state/state-service.js';
 import type { Backend, RenewState, StateMemory } from './backend.js';
 import { type ComputeTaskDeps, type ComputeTasks, runTask } from './compute-tasks.js';
 import { EventLoopDelay, punctualLoop } from './event-loop-delay.js';
-import { logMeter, startLog } from './log-service.js';
 import { startState } from './start-state.js';
-import { StateInlineDriver } from './state-inline-driver.js';
-import { type StateServe, serveState } from './state-service.js';
 
 /** Stores whose files can be checked before they are opened. */
 export type RepairableStores = KeyValueStores & {

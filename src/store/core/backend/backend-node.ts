@@ -39,13 +39,13 @@ import { type DeviceThreads, SharedDeviceThreads } from '../../../storage/device
 import { classicLevel, openLevelStore } from '../../../storage/state/index.js';
 import { tableFiles } from '../../../storage/tables/index.js';
 import { createPreparationPool, logDirectory } from '../../../storage/wal/index.js';
+import { acquireFolderLock } from '../folder/folder-lock.js';
+import type { StateServe } from '../state/state-service.js';
+import { StateThreadDriver } from '../state/state-thread-driver.js';
 import type { Backend, StateMemory } from './backend.js';
 import { EventLoopDelay, monitorEventLoop } from './event-loop-delay.js';
-import { acquireFolderLock } from './folder-lock.js';
 import { LogStarter, logThreadFor } from './log-starter.js';
 import { startState } from './start-state.js';
-import type { StateServe } from './state-service.js';
-import { StateThreadDriver } from './state-thread-driver.js';
 import type { StateThreadArgument } from './state-thread-start.js';
 
 export interface NodeBackendOptions {

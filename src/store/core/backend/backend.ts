@@ -17,11 +17,11 @@ import type { BlobCompute } from '../../../storage/blob/index.js';
 import type { DeviceThreads } from '../../../storage/device/index.js';
 import type { KeyValueStore, LiveSnapshots, StateControl } from '../../../storage/state/index.js';
 import type { Log } from '../../../storage/wal/index.js';
+import type { LogReport, LogStart } from '../log/log-service.js';
+import type { StateClient } from '../state/state-client.js';
+import type { StateServe } from '../state/state-service.js';
 import type { ComputeTasks } from './compute-tasks.js';
 import type { EventLoopDelay } from './event-loop-delay.js';
-import type { LogReport, LogStart } from './log-service.js';
-import type { StateClient } from './state-client.js';
-import type { StateServe } from './state-service.js';
 
 export interface Backend extends Runtime {
   readonly fileSystem: FileSystem;

@@ -30,17 +30,17 @@ import {
 } from '../../../storage/tables/index.js';
 import { adoptSnapshot, type Identity } from '../../../storage/wal/index.js';
 import { type PackedPage, packPage } from '../../watch/index.js';
-import { type AuditedStep, type AuditStep, auditStep } from './audit-step.js';
-import { findInLog, type LogQuery } from './backlog-reader.js';
+import { type JournalQuery, readJournalChanges } from '../log/journal-changes.js';
+import type { JournalFound } from '../log/journal-recovery.js';
+import { type ChangeQuery, readChanges } from '../log/log-changes.js';
+import { examineLog, type LogStart, stagingBytes } from '../log/log-service.js';
+import { type AuditedStep, type AuditStep, auditStep } from '../state/audit-step.js';
+import { findInLog, type LogQuery } from '../state/backlog-reader.js';
 import {
   readCorruptionMarker,
   removeCorruptionMarker,
   writeCorruptionMarker,
-} from './corruption-marker.js';
-import { type JournalQuery, readJournalChanges } from './journal-changes.js';
-import type { JournalFound } from './journal-recovery.js';
-import { type ChangeQuery, readChanges } from './log-changes.js';
-import { examineLog, type LogStart, stagingBytes } from './log-service.js';
+} from '../state/corruption-marker.js';
 import {
   checkStop,
   linkedSnapshots,
@@ -53,12 +53,12 @@ import {
   type TakenSnapshot,
   takeDigest,
   takeSnapshot,
-} from './snapshot-tasks.js';
-import { adoptMovedState, copyState, type StateCopy } from './state-copy.js';
-import { type PreparedState, prepareState, type StatePrepare } from './state-prepare.js';
-import { type RebuiltState, rebuildState, type StateRebuild } from './state-rebuild.js';
-import { stateDirectory } from './state-service.js';
-import { asideSnapshotPaths } from './state-sources.js';
+} from '../state/snapshot-tasks.js';
+import { adoptMovedState, copyState, type StateCopy } from '../state/state-copy.js';
+import { type PreparedState, prepareState, type StatePrepare } from '../state/state-prepare.js';
+import { type RebuiltState, rebuildState, type StateRebuild } from '../state/state-rebuild.js';
+import { stateDirectory } from '../state/state-service.js';
+import { asideSnapshotPaths } from '../state/state-sources.js';
 
 export interface ComputeTarget {
   /** The data folder. */

@@ -17,10 +17,10 @@ import {
   type PreparationPool,
   TailLoan,
 } from '../../../storage/wal/index.js';
+import type { LogReport, LogStart } from '../log/log-service.js';
+import { logMeter } from '../log/log-service.js';
+import type { LogThreadArgument } from '../log/log-thread-start.js';
 import type { SharedDeps } from './backend.js';
-import type { LogReport, LogStart } from './log-service.js';
-import { logMeter } from './log-service.js';
-import type { LogThreadArgument } from './log-thread-start.js';
 
 /** With fewer cores, spinning log threads take processor time from each other. */
 const coresOfClusterMin = 4;

@@ -24,11 +24,11 @@ import {
   logDirectory,
   segmentSequence,
 } from '../../../storage/wal/index.js';
+import { acquireReadLock } from '../folder/folder-lock.js';
+import { examineLog, type LogReport, stagingBytes } from '../log/log-service.js';
 import type { Backend } from './backend.js';
 import { createMemoryBackend } from './backend-memory.js';
 import { createNodeBackend, type NodeBackendOptions } from './backend-node.js';
-import { acquireReadLock } from './folder-lock.js';
-import { examineLog, type LogReport, stagingBytes } from './log-service.js';
 import { ScratchState } from './scratch-state.js';
 
 const readingTasks: ReadonlySet<keyof DeviceTasks> = new Set([

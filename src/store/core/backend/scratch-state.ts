@@ -21,9 +21,9 @@ import {
   tableDeps,
   verifyTables,
 } from '../../../storage/tables/index.js';
+import { findState } from '../state/state-copy.js';
+import { stateDirectory } from '../state/state-service.js';
 import type { RepairableStores } from './backend-memory.js';
-import { findState } from './state-copy.js';
-import { stateDirectory } from './state-service.js';
 
 export class ScratchState {
   readonly #files: FileSystem = nodeFileSystem();

@@ -1,8 +1,8 @@
 /** Starts the loop of a state, and starts it again on another LevelDB when its own has failed. */
 import type { StateControl } from '../../../storage/state/index.js';
+import { type RestartState, StateClient, type StateDriver } from '../state/state-client.js';
+import type { StateServe } from '../state/state-service.js';
 import type { RenewState } from './backend.js';
-import { type RestartState, StateClient, type StateDriver } from './state-client.js';
-import type { StateServe } from './state-service.js';
 
 /** Without `renew` the state ends when its LevelDB fails. */
 export async function startState(

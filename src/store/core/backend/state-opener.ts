@@ -9,12 +9,12 @@ import { isThemisError, ThemisError } from '../../../runtime/base/index.js';
 import type { KeyValueStore } from '../../../storage/state/index.js';
 import type { CheckedState } from '../../../storage/tables/index.js';
 import { missingText } from '../../../storage/wal/index.js';
+import type { LogReport } from '../log/log-service.js';
+import type { SnapshotSurvey } from '../state/snapshot-tasks.js';
+import type { LoneStore, PreparedState } from '../state/state-prepare.js';
+import { stateDirectory } from '../state/state-service.js';
 import type { Backend } from './backend.js';
 import type { ComputeTarget } from './compute-tasks.js';
-import type { LogReport } from './log-service.js';
-import type { SnapshotSurvey } from './snapshot-tasks.js';
-import type { LoneStore, PreparedState } from './state-prepare.js';
-import { stateDirectory } from './state-service.js';
 
 /** Invariant: the handle is closed whenever the state may be replaced. */
 export class StateOpener {

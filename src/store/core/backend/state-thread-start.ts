@@ -21,9 +21,9 @@ import {
   StateControl,
   writePace,
 } from '../../../storage/state/index.js';
+import { stagingBytes } from '../log/log-service.js';
+import { type ServingState, type StateServe, serveState } from '../state/state-service.js';
 import { type ComputeMessage, runTaskOnDisk } from './compute-tasks.js';
-import { stagingBytes } from './log-service.js';
-import { type ServingState, type StateServe, serveState } from './state-service.js';
 
 /** Message that opens a state in the thread. */
 export interface StateThreadArgument {

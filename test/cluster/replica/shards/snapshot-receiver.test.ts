@@ -20,7 +20,7 @@ import {
   SnapshotWriter,
   snapshotPath,
 } from '../../../../src/storage/wal/index.js';
-import { firstMembership } from '../../../../src/store/core/backend/first-group.js';
+import { firstMembership } from '../../../../src/store/core/log/first-group.js';
 import {
   FaultyFileSystem,
   ManualClock,

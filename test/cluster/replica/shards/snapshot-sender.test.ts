@@ -6,7 +6,7 @@ import { SnapshotSender } from '../../../../src/cluster/replica/shards/snapshot-
 import type { PaxosGroup } from '../../../../src/protocols/consensus/index.js';
 import { portableKernel as kernel } from '../../../../src/runtime/kernel/index.js';
 import { snapshotPath } from '../../../../src/storage/wal/index.js';
-import { firstMembership } from '../../../../src/store/core/backend/first-group.js';
+import { firstMembership } from '../../../../src/store/core/log/first-group.js';
 import { ManualClock, MemoryFileSystem, memoryTimers } from '../../../doubles/index.js';
 
 const sessions = new Uint8Array(0);

@@ -7,8 +7,8 @@ import { MetricsArena } from '../../../../src/runtime/telemetry/index.js';
 import { LiveSnapshots, StateControl } from '../../../../src/storage/state/index.js';
 import type { SharedDeps } from '../../../../src/store/core/backend/backend.js';
 import { createNodeBackend } from '../../../../src/store/core/backend/backend-node.js';
-import { defineMetrics } from '../../../../src/store/core/backend/metric-catalog.js';
-import { stateDirectory } from '../../../../src/store/core/backend/state-service.js';
+import { defineMetrics } from '../../../../src/store/core/metrics/metric-catalog.js';
+import { stateDirectory } from '../../../../src/store/core/state/state-service.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
 
 const identity = {

@@ -1,0 +1,330 @@
+/**
+ * Takes a snapshot of the state whenever the log has grown by an interval, and truncates the log up
+ * to the oldest snapshot that is kept. state/snapshot-tasks.ts chooses the kind.
+ *
+ *   kind    interval                                        kept
+ *   copy    the snapshot's size, and 64 MiB at least        two; one on a full disk
+ *   links   a sixteenth of the state, from 64 to 256 MiB,   one; none while space is being freed
+ *           and a 64th of it at least
+ *
+ * Intervals are shorter when little space is free, and with a small `snapshotLogBytes` down to
+ * their least. That least grows with the state, because the cost of either kind does.
+ *
+ * Order matters: the snapshot is verified and renamed, then the state is synced, then the log is
+ * truncated. A crash at any point leaves more data than needed, never less. `shed` is the last
+ * resort of a full disk.
+ */
+import {
+  harmless,
+  isThemisError,
+  MiB,
+  messageOf,
+  ThemisError,
+} from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import type { SnapshotKind } from '../state/snapshot-tasks.js';
+import { FileConditions } from './file-conditions.js';
+
+export interface CheckpointResult {
+  readonly kind: SnapshotKind;
+  readonly index: number;
+  readonly bytes: number;
+}
+
+export interface CheckpointOptions {
+  readonly snapshotLogBytes: number;
+  /** Snapshots on disk at open, newest first. */
+  readonly snapshots: readonly CheckpointResult[];
+  /** Writes a snapshot of the applied state; see SnapshotOrder. */
+  readonly write: (order: {
+    kind: SnapshotKind | undefined;
+    stop: Int32Array;
+  }) => Promise<CheckpointResult>;
+  /** Removes all but the newest `kept` snapshots of a kind. */
+  readonly prune: (kept: number, kind: SnapshotKind) => Promise<void>;
+  /** Resolves when everything committed now is applied. */
+  readonly whenApplied: () => Promise<void>;
+  /** Makes the applied state durable; resolves with its durable index. */
+  readonly syncState: () => Promise<number>;
+  readonly truncateLog: (index: number) => Promise<void>;
+  /** Bytes of log written since the open; never decreases. */
+  readonly logBytes: () => number;
+  /** Bytes of log after the newest snapshot, at open. */
+  readonly loggedBytes: number;
+  /** At open, the log has the records after this index. Default: 0. */
+  readonly logStart?: number;
+  readonly taken: (snapshot: CheckpointResult) => void;
+  /** Bytes that may be written before the log accepts only deletes. Default: unlimited. */
+  readonly spaceLeft?: () => number;
+  /** Decides when to call `begin` once a snapshot is due; by default that is at once. */
+  readonly due?: () => void;
+  /** Default: all files are sound. */
+  readonly conditions?: FileConditions;
+  /** Reads every table of the state; resolves with the names of those that stay damaged. */
+  readonly verifyTables?: (stop: Int32Array) => Promise<readonly string[]>;
+  /** Starts the repair of the state. */
+  readonly stateDamaged?: (error: ThemisError) => void;
+}
+
+/** Low space does not trigger a snapshot before the log has grown by this many bytes. */
+const spaceIntervalMin = 4 * MiB;
+/** The fraction of the free space that the log may use between two snapshots. */
+const spaceParts: Record<SnapshotKind, number> = { copy: 1 / 4, links: 1 / 32 };
+
+/**
+ * Invariants: one snapshot or `alone` task runs at a time; `#snapshots` is newest first; the log is
+ * never truncated past the synced state; while the state is damaged, no snapshot is replaced or
+ * removed, and the log is not truncated.
+ */
+export class Checkpoint {
+  readonly #options: CheckpointOptions;
+  readonly conditions: FileConditions;
+  #snapshots: readonly CheckpointResult[];
+  #running: Promise<unknown> | null = null;
+  /** Shared with the compute thread: `close` sets it to 1, which aborts a long snapshot. */
+  readonly stop = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
+  #failure: ThemisError | null = null;
+  #closed = false;
+  #shedding: Promise<void> | null = null;
+  /** The log was shed up to this index, so older snapshots cannot rebuild the state. */
+  #shedIndex: number;
+  #isReplacementQueued = false;
+  /** Bytes of log when the last snapshot was taken. */
+  #takenAtBytes: number;
+  /** Commits since the last snapshot. Each one pads its batch to whole blocks of the log. */
+  #commits = 0;
+  /** Space that was left when a snapshot was last tried. */
+  #triedAtSpace = 0;
+
+  constructor(options: CheckpointOptions) {
+    this.#options = options;
+    this.#snapshots = options.snapshots;
+    this.#takenAtBytes = -options.loggedBytes;
+    this.#shedIndex = options.logStart ?? 0;
+    this.conditions = options.conditions ?? new FileConditions();
+    this.#noteProtection();
+  }
+
+  /** Takes a snapshot at the next commit. */
+  want(): void {
+    this.#takenAtBytes = Number.NEGATIVE_INFINITY;
+  }
+
+  get failure(): ThemisError | null {
+    return this.#failure ?? (this.#isUnprotected && this.#spaceLeft === 0 ? unprotected() : null);
+  }
+
+  /** Index of the newest snapshot, 0 when there is none. */
+  get index(): number {
+    return this.#snapshots[0]?.index ?? 0;
+  }
+
+  get newest(): CheckpointResult | undefined {
+    return this.#snapshots[0];
+  }
+
+  /** Whether the log has grown since a snapshot was last tried. */
+  get isBehind(): boolean {
+    return this.#options.logBytes() > this.#takenAtBytes;
+  }
+
+  get isRunning(): boolean {
+    return this.#running !== null;
+  }
+
+  /**
+   * Whether the log has grown by `intervals` snapshot intervals since the last snapshot. After a
+   * `shed`, also when the space has doubled since the last try.
+   */
+  isDue(intervals = 1): boolean {
+    if (this.#running !== null) return false;
+    if (this.#isUnprotected && this.#spaceLeft > 2 * this.#triedAtSpace) return true;
+    const interval = this.#interval();
+    const paddedMax = Math.max(limits.snapshotIntervalBytesMax, interval);
+    if (this.#commits * limits.blockBytes >= intervals * paddedMax) return true;
+    return this.#options.logBytes() - this.#takenAtBytes >= intervals * interval;
+  }
+
+  /** Called after each commit. */
+  committed(): void {
+    this.#commits++;
+    if (!this.isDue()) return;
+    if (this.#options.due === undefined) this.begin();
+    else this.#options.due();
+  }
+
+  /** Starts a snapshot. A failure is stored for health(), and retried after another interval. */
+  begin(kind?: SnapshotKind): void {
+    this.take(kind).catch((error: unknown) => this.#failed(error));
+  }
+
+  /** Starts a snapshot to restore lost redundancy, unless one is running or the disk is full. */
+  protect(): void {
+    if (this.#running === null && !this.#closed && this.#spaceLeft > 0) this.begin();
+  }
+
+  /** Takes a snapshot, after the running one if there is any. */
+  async take(kind?: SnapshotKind): Promise<void> {
+    return this.alone(() =>
+      this.#run(kind).finally(() => {
+        this.#takenAtBytes = this.#options.logBytes();
+        this.#commits = 0;
+        this.#triedAtSpace = Math.max(this.#spaceLeft, spaceIntervalMin);
+      }),
+    );
+  }
+
+  /**
+   * Truncates the log without a snapshot: syncs the state up to the committed `index`, then calls
+   * `truncate`, which returns false to decline. A full disk needs this, because a delete uses a
+   * block of the log and may free less, and a snapshot may not fit beside the log. Until the next
+   * snapshot, which begins at once, a damaged state cannot be rebuilt here.
+   */
+  shed(index: number, truncate: () => boolean | Promise<boolean>): void {
+    if (this.#closed || index <= this.#shedIndex) return;
+    this.#shedding ??= this.#shed(index, truncate)
+      .catch((error: unknown) => this.#failed(error))
+      .finally(() => {
+        this.#shedding = null;
+      });
+  }
+
+  async #shed(index: number, truncate: () => boolean | Promise<boolean>): Promise<void> {
+    await this.#options.whenApplied();
+    if ((await this.#options.syncState()) < index || this.#closed) return;
+    if (!this.conditions.plan.mayTrim || !(await truncate())) return;
+    this.#shedIndex = index;
+    this.#noteProtection();
+    if (this.#closed || !this.#isUnprotected) return;
+    this.#failure = unprotected();
+    if (this.#isReplacementQueued) return;
+    this.#isReplacementQueued = true;
+    this.begin();
+  }
+
+  /**
+   * Within `alone`, before a compaction on a full disk: removes a linked snapshot, which would keep
+   * every table that the compaction replaces. Until the next snapshot only the tables' own parity
+   * protects the state. Throws THEMIS_STATE_CORRUPT, and keeps the snapshot, if a table needs it.
+   */
+  async dropLinks(): Promise<void> {
+    if (this.newest?.kind !== 'links') return;
+    await this.#requireSoundTables();
+    this.#shedIndex = Math.max(this.#shedIndex, this.index);
+    this.#snapshots = [];
+    this.#failure = unprotected();
+    this.#noteProtection();
+    this.want();
+    await this.#options.prune(0, 'links');
+  }
+
+  /** Runs `work` while no snapshot is written or removed. */
+  async alone<T>(work: () => Promise<T>): Promise<T> {
+    while (this.#running !== null) await this.#running;
+    if (this.#closed) {
+      throw new ThemisError('THEMIS_CLOSED', 'The database is closing; no snapshot was taken.');
+    }
+    const done = work().finally(() => {
+      this.#running = null;
+    });
+    this.#running = done.catch(harmless('the caller awaits the same promise'));
+    return done;
+  }
+
+  /** Aborts the snapshot of a large state, and waits for that of a small one. */
+  async close(): Promise<void> {
+    this.#closed = true;
+    Atomics.store(this.stop, 0, 1);
+    await this.#shedding;
+    await this.#running;
+  }
+
+  #interval(): number {
+    const { kind = 'copy', bytes = 0 } = this.newest ?? {};
+    const { snapshotIntervalBytesMin: least, snapshotIntervalBytesMax: most } = limits;
+    const bySize = kind === 'copy' ? 0 : bytes / limits.snapshotIntervalsPerState;
+    const usual = Math.min(Math.max(least, bySize), most);
+    const bySpace = Math.max(spaceParts[kind] * this.#spaceLeft, spaceIntervalMin);
+    const interval = Math.min(usual, this.#options.snapshotLogBytes);
+    return kind === 'copy'
+      ? Math.max(Math.min(interval, bySpace), bytes)
+      : Math.min(Math.max(interval, bytes / limits.linkedSnapshotsPerStateMax), bySpace);
+  }
+
+  get #isUnprotected(): boolean {
+    return this.index < this.#shedIndex;
+  }
+
+  get #spaceLeft(): number {
+    return this.#options.spaceLeft?.() ?? Number.POSITIVE_INFINITY;
+  }
+
+  async #run(kind: SnapshotKind | undefined): Promise<void> {
+    const options = this.#options;
+    this.#isReplacementQueued = false;
+    if (this.#isUnprotected && this.failure !== null && this.#snapshots.length > 0) {
+      await this.#requireSoundTables();
+      this.#snapshots = [];
+      await options.prune(0, 'copy');
+    }
+    await options.whenApplied();
+    this.#requireSoundState();
+    const written = await options.write({ kind, stop: this.stop });
+    this.#requireSoundState();
+    const older = this.#snapshots.filter(
+      (one) => one.kind === written.kind && one.index < written.index,
+    );
+    const kept = written.kind === 'links' || this.#spaceLeft === 0 ? 1 : limits.snapshotsKept;
+    this.#snapshots = [written, ...older].slice(0, kept);
+    await options.prune(kept, written.kind);
+    const applied = await options.syncState();
+    const oldest = this.#snapshots[kept - 1]?.index ?? 0;
+    const needless = Math.min(oldest, applied);
+    if (needless > 0) await options.truncateLog(needless);
+    this.#failure = this.#isUnprotected ? unprotected() : null;
+    if (!this.#isUnprotected) this.conditions.snapshotTaken();
+    options.taken(written);
+  }
+
+  #noteProtection(): void {
+    if (this.#isUnprotected) this.conditions.sourceIs('snapshot', 'missing');
+  }
+
+  #requireSoundState(): void {
+    if (this.conditions.plan.mayTrim) return;
+    const message = 'The state is damaged, so its snapshot and log are kept; see health().';
+    throw new ThemisError('THEMIS_STATE_CORRUPT', message);
+  }
+
+  /** Before snapshots go without a successor. A linked one may repair damage that no read has met. */
+  async #requireSoundTables(): Promise<void> {
+    const { verifyTables, stateDamaged } = this.#options;
+    this.#requireSoundState();
+    const damaged = this.newest?.kind === 'links' ? await verifyTables?.(this.stop) : undefined;
+    if (damaged !== undefined && damaged.length > 0) {
+      const message = `${damaged.join(', ')}: damaged beyond their parity; the state is rebuilt.`;
+      const error = new ThemisError('THEMIS_STATE_CORRUPT', message);
+      stateDamaged?.(error);
+      throw error;
+    }
+    this.#requireSoundState();
+  }
+
+  #failed(error: unknown): void {
+    if (this.#closed && isThemisError(error, 'THEMIS_CLOSED')) return;
+    // `conditions` reports a damaged state, and for only as long as it is damaged.
+    if (!this.conditions.plan.mayTrim) return;
+    const failure = isThemisError(error)
+      ? error
+      : new ThemisError('THEMIS_TASK_FAILED', `A snapshot failed: ${messageOf(error)}`, error);
+    const isShort = this.#isUnprotected && failure.code === 'THEMIS_DISK_FULL';
+    this.#failure = isShort ? unprotected() : failure;
+  }
+}
+
+function unprotected(): ThemisError {
+  const message =
+    'The disk is full, and the log was discarded to keep room for deletes. Until a snapshot ' +
+    'fits, a damaged state cannot be rebuilt; delete entries, or free space.';
+  return new ThemisError('THEMIS_DISK_FULL', message);
+}

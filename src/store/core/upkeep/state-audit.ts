@@ -1,0 +1,124 @@
+/**
+ * Verifies in the background the files that an open does not read, so that bit rot is repaired
+ * before it exceeds the parity. A pass begins or resumes after each open, and again a day after its
+ * end. state/audit-step.ts does the reading. Whenever the state is found to lack a sound source,
+ * by the audit or otherwise, snapshots are tried until one succeeds.
+ */
+import { ThemisError } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import type { TimerHandle } from '../../../runtime/io/index.js';
+import type { AuditProgress } from '../../contract/index.js';
+import type { AuditFinding, AuditPosition } from '../state/audit-step.js';
+import { AuditLoop } from './audit-loop.js';
+import type { Checkpoint } from './checkpoint.js';
+import { OrderAudit, type OrderAuditDeps } from './order-audit.js';
+
+/** Longest delay between two attempts of a snapshot that restores lost redundancy. */
+const protectMsMax = 60_000;
+
+export interface StateAuditDeps extends OrderAuditDeps {
+  readonly checkpoint: Checkpoint;
+  /** True for a store that takes no snapshots. */
+  readonly isReadOnly?: boolean;
+  /** Of the log of a plain store, which is audited with its state. */
+  readonly segmentBytes?: number;
+  /** From the check at the open; see CheckedState. */
+  readonly opened: { readonly repairs?: number; readonly unreadBytes?: number };
+}
+
+/** Invariant: no step runs during a snapshot. */
+export class StateAudit {
+  readonly #deps: StateAuditDeps;
+  readonly #loop: AuditLoop;
+  readonly #order: OrderAudit;
+  #position: AuditPosition | null = null;
+  #protectTimer: TimerHandle | null = null;
+  #isClosed = false;
+  #repairs: number;
+  #progress: Omit<AuditProgress, 'repairedTables'>;
+  /** The newest damage in a snapshot or in the log. */
+  #damage: string | null = null;
+
+  constructor(deps: StateAuditDeps) {
+    const { repairs = 0, unreadBytes = 0 } = deps.opened;
+    this.#deps = deps;
+    this.#repairs = repairs;
+    const isRunning = unreadBytes > 0 && deps.pace !== null;
+    this.#progress = { isRunning, checkedBytes: 0, totalBytes: unreadBytes };
+    const delayMs = isRunning ? limits.auditDelayMs : limits.scrubPauseMs;
+    this.#loop = new AuditLoop(deps, delayMs, () => this.#step());
+    this.#order = new OrderAudit(deps);
+    deps.checkpoint.conditions.onChange = () => this.#protectLater(limits.repairRetryMsMin);
+    this.#protectLater(limits.repairRetryMsMin);
+  }
+
+  get progress(): AuditProgress {
+    const byReads = this.#deps.state.store.tables?.repairs ?? 0;
+    return { ...this.#progress, repairedTables: this.#repairs + byReads };
+  }
+
+  /** Sentences for health(). */
+  get findings(): string[] {
+    const { repairedTables: count } = this.progress;
+    const { failure } = this.#loop;
+    const tables = count === 1 ? 'A damaged table was' : `${count} damaged tables were`;
+    return [
+      ...this.#deps.checkpoint.conditions.findings,
+      ...(count === 0 ? [] : [`${tables} repaired by parity; check the disk.`]),
+      ...(this.#damage === null ? [] : [`${this.#damage} A new snapshot replaces it.`]),
+      ...(failure === null ? [] : [`The audit of the files has failed: ${failure}`]),
+      ...this.#order.findings,
+    ];
+  }
+
+  /** Does not wait for a running step; closing the checkpoint does. */
+  close(): void {
+    this.#loop.close();
+    this.#order.close();
+    this.#isClosed = true;
+    this.#protectTimer?.cancel();
+  }
+
+  #protectLater(delayMs: number): void {
+    const { checkpoint, backend, isReadOnly } = this.#deps;
+    const isNeeded = () => checkpoint.conditions.plan.action === 'protect';
+    if (isReadOnly === true || this.#isClosed || this.#protectTimer !== null || !isNeeded()) return;
+    this.#protectTimer = backend.timers.after(delayMs, () => {
+      this.#protectTimer = null;
+      if (isNeeded()) checkpoint.protect();
+      this.#protectLater(Math.min(2 * delayMs, protectMsMax));
+    });
+  }
+
+  async #step(): Promise<{ readonly bytes: number; readonly endsPass: boolean }> {
+    const { backend, state, checkpoint, segmentBytes } = this.#deps;
+    const done = await checkpoint.alone(() => {
+      const step = { statePath: state.path, segmentBytes, position: this.#position };
+      return backend.compute('audit-step', { ...state.setting, ...step });
+    });
+    const { position, bytes, leftBytes, totalBytes } = done;
+    this.#position = position;
+    this.#progress = {
+      isRunning: position !== null,
+      checkedBytes: totalBytes - leftBytes,
+      totalBytes,
+    };
+    if (!this.#loop.isClosed) this.#act(done.findings);
+    return { bytes, endsPass: position === null };
+  }
+
+  #act(findings: readonly AuditFinding[]): void {
+    const whys = (kind: 'state' | 'source'): string =>
+      findings.flatMap((finding) => (finding.kind === kind ? finding.why : [])).join(' ');
+    this.#repairs += findings.filter(({ kind }) => kind === 'repaired').length;
+    this.#damage = whys('source') || this.#damage;
+    for (const finding of findings) {
+      if (finding.kind === 'source')
+        this.#deps.checkpoint.conditions.sourceIs(finding.part, 'damaged');
+    }
+    const state = whys('state');
+    // A snapshot of a damaged state would replace the one that can rebuild it.
+    if (state !== '') this.#deps.stateDamaged(new ThemisError('THEMIS_STATE_CORRUPT', state));
+    else if (whys('source') !== '') this.#deps.checkpoint.begin();
+  }
+}

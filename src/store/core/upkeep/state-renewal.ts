@@ -1,0 +1,230 @@
+/**
+ * Replaces the LevelDB of a state when it no longer accepts writes.
+ *
+ * After LevelDB fails to write a table, or finds one damaged in a compaction, it refuses writes
+ * until all handles of its folder are closed. Reads need their handle. So the state moves to a new
+ * folder, and reads follow:
+ *
+ *   no space   a new LevelDB opens the same tables there
+ *   damage     the state is rebuilt from a snapshot and the log (state-rebuild.ts)
+ */
+import { harmless, isThemisError, messageOf, ThemisError } from '../../../runtime/base/index.js';
+import { isTransient, pause, systemFailure } from '../../../runtime/io/index.js';
+import {
+  type LiveSnapshots,
+  readStateMeta,
+  type SwitchedStore,
+} from '../../../storage/state/index.js';
+import type { StateRebuildReport } from '../../contract/index.js';
+import type { Backend, RenewedState } from '../backend/backend.js';
+import type { ComputeTarget } from '../backend/compute-tasks.js';
+import type { LogLocation } from '../log/log-service.js';
+import { stateDirectory } from '../state/state-service.js';
+
+/** Delay before the second attempt; it doubles up to the maximum. */
+const retryMs = 50;
+const retryMsMax = 1_000;
+/** Pause after a rebuild, as a multiple of its duration: a drive may damage each new state. */
+const restFactor = 4;
+
+export interface StateRenewalDeps {
+  readonly backend: Pick<Backend, 'clock' | 'compute' | 'kernel' | 'openReadHandle' | 'timers'>;
+  readonly setting: ComputeTarget;
+  readonly handle: SwitchedStore;
+  readonly liveSnapshots: LiveSnapshots;
+  /** Releases the log's reserved space. */
+  readonly makeRoom: () => Promise<void>;
+  /** Locates the log, including all committed records. */
+  readonly findLog: () => Promise<LogLocation>;
+  /** Called whenever the new state has found no disk space. */
+  readonly stalled: () => void;
+  /** Called after each rebuild. */
+  readonly rebuilt: () => void;
+  /** Called after each attempt that has failed. */
+  readonly rebuildFailed: (why: ThemisError, error: unknown) => void;
+}
+
+/**
+ * Invariants: reads switch only to a state that has applied as much as the old one; an old folder
+ * is removed only after its last reader has closed.
+ */
+export class StateRenewal {
+  readonly #deps: StateRenewalDeps;
+  #number = 0;
+  readonly #leaving = new Set<Promise<unknown>>();
+  #restsUntilMs = 0;
+  #rebuilds = 0;
+  #last: StateRebuildReport | null = null;
+  /** The applied index of the last rebuild. */
+  #lastIndex = 0;
+
+  constructor(deps: StateRenewalDeps) {
+    this.#deps = deps;
+  }
+
+  /** Folder of the state that is in use. */
+  get path(): string {
+    return this.#pathOf(this.#number);
+  }
+
+  get rebuilds(): number {
+    return this.#rebuilds;
+  }
+
+  get lastRebuild(): StateRebuildReport | null {
+    return this.#last;
+  }
+
+  /** Resolves when the earlier folders are removed. The caller has closed the handle. */
+  async close(): Promise<void> {
+    await Promise.all(this.#leaving);
+  }
+
+  /**
+   * Rebuilds the state after a read found damage while LevelDB still accepts writes. Keeps the
+   * current state if the first attempt fails.
+   */
+  async replace(
+    why: ThemisError,
+    appliedIndex: number,
+    isWanted: () => boolean,
+  ): Promise<RenewedState> {
+    const renewed = await this.#rebuild(why, appliedIndex, isWanted).catch(
+      harmless('`rebuildFailed` has reported it'),
+    );
+    if (renewed) return renewed;
+    const { backend, handle } = this.#deps;
+    const meta = await readStateMeta(handle.current, backend.kernel.kernel);
+    if (typeof meta === 'string') throw why;
+    return { statePath: this.path, meta };
+  }
+
+  /**
+   * Retries until there is space; rejects with `why` once `isWanted` is false. Throws
+   * THEMIS_SNAPSHOT_CORRUPT and THEMIS_LOG_CORRUPT when the state is damaged and cannot be rebuilt
+   * up to `appliedIndex`; and `why` when the rebuilt state meets that error again at once.
+   */
+  async renew(
+    why: ThemisError,
+    appliedIndex: number,
+    isWanted: () => boolean,
+  ): Promise<RenewedState> {
+    // The same I/O error at the same index comes from the replayed log, so no rebuild gets past it.
+    const isRepeated = why.message === this.#last?.why && appliedIndex === this.#lastIndex;
+    if (why.code === 'THEMIS_IO' && isRepeated) throw why;
+    if (why.code === 'THEMIS_DISK_FULL' && isWanted()) await this.#deps.makeRoom();
+    for (let pauseMs = 0; ; pauseMs = Math.min(Math.max(retryMs, 2 * pauseMs), retryMsMax)) {
+      if (pauseMs > 0) await pause(this.#deps.backend.timers, pauseMs);
+      const renewed = await this.#attempt(() =>
+        isTransient(why)
+          ? this.#copy(appliedIndex, pauseMs > 0)
+          : this.#rebuild(why, appliedIndex, isWanted),
+      );
+      if (renewed !== null) return renewed;
+      if (!isWanted()) throw why;
+    }
+  }
+
+  /** Returns null after a transient error. */
+  async #attempt(work: () => Promise<RenewedState | null>): Promise<RenewedState | null> {
+    try {
+      return await work();
+    } catch (error) {
+      const failure = systemFailure('Opening the state again', error);
+      if (!isTransient(failure)) throw failure;
+      if (failure.code === 'THEMIS_DISK_FULL') this.#deps.stalled();
+      return null;
+    }
+  }
+
+  async #copy(appliedIndex: number, isSpaceShort: boolean): Promise<RenewedState | null> {
+    const { backend, setting } = this.#deps;
+    const copy = { ...setting, from: this.path, to: this.#nextPath, isSpaceShort };
+    return (await backend.compute('copy-state', copy)) ? this.#switchToNext(appliedIndex) : null;
+  }
+
+  async #rebuild(
+    why: ThemisError,
+    appliedIndex: number,
+    isWanted: () => boolean,
+  ): Promise<RenewedState | null> {
+    const { backend, setting, liveSnapshots, findLog } = this.#deps;
+    const { clock, timers } = backend;
+    while (clock.monotonicMs() < this.#restsUntilMs && isWanted()) await pause(timers, retryMs);
+    const beganMs = clock.monotonicMs();
+    const stop = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
+    const stopChecks = timers.every(retryMs, () => Atomics.store(stop, 0, isWanted() ? 0 : 1));
+    try {
+      // Snapshots opened later read `appliedIndex` or above, which the rebuilt state has.
+      const versions = liveSnapshots.versions().filter((version) => version < appliedIndex);
+      const state = { ...setting, from: this.path, to: this.#nextPath, appliedIndex, versions };
+      const rebuild = { ...state, stop, damage: why.message, log: await findLog() };
+      const built = await backend.compute('rebuild-state', rebuild);
+      if (built === null) return null;
+      const { from, firstVersion, historyRecords } = built;
+      const renewed = await this.#switchToNext(appliedIndex, () => {
+        liveSnapshots.startAt(firstVersion);
+        // Running reads still use the history of the old state.
+        const records = Math.max(historyRecords, liveSnapshots.historyRecords);
+        liveSnapshots.setHistoryRecords(records);
+      });
+      this.#rebuilds++;
+      this.#last = { why: why.message, from };
+      this.#lastIndex = appliedIndex;
+      this.#deps.rebuilt();
+      return renewed;
+    } catch (error) {
+      this.#deps.rebuildFailed(why, error);
+      throw isTransient(error) ? error : cannotRebuild(why, error);
+    } finally {
+      stopChecks.cancel();
+      const nowMs = clock.monotonicMs();
+      this.#restsUntilMs = nowMs + restFactor * (nowMs - beganMs);
+    }
+  }
+
+  /** Switches reads to the next folder; `before` is called in the same tick. */
+  async #switchToNext(appliedIndex: number, before = (): void => undefined): Promise<RenewedState> {
+    const { backend, handle } = this.#deps;
+    const [from, statePath] = [this.path, this.#nextPath];
+    const store = await backend.openReadHandle(statePath);
+    const meta = await readStateMeta(store, backend.kernel.kernel);
+    if (typeof meta === 'string' || meta.appliedIndex < appliedIndex) {
+      await store.close();
+      const what = typeof meta === 'string' ? meta : `it ends at ${meta.appliedIndex}`;
+      const message = `The state could not be opened again (${what}); open the store again.`;
+      throw new ThemisError('THEMIS_STATE_CORRUPT', message);
+    }
+    this.#number++;
+    before();
+    this.#leave(from, handle.switchTo(store));
+    return { statePath, meta };
+  }
+
+  /** Removes a folder after its last reader has closed. */
+  #leave(path: string, closed: Promise<void>): void {
+    const { backend, setting } = this.#deps;
+    const left: Promise<unknown> = closed
+      .then(() => backend.compute('remove-state', { ...setting, statePath: path }))
+      .catch(harmless('the next open removes the rest'))
+      .finally(() => this.#leaving.delete(left));
+    this.#leaving.add(left);
+  }
+
+  get #nextPath(): string {
+    return this.#pathOf(this.#number + 1);
+  }
+
+  #pathOf(number: number): string {
+    const path = stateDirectory(this.#deps.setting.directory);
+    return number === 0 ? path : `${path}.${number}`;
+  }
+}
+
+function cannotRebuild(why: ThemisError, error: unknown): ThemisError {
+  const code = isThemisError(error) ? error.code : 'THEMIS_STATE_CORRUPT';
+  const message =
+    `${why.message} It could not be rebuilt while the store is open. Open the store again: if ` +
+    `only tables are damaged, scans of the other keys then work. ${messageOf(error)}`;
+  return new ThemisError(code, message, error);
+}

@@ -1,0 +1,33 @@
+/** Damage that health() reports has a marker, whoever has found it. */
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { ThemisError } from '../../../../src/runtime/base/index.js';
+import { FileConditions } from '../../../../src/store/core/upkeep/file-conditions.js';
+import { StateRepair } from '../../../../src/store/core/upkeep/state-repair.js';
+import { ManualClock, memoryTimers } from '../../../doubles/index.js';
+
+const damage = new ThemisError('THEMIS_STATE_CORRUPT', '000007.ldb is damaged.');
+const noSource = new ThemisError('THEMIS_SNAPSHOT_CORRUPT', 'No snapshot is sound.');
+
+for (const finder of ['read', 'compaction']) {
+  test(`damage that a ${finder} has found is marked for the next open`, async () => {
+    const clock = new ManualClock();
+    const conditions = new FileConditions();
+    const marks: (string | null)[] = [];
+    const repair = new StateRepair({
+      clock,
+      timers: memoryTimers(clock),
+      conditions,
+      mark: async (why) => marks.push(why),
+      rebuild: () => undefined,
+      whenRebuilt: async () => undefined,
+      verify: async () => ({ tables: ['000007.ldb'], ranges: [] }),
+    });
+    if (finder === 'read') repair.readFailed(damage);
+    repair.rebuildFailed(damage, noSource);
+    await repair.close();
+    assert.equal([conditions.plan.verdict, marks], ['failed', [damage.message]]);
+  });
+}
+
+test.run();
