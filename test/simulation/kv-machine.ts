@@ -10,6 +10,7 @@ import {
   decodeMembership,
   type Entry,
   type EntryBlock,
+  type EntryName,
   entryKinds,
   type GroupRole,
   type MemberName,
@@ -57,6 +58,8 @@ export interface MachineHost {
   readonly kernel: Kernel;
   readonly timers: Timers;
   readonly sessionsMax: number;
+  /** Reads the node's log on disk, after a delay. Null if it lacks the entry. */
+  readonly readEntries: (first: number, last: EntryName) => Promise<EntryBlock | null>;
   /** Told of each entry that was applied, and of the state's hash behind it. */
   readonly applied: (entry: Entry, hash: number) => void;
   readonly role: (role: GroupRole) => void;
@@ -180,6 +183,12 @@ export class KvMachine implements GroupListener {
       { index, ballot, chain },
       Buffer.from(stored.sessions, 'base64'),
     );
+  }
+
+  async readEntries(_to: number, first: number): Promise<EntryBlock | null> {
+    const replica = this.#node?.replica(this.#host.group);
+    const last = replica?.nameAt(replica.firstIndex - 1) ?? null;
+    return last === null ? null : this.#host.readEntries(first, last);
   }
 
   sendSnapshot(to: number): void {

@@ -11,15 +11,18 @@ import {
   connectivityTiming,
   consensusTiming,
   type Entry,
+  type EntryBlock,
+  type EntryName,
   type GroupRole,
   type MemberName,
   type Membership,
 } from '../../src/protocols/consensus/index.js';
-import { ThemisError } from '../../src/runtime/base/index.js';
+import { codeOf, ThemisError } from '../../src/runtime/base/index.js';
 import { type FileSystem, type RandomStream, seededRandom } from '../../src/runtime/io/index.js';
 import type { Kernel } from '../../src/runtime/kernel/index.js';
 import { Log, LogInlineDriver, logControlWords } from '../../src/storage/wal/index.js';
 import { firstGroup } from '../../src/store/core/log/first-group.js';
+import { readJournalEntries } from '../../src/store/core/log/journal-changes.js';
 import { reviveGroup } from '../../src/store/core/log/journal-recovery.js';
 import { type StartedLog, startLog } from '../../src/store/core/log/log-service.js';
 import { FaultyFileSystem } from '../doubles/index.js';
@@ -37,6 +40,9 @@ const segmentBytes = 128 * 1024;
 const sessionsMax = 8;
 /** How often the log does what its thread does while nothing comes. */
 const backgroundMs = 200;
+/** Of one read of the log on disk: a few entries. */
+const readBytesMax = 600;
+const readStaging = new Uint8Array(segmentBytes);
 const clusterId = new Uint8Array(16).fill(7);
 
 /**
@@ -79,6 +85,7 @@ export class SimNode {
   readonly #log: Log;
   readonly #driver: LogInlineDriver;
   readonly #close: () => void;
+  readonly #writer: StartedLog['writer'];
   #ambush: { readonly moment: Moment; readonly spring: () => void } | null = null;
 
   constructor(name: MemberName, disk: FileSystem, around: NodeAround) {
@@ -93,6 +100,7 @@ export class SimNode {
     const { ring, staging } = logMemoryOf(name.node, segmentBytes);
     const control = new Int32Array(new SharedArrayBuffer(logControlWords * 4));
     const { loop, writer, report } = this.#startLog(ring, control, staging);
+    this.#writer = writer;
     // As the engine does: an acceptor that forgot what it promised must not come back by its name.
     for (const { lost } of report.journals) {
       if (lost !== null) throw new ThemisError('THEMIS_LOG_CORRUPT', lost);
@@ -188,6 +196,21 @@ export class SimNode {
     });
   }
 
+  async #readEntries(stream: number, first: number, last: EntryName): Promise<EntryBlock | null> {
+    await new Promise<void>((resolve) => this.#afterDisk(resolve));
+    const log = { directory: '/data', segmentBytes, limit: this.#writer.position };
+    const query = { log, stream, after: first - 1, last, position: null, bytesMax: readBytesMax };
+    const { kernel } = this.#around;
+    try {
+      const files = { fileSystem: this.#fileSystem, kernel, staging: readStaging };
+      return readJournalEntries(query, files).block;
+    } catch (error) {
+      const code = codeOf(error);
+      if (code === undefined || code === 'THEMIS_ASSERTION') this.#around.failed(this, error);
+      return null;
+    }
+  }
+
   #makeMachines(): void {
     const { clock, kernel, swarm, first, applied, role, failed } = this.#around;
     for (let group = 0; group < swarm.groups; group++) {
@@ -197,6 +220,7 @@ export class SimNode {
         kernel,
         timers: clock.timers(() => this.isAlive),
         sessionsMax,
+        readEntries: (first: number, last: EntryName) => this.#readEntries(group, first, last),
         applied: (entry: Entry, hash: number) => applied(this, group, entry, hash),
         role: (is: GroupRole) => role(this, group, is),
         failed: (error: unknown) => failed(this, error),

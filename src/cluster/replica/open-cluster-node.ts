@@ -4,6 +4,7 @@ import type { RecoveredGroup } from '../../protocols/consensus/index.js';
 import { replicasWantedIn } from '../../protocols/metadata/index.js';
 import { harmless, inLanes, ThemisError, Undo } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
+import { outcomeOf } from '../../runtime/pool/index.js';
 import { MetricsArena } from '../../runtime/telemetry/index.js';
 import {
   type Identity,
@@ -37,6 +38,7 @@ import {
 } from './log-limits.js';
 import { shardFolder } from './node-folder.js';
 import { portsOf } from './sealed-file.js';
+import type { LogOnDisk } from './shards/lagging-members.js';
 import { NodeMemory } from './shards/node-memory.js';
 import { hasEntries, ReplicaHost, type ReplicaHostOptions } from './shards/replica-host.js';
 import {
@@ -96,6 +98,7 @@ async function openNode(options: ClusterNodeOptions, undo: Undo): Promise<Cluste
     values: largeValues.values,
     memory: new NodeMemory(backend.memory),
     auditPace: auditPaceOf(options),
+    heldBytes: new Map<number, number>(),
   };
   log.limitMemory(backend.memory.logRingBytes, backend.discard);
   const openHost = async (group: number): Promise<ReplicaHost> => {
@@ -286,14 +289,38 @@ function startLog(
   );
 }
 
+interface SharedByHosts extends Pick<ReplicaHostOptions, 'values' | 'memory' | 'auditPace'> {
+  /** Each group's part of the log's hold. */
+  readonly heldBytes: Map<number, number>;
+}
+
 function createHost(
   node: ClusterNodeOptions,
-  shared: Pick<ReplicaHostOptions, 'values' | 'memory' | 'auditPace'>,
+  { heldBytes, ...shared }: SharedByHosts,
   { setting, prepared }: { setting: ComputeTarget; prepared: PreparedReplica | null },
   group: number,
   { log, report }: Pick<OpenedNode, 'log' | 'report'>,
 ): ReplicaHost {
   const { backend, metrics, options, groups, changed, peerOf, slots } = node;
+  const { segmentBytes } = report;
+  const journal = async () => {
+    const { position: limit } = await log.status<LogWriterStatus>();
+    return { ...setting, stream: group, log: { directory: node.directory, segmentBytes, limit } };
+  };
+  const logOnDisk: LogOnDisk = {
+    read: async (query) => {
+      const argument = { ...(await journal()), ...query, bytesMax: blockBytesMaxOf(report) };
+      const read = await backend.compute('read-journal-entries', argument);
+      // A segment's file fills only a part of its positions.
+      const filled = Math.min(1, limits.segmentFileBytes / segmentBytes);
+      return { ...read, leftBytes: (argument.log.limit - read.position) * filled };
+    },
+    hold: (bytes) => {
+      heldBytes.set(group, bytes);
+      // The log reports its failure to its own listener, and a closed one needs no hold.
+      void outcomeOf(() => log.holdHistory([...heldBytes.values()].reduce((a, b) => a + b)));
+    },
+  };
   return new ReplicaHost(
     {
       backend,
@@ -301,11 +328,11 @@ function createHost(
       setting,
       readJournal: () => readJournal(node, setting, group),
       readJournalChanges: async (query) => {
-        const { position: limit } = await log.status<LogWriterStatus>();
-        const place = { directory: node.directory, segmentBytes: report.segmentBytes, limit };
-        const argument = { ...setting, ...query, stream: group, log: place };
+        const argument = { ...(await journal()), ...query };
         return unpackPage(await backend.compute('read-journal-changes', argument));
       },
+      logOnDisk,
+      pinnableBytesMax: options.snapshotLogBytes,
       spendReserve: () =>
         void spendReserve(
           backend.fileSystem,

@@ -5,13 +5,14 @@
  *
  *   probe      the match point is unknown: send one accept, and wait for its answer
  *   replicate  send accepts back to back, as far as the window allows
- *   snapshot   the member needs entries that the log has discarded; the driver sends a snapshot
+ *   snapshot   the member needs entries that neither memory nor disk has; the driver sends a copy
  *
  * Entries are sent again only after a refusal or a restart. A late answer may mean a slow link,
  * which every repetition would make slower.
  */
 
 import { assert } from '../../runtime/base/index.js';
+import type { EntryName } from './entry-block.js';
 import type { MemberName } from './membership.js';
 
 export interface WindowLimits {
@@ -24,6 +25,8 @@ interface SentAccept {
   readonly lastIndex: number;
   readonly bytes: number;
 }
+
+const storedWindowPart = 1 / 4;
 
 export type ProgressState = 'probe' | 'replicate' | 'snapshot';
 
@@ -57,7 +60,11 @@ export class FollowerProgress {
   #sentRound = 0;
   /** The member's boot number as last seen, or 0. A restart may have lost messages in flight. */
   boot: number;
-  /** In state `snapshot`: the lowest `nextIndex` that the leader's log can serve. */
+  /** Whether the driver is reading entries for this member from the disk. */
+  isReading = false;
+  /** The entries before and at the end of the last accept. Memory may no longer have them. */
+  sentNames: readonly EntryName[] = [];
+  /** In state `snapshot`: the lowest `nextIndex` that the leader's log may be able to serve. */
   #logFirstIndex = 0;
   /** Where the current probe began. A refusal that leads back here is a duplicate. */
   #probedFrom: number;
@@ -83,6 +90,16 @@ export class FollowerProgress {
     return (
       this.#inFlight.length < this.#limits.blocksMax && this.#inFlightBytes < this.#limits.bytesMax
     );
+  }
+
+  /** A long catch-up gets a part of the window, so that it delays other groups' messages less. */
+  get hasRoomForStored(): boolean {
+    return this.hasRoom && this.#inFlightBytes < this.#limits.bytesMax * storedWindowPart;
+  }
+
+  /** The name of the entry before `nextIndex`, if the last accept had it. */
+  get sentPrevious(): EntryName | null {
+    return this.sentNames.find(({ index }) => index === this.nextIndex - 1) ?? null;
   }
 
   /** False during an empty probe. */
@@ -165,9 +182,7 @@ export class FollowerProgress {
     this.boot = boot;
   }
 
-  /**
-   * Enters the state `snapshot`. `firstIndex` is the first entry that the leader's log still has.
-   */
+  /** Enters the state `snapshot`: the leader's log has no entry before `firstIndex`. */
   awaitSnapshot(firstIndex: number): void {
     this.probe();
     this.state = 'snapshot';

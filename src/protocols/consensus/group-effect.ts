@@ -26,8 +26,10 @@ export type GroupEffect =
   | { readonly type: 'membership'; readonly membership: Membership; readonly committed: boolean }
   | { readonly type: 'membershipRefused'; readonly why: string }
   | { readonly type: 'transferEnded'; readonly done: boolean }
-  /** A member needs entries that the log has discarded; the driver streams the newest snapshot. */
-  | { readonly type: 'sendSnapshot'; readonly to: number }
+  /** A member needs entries from `first` on, which have left memory; `entriesRead` answers. */
+  | { readonly type: 'readEntries'; readonly to: number; readonly first: number }
+  /** The disk lacks them too; the driver sends a snapshot that covers the entry `first`. */
+  | { readonly type: 'sendSnapshot'; readonly to: number; readonly first: number }
   /** The driver handles parts of a snapshot from the leader, and the answers to them. */
   | { readonly type: 'snapshotPart'; readonly from: MemberName; readonly message: SnapshotPart }
   | {

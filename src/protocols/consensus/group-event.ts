@@ -38,6 +38,13 @@ export type GroupEvent =
        */
       readonly keepsEntries?: boolean;
     }
+  /** Answers `readEntries` with committed entries from `first` on; null asks for a snapshot. */
+  | {
+      readonly type: 'entriesRead';
+      readonly to: number;
+      readonly first: number;
+      readonly block: EntryBlock | null;
+    }
   /** A snapshot from the leader is complete, durable and checked. */
   | {
       readonly type: 'snapshotInstalled';

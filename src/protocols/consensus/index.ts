@@ -23,6 +23,7 @@ export {
   type EntryDraft,
   type EntryName,
   entryKinds,
+  joined,
   logStart,
 } from './entry-block.js';
 export type { GroupEffect, GroupRole } from './group-effect.js';

@@ -8,7 +8,14 @@ import { assert } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { type Ballot, nodeOf } from './ballot.js';
 import { areConnected, hasQuorum, type LeaderLoss } from './election.js';
-import { blockOf, type EntryDraft, entryKinds, joined } from './entry-block.js';
+import {
+  blockOf,
+  type EntryBlock,
+  type EntryDraft,
+  type EntryName,
+  entryKinds,
+  joined,
+} from './entry-block.js';
 import { FollowerProgress } from './follower-progress.js';
 import type { MembershipChange } from './group-event.js';
 import type { GroupState } from './group-state.js';
@@ -108,6 +115,14 @@ export class Leadership {
     return this.#matchOf(node);
   }
 
+  /** Where a member's next entries come from; null for another node. */
+  sourceFor(node: number): 'memory' | 'disk' | 'snapshot' | null {
+    const progress = this.#progress.get(node);
+    if (progress === undefined) return null;
+    if (progress.state === 'snapshot') return 'snapshot';
+    return progress.nextIndex > this.#state.log.base.index ? 'memory' : 'disk';
+  }
+
   transfer(to: number): void {
     const state = this.#state;
     const isVoting = memberOf(state.membership, to)?.role === 'voter';
@@ -182,6 +197,26 @@ export class Leadership {
     } else if (message.type === 'snapshotProgress') {
       effects.push({ type: 'snapshotProgress', from, message });
     }
+  }
+
+  entriesRead(to: number, first: number, block: EntryBlock | null): void {
+    const progress = this.#progress.get(to);
+    if (progress?.isReading !== true || this.isOver) return;
+    progress.isReading = false;
+    // An answer of the member has overtaken the read; `pump` asks again.
+    if (first !== progress.nextIndex || !progress.hasRoom) return;
+    const { effects, commitIndex, nowMs } = this.#state;
+    if (block === null) {
+      progress.awaitSnapshot(first + 1);
+      // Its log may be longer than assumed, so ask again unless it answers.
+      progress.waitingSinceMs = nowMs;
+      effects.push({ type: 'sendSnapshot', to, first });
+      return;
+    }
+    assert(block.firstIndex === first, 'the driver reads what was asked for');
+    assert(block.lastIndex <= commitIndex, 'only committed entries come from the disk');
+    progress.sentNames = [block.previous];
+    this.#sendAccept(progress, progress.takesEntries ? block : null);
   }
 
   snapshotEnded(to: number, installed: boolean): void {
@@ -270,47 +305,56 @@ export class Leadership {
     this.#noticeAtMs = Math.min(this.#noticeAtMs, nowMs + timing.retryMs);
   }
 
-  /** Sends the next block. Returns false if the member needs a snapshot instead. */
+  /** Sends the next block. Returns false if it must come from the disk. */
   #sendEntries(progress: FollowerProgress): boolean {
-    const { log, effects } = this.#state;
-    const first = progress.nextIndex;
-    if (first <= log.base.index) {
-      progress.awaitSnapshot(log.firstIndex);
-      effects.push({ type: 'sendSnapshot', to: progress.name.node });
-      // A snapshot takes time, so announce the leader at once.
-      this.#sendAccept(progress);
-      return false;
+    const { log, effects, blockBytesMax } = this.#state;
+    const { nextIndex: first, takesEntries } = progress;
+    if (first > log.base.index || (!takesEntries && progress.sentPrevious !== null)) {
+      const blocks = takesEntries ? log.blocksBetween(first, log.lastIndex, blockBytesMax) : [];
+      this.#sendAccept(progress, joined(blocks));
+      return true;
     }
-    this.#sendAccept(progress, progress.takesEntries ? first : undefined);
-    return true;
+    if (progress.isReading || !progress.hasRoomForStored) return false;
+    progress.isReading = true;
+    effects.push({ type: 'readEntries', to: progress.name.node, first });
+    // The read takes time, so announce the leader at once.
+    if (progress.state === 'probe' && progress.sentPrevious === null) this.#sendAccept(progress);
+    return false;
   }
 
-  #sendAccept(progress: FollowerProgress, first?: number): void {
+  /** The name of the entry before the member's next one; null if only the disk may have it. */
+  #previousOf(progress: FollowerProgress): EntryName | null {
+    const { log } = this.#state;
+    const { nextIndex } = progress;
+    if (nextIndex > log.base.index) return log.nameAt(Math.min(nextIndex - 1, log.lastIndex));
+    return progress.state === 'snapshot' ? null : progress.sentPrevious;
+  }
+
+  /** Without a previous name, the accept names the log's end; its refusal shows the member's. */
+  #sendAccept(progress: FollowerProgress, block: EntryBlock | null = null): void {
     const state = this.#state;
     const { group, log, commitIndex } = state;
-    const blocks =
-      first === undefined ? [] : log.blocksBetween(first, log.lastIndex, state.blockBytesMax);
-    const block = joined(blocks);
-    const { nextIndex } = progress;
-    const isKept = nextIndex > log.base.index && nextIndex <= log.lastIndex;
-    const previousIndex = isKept ? nextIndex - 1 : log.lastIndex;
-    const previous = log.nameAt(previousIndex);
-    assert(previous !== null, 'what is kept has a name');
+    const known = block?.previous ?? this.#previousOf(progress);
+    const previous = known ?? log.last;
+    assert(known !== null || progress.nextIndex <= log.base.index, 'what is kept has a name');
     state.send(progress.name.node, {
       type: 'accept',
       group,
       ballot: this.ballot,
-      previousIndex,
+      previousIndex: previous.index,
       previousBallot: previous.ballot,
       previousChain: previous.chain,
       block,
       commitIndex,
       round: this.#reads.round,
     });
+    // The probe follows when its entries have been read.
+    if (known === null && progress.state === 'probe') return;
+    if (block !== null) progress.sentNames = [previous, block.last];
     progress.sentCommit = commitIndex;
     progress.commitSentAtMs = state.nowMs;
     progress.recordSent(
-      block?.lastIndex ?? nextIndex - 1,
+      block?.lastIndex ?? progress.nextIndex - 1,
       block?.bytes ?? 0,
       this.#reads.round,
       state.nowMs,

@@ -141,6 +141,11 @@ export class PaxosGroup implements GroupReplica {
     return this.#leadership?.storedBy(node) ?? 0;
   }
 
+  /** See Leadership; null unless this replica leads. */
+  sourceFor(node: number): ReturnType<Leadership['sourceFor']> {
+    return this.#leadership?.sourceFor(node) ?? null;
+  }
+
   /** The memory of the log's entries. */
   get memoryBytes(): number {
     return this.#state.log.memoryBytes;
@@ -212,6 +217,9 @@ export class PaxosGroup implements GroupReplica {
           event.sessions,
           event.keepsEntries,
         );
+        break;
+      case 'entriesRead':
+        this.#leadership?.entriesRead(event.to, event.first, event.block);
         break;
       case 'snapshotInstalled':
         this.#acceptor.installed(event);

@@ -159,6 +159,18 @@ export const windowBlocksMax = 64;
 export const windowBytesMax = 16 * MiB;
 /** Entries that a learner may lack when it becomes a voter. */
 export const caughtUpEntries = 1_024;
+/** While a member catches up, the log's history grows by this multiple of the shard's size. */
+export const heldLogPerStateByte = 2;
+/** Failed reads of a member's entries from the disk, after which it gets a copy instead. */
+export const storedReadTriesMax = 5;
+/** Interval at which a leader checks its lagging members. */
+export const copyCheckMs = 500;
+/** A copy or a catch-up that comes no closer to its end for this long is stalled. */
+export const copyStalledMs = 30_000;
+/** More copies in a row for one member are a finding. */
+export const copyAttemptsUsual = 2;
+/** How long an interrupted copy can be resumed. */
+export const copyKeptMs = nodeLostMs;
 
 assert(commandBytesMax + batchBytesMax <= messageBytesMax, 'a message holds a command');
 assert(messageBytesMax <= transportBytesMax, 'a queue holds a message');

@@ -20,6 +20,9 @@ export function answerRequest(writer: LogWriter, task: string, argument: unknown
     case 'drop-history':
       writer.dropHistory();
       return null;
+    case 'hold-history':
+      writer.holdHistory((argument as { bytes: number }).bytes);
+      return null;
     case 'restart':
       writer.restartStream((argument as { stream: number }).stream);
       return null;

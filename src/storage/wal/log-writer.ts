@@ -57,6 +57,8 @@ export interface LogWriterStatus {
   readonly pinning: readonly number[];
   /** Streams that pin any sealed segment. */
   readonly needing: readonly number[];
+  /** For each of those streams: bytes of the sealed segments from the oldest that it pins. */
+  readonly pinnedBytes: ReadonlyMap<number, number>;
 }
 
 type WriterState =
@@ -263,6 +265,10 @@ export class LogWriter {
     });
   }
 
+  holdHistory(bytes: number): void {
+    this.#store.holdHistory(bytes);
+  }
+
   /** Deletes the retired segments that are kept for watches. */
   dropHistory(): void {
     this.#attempt(() => this.#store.dropHistory());
@@ -331,6 +337,7 @@ export class LogWriter {
   }
 
   status(): LogWriterStatus {
+    const pinnedBytes = this.#sealed.pinnedBytes(this.#store.fullBytes);
     return {
       state: this.#state.kind,
       mode: this.#mode,
@@ -343,7 +350,8 @@ export class LogWriter {
       ballast: this.#store.ballast,
       bytesInUse: this.#store.bytesInUse(),
       pinning: this.#sealed.pinning(),
-      needing: this.#sealed.needing(),
+      needing: [...pinnedBytes.keys()],
+      pinnedBytes,
     };
   }
 

@@ -252,6 +252,11 @@ export class Log {
     return this.#driver.request('truncate', { stream, index });
   }
 
+  /** Keeps this many more bytes of truncated records from now on, while the disk has space. */
+  holdHistory(bytes: number): Promise<void> {
+    return this.#driver.request('hold-history', { bytes });
+  }
+
   /** Deletes the truncated records that are kept for watches. */
   dropHistory(): Promise<void> {
     return this.#driver.request('drop-history', null);

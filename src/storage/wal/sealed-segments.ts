@@ -42,9 +42,15 @@ export class SealedSegments {
     return oldest === undefined ? [] : this.#needing(oldest);
   }
 
-  /** Streams that need any of the segments. */
-  needing(): number[] {
-    return [...new Set(this.#segments.flatMap((segment) => this.#needing(segment)))];
+  /** By stream: the segments from the oldest that it needs, each counted as `segmentBytes`. */
+  pinnedBytes(segmentBytes: number): Map<number, number> {
+    const pinned = new Map<number, number>();
+    for (const [at, segment] of this.#segments.entries()) {
+      for (const stream of this.#needing(segment)) {
+        if (!pinned.has(stream)) pinned.set(stream, (this.count - at) * segmentBytes);
+      }
+    }
+    return pinned;
   }
 
   #needing(segment: SegmentExtent): number[] {

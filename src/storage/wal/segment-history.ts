@@ -1,6 +1,6 @@
 /**
- * Retired segments that a log keeps for watches, as `<sequence>.old`. Recovery never reads them, so
- * they do not slow a start, and they may be deleted at any time.
+ * Retired segments that a log keeps for watches and for members that lag, as `<sequence>.old`.
+ * Recovery never reads them, so they do not slow a start, and they may be deleted at any time.
  */
 import type { FileSystem } from '../../runtime/io/index.js';
 import { segmentName, segmentSequence } from './segment.js';
@@ -37,6 +37,8 @@ export class SegmentHistory {
   #bytes = 0;
   /** Size of the segment that is written, which may be empty. */
   #currentBytes = 0;
+  /** Bytes that are kept in addition to `bytesMin`. */
+  heldBytes = 0;
 
   constructor(deps: SegmentHistoryDeps) {
     this.#deps = deps;
@@ -71,12 +73,12 @@ export class SegmentHistory {
     this.trim();
   }
 
-  /** Drops the oldest segments as long as the rest total at least `bytesMin`. */
+  /** Drops the oldest segments as long as the rest total at least `bytesMin` and `heldBytes`. */
   trim(): void {
     const { bytesMin, recycle } = this.#deps;
     for (let [oldest] = this.#kept; oldest !== undefined; [oldest] = this.#kept) {
       const newerBytes = Math.max(0, this.#bytes - this.#currentBytes - oldest.bytes);
-      if (newerBytes < bytesMin) return;
+      if (newerBytes < bytesMin + this.heldBytes) return;
       this.#dropOldest(recycle);
     }
   }

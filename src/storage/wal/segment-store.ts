@@ -288,6 +288,11 @@ export class SegmentStore {
     this.#history.trim();
   }
 
+  /** Lets the history grow by `bytes` beyond its usual size; a lack of space still shortens it. */
+  holdHistory(bytes: number): void {
+    this.#history.heldBytes = bytes;
+  }
+
   /** Drops the whole history; durable when it returns. */
   dropHistory(): void {
     if (this.#history.clear()) this.syncNames();

@@ -67,7 +67,12 @@ export {
   useWhileLocked,
 } from './folder/folder-lock.js';
 export { firstGroup, firstMembership, firstRecord } from './log/first-group.js';
-export { addEntries, type JournalQuery } from './log/journal-changes.js';
+export {
+  addEntries,
+  type EntriesQuery,
+  type JournalQuery,
+  type StoredEntries,
+} from './log/journal-changes.js';
 export { reviveGroup } from './log/journal-recovery.js';
 export type { LogReport } from './log/log-service.js';
 export {

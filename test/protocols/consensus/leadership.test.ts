@@ -4,12 +4,16 @@ import * as assert from 'uvu/assert';
 import type { GroupDeps } from '../../../src/protocols/consensus/group-state.js';
 import {
   ballotOf,
+  blockOf,
   type ClusterView,
+  type EntryBlock,
   type GroupEffect,
   type GroupMessage,
+  logStart,
   type RecoveredGroup,
 } from '../../../src/protocols/consensus/index.js';
 import { Leadership } from '../../../src/protocols/consensus/leadership.js';
+import { portableKernel as kernel } from '../../../src/runtime/kernel/index.js';
 import { calmView, draftOf, stateOf } from './log-fixture.js';
 
 const ballot = ballotOf(2, 0, 1);
@@ -202,11 +206,69 @@ test('a member that needs what is not kept is offered a snapshot once, and hears
   leader.answer({ node: 3, incarnation: 1 }, refused as GroupMessage);
   leader.pump();
   leader.pump();
-  assert.equal(typesOf(effects), ['sendSnapshot', 'send']);
-  effects.length = 0;
+  assert.equal(typesOf(effects.splice(0)), ['readEntries', 'send']);
+  leader.entriesRead(3, 3, null);
+  leader.pump();
+  assert.equal(effects.splice(0), [{ type: 'sendSnapshot', to: 3, first: 3 }]);
   leader.snapshotEnded(3, true);
   leader.pump();
   assert.equal(sent(), ['accept 3 6..6']);
+});
+
+/** A leader whose memory begins after entry 6, and a member that has the entries up to 2. */
+function leaderOfLaggard() {
+  const stored: EntryBlock[] = [];
+  for (let i = 0; i < 3; i++) {
+    stored.push(blockOf(stored.at(-1)?.last ?? logStart, 1, ['a', 'b'].map(draftOf), kernel));
+  }
+  const [, second, third] = stored as [EntryBlock, EntryBlock, EntryBlock];
+  const base = { baseIndex: 6, baseBallot: 1, baseChain: third.lastChain, commitIndex: 6 };
+  const world = leaderOf({}, base);
+  const refuse = (commitIndex: number) => {
+    const message = { type: 'refused', group: 1, ballot, round: 0, commitIndex, lastIndex: 2 };
+    world.leader.answer({ node: 3, incarnation: 1 }, message as GroupMessage);
+    world.leader.pump();
+  };
+  const read = (block: EntryBlock) => {
+    world.leader.entriesRead(3, block.firstIndex, block);
+    world.leader.pump();
+  };
+  refuse(2);
+  world.sent();
+  return { ...world, second, third, refuse, read };
+}
+
+test('entries that have left memory come from the disk, and then from memory again', () => {
+  const { effects, accepted, sent, second, third, read } = leaderOfLaggard();
+  read(second);
+  assert.equal(sent(), ['accept 3 3..4']);
+  accepted(3, 4);
+  assert.equal(effects.splice(0), [{ type: 'readEntries', to: 3, first: 5 }]);
+  read(third);
+  assert.equal(sent(), ['accept 3 5..6', 'accept 3 7..7']);
+});
+
+test('a probe names the last entry that came from the disk, and reads nothing again', () => {
+  const { state, effects, leader, sent, second, read } = leaderOfLaggard();
+  read(second);
+  sent();
+  state.nowMs += state.timing.retryMs;
+  leader.tick();
+  leader.pump();
+  const probes = effects.flatMap((effect) => {
+    if (effect.type !== 'send') return effect.type;
+    const { to, message } = effect;
+    return to === 3 && message.type === 'accept' ? `${message.previousIndex} ${message.block}` : [];
+  });
+  assert.equal(probes, ['2 null']);
+});
+
+test('a read that the answer of the member has overtaken is dropped', () => {
+  const { effects, second, refuse, read } = leaderOfLaggard();
+  refuse(4);
+  assert.equal(effects, [], 'one read at a time');
+  read(second);
+  assert.equal(effects[0], { type: 'readEntries', to: 3, first: 5 });
 });
 
 test.run();

@@ -235,6 +235,11 @@ export class ScriptedWorld {
     const effects: GroupEffect[] = [];
     this.replica(number).step(event, this.nowMs, effects);
     for (const effect of effects) this.#perform(this.node(number), effect);
+    // These disks serve no entries, so a member that lags needs a snapshot.
+    for (const effect of effects) {
+      if (effect.type !== 'readEntries') continue;
+      this.step(number, { ...effect, type: 'entriesRead', block: null });
+    }
   }
 
   propose(number: number, values: readonly string[]): void {

@@ -142,6 +142,8 @@ export function effectText(effect: GroupEffect): string {
       return `change refused: ${effect.why}`;
     case 'transferEnded':
       return effect.done ? 'transfer done' : 'transfer failed';
+    case 'readEntries':
+      return `wants entries from ${effect.first} on read for ${effect.to}`;
     case 'sendSnapshot':
       return `wants a snapshot sent to ${effect.to}`;
     case 'diverged':

@@ -30,11 +30,15 @@ export interface GroupListener {
   readonly isBusy: boolean;
   /** The driver has dropped entries because `isBusy`; the leader sends them again. */
   entriesDropped?(): void;
-  /** A member needs the newest snapshot. */
-  sendSnapshot(to: number): void;
+  /** Committed entries from the disk, for a member; null if it needs a snapshot. Never rejects. */
+  readEntries?(to: number, first: number): Promise<EntryBlock | null>;
+  /** A member needs a snapshot that covers the entry `first`. */
+  sendSnapshot(to: number, first: number): void;
   /** A part of a snapshot from the leader, and a member's progress in receiving one. */
   snapshotPart(from: MemberName, message: SnapshotPart): void;
   snapshotProgress(from: MemberName, message: SnapshotProgress): void;
+  /** The driver asks for no snapshot while the journal pins fewer bytes of the log. Default 0. */
+  readonly pinnableBytes?: number;
   /** The driver needs a snapshot of the state in order to truncate the log. */
   compactionWanted(): void;
   /**
@@ -50,7 +54,7 @@ export interface GroupListener {
 /** The effects for the listener; the driver performs the excluded ones itself. */
 type DeliveredEffect = Exclude<
   NodeGroupEffect,
-  { type: 'append' | 'truncateJournal' | 'diverged' }
+  { type: 'append' | 'truncateJournal' | 'diverged' | 'readEntries' }
 >;
 
 /** Invariant: committed entries are delivered once, in order, with a gap only after `skipTo`. */
@@ -113,7 +117,7 @@ export class HostedReplica {
         requests.transferEnded(effect.done);
         break;
       case 'sendSnapshot':
-        listener.sendSnapshot(effect.to);
+        listener.sendSnapshot(effect.to, effect.first);
         break;
       case 'snapshotPart':
         listener.snapshotPart(effect.from, effect.message);

@@ -33,6 +33,7 @@ import { type Backend, firstRecord, stateDirectory } from '../../../store/core/i
 import { groupName } from '../../../store/health/index.js';
 import type { ClusterValues } from '../values/cluster-values.js';
 import type { GroupListener } from './hosted-replica.js';
+import { LaggingMembers, type LogOnDisk } from './lagging-members.js';
 import { RangeDigests } from './range-digests.js';
 import type { ReplicaNode } from './replica-node.js';
 import { ReplicaSnapshots } from './replica-snapshots.js';
@@ -50,6 +51,9 @@ import { entryTruncated, StateFailure, wrongSnapshotsFirst } from './state-failu
 export interface ReplicaHostOptions extends HostedDeps {
   /** Reads the group's entries from the log on disk, including those evicted from memory. */
   readonly readJournal: () => Promise<RecoveredGroup>;
+  readonly logOnDisk: LogOnDisk;
+  /** The most log that a group may pin, however large its state is. */
+  readonly pinnableBytesMax: number;
   /** Called when the membership, the role or the serving status has changed. */
   readonly changed: (host: ReplicaHost) => void;
   /** Size of the ring, which holds the entries that the state has not applied. */
@@ -69,6 +73,7 @@ const scarceChecksMin = 2;
 export class ReplicaHost implements GroupListener {
   readonly #options: ReplicaHostOptions;
   readonly #transfers: SnapshotTransfers;
+  readonly #lagging: LaggingMembers;
   /** Null until the group has a folder here. */
   #prepared: PreparedReplica | null;
   #dormancy: 'dormant' | 'waking' | null = null;
@@ -91,8 +96,14 @@ export class ReplicaHost implements GroupListener {
     this.#prepared = prepared;
     this.#failure = new StateFailure(options.backend.timers);
     this.#noteDamage();
+    this.#lagging = new LaggingMembers(options, {
+      node: () => this.node,
+      stateBytes: () => this.#replica?.checkpoint.newest?.bytes ?? 0,
+      sendSnapshot: (to) => this.sendSnapshot(to),
+    });
     this.#transfers = new SnapshotTransfers(options, {
       node: () => this.node,
+      begins: (to) => void this.#lagging.copyBegins(to),
       newest: (from) => this.#newestSnapshot(from),
       sessions: () => this.#encodedSessions(),
       heldIndex: () => this.#heldIndex,
@@ -175,6 +186,7 @@ export class ReplicaHost implements GroupListener {
     const { node } = this.node.self;
     const where = `Node ${node}, ${groupName(this.group)}`;
     const findings = this.#failure.findings(node, where);
+    findings.push(...this.#lagging.findings);
     const snapshot = this.#replica?.checkpoint.failure ?? null;
     if (snapshot !== null) findings.push(`${where}: the last snapshot failed. ${snapshot.message}`);
     return [...findings, ...(this.#replica?.audit.findings ?? []).map((one) => `${where}: ${one}`)];
@@ -244,6 +256,10 @@ export class ReplicaHost implements GroupListener {
     this.#wake();
   }
 
+  readEntries(to: number, first: number): Promise<EntryBlock | null> {
+    return this.#lagging.read(to, first);
+  }
+
   sendSnapshot(to: number): void {
     this.#transfers.sender.send(to);
   }
@@ -256,6 +272,12 @@ export class ReplicaHost implements GroupListener {
 
   snapshotProgress(from: MemberName, message: SnapshotProgress): void {
     this.#transfers.sender.progress(from, message);
+  }
+
+  /** A snapshot links every table, so a large state takes one less often, as in a plain store. */
+  get pinnableBytes(): number {
+    const worthBytes = this.#replica?.checkpoint.linkedIntervalMin ?? 0;
+    return Math.min(worthBytes, this.#options.pinnableBytesMax);
   }
 
   compactionWanted(): void {
@@ -292,6 +314,7 @@ export class ReplicaHost implements GroupListener {
     this.#isClosed = true;
     this.#failure.cancelRetry();
     this.#transfers.close();
+    this.#lagging.close();
     await this.#changes.ended();
     this.#snapshots?.close();
     await this.#digests?.close();

@@ -445,6 +445,9 @@ export class ReplicaNode {
       case 'diverged':
         this.#fail(diverged(group, effect.index, effect.why));
         break;
+      case 'readEntries':
+        void this.#readEntries(hosted, effect.to, effect.first);
+        break;
       case 'role':
         this.#noteRole(hosted, effect.role);
         hosted.deliver(effect);
@@ -452,6 +455,11 @@ export class ReplicaNode {
       default:
         hosted.deliver(effect);
     }
+  }
+
+  async #readEntries({ group, listener }: HostedReplica, to: number, first: number): Promise<void> {
+    const block = (await listener.readEntries?.(to, first)) ?? null;
+    this.#stepGroup(group, { type: 'entriesRead', to, first, block });
   }
 
   #noteRole({ group, replica }: HostedReplica, role: GroupRole): void {
@@ -743,7 +751,8 @@ export function watchPinnedSegments(
   { log, timers, logSegmentsMax = 0, linkedSegmentsMax }: ReplicaNodeOptions,
   groups: PinningGroups,
 ): TimerHandle {
-  const unpin = ({ pinning, needing, segments, longSegments }: LogWriterStatus): void => {
+  const unpin = (status: LogWriterStatus): void => {
+    const { pinning, needing, pinnedBytes, segments, longSegments } = status;
     const isLinking = longSegments > (linkedSegmentsMax ?? Number.POSITIVE_INFINITY);
     if (!isLinking && segments <= idleSegmentsMax) return;
     // The rewritten journals must not fill the next segment by themselves.
@@ -757,6 +766,7 @@ export function watchPinnedSegments(
       groups.rebase(group, isScarce ? limits.dryRebaseBytesMax : rebaseBytes);
       // Without a new append, the journal was too long to rewrite, and needs a snapshot first.
       if (hosted.appends !== appends) continue;
+      if ((pinnedBytes.get(group) ?? 0) < (listener.pinnableBytes ?? 0)) continue;
       if (isLinking) listener.linksWanted?.();
       if (longSegments > logSegmentsMax && pinning.includes(group)) listener.compactionWanted();
     }

@@ -36,6 +36,8 @@ export interface SnapshotSenderOptions {
   readonly timers: Timers;
   /** Index of the newest copied snapshot; takes one when there is none from this index on. */
   readonly newest: (from: number) => Promise<number>;
+  /** Called when the first part for a member is sent. */
+  readonly begins?: (to: number) => void;
   /** The encoded session table. */
   readonly sessions: () => Uint8Array;
 }
@@ -135,6 +137,7 @@ export class SnapshotSender {
     };
     assert(!this.#sending.has(to), 'a member has one transfer');
     this.#sending.set(to, sending);
+    this.#options.begins?.(to);
     this.#sendPart(sending);
   }
 

@@ -10,7 +10,7 @@ interface TransferOptions {
   readonly setting: ComputeTarget;
 }
 
-type TransferHost = Pick<SnapshotSenderOptions, 'node' | 'newest' | 'sessions'> &
+type TransferHost = Pick<SnapshotSenderOptions, 'node' | 'begins' | 'newest' | 'sessions'> &
   Pick<SnapshotReceiverOptions, 'heldIndex' | 'install'>;
 
 export class SnapshotTransfers {

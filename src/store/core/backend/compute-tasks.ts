@@ -30,7 +30,13 @@ import {
 } from '../../../storage/tables/index.js';
 import { adoptSnapshot, type Identity } from '../../../storage/wal/index.js';
 import { type PackedPage, packPage } from '../../watch/index.js';
-import { type JournalQuery, readJournalChanges } from '../log/journal-changes.js';
+import {
+  type EntriesQuery,
+  type JournalQuery,
+  readJournalChanges,
+  readJournalEntries,
+  type StoredEntries,
+} from '../log/journal-changes.js';
 import type { JournalFound } from '../log/journal-recovery.js';
 import { type ChangeQuery, readChanges } from '../log/log-changes.js';
 import { examineLog, type LogStart, stagingBytes } from '../log/log-service.js';
@@ -99,6 +105,7 @@ export interface ComputeTasks {
   'find-in-log': { argument: ComputeTarget & LogQuery; result: KeyOperation[] };
   'read-changes': { argument: ComputeTarget & ChangeQuery; result: PackedPage };
   'read-journal-changes': { argument: ComputeTarget & JournalQuery; result: PackedPage };
+  'read-journal-entries': { argument: ComputeTarget & EntriesQuery; result: StoredEntries };
   'read-journals': {
     argument: LogStart & Pick<ComputeTarget, 'kernel'>;
     result: readonly JournalFound[];
@@ -168,6 +175,8 @@ const tasks: ComputeTaskTable = {
     packPage(readChanges(query, { fileSystem, kernel, staging: changesStaging() })),
   'read-journal-changes': (query, { fileSystem, kernel }) =>
     packPage(readJournalChanges(query, { fileSystem, kernel, staging: changesStaging() })),
+  'read-journal-entries': (query, { fileSystem, kernel }) =>
+    readJournalEntries(query, { fileSystem, kernel, staging: changesStaging() }),
   // Reads without repairing, because the log may be in use.
   'read-journals': (start, { fileSystem, kernel }) => {
     const staging = alignedBytes(stagingBytes);

@@ -1,6 +1,6 @@
 /**
- * Reads the changes of a replicated shard from the files of its node's log, retired ones included.
- * It runs in a compute thread.
+ * Reads the changes or entries of a replicated shard from the files of its node's log, retired ones
+ * included. It runs in a compute thread.
  *
  * A journal also contains entries that a later leader replaced. So a block is returned only if a
  * later record marks it as committed, or if its hash chain leads to the committed entry `last`.
@@ -11,8 +11,10 @@ import {
   type EntryName,
   entryKinds,
   type JournalRecord,
+  joined,
   readRecord,
 } from '../../../protocols/consensus/index.js';
+import { must } from '../../../runtime/base/index.js';
 import type { LogRecord } from '../../../storage/wal/index.js';
 import { type ChangePage, ChangePageBuilder, changesGone } from '../../watch/index.js';
 import {
@@ -30,29 +32,73 @@ export interface JournalQuery extends Omit<ChangeQuery, 'upTo'> {
   readonly last: EntryName;
 }
 
+type JournalRead = Omit<JournalQuery, 'range'>;
+
+/** `bytesMax` bounds the block, unless its first record is longer. */
+export type EntriesQuery = JournalRead & { readonly bytesMax: number };
+
+export interface StoredEntries {
+  /** Loses its methods between threads. */
+  readonly block: EntryBlock;
+  /** The log position from which the next entries are read. */
+  readonly position: number;
+}
+
+/** Collects committed entries in order. */
+interface EntrySink {
+  /** The last entry that it has, and whether it has enough. */
+  readonly page: { readonly upTo: number; readonly isFull: boolean };
+  /** Takes the block's entries between `page.upTo` and `upTo`, or none if they do not fit. */
+  add(block: EntryBlock, upTo: number): void;
+}
+
 /** The page covers at least one entry. Throws THEMIS_REVISION_COMPACTED. */
 export function readJournalChanges(query: JournalQuery, deps: LogFiles): ChangePage {
-  return readHistory({ ...query, upTo: query.last.index }, deps, {
-    firstIn: (sequence) => firstAcceptedIn(sequence, query, deps),
-    pageAt: (position) => readPage(query, deps, position),
+  return searchJournal(query, deps, (position) => {
+    const page = new ChangePageBuilder(query.range, query.after);
+    const sink: EntrySink = { page, add: (block, upTo) => addEntries(page, block, upTo) };
+    return page.build(readInto(sink, query, deps, position));
+  });
+}
+
+/** The entries themselves, for a member that lags. Throws THEMIS_REVISION_COMPACTED. */
+export function readJournalEntries(query: EntriesQuery, deps: LogFiles): StoredEntries {
+  return searchJournal(query, deps, (from) => {
+    const blocks: EntryBlock[] = [];
+    const page = { upTo: query.after, isFull: false, bytes: 0 };
+    const add = (block: EntryBlock, upTo: number): void => {
+      const last = Math.min(block.lastIndex, upTo);
+      if (last <= page.upTo) return;
+      page.isFull ||= blocks.length > 0 && page.bytes + block.bytes > query.bytesMax;
+      if (page.isFull) return;
+      const part = block.part(page.upTo + 1, last);
+      blocks.push(part);
+      page.bytes += part.bytes;
+      page.upTo = last;
+    };
+    const position = readInto({ page, add }, query, deps, from);
+    return { block: must(joined(blocks), 'a read covers an entry'), position };
   });
 }
 
 /**
- * An accepted block replaces all entries from its first index on, so a read from this segment finds
+ * An accepted block replaces all entries from its first index on, so a read from its segment finds
  * every later entry.
  */
-function firstAcceptedIn(sequence: number, query: JournalQuery, deps: LogFiles): number | null {
-  return firstIndexIn(sequence, query, deps, ({ payload }) => {
-    const record = readRecord(payload, deps.kernel);
-    return record.type === 'accept' ? record.block.firstIndex : null;
-  });
+function searchJournal<Page>(query: JournalRead, deps: LogFiles, pageAt: (from: number) => Page) {
+  const firstIn = (sequence: number): number | null =>
+    firstIndexIn(sequence, query, deps, ({ payload }) => {
+      const record = readRecord(payload, deps.kernel);
+      return record.type === 'accept' ? record.block.firstIndex : null;
+    });
+  return readHistory({ ...query, upTo: query.last.index }, deps, { firstIn, pageAt });
 }
 
-function readPage(query: JournalQuery, deps: LogFiles, position: number): ChangePage {
+/** Returns the log position from which the next page is read. */
+function readInto(sink: EntrySink, query: JournalRead, deps: LogFiles, position: number): number {
   const { log, stream, after, last } = query;
-  const fold = new JournalFold(query);
-  const { page } = fold;
+  const fold = new JournalFold(sink, last);
+  const { page } = sink;
   const reader = readerAt(position, log, deps);
   const add = (record: LogRecord): void => {
     if (record.stream !== stream) return;
@@ -64,28 +110,28 @@ function readPage(query: JournalQuery, deps: LogFiles, position: number): Change
       if (page.upTo > after && reader.position - position > scannedBytesMax) break;
     }
     if (page.upTo === after) throw changesGone(after, fold.nextKept ?? last.index);
-    return page.build(fold.position ?? reader.position);
+    return fold.position ?? reader.position;
   } finally {
     reader.close();
   }
 }
 
-/** Invariant: the page has only committed entries, without a gap. */
+/** Invariant: the sink receives only committed entries, without a gap. */
 class JournalFold {
-  readonly page: ChangePageBuilder;
+  readonly #sink: EntrySink;
   readonly #last: EntryName;
   /** Blocks after the end of the page that are not known to be committed; each continues the last. */
   #open: { readonly block: EntryBlock; readonly position: number }[] = [];
   /** Set if the journal has a gap after the page: the last index of that gap. */
   nextKept: number | null = null;
 
-  constructor({ range, after, last }: JournalQuery) {
-    this.page = new ChangePageBuilder(range, after);
+  constructor(sink: EntrySink, last: EntryName) {
+    this.#sink = sink;
     this.#last = last;
   }
 
   get isOver(): boolean {
-    return this.nextKept !== null || this.page.upTo >= this.#last.index;
+    return this.nextKept !== null || this.#sink.page.upTo >= this.#last.index;
   }
 
   /** The log position of the first record that the next page needs, if it was read already. */
@@ -98,7 +144,7 @@ class JournalFold {
     if (record.type !== 'accept') return;
     const { block, commitIndex } = record;
     this.#cutTo(block.previous);
-    if (block.lastIndex > this.page.upTo) this.#open.push({ block, position });
+    if (block.lastIndex > this.#sink.page.upTo) this.#open.push({ block, position });
     const last = this.#last;
     const hasLast = block.firstIndex <= last.index && last.index <= block.lastIndex;
     const isProved = hasLast && block.nameAt(last.index).chain === last.chain;
@@ -116,12 +162,12 @@ class JournalFold {
   }
 
   #commit(upTo: number): void {
-    const { page } = this;
+    const { page } = this.#sink;
     for (let [first] = this.#open; first !== undefined && !this.isOver; [first] = this.#open) {
       const { block } = first;
       if (block.firstIndex > upTo) return;
       if (block.firstIndex > page.upTo + 1) this.nextKept = block.firstIndex - 1;
-      else addEntries(page, block, upTo);
+      else this.#sink.add(block, upTo);
       if (block.lastIndex > page.upTo) return;
       this.#open.shift();
     }

@@ -41,18 +41,18 @@ export function readChanges(query: ChangeQuery, deps: LogFiles): ChangePage {
 }
 
 /** Reads the records of one kind of log. */
-interface PageSource {
+interface PageSource<Page> {
   /** Index of the first change in a segment; null without one. */
   readonly firstIn: (sequence: number) => number | null;
-  readonly pageAt: (position: number) => ChangePage;
+  readonly pageAt: (position: number) => Page;
 }
 
 /** Reads a page from the segments, retired ones included. Damaged changes count as gone. */
-export function readHistory(
+export function readHistory<Page>(
   query: Pick<ChangeQuery, 'log' | 'after' | 'upTo' | 'position'>,
   { fileSystem }: LogFiles,
-  { firstIn, pageAt }: PageSource,
-): ChangePage {
+  { firstIn, pageAt }: PageSource<Page>,
+): Page {
   const { position, log, after, upTo } = query;
   const namesNow = () => fileSystem.list(`${log.directory}/log`).filter(isSegment);
   for (let names = namesNow(); ; ) {
@@ -117,7 +117,7 @@ function readPage(query: ChangeQuery, deps: LogFiles, position: number): ChangeP
 function startOf(
   after: number,
   sequences: readonly number[],
-  firstIn: PageSource['firstIn'],
+  firstIn: PageSource<unknown>['firstIn'],
 ): number {
   const isEarly = (sequence: number): boolean => {
     try {

@@ -132,6 +132,13 @@ export class Checkpoint {
     return this.#running !== null;
   }
 
+  /** Bytes of log that are worth the links of a snapshot, as far as the disk has space for them. */
+  get linkedIntervalMin(): number {
+    const { kind, bytes = 0 } = this.newest ?? {};
+    if (kind !== 'links') return 0;
+    return Math.min(bytes / limits.linkedSnapshotsPerStateMax, this.#intervalBySpace(kind));
+  }
+
   /**
    * Whether the log has grown by `intervals` snapshot intervals since the last snapshot. After a
    * `shed`, also when the space has doubled since the last try.
@@ -244,11 +251,15 @@ export class Checkpoint {
     const { snapshotIntervalBytesMin: least, snapshotIntervalBytesMax: most } = limits;
     const bySize = kind === 'copy' ? 0 : bytes / limits.snapshotIntervalsPerState;
     const usual = Math.min(Math.max(least, bySize), most);
-    const bySpace = Math.max(spaceParts[kind] * this.#spaceLeft, spaceIntervalMin);
+    const bySpace = this.#intervalBySpace(kind);
     const interval = Math.min(usual, this.#options.snapshotLogBytes);
     return kind === 'copy'
       ? Math.max(Math.min(interval, bySpace), bytes)
-      : Math.min(Math.max(interval, bytes / limits.linkedSnapshotsPerStateMax), bySpace);
+      : Math.max(Math.min(interval, bySpace), this.linkedIntervalMin);
+  }
+
+  #intervalBySpace(kind: SnapshotKind): number {
+    return Math.max(spaceParts[kind] * this.#spaceLeft, spaceIntervalMin);
   }
 
   get #isUnprotected(): boolean {

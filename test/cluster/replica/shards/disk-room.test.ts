@@ -35,13 +35,13 @@ test('a leader refuses deletes for a voter with an exhausted log, unless a quoru
 });
 
 test('only a short journal is written again while the disk has no free space', async () => {
-  const status = Promise.resolve({ pinning: [1], longSegments: 0 });
+  const status = Promise.resolve({ pinning: [1], pinnedBytes: new Map(), longSegments: 0 });
   const log = { spaceLevel: spaceLevels.ok as SpaceLevel, appendedBytes: 0, status: () => status };
   const checks: (() => void)[] = [];
   const bounds: (number | undefined)[] = [];
   const timers = { every: (_ms: number, check: () => void) => checks.push(check) };
   watchPinnedSegments({ log, timers } as never, {
-    hosted: () => ({ appends: 0 }) as never,
+    hosted: () => ({ appends: 0, listener: {} }) as never,
     rebase: (_group, bytesMax) => void bounds.push(bytesMax),
   });
   for (const level of [spaceLevels.deletesOnly, spaceLevels.scarce]) {
