@@ -95,6 +95,17 @@ export class MemoryStores implements KeyValueStores {
     for (const folder of copy.#below(path)) this.#folders.set(folder, copy.#folder(folder));
   }
 
+  entries(path: string): [key: Uint8Array, value: Uint8Array][] {
+    const { keys, values } = this.#folder(path).share();
+    return keys.map((key, at) => [key, values[at] as Uint8Array]);
+  }
+
+  /** Replaces a folder by one that has these entries, durably. */
+  fill(path: string, entries: readonly Operation[]): void {
+    this.#folders.set(path, new MemoryFolder());
+    this.#folder(path).write(entries, true);
+  }
+
   /** Batches that a crash now could lose. */
   unsynced(path: string): number {
     return this.#folder(path).unsynced();

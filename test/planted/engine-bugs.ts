@@ -49,9 +49,8 @@ export const engineBugs: readonly SimulatedBug[] = [
   bug(
     'a snapshot is said to be in use before it is',
     'src/cluster/replica/shards/snapshot-receiver.js',
-    `const receiving = this.#acceptPart(message);`,
-    `const receiving = this.#acceptPart(message);
-        this.#options.answer(from.node, ballot, index, totalBytes, true);`,
+    `if (index <= heldIndex())`,
+    `if (index <= heldIndex() || bytes.length > 0)`,
   ),
   bug(
     'a state is left as it is when a snapshot is installed',

@@ -408,12 +408,12 @@ export class ClusterNode {
     if (node?.isRunning !== true || this.#log.spaceLevel > spaceLevels.ok) return;
     const { linkedSegmentsMax = Number.POSITIVE_INFINITY } = this.#segmentLimits;
     await outcomeOf(async () => {
-      const { longSegments, needing } = await this.#log.status<LogWriterStatus>();
+      const { longSegments, pinnedBytes } = await this.#log.status<LogWriterStatus>();
       const shorten = async (group: number): Promise<void> => {
         await this.hosts[group]?.shortenJournal();
         await node.whenJournalled(group);
       };
-      if (longSegments > linkedSegmentsMax) await Promise.all(needing.map(shorten));
+      if (longSegments > linkedSegmentsMax) await Promise.all([...pinnedBytes.keys()].map(shorten));
     });
   }
 

@@ -6,6 +6,7 @@ import { harmless, inLanes, ThemisError, Undo } from '../../runtime/base/index.j
 import { limits } from '../../runtime/config/index.js';
 import { outcomeOf } from '../../runtime/pool/index.js';
 import { MetricsArena } from '../../runtime/telemetry/index.js';
+import { ByteRate } from '../../storage/blob/index.js';
 import {
   type Identity,
   isShortOfSpace,
@@ -98,6 +99,7 @@ async function openNode(options: ClusterNodeOptions, undo: Undo): Promise<Cluste
     values: largeValues.values,
     memory: new NodeMemory(backend.memory),
     auditPace: auditPaceOf(options),
+    copyRate: new ByteRate(backend.clock, backend.timers),
     heldBytes: new Map<number, number>(),
   };
   log.limitMemory(backend.memory.logRingBytes, backend.discard);
@@ -289,7 +291,8 @@ function startLog(
   );
 }
 
-interface SharedByHosts extends Pick<ReplicaHostOptions, 'values' | 'memory' | 'auditPace'> {
+interface SharedByHosts
+  extends Pick<ReplicaHostOptions, 'values' | 'memory' | 'auditPace' | 'copyRate'> {
   /** Each group's part of the log's hold. */
   readonly heldBytes: Map<number, number>;
 }
@@ -332,6 +335,7 @@ function createHost(
         return unpackPage(await backend.compute('read-journal-changes', argument));
       },
       logOnDisk,
+      copiesTables: () => node.disks?.copiesTables !== false,
       pinnableBytesMax: options.snapshotLogBytes,
       spendReserve: () =>
         void spendReserve(

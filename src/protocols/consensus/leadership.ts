@@ -179,7 +179,7 @@ export class Leadership {
     const progress = this.#progress.get(from.node);
     const isOurs = message.ballot === this.ballot && progress !== undefined;
     if (!isOurs || progress.name.incarnation !== from.incarnation) return;
-    const { nowMs, effects, log } = this.#state;
+    const { nowMs, log } = this.#state;
     // Ignores answers to rounds or entries that were never sent: they would confirm or commit
     // falsely.
     if ('round' in message && message.round > this.#reads.round) return;
@@ -194,8 +194,6 @@ export class Leadership {
       const nextIndex = Math.min(message.commitIndex, log.lastIndex) + 1;
       progress.refused(nextIndex);
       this.#confirmed();
-    } else if (message.type === 'snapshotProgress') {
-      effects.push({ type: 'snapshotProgress', from, message });
     }
   }
 

@@ -250,6 +250,9 @@ export class PaxosGroup implements GroupReplica {
     // Answers carry the ballot of their request; only requests may bring a higher one.
     if (this.#isAnswer(message)) {
       if (message.ballot !== state.promised) return;
+      // In every role: a former leader finishes the copy that it has begun.
+      if (message.type === 'snapshotProgress')
+        state.effects.push({ type: message.type, from, message });
       this.#candidacy?.answer(from, message);
       this.#leadership?.answer(from, message);
       this.#endCandidacy();

@@ -171,6 +171,8 @@ export const copyStalledMs = 30_000;
 export const copyAttemptsUsual = 2;
 /** How long an interrupted copy can be resumed. */
 export const copyKeptMs = nodeLostMs;
+/** A node sends tables at this rate at most while its log is being written. */
+export const copyBytesPerSecond = 64 * MiB;
 
 assert(commandBytesMax + batchBytesMax <= messageBytesMax, 'a message holds a command');
 assert(messageBytesMax <= transportBytesMax, 'a queue holds a message');

@@ -15,7 +15,7 @@ export class ByteRate {
     this.#timers = timers;
   }
 
-  /** Resolves when the bytes are within the rate. One call at a time. */
+  /** Resolves when the bytes are within the rate. Concurrent calls share it. */
   async take(bytes: number, bytesPerSecond: number): Promise<void> {
     const now = this.#clock.monotonicMs();
     this.#dueMs = Math.max(now, this.#dueMs) + (bytes * 1000) / bytesPerSecond;

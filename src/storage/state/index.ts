@@ -117,7 +117,12 @@ export {
   userKeysEnd,
   versionsKey,
 } from './records/state-key.js';
-export { type BlobEntry, expiringStateFormat, type StateMeta } from './records/state-record.js';
+export {
+  type BlobEntry,
+  decodeMeta,
+  expiringStateFormat,
+  type StateMeta,
+} from './records/state-record.js';
 export {
   bytesOfEntry,
   type EntryForm,

@@ -13,12 +13,13 @@ export {
   storeError,
 } from './leveldb-errors.js';
 export { type CompactionStep, nextCompactionStep, type StepQuery } from './leveldb-steps.js';
-export { removeUnusedTables, tablesIn } from './leveldb-unused.js';
+export { readVersion, removeUnusedTables, tablesIn } from './leveldb-unused.js';
 export type { LiveTable } from './leveldb-version.js';
 export {
   hasLinkedAside,
   type LinkedSnapshot,
   linkedCorrupt,
+  linkedManifest,
   linkedPaths,
   linkedTables,
   nextLinkedPath,

@@ -41,6 +41,8 @@ export interface LinkedDescription extends Identity {
   readonly index: number;
   readonly ballot: number;
   readonly groups: readonly TableGroup[];
+  /** Tells copies for other nodes apart, whose files have the same names. */
+  readonly copyId?: number;
 }
 
 export interface LinkedSnapshot extends LinkedDescription {

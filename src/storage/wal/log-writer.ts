@@ -55,9 +55,7 @@ export interface LogWriterStatus {
   readonly bytesInUse: number;
   /** Streams that pin the oldest sealed segment. */
   readonly pinning: readonly number[];
-  /** Streams that pin any sealed segment. */
-  readonly needing: readonly number[];
-  /** For each of those streams: bytes of the sealed segments from the oldest that it pins. */
+  /** Streams that pin any sealed segment, with the bytes of log from their oldest one on. */
   readonly pinnedBytes: ReadonlyMap<number, number>;
 }
 
@@ -337,7 +335,6 @@ export class LogWriter {
   }
 
   status(): LogWriterStatus {
-    const pinnedBytes = this.#sealed.pinnedBytes(this.#store.fullBytes);
     return {
       state: this.#state.kind,
       mode: this.#mode,
@@ -350,8 +347,7 @@ export class LogWriter {
       ballast: this.#store.ballast,
       bytesInUse: this.#store.bytesInUse(),
       pinning: this.#sealed.pinning(),
-      needing: [...pinnedBytes.keys()],
-      pinnedBytes,
+      pinnedBytes: this.#sealed.pinnedBytes(this.#store.fullBytes),
     };
   }
 

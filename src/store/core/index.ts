@@ -90,6 +90,7 @@ export { StateClient } from './state/state-client.js';
 export { findState } from './state/state-copy.js';
 export type { PreparedState } from './state/state-prepare.js';
 export { stateDirectory } from './state/state-service.js';
+export { copyPath, partAt, streamBytes, type TableList } from './state/table-copy.js';
 export { Store, type StoreBlobs, type StoreReplica } from './store.js';
 export { inWords } from './store-redundancy.js';
 export { unchangingStore } from './unchanging-store.js';

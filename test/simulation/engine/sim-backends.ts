@@ -16,6 +16,7 @@ import type { SimClock } from '../sim-clock.js';
 import type { EngineDisk } from './engine-disk.js';
 import type { EngineSwarm } from './engine-swarm.js';
 import { type Repair, repairOfLog, repairOfTask, type TaskCall } from './healing-oracle.js';
+import { withTables } from './sim-tables.js';
 
 export interface BackendsAround {
   readonly scheduler: Scheduler;
@@ -50,6 +51,8 @@ export class SimBackends {
     this.#around = around;
     this.#isAlive = isAlive;
     this.fileSystem = disk.mounted();
+    // The other seeds have no tables, as stores without the addon, and send snapshots as files.
+    if (around.seed % 4 !== 0) withTables(disk.stores, this.fileSystem, around.kernel.kernel);
     around.clock.timers(isAlive).every(backgroundMs, () => {
       for (const backend of this.#backends) backend.tick();
     });

@@ -159,6 +159,10 @@ export class SimMachine {
     engine.handOver(group, target.node.self.node).catch(() => undefined);
   }
 
+  replicaOf(group: number) {
+    return this.#engine?.node.replicaNode?.replica(group);
+  }
+
   get #engine(): NodeEngine | null {
     return this.node instanceof NodeProcess ? this.node.readyEngine : null;
   }

@@ -23,6 +23,13 @@ const writesPerBlock = 3;
 /** Creates the folder. Its MANIFEST has one edit that adds the tables. */
 export function writeFolder(folder: string, tables: readonly Table[]): void {
   fs.mkdirSync(folder);
+  for (const [name, bytes] of filesOf(tables)) fs.writeFileSync(`${folder}/${name}`, bytes);
+  fs.writeFileSync(`${folder}/CURRENT`, 'MANIFEST-000001\n');
+}
+
+/** The tables and their MANIFEST, by name. */
+export function filesOf(tables: readonly Table[]): Map<string, Uint8Array> {
+  const files = new Map<string, Uint8Array>();
   const sequences = tables.flatMap(({ writes }) => writes.map(({ sequence }) => sequence));
   const edit = bodyOf((body) => {
     body.varint(1);
@@ -30,13 +37,11 @@ export function writeFolder(folder: string, tables: readonly Table[]): void {
     const nextFile = Math.max(1, ...tables.map(({ number }) => number)) + 1;
     for (const field of [2, 0, 3, nextFile, 4, Math.max(0, ...sequences)]) body.varint(field);
     for (const table of tables) {
-      const bytes = tableBytes(table);
-      fs.writeFileSync(`${folder}/${String(table.number).padStart(6, '0')}.ldb`, bytes);
+      files.set(`${String(table.number).padStart(6, '0')}.ldb`, tableBytes(table));
       addTable(body, table);
     }
   });
-  fs.writeFileSync(`${folder}/MANIFEST-000001`, logOf([edit]));
-  fs.writeFileSync(`${folder}/CURRENT`, 'MANIFEST-000001\n');
+  return files.set('MANIFEST-000001', logOf([edit]));
 }
 
 export function editOf(removed: readonly Table[], added: readonly Table[]): Buffer {

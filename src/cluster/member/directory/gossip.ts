@@ -8,6 +8,8 @@ import { limits } from '../../../runtime/config/index.js';
 import type { Clock } from '../../../runtime/io/index.js';
 import type { NodeLinks } from '../node-links.js';
 
+const levelOfTableCopies = 3;
+
 export interface GossipDeps {
   readonly clock: Clock;
   readonly links: Pick<NodeLinks, 'callsOf' | 'refusalOf'>;
@@ -52,6 +54,12 @@ export class Gossip {
   /** The newest answer of each reachable node, by address. */
   get answers(): ReadonlyMap<string, Introduction> {
     return this.#answers;
+  }
+
+  /** Whether every node that answers can receive a replica as its tables. */
+  get copiesTables(): boolean {
+    const answers = [...this.#answers.values()];
+    return answers.every(({ featureLevel = 0 }) => featureLevel >= levelOfTableCopies);
   }
 
   /** Records an introduction; an unsolicited one counts as an answer. */

@@ -13,8 +13,10 @@ import { ThemisError } from '../../../runtime/base/index.js';
 import { spaceLevels } from '../../../storage/wal/index.js';
 import type { DiskWatch } from '../../../store/core/index.js';
 
-/** The space levels of the other nodes, as gossip carries them. */
+/** What gossip carries about the storage of the other nodes. */
 export interface PeerDisks {
+  /** False while one of them runs a release that cannot receive tables. */
+  readonly copiesTables?: boolean;
   /** Nodes at `deletesOnly` or above. */
   readonly fullNodes: ReadonlySet<number>;
   /** Nodes at `electionsOnly` or above. */

@@ -6,7 +6,7 @@
  * during one copy of the state, they write faster than the link carries, and no hold would help.
  */
 
-import { EntryBlock, type PaxosGroup } from '../../../protocols/consensus/index.js';
+import { EntryBlock, type EntryName, type PaxosGroup } from '../../../protocols/consensus/index.js';
 import { isThemisError, messageOf } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { pause, type TimerHandle } from '../../../runtime/io/index.js';
@@ -34,23 +34,20 @@ export interface LaggingMembersDeps {
 interface LaggingHost {
   readonly node: () => ReplicaNode;
   readonly stateBytes: () => number;
-  /** Starts a copy that covers the entry `first`, unless one is under way. */
-  readonly sendSnapshot: (to: number, first: number) => void;
+  readonly isSending: (to: number) => boolean;
+  /** The member needs its copy no more. */
+  readonly released: (to: number) => void;
 }
 
 interface LaggingMember {
-  /** The entry that was last asked for. */
-  first: number;
   /** Where the last read has ended. */
   next: { readonly first: number; readonly position: number } | null;
   /** Copies that were begun for it. */
   attempts: number;
-  /** Of its lag in entries; null unless it is reachable and fed from the log. */
+  /** Null while it is unreachable, and before it has answered. */
   progress: CopyProgress | null;
   heardMs: number;
-  /** Its last durable entry, and since when it has been reachable without storing more. */
-  stored: { readonly index: number; readonly sinceMs: number };
-  isOutrun: boolean;
+  finding: string | null;
 }
 
 /** Invariant: the log is held, and the timer runs, exactly while there is a lagging member. */
@@ -66,16 +63,13 @@ export class LaggingMembers {
   }
 
   get findings(): string[] {
-    return [...this.#members].flatMap(([node, { isOutrun }]) => {
-      return isOutrun ? this.#outrunText(node) : [];
-    });
+    return [...this.#members.values()].flatMap(({ finding }) => finding ?? []);
   }
 
   /** See GroupListener.readEntries. */
   async read(to: number, first: number): Promise<EntryBlock | null> {
-    const member = this.#track(to);
+    const member = this.track(to);
     const { next } = member;
-    member.first = first;
     const read = await this.#readFrom(first, next?.first === first ? next.position : null);
     if (read === null) return null;
     if (next === null && member.attempts === 0 && this.#isCopyCheaper(read)) return null;
@@ -83,21 +77,57 @@ export class LaggingMembers {
     return read.block;
   }
 
-  /** Holds the log for a new copy, and returns the number of this attempt. */
-  copyBegins(to: number): number {
-    const member = this.#track(to);
+  /** Null unless the log continues after this entry. */
+  async nameAt(index: number): Promise<EntryName | null> {
+    const replica = this.#replica;
+    if (index >= (replica?.firstIndex ?? 0) - 1) return replica?.nameAt(index) ?? null;
+    return (await this.#readFrom(index + 1, null))?.block.previous ?? null;
+  }
+
+  copyBegins(to: number): void {
+    const member = this.track(to);
     const attempt = ++member.attempts;
     const { group: shard, backend } = this.#deps;
     const message = `Node ${to} gets a copy of ${groupName(shard)}, in attempt ${attempt}.`;
-    const level = attempt === 1 ? 'info' : 'warn';
-    backend.events.record(level, 'copy started', message, { node: to, shard, attempt });
+    backend.events.record('info', 'copy started', message, { node: to, shard, attempt });
+    member.progress = null;
     if (attempt > limits.copyAttemptsUsual) this.#noteOutrun(to, member);
-    return attempt;
+  }
+
+  /** `sentBytes` is 0 while the member's position is unknown. */
+  copied(to: number, sentBytes: number, totalBytes: number): void {
+    const member = this.track(to);
+    member.attempts ||= 1;
+    const { clock } = this.#deps.backend;
+    if (member.progress?.unit !== 'bytes') member.progress = new CopyProgress('bytes', clock);
+    member.progress.note(sentBytes, totalBytes);
+  }
+
+  /** Holds the log for a member until it has caught up. */
+  track(node: number): LaggingMember {
+    const known = this.#members.get(node);
+    if (known !== undefined) return known;
+    const { backend, logOnDisk } = this.#deps;
+    const heardMs = backend.clock.monotonicMs();
+    const member = { next: null, attempts: 0, progress: null, heardMs, finding: null };
+    this.#members.set(node, member);
+    logOnDisk.hold(limits.heldLogPerStateByte * this.#host.stateBytes());
+    this.#checks ??= backend.timers.every(limits.copyCheckMs, () => {
+      for (const [one, lagging] of this.#members) {
+        if (this.#check(one, lagging)) continue;
+        this.#members.delete(one);
+        this.#host.released(one);
+      }
+      if (this.#members.size === 0) this.close();
+    });
+    return member;
   }
 
   close(): void {
-    this.#members.clear();
-    this.#release();
+    if (this.#checks === null) return;
+    this.#checks.cancel();
+    this.#checks = null;
+    this.#deps.logOnDisk.hold(0);
   }
 
   get #replica(): PaxosGroup | undefined {
@@ -128,71 +158,37 @@ export class LaggingMembers {
   #isCopyCheaper({ block, leftBytes }: ReadEntries): boolean {
     const entries = (this.#replica?.commitIndex ?? 0) - block.firstIndex;
     const bytes = Math.min(leftBytes, (entries * block.bytes) / block.count);
-    return bytes > Math.max(this.#host.stateBytes(), this.#deps.snapshotLogBytes);
+    const shortBytes = Math.min(limits.windowBytesMax, this.#deps.snapshotLogBytes);
+    return bytes > Math.max(this.#host.stateBytes(), shortBytes);
   }
 
-  #track(node: number): LaggingMember {
-    const known = this.#members.get(node);
-    if (known !== undefined) return known;
-    const { backend, logOnDisk } = this.#deps;
-    const heardMs = backend.clock.monotonicMs();
-    const stored = { index: 0, sinceMs: heardMs };
-    const unknown = { first: 0, next: null, progress: null };
-    const member = { ...unknown, attempts: 0, heardMs, stored, isOutrun: false };
-    this.#members.set(node, member);
-    logOnDisk.hold(limits.heldLogPerStateByte * this.#host.stateBytes());
-    this.#checks ??= backend.timers.every(limits.copyCheckMs, () => {
-      for (const [one, lagging] of this.#members) {
-        if (!this.#check(one, lagging)) this.#members.delete(one);
-      }
-      if (this.#members.size === 0) this.#release();
-    });
-    return member;
-  }
-
-  /** Returns whether the member still needs the hold. */
+  /** Returns whether the member still needs the hold and its copy. */
   #check(node: number, member: LaggingMember): boolean {
-    const replica = this.#replica;
-    const source = replica?.sourceFor(node) ?? null;
+    const [replica, { clock }] = [this.#replica, this.#deps.backend];
+    const source = this.#host.isSending(node) ? 'snapshot' : (replica?.sourceFor(node) ?? null);
     if (replica === undefined || source === null) return false;
-    const index = replica.storedBy(node);
-    if (source === 'memory' && index >= replica.firstIndex - 1) return false;
-    const nowMs = this.#deps.backend.clock.monotonicMs();
-    const isHeard = this.#host.node().hears(node);
-    const isFed = isHeard && source !== 'snapshot';
-    if (isHeard) member.heardMs = nowMs;
-    if (!isFed || index !== member.stored.index) member.stored = { index, sinceMs: nowMs };
-    // The member may refuse these entries for good, as after an unsafe recovery.
-    const isStuck = source === 'disk' && nowMs - member.stored.sinceMs >= limits.copyStalledMs;
-    if (isHeard && (source === 'snapshot' || isStuck)) this.#host.sendSnapshot(node, member.first);
-    if (!isFed || index === 0) member.progress = null;
-    else {
-      member.progress ??= new CopyProgress(this.#deps.backend.clock);
-      member.progress.note(replica.commitIndex - index);
-      const isLosing = member.progress.stalledSeconds * 1_000 >= limits.copyStalledMs;
-      if (isLosing && !isStuck) this.#noteOutrun(node, member);
+    const stored = replica.storedBy(node);
+    if (source === 'memory' && stored >= replica.firstIndex - 1) return false;
+    if (!this.#host.node().hears(node)) {
+      member.progress = null;
+      // A copy keeps the tables that compactions have replaced.
+      const hasSpace = this.#host.node().room?.disk.spaceLeft !== 0;
+      return hasSpace && clock.monotonicMs() - member.heardMs < limits.copyKeptMs;
     }
-    return nowMs - member.heardMs < limits.copyKeptMs;
+    member.heardMs = clock.monotonicMs();
+    if (source !== 'disk' || member.next === null || stored === 0) return true;
+    if (member.progress?.unit !== 'entries') member.progress = new CopyProgress('entries', clock);
+    member.progress.note(stored, replica.commitIndex);
+    if (member.progress.isStalled) this.#noteOutrun(node, member);
+    return true;
   }
 
   #noteOutrun(node: number, member: LaggingMember): void {
-    if (member.isOutrun) return;
-    member.isOutrun = true;
+    if (member.finding !== null) return;
     const { backend, group: shard } = this.#deps;
-    backend.events.record('warn', 'catch-up outrun', this.#outrunText(node), { node, shard });
-  }
-
-  #outrunText(node: number): string {
-    return (
-      `Node ${node} does not catch up in ${groupName(this.#deps.group)}: clients write faster ` +
-      'than it receives, or its copies keep failing. Write less, or check its link and its disk.'
-    );
-  }
-
-  #release(): void {
-    if (this.#checks === null) return;
-    this.#checks.cancel();
-    this.#checks = null;
-    this.#deps.logOnDisk.hold(0);
+    member.finding =
+      `Node ${node} does not catch up in ${groupName(shard)}: clients write faster than it ` +
+      'receives, or its copies keep failing. Write less, or check its link and its disk.';
+    backend.events.record('warn', 'catch-up outrun', member.finding, { node, shard });
   }
 }

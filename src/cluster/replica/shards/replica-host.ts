@@ -45,10 +45,10 @@ import {
 } from './replica-state.js';
 import { type HostedDeps, ShardReplica } from './shard-replica.js';
 import type { InstalledSnapshot } from './snapshot-receiver.js';
-import { SnapshotTransfers } from './snapshot-transfers.js';
+import { SnapshotTransfers, type TransferOptions } from './snapshot-transfers.js';
 import { entryTruncated, StateFailure, wrongSnapshotsFirst } from './state-failure.js';
 
-export interface ReplicaHostOptions extends HostedDeps {
+export interface ReplicaHostOptions extends HostedDeps, TransferOptions {
   /** Reads the group's entries from the log on disk, including those evicted from memory. */
   readonly readJournal: () => Promise<RecoveredGroup>;
   readonly logOnDisk: LogOnDisk;
@@ -99,15 +99,20 @@ export class ReplicaHost implements GroupListener {
     this.#lagging = new LaggingMembers(options, {
       node: () => this.node,
       stateBytes: () => this.#replica?.checkpoint.newest?.bytes ?? 0,
-      sendSnapshot: (to) => this.sendSnapshot(to),
+      isSending: (to) => this.#transfers.sender.isSending(to),
+      released: (to) => {
+        const removed = options.backend.compute('remove-outgoing', { ...options.setting, to });
+        removed.catch(options.metrics.countFailure);
+      },
     });
     this.#transfers = new SnapshotTransfers(options, {
       node: () => this.node,
-      begins: (to) => void this.#lagging.copyBegins(to),
+      lagging: this.#lagging,
+      replica: () => (this.#failure.damage === null ? this.#replica : null),
       newest: (from) => this.#newestSnapshot(from),
-      sessions: () => this.#encodedSessions(),
+      sessions: (index) => this.#encodedSessions(index),
       heldIndex: () => this.#heldIndex,
-      install: (snapshot) => this.#change(() => this.#install(snapshot)),
+      install: (snapshot, adopt) => this.#change(() => this.#install(snapshot, adopt)),
     });
   }
 
@@ -220,6 +225,7 @@ export class ReplicaHost implements GroupListener {
     return () => {
       requireRunning();
       node.addGroup({ group: this.group, recovered, listener: this, records });
+      this.#transfers.resume();
       if (this.#failure.isActive) this.#stopServing();
     };
   }
@@ -260,8 +266,8 @@ export class ReplicaHost implements GroupListener {
     return this.#lagging.read(to, first);
   }
 
-  sendSnapshot(to: number): void {
-    this.#transfers.sender.send(to);
+  sendSnapshot(to: number, first: number): void {
+    this.#transfers.sender.send(to, first);
   }
 
   snapshotPart(from: MemberName, message: SnapshotPart & { readonly ballot: number }): void {
@@ -385,6 +391,7 @@ export class ReplicaHost implements GroupListener {
           found: prepared.survey.snapshots,
           journalBase: this.#paxos?.journalBase ?? this.#committedIndex,
           sessions: () => this.#encodedSessions(),
+          lagging: this.#lagging,
           stateFailed: (error: ThemisError) => replica.stateFailed(error),
         };
         this.#snapshots = new ReplicaSnapshots(deps);
@@ -406,8 +413,13 @@ export class ReplicaHost implements GroupListener {
     return this.#options.backend.kernel.kernel;
   }
 
-  #encodedSessions(): Uint8Array {
-    return this.#sessions.encode(this.#kernel);
+  /** As of the entry `index` at least: after a crash the state may be ahead of the commit index. */
+  #encodedSessions(index = 0): Uint8Array {
+    const encoded = this.#sessions.encode(this.#kernel);
+    if (index <= this.#committedIndex) return encoded;
+    const later = WriteSessionTable.decode(encoded, this.#kernel);
+    later.committed(this.#paxos?.blocksBetween(this.#committedIndex + 1, index) ?? []);
+    return later.encode(this.#kernel);
   }
 
   async #newestSnapshot(from: number): Promise<number> {
@@ -433,7 +445,8 @@ export class ReplicaHost implements GroupListener {
   }
 
   /** Rebuilds the state from the snapshot; the group then continues after it. */
-  async #install({ index, sessions, ...rest }: InstalledSnapshot): Promise<void> {
+  async #install(snapshot: InstalledSnapshot, adopt?: () => Promise<void>): Promise<void> {
+    const { index, sessions, ...rest } = snapshot;
     if (this.#isClosed || !this.node.isRunning || index <= this.#heldIndex) return;
     // The rebuild would prefer the wrong snapshots; the leader offers this one again.
     if (this.#failure.areSnapshotsWrong) throw wrongSnapshotsFirst();
@@ -441,6 +454,8 @@ export class ReplicaHost implements GroupListener {
     // A log that extends past the snapshot has newer sessions.
     if (index > this.#committedIndex)
       this.#sessions = WriteSessionTable.decode(sessions, this.#kernel);
+    await this.#closeReplica();
+    await adopt?.();
     const replica = await this.#reopen(index);
     if (!this.#isClosed && this.node.isRunning) {
       const event = { type: 'snapshotInstalled', index, ...rest } as const;

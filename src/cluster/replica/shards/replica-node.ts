@@ -751,13 +751,12 @@ export function watchPinnedSegments(
   { log, timers, logSegmentsMax = 0, linkedSegmentsMax }: ReplicaNodeOptions,
   groups: PinningGroups,
 ): TimerHandle {
-  const unpin = (status: LogWriterStatus): void => {
-    const { pinning, needing, pinnedBytes, segments, longSegments } = status;
+  const unpin = ({ pinning, pinnedBytes, segments, longSegments }: LogWriterStatus): void => {
     const isLinking = longSegments > (linkedSegmentsMax ?? Number.POSITIVE_INFINITY);
     if (!isLinking && segments <= idleSegmentsMax) return;
     // The rewritten journals must not fill the next segment by themselves.
-    const rebaseBytes = isLinking ? limits.linkingRebaseBytes / needing.length : undefined;
-    for (const group of isLinking ? needing : pinning) {
+    const rebaseBytes = isLinking ? limits.linkingRebaseBytes / pinnedBytes.size : undefined;
+    for (const group of isLinking ? pinnedBytes.keys() : pinning) {
       const hosted = groups.hosted(group);
       if (hosted === undefined) continue;
       const { appends, listener } = hosted;

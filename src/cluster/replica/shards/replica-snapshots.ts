@@ -27,6 +27,7 @@ import {
   stateDirectory,
 } from '../../../store/core/index.js';
 import { HeldState } from './held-state.js';
+import type { LaggingMembers } from './lagging-members.js';
 import type { NodeMemory, SnapshotTaker } from './node-memory.js';
 import type { ReplicaNode } from './replica-node.js';
 import type { ShardLog } from './shard-log.js';
@@ -47,6 +48,7 @@ export interface ReplicaSnapshotsDeps {
   readonly memory: Pick<NodeMemory, 'snapshotTurns'>;
   /** The encoded session table. */
   readonly sessions: () => Uint8Array;
+  readonly lagging: Pick<LaggingMembers, 'nameAt'>;
   /** Called when a snapshot, which reads the whole state, finds a damaged record. */
   readonly stateFailed: (error: ThemisError) => void;
 }
@@ -68,10 +70,6 @@ export class ReplicaSnapshots implements SnapshotTaker {
   #isMarking = false;
   /** Bytes of log when the next snapshot was first due. */
   #waitsFromBytes: number | null = null;
-  /** Recently committed blocks. One of them has the last entry of the snapshot being written. */
-  #since: EntryBlock[] = [];
-  /** The `begun` word of that snapshot (see HeldState); null once `#since` is complete. */
-  #begun: Int32Array | null = null;
   /** False once the folder has turned out to have no hard links. */
   #canLink = true;
 
@@ -96,7 +94,7 @@ export class ReplicaSnapshots implements SnapshotTaker {
       logBytes: () => log.takenBytes,
       taken: ({ index, kind }) => {
         metrics.snapshotsTaken.inc();
-        this.#compact(index, kind);
+        void this.#compact(index, kind);
         if (kind === 'copy') deps.memory.snapshotTurns.ended();
       },
       spaceLeft: () => deps.node.room?.disk.spaceLeft ?? Number.POSITIVE_INFINITY,
@@ -121,13 +119,13 @@ export class ReplicaSnapshots implements SnapshotTaker {
 
   /** Passes committed entries to the log, and holds the state at a mark. */
   committed(blocks: readonly EntryBlock[], index: number): void {
-    const mark = markIn(blocks);
-    if (mark === 0) this.#feed(blocks, index);
+    const [{ log }, mark] = [this.#deps, markIn(blocks)];
+    if (mark === 0) log.groupCommitted(blocks, index);
     else {
       const [before, later] = splitAt(blocks, mark);
-      this.#feed(before, mark);
-      this.#reached(mark, before);
-      if (later.length > 0) this.#feed(later, index);
+      log.groupCommitted(before, mark);
+      this.#reached(mark);
+      if (later.length > 0) log.groupCommitted(later, index);
     }
   }
 
@@ -166,14 +164,6 @@ export class ReplicaSnapshots implements SnapshotTaker {
 
   get #isLinked(): boolean {
     return this.checkpoint.newest?.kind === 'links';
-  }
-
-  #feed(blocks: readonly EntryBlock[], index: number): void {
-    if (this.#begun !== null && blocks.length > 0) {
-      this.#since.push(...blocks);
-      if (Atomics.load(this.#begun, 0) === 1) this.#begun = null;
-    }
-    this.#deps.log.groupCommitted(blocks, index);
   }
 
   #due(): void {
@@ -217,37 +207,27 @@ export class ReplicaSnapshots implements SnapshotTaker {
   }
 
   /** Called when the entries up to a mark, and no later ones, were passed to the log. */
-  #reached(mark: number, blocks: readonly EntryBlock[]): void {
+  #reached(mark: number): void {
     const { log, state, backend } = this.#deps;
     // With a full ring the state cannot stop at the mark; only the other members compare.
     const canHold = log.committedIndex === mark && state.appliedIndex <= mark;
     if (this.#isLinked) return;
     // After an open, old marks are delivered again.
     if (this.checkpoint.isRunning || this.checkpoint.index >= mark) return;
-    if (canHold) {
-      this.#held = new HeldState(state, backend.timers);
-      this.#since = blocks.slice(-1);
-      this.#begun = this.#held.begun;
-    }
+    if (canHold) this.#held = new HeldState(state, backend.timers);
     this.checkpoint.begin();
   }
 
   async #write(order: Parameters<CheckpointOptions['write']>[0]): Promise<CheckpointResult> {
-    const { backend, setting, node, group, state, memory } = this.#deps;
+    const { backend, setting, node, group, memory } = this.#deps;
     const held = this.#held?.isHeld === true ? this.#held : null;
-    const begun = held?.begun ?? new Int32Array(new SharedArrayBuffer(4));
-    if (held === null) {
-      const replica = node.isRunning ? node.replica(group) : undefined;
-      this.#since = replica?.blocksBetween(state.appliedIndex + 1, replica.commitIndex) ?? [];
-      this.#begun = begun;
-    }
     const wallMs = backend.clock.wallMs();
     const argument = {
       ...setting,
       ...order,
       statePath: stateDirectory(setting.directory),
       wallMs,
-      begun,
+      ...(held && { begun: held.begun }),
     };
     if (order.kind !== 'links') {
       this.#waitsFromBytes = null;
@@ -264,24 +244,17 @@ export class ReplicaSnapshots implements SnapshotTaker {
       throw error;
     } finally {
       held?.release();
-      // The task may have failed before it began.
-      Atomics.store(begun, 0, 1);
     }
   }
 
   /** The snapshot's last entry may have been evicted from memory while it was written. */
-  #compact(index: number, kind: SnapshotKind): void {
-    const { node, group, sessions } = this.#deps;
-    const since = this.#since;
-    this.#since = [];
-    this.#begun = null;
+  async #compact(index: number, kind: SnapshotKind): Promise<void> {
+    const { node, group, sessions, lagging } = this.#deps;
     const replica = node.isRunning ? node.replica(group) : undefined;
     // After a crash the state may be ahead of the log's commit index.
     if (replica === undefined || index > replica.commitIndex) return;
-    const block = since.find(({ firstIndex, lastIndex }) => {
-      return firstIndex - 1 <= index && index <= lastIndex;
-    });
-    const name = replica.nameAt(index) ?? block?.nameAt(index);
-    if (name !== undefined) node.compact(group, name, sessions(), kind === 'links');
+    const name = replica.nameAt(index) ?? (await lagging.nameAt(index));
+    if (name === null || node.replica(group) !== replica) return;
+    node.compact(group, name, sessions(), kind === 'links');
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Receives a snapshot from the leader: writes its parts in order to a partial file, then syncs,
- * verifies, renames and installs it. snapshot-sender.ts describes the parts.
+ * Receives a state from another member: writes its parts in order, then verifies and installs it.
+ * snapshot-sender.ts describes the parts. The answer to the head resumes a copy of tables.
  */
 
 import {
@@ -9,34 +9,31 @@ import {
   type Membership,
   type SnapshotPart,
 } from '../../../protocols/consensus/index.js';
-import { must } from '../../../runtime/base/index.js';
-import { type FileHandle, type FileSystem, writeWhole } from '../../../runtime/io/index.js';
-import type { Kernel } from '../../../runtime/kernel/index.js';
+import { bufferOf, isThemisError, must, SerialQueue } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import { pause, withFile, writeWhole } from '../../../runtime/io/index.js';
 import { snapshotPath } from '../../../storage/wal/index.js';
-import { partsOf } from './snapshot-sender.js';
+import {
+  type Backend,
+  type ComputeTarget,
+  partAt,
+  type TableList,
+} from '../../../store/core/index.js';
+import { partsOf, probeMs } from './snapshot-sender.js';
 
 export interface SnapshotReceiverOptions {
-  readonly group: number;
-  readonly directory: string;
-  readonly fileSystem: FileSystem;
-  readonly kernel: Kernel;
+  readonly backend: Pick<Backend, 'clock' | 'timers' | 'fileSystem' | 'kernel' | 'compute'>;
+  readonly setting: ComputeTarget;
   /**
    * The last entry that both the state and the log have; no snapshot up to it is needed. After a
    * crash the state may be ahead of the log, which then still needs a snapshot.
    */
   readonly heldIndex: () => number;
-  /** Reports the durable bytes to the leader. */
-  readonly answer: (
-    to: number,
-    ballot: number,
-    index: number,
-    bytes: number,
-    isUsed: boolean,
-  ) => void;
-  /** Syncs, verifies and renames the file, off the main loop. */
-  readonly adopt: (index: number) => Promise<unknown>;
-  /** Rebuilds the state from the adopted snapshot. */
-  readonly install: (snapshot: InstalledSnapshot) => Promise<void>;
+  /** Reports the bytes that have arrived. */
+  readonly answer: (to: number, part: ReceivedPart, bytes: number, isUsed: boolean) => void;
+  /** Rebuilds the state from the snapshot. `adopt` runs first, while no state is open. */
+  readonly install: (snapshot: InstalledSnapshot, adopt?: () => Promise<void>) => Promise<void>;
+  readonly failed: (error: unknown) => void;
 }
 
 export interface InstalledSnapshot {
@@ -48,107 +45,131 @@ export interface InstalledSnapshot {
   readonly sessions: Uint8Array;
 }
 
+type ReceivedPart = SnapshotPart & { readonly ballot: number };
+
 interface Receiving {
+  readonly from: number;
   readonly index: number;
   readonly totalBytes: number;
-  readonly file: FileHandle;
-  head: Uint8Array;
+  readonly head: Uint8Array;
+  /** Null for a snapshot's file. */
+  readonly list: TableList | null;
   received: number;
+  beganMs: number;
+  heardMs: number;
 }
 
-/**
- * Invariants: one snapshot is received or installed at a time; only a verified file is installed.
- */
+/** Invariants: parts are handled one at a time; only verified files are installed. */
 export class SnapshotReceiver {
   readonly #options: SnapshotReceiverOptions;
+  readonly #parts = new SerialQueue();
   #receiving: Receiving | null = null;
-  #installing = false;
+  #failure: unknown = null;
+  #isClosed = false;
 
   constructor(options: SnapshotReceiverOptions) {
     this.#options = options;
   }
 
-  part(from: MemberName, message: SnapshotPart & { readonly ballot: number }): void {
-    if (this.#installing) return;
-    const { index, ballot, totalBytes, bytes, checksum } = message;
-    if (this.#options.kernel.crc32c(bytes, 0, bytes.length, 0) !== checksum) return;
-    if (index <= this.#options.heldIndex()) {
-      this.#options.answer(from.node, ballot, index, totalBytes, true);
-      return;
-    }
-    const receiving = this.#acceptPart(message);
-    // The leader retries after a delay; an answer would make it retry at once, in a loop.
-    if (receiving === null) return;
-    if (receiving.received < totalBytes) {
-      this.#options.answer(from.node, ballot, index, receiving.received, false);
-      return;
-    }
-    this.#installing = true;
-    this.#install(receiving, message)
-      .then(() => this.#options.answer(from.node, ballot, index, totalBytes, true))
-      .catch(() => {
-        // The file is damaged or could not be stored. Answering 0 makes the leader send it again.
-        this.#options.answer(from.node, ballot, index, 0, false);
-      })
-      .finally(() => {
-        this.#installing = false;
+  part({ node: from }: MemberName, part: ReceivedPart): void {
+    const { kernel, timers } = this.#options.backend;
+    if (kernel.kernel.crc32c(part.bytes, 0, part.bytes.length, 0) !== part.checksum) return;
+    const take = () =>
+      this.#take(from, part).catch((error: unknown) => {
+        if (!this.#isClosed) this.#options.failed(error);
+        this.#failure = error;
+        this.#receiving = null;
+        // The next answer makes the sender begin again, which must not become a busy loop.
+        return pause(timers, probeMs);
       });
+    void this.#parts.take(take);
   }
 
   close(): void {
-    this.#receiving?.file.close();
-    this.#receiving = null;
+    this.#isClosed = true;
   }
 
-  /** Returns null if the disk refuses the part; the transfer then restarts. */
-  #acceptPart({ index, totalBytes, offset, bytes }: SnapshotPart): Receiving | null {
-    try {
-      const receiving = this.#begun(index, totalBytes);
-      if (offset === receiving.received) this.#take(receiving, bytes);
-      return receiving;
-    } catch {
-      this.close();
-      return null;
+  async #take(from: number, part: ReceivedPart): Promise<void> {
+    const { answer, heldIndex, backend } = this.#options;
+    const { index, totalBytes, offset, bytes } = part;
+    if (this.#isClosed) return;
+    if (index <= heldIndex()) return answer(from, part, totalBytes, true);
+    if (this.#awaitsOtherThan(from)) return;
+    let receiving = this.#receiving;
+    if (
+      receiving?.from !== from ||
+      receiving.index !== index ||
+      receiving.totalBytes !== totalBytes
+    ) {
+      if (offset > 0 || bytes.length === 0) return answer(from, part, 0, false);
+      receiving = await this.#begin(from, part);
+      this.#receiving = receiving;
     }
+    receiving.heardMs = backend.clock.monotonicMs();
+    const isNext = offset === receiving.received && bytes.length > 0;
+    if (isNext) receiving.received += bytes.length;
+    // Before the write, so that the next part travels meanwhile.
+    if (receiving.received < totalBytes) answer(from, part, receiving.received, false);
+    if (isNext) await this.#write(receiving, part);
+    if (receiving.received < totalBytes) return;
+    await this.#install(receiving, part);
+    receiving.beganMs = receiving.heardMs = backend.clock.monotonicMs();
+    this.#failure = null;
+    answer(from, part, totalBytes, true);
   }
 
-  #begun(index: number, totalBytes: number): Receiving {
-    const before = this.#receiving;
-    if (before?.index === index && before.totalBytes === totalBytes) return before;
-    this.close();
-    const { fileSystem, directory } = this.#options;
-    const path = `${snapshotPath(directory, index)}.partial`;
-    if (fileSystem.stat(path) !== null) fileSystem.unlink(path);
-    const file = fileSystem.open(path, { access: 'read-write', create: true });
-    const receiving = { index, totalBytes, file, head: new Uint8Array(0), received: 0 };
-    this.#receiving = receiving;
-    return receiving;
+  /**
+   * Another source has other tables, and would begin anew. Waiting for the present one is worth as
+   * much time as its parts have taken. The least wait also lets a leader learn of an install.
+   */
+  #awaitsOtherThan(node: number): boolean {
+    if (!this.#receiving?.list || this.#receiving.from === node) return false;
+    const { beganMs, heardMs } = this.#receiving;
+    const worthMs = Math.min(Math.max(heardMs - beganMs, 4 * probeMs), limits.copyKeptMs);
+    return this.#options.backend.clock.monotonicMs() - heardMs < worthMs;
   }
 
-  /** The first part is the whole head (see snapshot-sender.ts); the others belong to the file. */
-  #take(receiving: Receiving, bytes: Uint8Array): void {
-    if (receiving.received === 0) receiving.head = Uint8Array.from(bytes);
-    else {
-      const at = receiving.received - receiving.head.length;
-      writeWhole(receiving.file, bytes, bytes.length, at);
+  /** The first part is the whole head. */
+  async #begin(from: number, { index, totalBytes, bytes }: SnapshotPart): Promise<Receiving> {
+    const { backend, setting } = this.#options;
+    const head = Uint8Array.from(bytes);
+    const [, , json] = partsOf(head);
+    const list: TableList | null = json === undefined ? null : JSON.parse(`${bufferOf(json)}`);
+    const mayBeAdopted = !isThemisError(this.#failure, 'THEMIS_SNAPSHOT_CORRUPT');
+    const had =
+      list && (await backend.compute('open-incoming', { ...setting, list, mayBeAdopted }));
+    const [received, nowMs] = [head.length + (had ?? 0), backend.clock.monotonicMs()];
+    return { from, index, totalBytes, head, list, received, beganMs: nowMs, heardMs: nowMs };
+  }
+
+  async #write({ head, list, index }: Receiving, { offset, bytes }: SnapshotPart): Promise<void> {
+    const { backend, setting } = this.#options;
+    const at = offset - head.length;
+    if (list !== null) {
+      return backend.compute('write-incoming', { ...setting, ...partAt(list, at), bytes });
     }
-    receiving.received += bytes.length;
+    const path = `${snapshotPath(setting.directory, index)}.partial`;
+    if (at === 0) backend.fileSystem.removeTree(path);
+    withFile(backend.fileSystem, path, { access: 'read-write', create: at === 0 }, (file) => {
+      writeWhole(file, bytes, bytes.length, at);
+    });
   }
 
-  async #install(receiving: Receiving, message: SnapshotPart): Promise<void> {
-    const { kernel, adopt, install } = this.#options;
-    const { file, head, index } = receiving;
-    this.#receiving = null;
-    file.close();
-    await adopt(index);
-    const [membership, sessions] = partsOf(head);
-    const { entryBallot, chain } = message;
-    await install({
+  async #install({ head, list, index }: Receiving, { entryBallot, chain }: SnapshotPart) {
+    const { backend, setting, install } = this.#options;
+    const [members, sessions] = partsOf(head);
+    const membership = decodeMembership(must(members, 'a head has members'), backend.kernel.kernel);
+    const snapshot = {
       index,
       entryBallot,
       chain,
-      membership: decodeMembership(must(membership, 'a head has a membership'), kernel),
+      membership,
       sessions: must(sessions, 'a head has sessions'),
-    });
+    };
+    if (list !== null) {
+      return install(snapshot, () => backend.compute('adopt-incoming', { ...setting, list }));
+    }
+    await backend.compute('adopt-snapshot', { ...setting, index });
+    await install(snapshot);
   }
 }

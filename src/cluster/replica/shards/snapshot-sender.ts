@@ -1,23 +1,27 @@
 /**
- * Sends the newest snapshot of a shard to members that lack truncated entries. Each part is sent
- * when the previous one is durable there. A head with data of the log precedes the file:
+ * Sends the state of a shard to members that lack truncated entries. Each part is sent when the
+ * previous one has arrived. A head with data of the log precedes the files:
  *
  *   bytes of the membership u32 | membership (membership-codec.ts)
  *   bytes of the sessions u32   | sessions (session-table.ts)
- *   the snapshot's file
+ *   bytes of the list u32       | a TableList as JSON; absent before a snapshot's file
+ *   the tables (table-copy.ts), or a snapshot's file
+ *
+ * The file is for earlier releases, and for states without the addon or hard links. No other node
+ * has the same tables, so a former leader finishes sending them, under its new leader's ballot.
  */
 
 import {
   type EntryName,
   encodeMembership,
   type MemberName,
+  nodeOf,
   type PaxosGroup,
   type SnapshotProgress,
 } from '../../../protocols/consensus/index.js';
-import { assert, codeOf, viewOf } from '../../../runtime/base/index.js';
+import { assert, ThemisError, viewOf } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import {
-  type FileHandle,
   type FileSystem,
   readWhole,
   type TimerHandle,
@@ -25,6 +29,8 @@ import {
 } from '../../../runtime/io/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
 import { snapshotPath } from '../../../storage/wal/index.js';
+import type { TableList } from '../../../store/core/index.js';
+import type { LaggingMembers } from './lagging-members.js';
 import type { ReplicaNode } from './replica-node.js';
 
 export interface SnapshotSenderOptions {
@@ -34,27 +40,38 @@ export interface SnapshotSenderOptions {
   readonly fileSystem: FileSystem;
   readonly kernel: Kernel;
   readonly timers: Timers;
+  /** See `openTables`. */
+  readonly tables: (to: number, from: number) => Promise<SentState | null>;
   /** Index of the newest copied snapshot; takes one when there is none from this index on. */
   readonly newest: (from: number) => Promise<number>;
-  /** Called when the first part for a member is sent. */
-  readonly begins?: (to: number) => void;
-  /** The encoded session table. */
-  readonly sessions: () => Uint8Array;
+  /** The encoded session table, as of this entry at least. */
+  readonly sessions: (index: number) => Uint8Array;
+  readonly lagging: Pick<LaggingMembers, 'copyBegins' | 'copied'>;
+  readonly failed: (to: number, error: unknown) => void;
+}
+
+export interface SentState {
+  /** Its last entry, which the log may evict meanwhile. */
+  readonly name: EntryName;
+  readonly bytes: number;
+  readonly list?: TableList;
+  /** The part that begins at `offset`. */
+  read(offset: number): Promise<Uint8Array>;
+  close?(): void;
 }
 
 interface Sending {
   readonly to: number;
-  /** The snapshot's last entry, which the log may evict meanwhile. */
-  readonly name: EntryName;
+  /** The member has asked for it, so its log may be complete. */
+  readonly isRequested: boolean;
   readonly head: Uint8Array;
-  /** Kept open, because the next snapshot deletes the file. */
-  readonly file: FileHandle;
-  readonly fileBytes: number;
+  readonly state: SentState;
   sentTo: number;
   /** Probes (empty parts) sent since the last part with bytes. */
   probes: number;
   /** Answers to earlier probes that are still outstanding, and must be ignored. */
   stale: number;
+  /** Null while a part is being read. */
   timer: TimerHandle | null;
 }
 
@@ -62,12 +79,10 @@ interface Sending {
  * After this many milliseconds without an answer, an empty part probes the member's progress. The
  * part itself is resent only if it has not arrived, because duplicates would saturate a slow link.
  */
-const probeMs = 500;
+export const probeMs = 500;
 const probesMax = 60;
 
-/**
- * Invariants: each member has one transfer at most; each transfer has one open file and one timer.
- */
+/** Invariants: each member has one transfer at most; each transfer has one read or one timer. */
 export class SnapshotSender {
   readonly #options: SnapshotSenderOptions;
   readonly #sending = new Map<number, Sending>();
@@ -77,68 +92,77 @@ export class SnapshotSender {
     this.#options = options;
   }
 
-  /** Sends a snapshot that ends at or after `from`. */
-  send(to: number, from = 0): void {
-    if (this.#sending.has(to) || this.#preparing.has(to)) return;
+  isSending(to: number): boolean {
+    return this.#sending.has(to) || this.#preparing.has(to);
+  }
+
+  /** Sends a state that ends at or after `from`. */
+  send(to: number, from = 0, isRequested = false): void {
+    if (this.isSending(to)) return;
     this.#preparing.add(to);
-    this.#begin(to, from)
-      .catch(() => this.#end(to, false))
+    this.#begin(to, from, isRequested)
+      .catch((error: unknown) => this.#fail(to, error))
       .finally(() => this.#preparing.delete(to));
   }
 
   progress({ node: to }: MemberName, message: SnapshotProgress): void {
     const sending = this.#sending.get(to);
     // A member that has lost its state requests a snapshot by reporting zero bytes.
-    if (sending === undefined && message.receivedBytes === 0) this.send(to, message.index);
-    if (sending === undefined || message.index !== sending.name.index) return;
+    if (sending === undefined && message.receivedBytes === 0) this.send(to, message.index, true);
+    if (sending === undefined || message.index !== sending.state.name.index) return;
     if (message.installed) {
       this.#end(to, true);
       return;
     }
     const isSame = message.receivedBytes === sending.sentTo;
-    if (isSame && sending.stale > 0) {
-      sending.stale--;
+    if (sending.timer === null || (isSame && sending.stale > 0)) {
+      sending.stale = Math.max(0, sending.stale - 1);
       return;
     }
     sending.stale = Math.max(0, sending.probes - Number(isSame));
     sending.probes = 0;
     sending.sentTo = message.receivedBytes;
-    this.#sendPart(sending);
+    this.#sendNext(sending);
   }
 
   close(): void {
     for (const to of [...this.#sending.keys()]) this.#release(to);
   }
 
-  async #begin(to: number, from: number): Promise<void> {
-    const { directory, fileSystem, kernel, newest, sessions } = this.#options;
-    const index = await newest(Math.max(from, (this.#replica?.firstIndex ?? 1) - 1));
+  async #begin(to: number, from: number, isRequested: boolean): Promise<void> {
+    const { kernel, tables, sessions } = this.#options;
+    const state = (await tables(to, from)) ?? (await this.#openFile(to, from));
     const replica = this.#replica;
-    const found = fileSystem.stat(snapshotPath(directory, index));
-    const name = replica?.nameAt(index) ?? null;
-    // The member could not continue from a snapshot whose last entry this log no longer has.
-    if (replica === undefined || found === null || name === null) {
+    if (replica === undefined || state === null) {
       this.#end(to, false);
       return;
     }
-    const head = headOf([encodeMembership(replica.membership, kernel), sessions()]);
-    const file = fileSystem.open(snapshotPath(directory, index), { access: 'read' });
-    const fileBytes = found.bytes;
-    const sending = {
-      to,
-      name,
-      head,
-      file,
-      fileBytes,
-      sentTo: 0,
-      probes: 0,
-      stale: 0,
-      timer: null,
-    };
+    const list = state.list === undefined ? [] : [Buffer.from(JSON.stringify(state.list))];
+    const membership = encodeMembership(replica.membership, kernel);
+    const head = headOf([membership, sessions(state.name.index), ...list]);
+    const sending = { to, isRequested, head, state, sentTo: 0, probes: 0, stale: 0, timer: null };
     assert(!this.#sending.has(to), 'a member has one transfer');
     this.#sending.set(to, sending);
-    this.#options.begins?.(to);
-    this.#sendPart(sending);
+    this.#sendNext(sending);
+  }
+
+  async #openFile(to: number, from: number): Promise<SentState | null> {
+    const { directory, fileSystem, newest, lagging } = this.#options;
+    if (this.#replica?.role.kind !== 'leader') return null;
+    const index = await newest(Math.max(from, this.#replica.firstIndex - 1));
+    const bytes = fileSystem.stat(snapshotPath(directory, index))?.bytes;
+    const name = this.#replica?.nameAt(index) ?? null;
+    // The member could not continue from a snapshot whose last entry this log no longer has.
+    if (bytes === undefined || name === null) return null;
+    // Kept open, because the next snapshot deletes the file.
+    const file = fileSystem.open(snapshotPath(directory, index), { access: 'read' });
+    const read = async (offset: number): Promise<Uint8Array> => {
+      const part = new Uint8Array(Math.min(limits.snapshotChunkBytes, bytes - offset));
+      readWhole(file, part, part.length, offset);
+      return part;
+    };
+    lagging.copyBegins(to);
+    return { name, bytes, read, close: () => file.close() };
   }
 
   get #replica(): PaxosGroup | undefined {
@@ -146,59 +170,63 @@ export class SnapshotSender {
     return node.isRunning ? node.replica(this.#options.group) : undefined;
   }
 
-  #sendPart(sending: Sending): void {
+  #sendNext(sending: Sending): void {
     sending.timer?.cancel();
-    const replica = this.#replica;
-    const role = replica?.role;
-    if (replica === undefined || role?.kind !== 'leader' || sending.probes > probesMax) {
-      this.#end(sending.to, false);
-      return;
-    }
-    const { group, kernel, timers } = this.#options;
-    const { name, head, fileBytes, sentTo: offset } = sending;
-    const bytes = sending.probes > 0 ? new Uint8Array(0) : this.#read(sending, offset);
-    if (bytes === null) {
-      this.#end(sending.to, false);
-      return;
-    }
-    const { index, ballot: entryBallot, chain } = name;
-    this.#options.node().send(sending.to, {
+    sending.timer = null;
+    this.#sendPart(sending).catch((error: unknown) => {
+      if (this.#sending.get(sending.to) === sending) this.#fail(sending.to, error);
+    });
+  }
+
+  async #sendPart(sending: Sending): Promise<void> {
+    const { group, kernel, timers, lagging } = this.#options;
+    const { to, head, state, sentTo: offset, probes } = sending;
+    if (probes > probesMax) throw new ThemisError('THEMIS_UNAVAILABLE', 'It does not answer.');
+    let bytes = probes > 0 ? new Uint8Array(0) : head.subarray(offset);
+    if (probes === 0 && offset >= head.length) bytes = await state.read(offset - head.length);
+    if (this.#sending.get(to) !== sending) return;
+    const ballot = this.#ballotFor(sending);
+    if (ballot === null) return this.#end(to, false);
+    lagging.copied(to, probes > 0 ? 0 : offset + bytes.length - head.length, state.bytes);
+    const { index, ballot: entryBallot, chain } = state.name;
+    this.#options.node().send(to, {
       type: 'snapshot',
       group,
-      ballot: role.ballot,
+      ballot,
       index,
       entryBallot,
       chain,
       offset,
-      totalBytes: head.length + fileBytes,
+      totalBytes: head.length + state.bytes,
       checksum: kernel.crc32c(bytes, 0, bytes.length, 0),
       bytes,
     });
     sending.timer = timers.after(probeMs, () => {
       sending.probes++;
-      this.#sendPart(sending);
+      this.#sendNext(sending);
     });
   }
 
-  /** The bytes of the head or of the file from `offset` on. Null if the file cannot be read. */
-  #read({ head, file, fileBytes }: Sending, offset: number): Uint8Array | null {
-    if (offset < head.length) return head.subarray(offset);
-    const from = offset - head.length;
-    const bytes = new Uint8Array(Math.min(limits.snapshotChunkBytes, fileBytes - from));
-    try {
-      readWhole(file, bytes, bytes.length, from);
-      return bytes;
-    } catch (error) {
-      if (codeOf(error) === undefined) throw error;
-      return null;
+  /** Null ends the transfer. Without a leader the ballot is 0, which the member refuses. */
+  #ballotFor({ to, state, isRequested }: Sending): number | null {
+    const replica = this.#replica;
+    if (replica?.role.kind === 'leader') {
+      return isRequested || replica.sourceFor(to) === 'snapshot' ? replica.role.ballot : null;
     }
+    if (replica === undefined || state.list === undefined) return null;
+    return nodeOf(replica.followedBallot) === to ? null : replica.followedBallot;
   }
 
   #release(to: number): void {
     const sending = this.#sending.get(to);
     this.#sending.delete(to);
     sending?.timer?.cancel();
-    sending?.file.close();
+    sending?.state.close?.();
+  }
+
+  #fail(to: number, error: unknown): void {
+    if (this.#replica !== undefined) this.#options.failed(to, error);
+    this.#end(to, false);
   }
 
   #end(to: number, installed: boolean): void {

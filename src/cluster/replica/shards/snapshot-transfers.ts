@@ -1,43 +1,62 @@
-/** Connects the sender and the receiver of a replica's snapshots to its node and its folder. */
+/** Connects the sender and the receiver of a replica's copies to its node and its folder. */
 
-import type { Backend, ComputeTarget } from '../../../store/core/index.js';
+import { isThemisError, messageOf } from '../../../runtime/base/index.js';
+import { copyPath } from '../../../store/core/index.js';
+import { groupName } from '../../../store/health/index.js';
+import { openTables, type SentTablesDeps } from './sent-tables.js';
 import { SnapshotReceiver, type SnapshotReceiverOptions } from './snapshot-receiver.js';
 import { SnapshotSender, type SnapshotSenderOptions } from './snapshot-sender.js';
 
-interface TransferOptions {
-  readonly backend: Backend;
-  readonly group: number;
-  readonly setting: ComputeTarget;
+export interface TransferOptions extends Omit<SentTablesDeps, keyof TransferHost> {
+  /** False while a node runs a release that cannot receive tables. */
+  readonly copiesTables: () => boolean;
 }
 
-type TransferHost = Pick<SnapshotSenderOptions, 'node' | 'begins' | 'newest' | 'sessions'> &
-  Pick<SnapshotReceiverOptions, 'heldIndex' | 'install'>;
+type TransferHost = Pick<SnapshotSenderOptions, 'newest' | 'sessions'> &
+  Pick<SnapshotReceiverOptions, 'heldIndex' | 'install'> &
+  Pick<SentTablesDeps, 'node' | 'replica' | 'lagging'>;
 
 export class SnapshotTransfers {
   readonly sender: SnapshotSender;
   readonly receiver: SnapshotReceiver;
   readonly #group: number;
-  readonly #host: TransferHost;
+  readonly #host: TransferHost & TransferOptions;
+  #lastFailure = '';
 
-  constructor({ backend, group, setting }: TransferOptions, host: TransferHost) {
+  constructor(options: TransferOptions, host: TransferHost) {
+    const { backend, group, setting, copiesTables } = options;
     this.#group = group;
-    this.#host = host;
-    const { fileSystem, timers } = backend;
-    const files = {
+    this.#host = { ...options, ...host };
+    this.sender = new SnapshotSender({
+      ...host,
       group,
       directory: setting.directory,
-      fileSystem,
+      fileSystem: backend.fileSystem,
       kernel: backend.kernel.kernel,
-    };
-    this.sender = new SnapshotSender({ ...files, ...host, timers });
+      timers: backend.timers,
+      tables: async (to, from) => (copiesTables() ? openTables(to, from, this.#host) : null),
+      failed: (to, error) => {
+        if (isThemisError(error, 'THEMIS_STATE_CORRUPT')) host.replica()?.stateFailed(error);
+        this.#failed(to, error);
+      },
+    });
     this.receiver = new SnapshotReceiver({
-      ...files,
-      ...host,
-      answer: (to, ballot, index, receivedBytes, installed) => {
+      ...this.#host,
+      answer: (to, { ballot, index }, receivedBytes, installed) => {
         this.#report(to, { ballot, index, receivedBytes, installed });
       },
-      adopt: (index) => backend.compute('adopt-snapshot', { ...setting, index }),
+      failed: (error) => this.#failed(host.node().self.node, error),
     });
+  }
+
+  /** Resumes the copies that an earlier process was sending. */
+  resume(): void {
+    const { backend, setting, lagging } = this.#host;
+    if (backend.fileSystem.stat(copyPath(setting)) === null) return;
+    for (const to of backend.fileSystem.list(copyPath(setting)).map(Number).filter(Boolean)) {
+      lagging.track(to);
+      this.sender.send(to);
+    }
   }
 
   /** Asks the leader for a snapshot, when local snapshots and the log cannot rebuild the state. */
@@ -54,6 +73,14 @@ export class SnapshotTransfers {
   close(): void {
     this.sender.close();
     this.receiver.close();
+  }
+
+  #failed(node: number, error: unknown): void {
+    const shard = this.#group;
+    const message = `The copy of ${groupName(shard)} to node ${node} failed: ${messageOf(error)}`;
+    if (message === this.#lastFailure) return;
+    this.#lastFailure = message;
+    this.#host.backend.events.record('warn', 'copy failed', message, { node, shard });
   }
 
   #report(

@@ -25,6 +25,7 @@ import {
   tableDeps,
   verifyTables,
 } from '../../tables/index.js';
+import { metaKey } from '../records/state-key.js';
 import type {
   KeyCount,
   KeyValueBatch,
@@ -46,12 +47,21 @@ export function levelStores(
   use?: LevelUse,
 ): KeyValueStores {
   const deps = () => ({ ...tableDeps(fileSystem, kernel), links: hardLinks });
+  const link = async (path: string, folder: string): Promise<Buffer | null> => {
+    const store = await openLevelStore(path, fileSystem, kernel, use);
+    try {
+      return (await store.tables?.link(folder, metaKey)) ?? null;
+    } finally {
+      await store.close();
+    }
+  };
   return {
     open: (path) => openLevelStore(path, fileSystem, kernel, use),
     exists: (path) => fileSystem.stat(path) !== null && fileSystem.list(path).length > 0,
     rename: (from, to) => fileSystem.rename(from, to),
     remove: (path) => fileSystem.removeTree(path),
     tables: {
+      link: loadLevelCalls(kernel) === null ? undefined : link,
       restore: (...what) => restoreLinked(...what, deps()),
       salvage: (...what) => salvageTables(...what, deps()),
       verify: (...what) => verifyTables(...what, deps()),

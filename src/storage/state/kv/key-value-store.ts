@@ -121,6 +121,8 @@ export interface KeyValueStores {
 
 /** Work on the files of a store; it blocks the thread. */
 export interface FolderTableTasks {
+  /** See StoreTables.link; resolves with the meta record. Absent without the addon. */
+  readonly link?: ((path: string, folder: string) => Promise<Buffer | null>) | undefined;
   /** See `restoreLinked`. */
   restore(snapshot: LinkedSnapshot, path: string, suspects: SuspectTables): void;
   /** See `salvageTables`. */

@@ -65,6 +65,7 @@ import { type PreparedState, prepareState, type StatePrepare } from '../state/st
 import { type RebuiltState, rebuildState, type StateRebuild } from '../state/state-rebuild.js';
 import { stateDirectory } from '../state/state-service.js';
 import { asideSnapshotPaths } from '../state/state-sources.js';
+import { copyPath, pruneIncoming, type TableCopyTasks, tableCopyTasks } from '../state/table-copy.js';
 
 export interface ComputeTarget {
   /** The data folder. */
@@ -83,7 +84,7 @@ interface MarkCorruptArgument extends ComputeTarget {
 }
 
 /** Argument and result of every task. */
-export interface ComputeTasks {
+export interface ComputeTasks extends TableCopyTasks {
   'audit-state': { argument: ComputeTarget; result: CheckedState };
   'audit-step': { argument: ComputeTarget & AuditStep; result: AuditedStep };
   'survey-snapshots': { argument: ComputeTarget; result: SnapshotSurvey };
@@ -131,6 +132,7 @@ type ComputeTaskTable = {
 };
 
 const tasks: ComputeTaskTable = {
+  ...tableCopyTasks,
   'audit-state': auditState,
   'audit-step': auditStep,
   'mark-corrupt': (argument, deps) => {
@@ -140,6 +142,7 @@ const tasks: ComputeTaskTable = {
     if (argument.areSnapshotsWrong !== true) return null;
     // Also those that were set aside, because a rebuild tries them again.
     for (const path of asideSnapshotPaths(deps, directory)) deps.fileSystem.removeTree(path);
+    deps.fileSystem.removeTree(copyPath(argument));
     return pruneAll({ ...argument, kind: 'copy', kept: 0 }, deps);
   },
   'verify-tables': (read, deps) => {
@@ -149,7 +152,11 @@ const tasks: ComputeTaskTable = {
     );
   },
   'survey-snapshots': surveySnapshots,
-  'write-snapshot': takeSnapshot,
+  'write-snapshot': async (order, deps) => {
+    const taken = await takeSnapshot(order, deps);
+    if (order.identity.group !== undefined) pruneIncoming(order, taken.index, deps);
+    return taken;
+  },
   'digest-range': takeDigest,
   'adopt-snapshot': ({ directory, identity, index }, { fileSystem, kernel }) => {
     adoptSnapshot(fileSystem, directory, index, kernel, identity);

@@ -260,7 +260,9 @@ class StateReplacement {
       return { index, ballot: manifest.ballot, entries };
     }
     const linked = readLinked(snapshot.path, identity, this.#deps);
-    const replaced = serving ?? (this.#hasData ? statePath : null);
+    // A replica's outdated state is replaced by tables that were verified as they arrived.
+    const isOutdated = identity.group !== undefined && this.#old?.cause === 'unfit';
+    const replaced = serving ?? (this.#hasData && !isOutdated ? statePath : null);
     const restore = (path: string, numbers: readonly number[]) =>
       stores.tables?.restore(linked, path, { numbers, replaced });
     return { index, restore };

@@ -28,8 +28,8 @@ async function snapshotsOf(statesBytes: readonly number[], spaceLeft: number): P
   });
   const status = async () => {
     const pinnedBytes = sealed.pinnedBytes(segmentFileBytes);
-    const [segments, needing] = [sealed.count + 1, [...pinnedBytes.keys()]];
-    return { pinning: sealed.pinning(), needing, pinnedBytes, segments, longSegments: segments };
+    const segments = sealed.count + 1;
+    return { pinning: sealed.pinning(), pinnedBytes, segments, longSegments: segments };
   };
   const log = { spaceLevel: 0, appendedBytes: 0, status };
   let check = (): void => undefined;

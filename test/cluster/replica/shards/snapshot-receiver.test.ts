@@ -1,4 +1,4 @@
-/** A snapshot on its way to a member: whole, in parts, damaged, interrupted, repeated. */
+/** A snapshot's file on its way to a member: whole, in parts, damaged, interrupted, repeated. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ReplicaNode } from '../../../../src/cluster/replica/shards/replica-node.js';
@@ -13,6 +13,7 @@ import type {
   SnapshotPart,
 } from '../../../../src/protocols/consensus/index.js';
 import { KiB } from '../../../../src/runtime/base/index.js';
+import type { FileSystem } from '../../../../src/runtime/io/index.js';
 import { portableKernel as kernel } from '../../../../src/runtime/kernel/index.js';
 import {
   adoptSnapshot,
@@ -50,9 +51,11 @@ function writeSnapshot(fs: MemoryFileSystem, index: number): void {
 }
 
 /** A sender and a receiver; the test carries their messages. */
-function world() {
+function world(to: FileSystem = folder()) {
   const clock = new ManualClock();
-  const [from, to] = [folder(), folder()];
+  const from = folder();
+  const failures: unknown[] = [];
+  const answers: number[] = [];
   writeSnapshot(from, 40);
   const parts: SnapshotPart[] = [];
   const ended: boolean[] = [];
@@ -61,6 +64,7 @@ function world() {
     firstIndex: 41,
     role: { kind: 'leader', ballot: 70, ready: true },
     membership,
+    sourceFor: () => 'snapshot' as const,
     nameAt: (index: number) => ({ index, ballot: 60, chain: 123 }),
   } as const;
   const node = {
@@ -78,16 +82,27 @@ function world() {
     fileSystem: from,
     kernel,
     timers: memoryTimers(clock),
+    tables: async () => null,
     newest: async () => 40,
+    lagging: { copyBegins: () => undefined, copied: () => undefined },
+    failed: (_to, error) => failures.push(error),
     sessions: () => sessions,
   });
-  const receiver = new SnapshotReceiver({
-    group: 1,
-    directory: '/s',
+  const compute = async () => adoptSnapshot(to, '/s', 40, kernel, identity);
+  const backend = {
+    clock,
+    timers: memoryTimers(clock),
     fileSystem: to,
-    kernel,
+    kernel: { kernel },
+    compute,
+  };
+  const receiver = new SnapshotReceiver({
+    backend: backend as never,
+    setting: { directory: '/s', kernel: undefined, identity },
     heldIndex: () => installed.at(-1)?.index ?? 0,
-    answer: (_to, _ballot, index, receivedBytes, isUsed) => {
+    failed: (error) => failures.push(error),
+    answer: (_to, { index }, receivedBytes, isUsed) => {
+      answers.push(receivedBytes);
       const message = {
         type: 'snapshotProgress',
         index,
@@ -96,7 +111,6 @@ function world() {
       } as const;
       sender.progress({ node: 2, incarnation: 1 }, message);
     },
-    adopt: async (index) => adoptSnapshot(to, '/s', index, kernel, identity),
     install: async (snapshot) => {
       installed.push(snapshot);
     },
@@ -104,9 +118,9 @@ function world() {
   const leader = { node: 1, incarnation: 1 };
   const deliver = (part: SnapshotPart): void => receiver.part(leader, { ...part, ballot: 70 });
   const settle = async (): Promise<void> => {
-    for (let i = 0; i < 20; i++) await Promise.resolve();
+    for (let i = 0; i < 60; i++) await Promise.resolve();
   };
-  return { clock, parts, ended, installed, sender, deliver, settle, to };
+  return { clock, parts, ended, installed, sender, deliver, settle, from, to, failures, answers };
 }
 
 test('a snapshot arrives in parts, is verified, named and installed', async () => {
@@ -168,40 +182,47 @@ test('over a slow link every part is sent once', async () => {
   assert.equal(offsets, [...new Set(offsets)]);
 });
 
-test('a member that never answers is given up', async () => {
-  const { clock, parts, ended, sender, settle } = world();
+test('a member that never answers is given up, and that is reported', async () => {
+  const { clock, parts, ended, sender, settle, failures } = world();
   sender.send(2);
   await settle();
   clock.advance(60_000);
-  assert.equal(ended, [false]);
+  await settle();
+  assert.equal([ended, failures.length], [[false], 1]);
   assert.ok(parts.length <= 61);
   assert.is(parts.filter(({ bytes }) => bytes.length > 0).length, 1);
 });
 
-test('a part that a full drive refuses is not answered, so that the leader waits', () => {
-  const fileSystem = new FaultyFileSystem(folder(), {
-    rules: [{ operation: 'open', error: 'ENOSPC' }],
-  });
-  let answers = 0;
-  const receiver = new SnapshotReceiver({
-    group: 1,
-    directory: '/s',
-    fileSystem,
-    kernel,
-    heldIndex: () => 0,
-    answer: () => answers++,
-    adopt: async () => assert.unreachable('it is not whole'),
-    install: async () => assert.unreachable('it is not whole'),
-  });
-  const bytes = new Uint8Array(8);
-  const checksum = kernel.crc32c(bytes, 0, bytes.length, 0);
-  const place = { index: 40, entryBallot: 60, chain: 1, offset: 0, totalBytes: 100 };
-  const part = { type: 'snapshot', group: 1, ballot: 70, ...place, checksum, bytes } as const;
-  receiver.part({ node: 1, incarnation: 1 }, part);
-  assert.is(answers, 0);
-  receiver.part({ node: 1, incarnation: 1 }, part);
-  assert.is(answers, 1, 'the drive has space again');
-  receiver.close();
+test('sending goes on when a newer snapshot takes the place of the sent one', async () => {
+  const { parts, ended, sender, deliver, settle, from } = world();
+  sender.send(2);
+  await settle();
+  from.unlink(snapshotPath('/s', 40));
+  for (let part = parts.shift(); part !== undefined; part = parts.shift()) {
+    deliver(part);
+    await settle();
+  }
+  assert.equal(ended, [true]);
+});
+
+test('a part that a full drive refuses is reported, and sent again after a pause', async () => {
+  const full = new FaultyFileSystem(folder(), { rules: [{ operation: 'open', error: 'ENOSPC' }] });
+  const { clock, parts, ended, sender, deliver, settle, failures, answers } = world(full);
+  const carry = async (): Promise<void> => {
+    await settle();
+    for (let part = parts.shift(); part !== undefined; part = parts.shift()) {
+      deliver(part);
+      await settle();
+    }
+  };
+  sender.send(2);
+  await carry();
+  assert.equal([ended, failures.length, answers.length], [[], 1, 2]);
+  for (let probe = 0; probe < 3; probe++) {
+    clock.advance(500);
+    await carry();
+  }
+  assert.equal(ended, [true], 'the drive has space again');
 });
 
 test.run();

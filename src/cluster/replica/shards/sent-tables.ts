@@ -1,0 +1,69 @@
+/** Links a replica's tables for a member, and reads them as one stream (table-copy.ts). */
+
+import type { EntryName } from '../../../protocols/consensus/index.js';
+import { ThemisError } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import type { ByteRate } from '../../../storage/blob/index.js';
+import {
+  type Backend,
+  type ComputeTarget,
+  partAt,
+  streamBytes,
+  type TableList,
+} from '../../../store/core/index.js';
+import type { LaggingMembers } from './lagging-members.js';
+import type { ReplicaNode } from './replica-node.js';
+import type { ShardReplica } from './shard-replica.js';
+import type { SentState } from './snapshot-sender.js';
+
+export interface SentTablesDeps {
+  readonly backend: Backend;
+  readonly group: number;
+  readonly setting: ComputeTarget;
+  /** Shared by all copies that the node sends. */
+  readonly copyRate: ByteRate;
+  readonly lagging: LaggingMembers;
+  readonly node: () => ReplicaNode;
+  /** Null while the state cannot be read. */
+  readonly replica: () => ShardReplica | null;
+}
+
+/**
+ * Resumes the member's earlier copy if it covers the entry `from` and the log continues it. Only a
+ * leader begins a new one. Null if there are no tables to send.
+ */
+export async function openTables(to: number, from: number, deps: SentTablesDeps) {
+  const { backend, group, setting, lagging, node, replica } = deps;
+  const opened = async (list: TableList | null | undefined): Promise<SentState | null> => {
+    const name = list && list.index >= from ? await lagging.nameAt(list.index) : null;
+    return list && name?.ballot === list.ballot ? streamOf(list, name, to, deps) : null;
+  };
+  const resumed = await opened(await backend.compute('find-outgoing', { ...setting, to }));
+  if (resumed !== null || node().replica(group)?.role.kind !== 'leader') return resumed;
+  const id = backend.random.stream(`copy ${group} ${to} ${backend.clock.wallMs()}`).float();
+  const link = () => backend.compute('link-outgoing', { ...setting, to, id });
+  const list = await replica()?.checkpoint.alone(link);
+  if (list === null) return null;
+  const linked = await opened(list);
+  if (linked === null)
+    throw new ThemisError('THEMIS_UNAVAILABLE', `No state with entry ${from} is open.`);
+  lagging.copyBegins(to);
+  return linked;
+}
+
+function streamOf(list: TableList, name: EntryName, to: number, deps: SentTablesDeps): SentState {
+  const { backend, setting, copyRate, node } = deps;
+  let { syncs } = node();
+  const read = async (offset: number): Promise<Uint8Array> => {
+    const part = await backend.compute('read-outgoing', {
+      ...setting,
+      to,
+      ...partAt(list, offset),
+    });
+    // A node whose log is idle has no writers to spare.
+    if (node().syncs !== syncs) await copyRate.take(part.length, limits.copyBytesPerSecond);
+    ({ syncs } = node());
+    return part;
+  };
+  return { name, bytes: streamBytes(list.files), list, read };
+}

@@ -1,0 +1,67 @@
+/**
+ * Lets states in memory be copied as tables. They are written in LevelDB's format to the simulated
+ * disk, so that the copy verifies real checksums, and a power cut tears real files.
+ */
+import { bufferOf } from '../../../src/runtime/base/index.js';
+import { type FileSystem, withFile, writeSmallFile } from '../../../src/runtime/io/index.js';
+import type { Kernel } from '../../../src/runtime/kernel/index.js';
+import { metaKey } from '../../../src/storage/state/index.js';
+import { linkedCorrupt, repairTable, tableName } from '../../../src/storage/tables/index.js';
+import { blockEntries, dataBlocks } from '../../../src/storage/tables/leveldb-table.js';
+import type { RepairableStores } from '../../../src/store/core/backend/backend-memory.js';
+import type { MemoryStores } from '../../doubles/index.js';
+import { filesOf, type Table } from '../../storage/tables/leveldb-folder-bytes.js';
+
+const entriesPerTable = 6;
+
+/** Adds the tasks of tables to `stores`, for the process that sees its files through `fileSystem`. */
+export function withTables(
+  stores: MemoryStores,
+  fileSystem: FileSystem,
+  kernel: Kernel,
+): RepairableStores {
+  const noLoss = () => ({ tables: [], ranges: [] });
+  const tables: RepairableStores['tables'] = {
+    link: async (path, folder) => {
+      const entries = stores.entries(path);
+      for (const [name, bytes] of filesOf(tablesOf(entries))) {
+        writeSmallFile(fileSystem, `${folder}/${name}`, bytes);
+      }
+      const meta = entries.find(([key]) => bufferOf(key).equals(metaKey));
+      return meta === undefined ? null : Buffer.from(meta[1]);
+    },
+    restore: (snapshot, path) => {
+      const entries = snapshot.tables.flatMap((table) => {
+        const name = tableName(table);
+        const finding = repairTable(snapshot.path, table, { fileSystem, kernel, tableFiles: null });
+        if (finding === 'damaged') throw linkedCorrupt(snapshot.path, name);
+        return withFile(fileSystem, `${snapshot.path}/${name}`, { access: 'read' }, (file) => {
+          const blocks = dataBlocks(file, kernel, table) ?? [];
+          return blocks.flatMap((block) => blockEntries(file, kernel, block) ?? []);
+        });
+      });
+      const decoded = (bytes: Uint8Array) => Buffer.from(bufferOf(bytes).toString(), 'hex');
+      stores.fill(
+        path,
+        entries.map(({ key, value }) => ({ key: decoded(key), value: decoded(value) })),
+      );
+    },
+    salvage: noLoss,
+    verify: noLoss,
+  };
+  return Object.assign(stores, { tables });
+}
+
+function tablesOf(entries: readonly [Uint8Array, Uint8Array][]): Table[] {
+  const writes = entries.map(([key, value]) => {
+    return {
+      key: bufferOf(key).toString('hex'),
+      sequence: 1,
+      value: bufferOf(value).toString('hex'),
+    };
+  });
+  return Array.from({ length: Math.ceil(writes.length / entriesPerTable) }, (_, at) => {
+    const own = writes.slice(at * entriesPerTable, (at + 1) * entriesPerTable);
+    return { level: 1, number: at + 2, writes: own };
+  });
+}
