@@ -28,6 +28,7 @@ export function reportOf(
 export function statusOf(answers: readonly NodeAnswer[]): StoreStatus {
   const groups = groupsOf(answers);
   const kernel = answers.find(({ report }) => report !== null)?.report?.kernel ?? 'unknown';
+  const leaders = answers.flatMap(({ report }) => report?.groups.filter((g) => g.isServing) ?? []);
   const committedIndex = groups.reduce((sum, { committed }) => sum + committed, 0);
   return {
     location: '',
@@ -44,7 +45,7 @@ export function statusOf(answers: readonly NodeAnswer[]): StoreStatus {
     ringBytes: 0,
     liveSnapshots: 0,
     oldestSnapshot: oldestOf(answers),
-    snapshotIndex: 0,
+    snapshotIndex: leaders.reduce((sum, { snapshotIndex = 0 }) => sum + snapshotIndex, 0),
     stateRebuilds: 0,
     recovery: {
       durationMs: 0,

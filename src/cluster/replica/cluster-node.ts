@@ -42,7 +42,7 @@ import {
   type LogWriterStatus,
   spaceLevels,
 } from '../../storage/wal/index.js';
-import type { FragmentNode, ShardService } from '../../store/contract/index.js';
+import type { CopyReport, FragmentNode, ShardService } from '../../store/contract/index.js';
 import { type AuditProgress, sumOfAudits } from '../../store/contract/index.js';
 import {
   type Backend,
@@ -300,6 +300,10 @@ export class ClusterNode {
   get findings(): string[] {
     const parts = [...this.hosts, this.largeValues.fragments];
     return [...new Set(parts.flatMap(({ findings }) => findings))];
+  }
+
+  get copies(): CopyReport[] {
+    return this.hosts.flatMap(({ lagging }) => lagging.reports);
   }
 
   get audit(): AuditProgress {

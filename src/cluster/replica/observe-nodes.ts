@@ -4,7 +4,7 @@ import type { EventRecorder } from '../../runtime/events/index.js';
 import { type MonitoredStore, SloMonitor } from '../../runtime/slo/index.js';
 import { familyOf, type MetricFamily } from '../../runtime/telemetry/index.js';
 import { showRedundancy, sumOfReports } from '../../storage/blob/index.js';
-import type { ArchiveBinding, Health } from '../../store/contract/index.js';
+import type { ArchiveBinding, CopyReport, Health } from '../../store/contract/index.js';
 import { type Backend, type EngineMetrics, Metrics, unjudgedNode } from '../../store/core/index.js';
 import { durabilityOf } from '../../store/health/index.js';
 import type { SnapshotPins } from '../../store/scans/index.js';
@@ -64,9 +64,32 @@ export function observeNodes(deps: ObservedNodesDeps): Metrics {
     },
     families: () => {
       const meters = running().map(({ replication }) => replication);
-      return [...replicationFamilies(meters, clock.monotonicMs()), lossesFamily(nodes())];
+      const copies = copyFamilies(running().flatMap((one) => one.copies));
+      return [
+        ...replicationFamilies(meters, clock.monotonicMs()),
+        ...copies,
+        lossesFamily(nodes()),
+      ];
     },
   });
+}
+
+function copyFamilies(all: readonly CopyReport[]): MetricFamily[] {
+  // Two nodes of an embedded cluster may send to one member.
+  const copies = [...new Map(all.map((one) => [`${one.shard} ${one.node}`, one])).values()];
+  const family = (name: string, key: Exclude<keyof CopyReport, 'unit'>, help: string) => {
+    const series = copies.map(({ shard, node, unit, [key]: value }) => {
+      return [{ shard_id: `${shard}`, node: `${node}`, unit }, value ?? Number.NaN] as const;
+    });
+    return familyOf(`themis_copy_${name}`, help, series);
+  };
+  return [
+    family('done', 'done', 'Bytes of a state, or entries, that a lagging replica has received.'),
+    family('size', 'total', 'Bytes or entries that it needs in all.'),
+    family('attempt', 'attempt', 'Copies that were begun for it.'),
+    family('left_seconds', 'secondsLeft', 'Estimated time until it has them.'),
+    family('stalled_seconds', 'stalledSeconds', 'Time for which it has come no nearer.'),
+  ];
 }
 
 function lossesFamily(nodes: readonly ClusterNode[]): MetricFamily {

@@ -166,7 +166,7 @@ export const storedReadTriesMax = 5;
 /** Interval at which a leader checks its lagging members. */
 export const copyCheckMs = 500;
 /** A copy or a catch-up that comes no closer to its end for this long is stalled. */
-export const copyStalledMs = 30_000;
+export const copyStalledSeconds = 30;
 /** More copies in a row for one member are a finding. */
 export const copyAttemptsUsual = 2;
 /** How long an interrupted copy can be resumed. */

@@ -128,7 +128,7 @@ export interface Activity {
   readonly done: number;
   /** Null while it is unknown. */
   readonly total: number | null;
-  readonly unit: 'entries' | 'shards' | 'keys' | 'values';
+  readonly unit: 'entries' | 'bytes' | 'shards' | 'keys' | 'values';
   /** The reason why the work is blocked, or null. */
   readonly waitsFor: string | null;
   readonly sentence: string;

@@ -22,6 +22,7 @@ export type {
 export type {
   Activity,
   ClusterReport,
+  CopyReport,
   GroupHealth,
   Health,
   HealthReport,

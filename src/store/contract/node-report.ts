@@ -54,6 +54,7 @@ export interface NodeReport {
   /** Present while a shard is split. `keys`: those that this node has copied. */
   readonly split?: SplitReport | undefined;
   readonly audit?: AuditProgress | undefined;
+  readonly copies?: readonly CopyReport[] | undefined;
   /** Absent at a node without an archive. */
   readonly archive?: ArchiveStatus;
 }
@@ -79,12 +80,28 @@ export interface ReplicaReport extends Omit<ReplicaStatus, 'node' | 'lag'> {
   readonly group: number;
   readonly leader: number | null;
   readonly voters?: readonly number[];
+  readonly snapshotIndex?: number | undefined;
   /** Whether the replica has every entry that its leader had committed some seconds ago. */
   readonly isCaughtUp?: boolean | undefined;
   /** The replica has lost its leader, or its leadership, within the last `leaderChangeMs`. */
   readonly hasLeftLeader?: boolean;
   /** The replica leads and serves calls; only then does it report its shard's large values. */
   readonly isServing?: boolean;
+}
+
+/** A member to which the reporting node sends a shard's state (`bytes`), or log from its disk. */
+export interface CopyReport {
+  readonly shard: number;
+  readonly node: number;
+  /** Copies that were begun for it; 0 if the log suffices. */
+  readonly attempt: number;
+  readonly unit: 'bytes' | 'entries';
+  readonly done: number;
+  readonly total: number;
+  /** At the mean rate so far; null while the rest does not shrink. */
+  readonly secondsLeft: number | null;
+  /** Time since less was left than ever before. */
+  readonly stalledSeconds: number;
 }
 
 export interface SplitReport {

@@ -1,9 +1,11 @@
 /** The progress of catch-ups, moves, drains, splits and repairs, and the things that they wait for. */
 import { replicasWantedIn } from '../../protocols/metadata/index.js';
+import { limits } from '../../runtime/config/index.js';
 import type { ShardHealthReport } from '../../storage/blob/index.js';
 import type {
   Activity,
   ClusterReport,
+  CopyReport,
   GroupHealth,
   NodeHealth,
   ReportedNode,
@@ -48,41 +50,57 @@ export function repairActivities(
     });
 }
 
-function activity(subject: string, facts: Omit<Activity, 'sentence'>): Activity {
+function activity(subject: string, facts: Omit<Activity, 'sentence'>, more = ''): Activity {
   const { done, total, unit, waitsFor } = facts;
   const of = total === null ? '' : ` of ${withCommas(total)}`;
   const waiting = waitsFor === null ? '' : `; waits for ${waitsFor}`;
   return {
     ...facts,
-    sentence: `${subject}: ${withCommas(done)}${of} ${unit}${waiting}.`,
+    sentence: `${subject}: ${withCommas(done)}${of} ${unit}${more}${waiting}.`,
   };
 }
 
 /** Replicas that fetch a group's log: new ones, and those that have fallen behind. */
-function copies(health: GroupHealth, { nodes }: JudgedCluster): Activity[] {
+function copies(health: GroupHealth, { cluster, nodes }: JudgedCluster): Activity[] {
   const { group: shard, replicas, committed, isReadable } = health;
   // The new shard of a split has no log yet.
   if (shard !== 0 && health.slots === 0) return [];
+  const all = cluster.nodes.flatMap(({ report }) => report?.copies ?? []);
+  const sent = all.filter((one) => one.shard === shard);
   return replicas.flatMap(({ node, problem, isVoter, applied }) => {
     const isNew = health.nodes.includes(node) && (!isVoter || problem === 'copying');
     const own = nodes.find((one) => one.node === node);
     const isGone = own?.state === 'LOST' || own?.isFenced === true;
-    if (isGone || (!isNew && problem !== 'behind')) return [];
+    // A new leader offers its own copy while its predecessor finishes the first.
+    const [copy] = sent.filter((one) => one.node === node).sort((a, b) => b.done - a.done);
+    if (isGone || (!isNew && problem !== 'behind' && copy?.unit !== 'bytes')) return [];
     const subject = `Node ${node} ${isNew ? 'copies' : 'catches up in'} ${groupName(shard)}`;
     const leaderless = isReadable ? null : `a leader of ${groupName(shard)}`;
     // The cluster moves one replica at a time, so a silent receiver holds up all other moves.
     const isStuck = isNew && own?.condition === 'silent' && own.state === 'ACTIVE';
     const wayOut = isStuck ? `node ${node} to answer, or for themis cluster leave ${node}` : null;
-    return activity(subject, {
-      kind: isNew ? 'move' : 'catch-up',
-      node,
-      shard,
+    const entries = {
       done: Math.min(applied, committed),
       total: committed,
-      unit: 'entries',
-      waitsFor: wayOut ?? obstacleAt(own) ?? leaderless,
-    });
+      unit: 'entries' as const,
+    };
+    const { done, total, unit } = copy?.unit === 'bytes' ? copy : entries;
+    const waitsFor = wayOut ?? obstacleAt(own) ?? leaderless;
+    const kind = isNew ? 'move' : 'catch-up';
+    return activity(
+      subject,
+      { kind, node, shard, done, total, unit, waitsFor },
+      copy && phaseOf(copy),
+    );
   });
+}
+
+function phaseOf({ unit, done, total, attempt, secondsLeft, stalledSeconds }: CopyReport): string {
+  const phase = unit === 'entries' ? 'replaying' : done < total ? 'sending' : 'installing';
+  const left = secondsLeft ? `, about ${withCommas(secondsLeft)} s left` : '';
+  const isStalled = stalledSeconds >= limits.copyStalledSeconds;
+  const time = isStalled ? `, no nearer for ${withCommas(stalledSeconds)} s` : left;
+  return ` (${phase}${attempt === 0 ? '' : `, attempt ${attempt}`}${time})`;
 }
 
 function obstacleAt(node: NodeHealth | undefined): string | null {

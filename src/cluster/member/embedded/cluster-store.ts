@@ -98,7 +98,7 @@ export class ClusterStore extends RoutedStore {
       // A snapshot over several shards counts at each of them, so a sum would be too high.
       liveSnapshots: Math.max(0, ...leaders.map(({ liveSnapshots }) => liveSnapshots)),
       oldestSnapshot: this.pins.oldest,
-      snapshotIndex: Math.min(...leaders.map(({ checkpoint }) => checkpoint.index), Infinity),
+      snapshotIndex: sum(({ checkpoint }) => checkpoint.index),
       stateRebuilds: 0,
       recovery,
       groups: cluster.groups(),

@@ -269,6 +269,7 @@ export class NodeObserver {
       split: this.#slots.report(),
       hasVersionFloors: true,
       audit: engine?.node.audit,
+      copies: engine?.node.copies,
       ...(archive && { archive }),
     };
   }
@@ -435,6 +436,7 @@ export class NodeObserver {
         commit,
         applied,
         isServing,
+        snapshotIndex: this.#node.engine?.node.hosts[group]?.replica?.checkpoint.index,
         incarnation: incarnation ?? 0,
         voters: voters.map(({ node }) => node),
         isCaughtUp: isMeasured ? isCaughtUp === true : undefined,

@@ -10,6 +10,7 @@ import { EntryBlock, type EntryName, type PaxosGroup } from '../../../protocols/
 import { isThemisError, messageOf } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { pause, type TimerHandle } from '../../../runtime/io/index.js';
+import type { CopyReport } from '../../../store/contract/index.js';
 import type { Backend, EntriesQuery, StoredEntries } from '../../../store/core/index.js';
 import { groupName } from '../../../store/health/index.js';
 import { CopyProgress } from './copy-progress.js';
@@ -64,6 +65,14 @@ export class LaggingMembers {
 
   get findings(): string[] {
     return [...this.#members.values()].flatMap(({ finding }) => finding ?? []);
+  }
+
+  get reports(): CopyReport[] {
+    return [...this.#members].flatMap(([node, { attempts: attempt, progress }]) => {
+      return progress === null
+        ? []
+        : { shard: this.#deps.group, node, attempt, ...progress.report };
+    });
   }
 
   /** See GroupListener.readEntries. */
@@ -179,7 +188,8 @@ export class LaggingMembers {
     if (source !== 'disk' || member.next === null || stored === 0) return true;
     if (member.progress?.unit !== 'entries') member.progress = new CopyProgress('entries', clock);
     member.progress.note(stored, replica.commitIndex);
-    if (member.progress.isStalled) this.#noteOutrun(node, member);
+    const isLosing = member.progress.report.stalledSeconds >= limits.copyStalledSeconds;
+    if (isLosing) this.#noteOutrun(node, member);
     return true;
   }
 

@@ -73,7 +73,7 @@ const scarceChecksMin = 2;
 export class ReplicaHost implements GroupListener {
   readonly #options: ReplicaHostOptions;
   readonly #transfers: SnapshotTransfers;
-  readonly #lagging: LaggingMembers;
+  readonly lagging: LaggingMembers;
   /** Null until the group has a folder here. */
   #prepared: PreparedReplica | null;
   #dormancy: 'dormant' | 'waking' | null = null;
@@ -96,7 +96,7 @@ export class ReplicaHost implements GroupListener {
     this.#prepared = prepared;
     this.#failure = new StateFailure(options.backend.timers);
     this.#noteDamage();
-    this.#lagging = new LaggingMembers(options, {
+    this.lagging = new LaggingMembers(options, {
       node: () => this.node,
       stateBytes: () => this.#replica?.checkpoint.newest?.bytes ?? 0,
       isSending: (to) => this.#transfers.sender.isSending(to),
@@ -107,7 +107,7 @@ export class ReplicaHost implements GroupListener {
     });
     this.#transfers = new SnapshotTransfers(options, {
       node: () => this.node,
-      lagging: this.#lagging,
+      lagging: this.lagging,
       replica: () => (this.#failure.damage === null ? this.#replica : null),
       newest: (from) => this.#newestSnapshot(from),
       sessions: (index) => this.#encodedSessions(index),
@@ -191,7 +191,7 @@ export class ReplicaHost implements GroupListener {
     const { node } = this.node.self;
     const where = `Node ${node}, ${groupName(this.group)}`;
     const findings = this.#failure.findings(node, where);
-    findings.push(...this.#lagging.findings);
+    findings.push(...this.lagging.findings);
     const snapshot = this.#replica?.checkpoint.failure ?? null;
     if (snapshot !== null) findings.push(`${where}: the last snapshot failed. ${snapshot.message}`);
     return [...findings, ...(this.#replica?.audit.findings ?? []).map((one) => `${where}: ${one}`)];
@@ -263,7 +263,7 @@ export class ReplicaHost implements GroupListener {
   }
 
   readEntries(to: number, first: number): Promise<EntryBlock | null> {
-    return this.#lagging.read(to, first);
+    return this.lagging.read(to, first);
   }
 
   sendSnapshot(to: number, first: number): void {
@@ -320,7 +320,7 @@ export class ReplicaHost implements GroupListener {
     this.#isClosed = true;
     this.#failure.cancelRetry();
     this.#transfers.close();
-    this.#lagging.close();
+    this.lagging.close();
     await this.#changes.ended();
     this.#snapshots?.close();
     await this.#digests?.close();
@@ -391,7 +391,7 @@ export class ReplicaHost implements GroupListener {
           found: prepared.survey.snapshots,
           journalBase: this.#paxos?.journalBase ?? this.#committedIndex,
           sessions: () => this.#encodedSessions(),
-          lagging: this.#lagging,
+          lagging: this.lagging,
           stateFailed: (error: ThemisError) => replica.stateFailed(error),
         };
         this.#snapshots = new ReplicaSnapshots(deps);
