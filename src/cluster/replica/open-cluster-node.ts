@@ -100,7 +100,6 @@ async function openNode(options: ClusterNodeOptions, undo: Undo): Promise<Cluste
     memory: new NodeMemory(backend.memory),
     auditPace: auditPaceOf(options),
     copyRate: new ByteRate(backend.clock, backend.timers),
-    heldBytes: new Map<number, number>(),
   };
   log.limitMemory(backend.memory.logRingBytes, backend.discard);
   const openHost = async (group: number): Promise<ReplicaHost> => {
@@ -291,15 +290,9 @@ function startLog(
   );
 }
 
-interface SharedByHosts
-  extends Pick<ReplicaHostOptions, 'values' | 'memory' | 'auditPace' | 'copyRate'> {
-  /** Each group's part of the log's hold. */
-  readonly heldBytes: Map<number, number>;
-}
-
 function createHost(
   node: ClusterNodeOptions,
-  { heldBytes, ...shared }: SharedByHosts,
+  shared: Pick<ReplicaHostOptions, 'values' | 'memory' | 'auditPace' | 'copyRate'>,
   { setting, prepared }: { setting: ComputeTarget; prepared: PreparedReplica | null },
   group: number,
   { log, report }: Pick<OpenedNode, 'log' | 'report'>,
@@ -318,11 +311,8 @@ function createHost(
       const filled = Math.min(1, limits.segmentFileBytes / segmentBytes);
       return { ...read, leftBytes: (argument.log.limit - read.position) * filled };
     },
-    hold: (bytes) => {
-      heldBytes.set(group, bytes);
-      // The log reports its failure to its own listener, and a closed one needs no hold.
-      void outcomeOf(() => log.holdHistory([...heldBytes.values()].reduce((a, b) => a + b)));
-    },
+    // The log reports its failure to its own listener, and a closed one needs no hold.
+    hold: (bytes) => void outcomeOf(() => log.holdHistory(group, bytes)),
   };
   return new ReplicaHost(
     {

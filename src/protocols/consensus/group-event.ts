@@ -32,11 +32,6 @@ export type GroupEvent =
       readonly entryBallot: Ballot;
       readonly chain: number;
       readonly sessions: Uint8Array;
-      /**
-       * Keep all entries in memory, so that a lagging member needs no snapshot when they are
-       * frequent.
-       */
-      readonly keepsEntries?: boolean;
     }
   /** Answers `readEntries` with committed entries from `first` on; null asks for a snapshot. */
   | {

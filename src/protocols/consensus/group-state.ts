@@ -387,7 +387,7 @@ export class GroupState {
   }
 
   /** Moves the journal's base to `name`, up to which the state or its snapshot is durable. */
-  compact(name: EntryName, sessions: Uint8Array, keepsEntries = false): void {
+  compact(name: EntryName, sessions: Uint8Array): void {
     const { index, chain } = name;
     if (index <= this.#journalBase.index) return;
     assert(index <= this.#commitIndex, 'a snapshot is of what is committed');
@@ -397,7 +397,7 @@ export class GroupState {
     this.#sessions = sessions;
     this.#writeBase(false);
     if (this.log.wholeTo < index) this.log.discardUpTo(name);
-    else if (!keepsEntries) this.log.evict(index, this.#keptBytesMax * laggingPart);
+    else this.log.evict(index, this.#keptBytesMax * laggingPart);
   }
 
   /** Discards entries up to `index` while the log takes more memory than `bytesMax`. */

@@ -215,7 +215,6 @@ export class PaxosGroup implements GroupReplica {
         state.compact(
           { index: event.index, ballot: event.entryBallot, chain: event.chain },
           event.sessions,
-          event.keepsEntries,
         );
         break;
       case 'entriesRead':

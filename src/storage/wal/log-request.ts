@@ -21,7 +21,7 @@ export function answerRequest(writer: LogWriter, task: string, argument: unknown
       writer.dropHistory();
       return null;
     case 'hold-history':
-      writer.holdHistory((argument as { bytes: number }).bytes);
+      writer.holdHistory(...(argument as [stream: number, bytes: number]));
       return null;
     case 'restart':
       writer.restartStream((argument as { stream: number }).stream);

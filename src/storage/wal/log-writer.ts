@@ -263,8 +263,8 @@ export class LogWriter {
     });
   }
 
-  holdHistory(bytes: number): void {
-    this.#store.holdHistory(bytes);
+  holdHistory(stream: number, bytes: number): void {
+    this.#store.holdHistory(stream, bytes);
   }
 
   /** Deletes the retired segments that are kept for watches. */

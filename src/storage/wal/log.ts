@@ -252,9 +252,9 @@ export class Log {
     return this.#driver.request('truncate', { stream, index });
   }
 
-  /** Keeps this many more bytes of truncated records from now on, while the disk has space. */
-  holdHistory(bytes: number): Promise<void> {
-    return this.#driver.request('hold-history', { bytes });
+  /** Sets how many more bytes of truncated records are kept for a stream, space permitting. */
+  holdHistory(stream: number, bytes: number): Promise<void> {
+    return this.#driver.request('hold-history', [stream, bytes]);
   }
 
   /** Deletes the truncated records that are kept for watches. */

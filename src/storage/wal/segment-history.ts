@@ -37,8 +37,8 @@ export class SegmentHistory {
   #bytes = 0;
   /** Size of the segment that is written, which may be empty. */
   #currentBytes = 0;
-  /** Bytes that are kept in addition to `bytesMin`. */
-  heldBytes = 0;
+  /** By stream: bytes that are kept in addition to `bytesMin`. */
+  readonly heldBytes = new Map<number, number>();
 
   constructor(deps: SegmentHistoryDeps) {
     this.#deps = deps;
@@ -76,9 +76,10 @@ export class SegmentHistory {
   /** Drops the oldest segments as long as the rest total at least `bytesMin` and `heldBytes`. */
   trim(): void {
     const { bytesMin, recycle } = this.#deps;
+    const keptBytes = [...this.heldBytes.values()].reduce((sum, held) => sum + held, bytesMin);
     for (let [oldest] = this.#kept; oldest !== undefined; [oldest] = this.#kept) {
       const newerBytes = Math.max(0, this.#bytes - this.#currentBytes - oldest.bytes);
-      if (newerBytes < bytesMin + this.heldBytes) return;
+      if (newerBytes < keptBytes) return;
       this.#dropOldest(recycle);
     }
   }

@@ -289,8 +289,8 @@ export class SegmentStore {
   }
 
   /** Lets the history grow by `bytes` beyond its usual size; a lack of space still shortens it. */
-  holdHistory(bytes: number): void {
-    this.#history.heldBytes = bytes;
+  holdHistory(stream: number, bytes: number): void {
+    this.#history.heldBytes.set(stream, bytes);
   }
 
   /** Drops the whole history; durable when it returns. */

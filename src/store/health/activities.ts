@@ -96,7 +96,8 @@ function copies(health: GroupHealth, { cluster, nodes }: JudgedCluster): Activit
 }
 
 function phaseOf({ unit, done, total, attempt, secondsLeft, stalledSeconds }: CopyReport): string {
-  const phase = unit === 'entries' ? 'replaying' : done < total ? 'sending' : 'installing';
+  const copying = total === 0 ? 'preparing' : done < total ? 'sending' : 'installing';
+  const phase = unit === 'entries' ? 'replaying' : copying;
   const left = secondsLeft ? `, about ${withCommas(secondsLeft)} s left` : '';
   const isStalled = stalledSeconds >= limits.copyStalledSeconds;
   const time = isStalled ? `, no nearer for ${withCommas(stalledSeconds)} s` : left;

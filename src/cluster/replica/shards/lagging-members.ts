@@ -30,9 +30,6 @@ export interface LaggingMembersDeps {
   readonly group: number;
   readonly logOnDisk: LogOnDisk;
   readonly snapshotLogBytes: number;
-}
-
-interface LaggingHost {
   readonly node: () => ReplicaNode;
   readonly stateBytes: () => number;
   readonly isSending: (to: number) => boolean;
@@ -54,13 +51,11 @@ interface LaggingMember {
 /** Invariant: the log is held, and the timer runs, exactly while there is a lagging member. */
 export class LaggingMembers {
   readonly #deps: LaggingMembersDeps;
-  readonly #host: LaggingHost;
   readonly #members = new Map<number, LaggingMember>();
   #checks: TimerHandle | null = null;
 
-  constructor(deps: LaggingMembersDeps, host: LaggingHost) {
+  constructor(deps: LaggingMembersDeps) {
     this.#deps = deps;
-    this.#host = host;
   }
 
   get findings(): string[] {
@@ -69,9 +64,7 @@ export class LaggingMembers {
 
   get reports(): CopyReport[] {
     return [...this.#members].flatMap(([node, { attempts: attempt, progress }]) => {
-      return progress === null
-        ? []
-        : { shard: this.#deps.group, node, attempt, ...progress.report };
+      return progress ? { shard: this.#deps.group, node, attempt, ...progress.report } : [];
     });
   }
 
@@ -120,12 +113,12 @@ export class LaggingMembers {
     const heardMs = backend.clock.monotonicMs();
     const member = { next: null, attempts: 0, progress: null, heardMs, finding: null };
     this.#members.set(node, member);
-    logOnDisk.hold(limits.heldLogPerStateByte * this.#host.stateBytes());
+    logOnDisk.hold(limits.heldLogPerStateByte * this.#deps.stateBytes());
     this.#checks ??= backend.timers.every(limits.copyCheckMs, () => {
       for (const [one, lagging] of this.#members) {
         if (this.#check(one, lagging)) continue;
         this.#members.delete(one);
-        this.#host.released(one);
+        this.#deps.released(one);
       }
       if (this.#members.size === 0) this.close();
     });
@@ -140,7 +133,7 @@ export class LaggingMembers {
   }
 
   get #replica(): PaxosGroup | undefined {
-    const node = this.#host.node();
+    const node = this.#deps.node();
     return node.isRunning ? node.replica(this.#deps.group) : undefined;
   }
 
@@ -168,23 +161,24 @@ export class LaggingMembers {
     const entries = (this.#replica?.commitIndex ?? 0) - block.firstIndex;
     const bytes = Math.min(leftBytes, (entries * block.bytes) / block.count);
     const shortBytes = Math.min(limits.windowBytesMax, this.#deps.snapshotLogBytes);
-    return bytes > Math.max(this.#host.stateBytes(), shortBytes);
+    return bytes > Math.max(this.#deps.stateBytes(), shortBytes);
   }
 
   /** Returns whether the member still needs the hold and its copy. */
   #check(node: number, member: LaggingMember): boolean {
     const [replica, { clock }] = [this.#replica, this.#deps.backend];
-    const source = this.#host.isSending(node) ? 'snapshot' : (replica?.sourceFor(node) ?? null);
+    const source = this.#deps.isSending(node) ? 'snapshot' : (replica?.sourceFor(node) ?? null);
     if (replica === undefined || source === null) return false;
     const stored = replica.storedBy(node);
     if (source === 'memory' && stored >= replica.firstIndex - 1) return false;
-    if (!this.#host.node().hears(node)) {
+    if (!this.#deps.node().hears(node)) {
       member.progress = null;
       // A copy keeps the tables that compactions have replaced.
-      const hasSpace = this.#host.node().room?.disk.spaceLeft !== 0;
+      const hasSpace = this.#deps.node().room?.disk.spaceLeft !== 0;
       return hasSpace && clock.monotonicMs() - member.heardMs < limits.copyKeptMs;
     }
     member.heardMs = clock.monotonicMs();
+    if (source === 'snapshot') member.progress ??= new CopyProgress('bytes', clock);
     if (source !== 'disk' || member.next === null || stored === 0) return true;
     if (member.progress?.unit !== 'entries') member.progress = new CopyProgress('entries', clock);
     member.progress.note(stored, replica.commitIndex);

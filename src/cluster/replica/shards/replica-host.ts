@@ -96,7 +96,8 @@ export class ReplicaHost implements GroupListener {
     this.#prepared = prepared;
     this.#failure = new StateFailure(options.backend.timers);
     this.#noteDamage();
-    this.lagging = new LaggingMembers(options, {
+    this.lagging = new LaggingMembers({
+      ...options,
       node: () => this.node,
       stateBytes: () => this.#replica?.checkpoint.newest?.bytes ?? 0,
       isSending: (to) => this.#transfers.sender.isSending(to),

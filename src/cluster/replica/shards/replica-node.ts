@@ -320,9 +320,9 @@ export class ReplicaNode {
   }
 
   /** The state, or its snapshot, is durable: the log may be truncated. */
-  compact(group: number, snapshot: EntryName, sessions: Uint8Array, keepsEntries = false): void {
+  compact(group: number, snapshot: EntryName, sessions: Uint8Array): void {
     const { index, ballot: entryBallot, chain } = snapshot;
-    this.#stepGroup(group, { type: 'compact', index, entryBallot, chain, sessions, keepsEntries });
+    this.#stepGroup(group, { type: 'compact', index, entryBallot, chain, sessions });
   }
 
   snapshotInstalled(

@@ -21,7 +21,6 @@ import {
   type CheckpointResult,
   type ComputeTarget,
   type EngineMetrics,
-  type SnapshotKind,
   type SnapshotSurvey,
   type StateClient,
   stateDirectory,
@@ -94,7 +93,7 @@ export class ReplicaSnapshots implements SnapshotTaker {
       logBytes: () => log.takenBytes,
       taken: ({ index, kind }) => {
         metrics.snapshotsTaken.inc();
-        void this.#compact(index, kind);
+        void this.#compact(index);
         if (kind === 'copy') deps.memory.snapshotTurns.ended();
       },
       spaceLeft: () => deps.node.room?.disk.spaceLeft ?? Number.POSITIVE_INFINITY,
@@ -248,13 +247,12 @@ export class ReplicaSnapshots implements SnapshotTaker {
   }
 
   /** The snapshot's last entry may have been evicted from memory while it was written. */
-  async #compact(index: number, kind: SnapshotKind): Promise<void> {
+  async #compact(index: number): Promise<void> {
     const { node, group, sessions, lagging } = this.#deps;
     const replica = node.isRunning ? node.replica(group) : undefined;
     // After a crash the state may be ahead of the log's commit index.
     if (replica === undefined || index > replica.commitIndex) return;
     const name = replica.nameAt(index) ?? (await lagging.nameAt(index));
-    if (name === null || node.replica(group) !== replica) return;
-    node.compact(group, name, sessions(), kind === 'links');
+    if (name !== null && node.replica(group) === replica) node.compact(group, name, sessions());
   }
 }

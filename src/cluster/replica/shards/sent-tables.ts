@@ -40,8 +40,8 @@ export async function openTables(to: number, from: number, deps: SentTablesDeps)
   };
   const resumed = await opened(await backend.compute('find-outgoing', { ...setting, to }));
   if (resumed !== null || node().replica(group)?.role.kind !== 'leader') return resumed;
-  const id = backend.random.stream(`copy ${group} ${to} ${backend.clock.wallMs()}`).float();
-  const link = () => backend.compute('link-outgoing', { ...setting, to, id });
+  const copyId = backend.random.stream(`copy ${group} ${to} ${backend.clock.wallMs()}`).float();
+  const link = () => backend.compute('link-outgoing', { ...setting, to, copyId });
   const list = await replica()?.checkpoint.alone(link);
   if (list === null) return null;
   const linked = await opened(list);
@@ -55,11 +55,8 @@ function streamOf(list: TableList, name: EntryName, to: number, deps: SentTables
   const { backend, setting, copyRate, node } = deps;
   let { syncs } = node();
   const read = async (offset: number): Promise<Uint8Array> => {
-    const part = await backend.compute('read-outgoing', {
-      ...setting,
-      to,
-      ...partAt(list, offset),
-    });
+    const query = { ...setting, to, ...partAt(list, offset) };
+    const part = await backend.compute('read-outgoing', query);
     // A node whose log is idle has no writers to spare.
     if (node().syncs !== syncs) await copyRate.take(part.length, limits.copyBytesPerSecond);
     ({ syncs } = node());

@@ -21,25 +21,17 @@ import {
 } from '../../../protocols/consensus/index.js';
 import { assert, ThemisError, viewOf } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import {
-  type FileSystem,
-  readWhole,
-  type TimerHandle,
-  type Timers,
-} from '../../../runtime/io/index.js';
-import type { Kernel } from '../../../runtime/kernel/index.js';
+import { readWhole, type TimerHandle } from '../../../runtime/io/index.js';
 import { snapshotPath } from '../../../storage/wal/index.js';
-import type { TableList } from '../../../store/core/index.js';
+import type { Backend, ComputeTarget, TableList } from '../../../store/core/index.js';
 import type { LaggingMembers } from './lagging-members.js';
 import type { ReplicaNode } from './replica-node.js';
 
 export interface SnapshotSenderOptions {
   readonly group: number;
   readonly node: () => ReplicaNode;
-  readonly directory: string;
-  readonly fileSystem: FileSystem;
-  readonly kernel: Kernel;
-  readonly timers: Timers;
+  readonly backend: Pick<Backend, 'timers' | 'fileSystem' | 'kernel'>;
+  readonly setting: ComputeTarget;
   /** See `openTables`. */
   readonly tables: (to: number, from: number) => Promise<SentState | null>;
   /** Index of the newest copied snapshot; takes one when there is none from this index on. */
@@ -130,7 +122,7 @@ export class SnapshotSender {
   }
 
   async #begin(to: number, from: number, isRequested: boolean): Promise<void> {
-    const { kernel, tables, sessions } = this.#options;
+    const { backend, tables, sessions } = this.#options;
     const state = (await tables(to, from)) ?? (await this.#openFile(to, from));
     const replica = this.#replica;
     if (replica === undefined || state === null) {
@@ -138,7 +130,7 @@ export class SnapshotSender {
       return;
     }
     const list = state.list === undefined ? [] : [Buffer.from(JSON.stringify(state.list))];
-    const membership = encodeMembership(replica.membership, kernel);
+    const membership = encodeMembership(replica.membership, backend.kernel.kernel);
     const head = headOf([membership, sessions(state.name.index), ...list]);
     const sending = { to, isRequested, head, state, sentTo: 0, probes: 0, stale: 0, timer: null };
     assert(!this.#sending.has(to), 'a member has one transfer');
@@ -147,15 +139,16 @@ export class SnapshotSender {
   }
 
   async #openFile(to: number, from: number): Promise<SentState | null> {
-    const { directory, fileSystem, newest, lagging } = this.#options;
+    const { backend, setting, newest, lagging } = this.#options;
     if (this.#replica?.role.kind !== 'leader') return null;
     const index = await newest(Math.max(from, this.#replica.firstIndex - 1));
-    const bytes = fileSystem.stat(snapshotPath(directory, index))?.bytes;
+    const path = snapshotPath(setting.directory, index);
+    const bytes = backend.fileSystem.stat(path)?.bytes;
     const name = this.#replica?.nameAt(index) ?? null;
     // The member could not continue from a snapshot whose last entry this log no longer has.
     if (bytes === undefined || name === null) return null;
     // Kept open, because the next snapshot deletes the file.
-    const file = fileSystem.open(snapshotPath(directory, index), { access: 'read' });
+    const file = backend.fileSystem.open(path, { access: 'read' });
     const read = async (offset: number): Promise<Uint8Array> => {
       const part = new Uint8Array(Math.min(limits.snapshotChunkBytes, bytes - offset));
       readWhole(file, part, part.length, offset);
@@ -179,7 +172,7 @@ export class SnapshotSender {
   }
 
   async #sendPart(sending: Sending): Promise<void> {
-    const { group, kernel, timers, lagging } = this.#options;
+    const { group, backend, lagging } = this.#options;
     const { to, head, state, sentTo: offset, probes } = sending;
     if (probes > probesMax) throw new ThemisError('THEMIS_UNAVAILABLE', 'It does not answer.');
     let bytes = probes > 0 ? new Uint8Array(0) : head.subarray(offset);
@@ -189,25 +182,17 @@ export class SnapshotSender {
     if (ballot === null) return this.#end(to, false);
     lagging.copied(to, probes > 0 ? 0 : offset + bytes.length - head.length, state.bytes);
     const { index, ballot: entryBallot, chain } = state.name;
-    this.#options.node().send(to, {
-      type: 'snapshot',
-      group,
-      ballot,
-      index,
-      entryBallot,
-      chain,
-      offset,
-      totalBytes: head.length + state.bytes,
-      checksum: kernel.crc32c(bytes, 0, bytes.length, 0),
-      bytes,
-    });
-    sending.timer = timers.after(probeMs, () => {
+    const checksum = backend.kernel.kernel.crc32c(bytes, 0, bytes.length, 0);
+    const part = { offset, totalBytes: head.length + state.bytes, checksum, bytes };
+    const message = { type: 'snapshot', group, ballot, index, entryBallot, chain } as const;
+    if (ballot !== 0) this.#options.node().send(to, { ...message, ...part });
+    sending.timer = backend.timers.after(probeMs, () => {
       sending.probes++;
       this.#sendNext(sending);
     });
   }
 
-  /** Null ends the transfer. Without a leader the ballot is 0, which the member refuses. */
+  /** Null ends the transfer. Without a leader the ballot is 0, and the part counts as lost. */
   #ballotFor({ to, state, isRequested }: Sending): number | null {
     const replica = this.#replica;
     if (replica?.role.kind === 'leader') {

@@ -19,22 +19,14 @@ type TransferHost = Pick<SnapshotSenderOptions, 'newest' | 'sessions'> &
 export class SnapshotTransfers {
   readonly sender: SnapshotSender;
   readonly receiver: SnapshotReceiver;
-  readonly #group: number;
   readonly #host: TransferHost & TransferOptions;
   #lastFailure = '';
 
   constructor(options: TransferOptions, host: TransferHost) {
-    const { backend, group, setting, copiesTables } = options;
-    this.#group = group;
     this.#host = { ...options, ...host };
     this.sender = new SnapshotSender({
-      ...host,
-      group,
-      directory: setting.directory,
-      fileSystem: backend.fileSystem,
-      kernel: backend.kernel.kernel,
-      timers: backend.timers,
-      tables: async (to, from) => (copiesTables() ? openTables(to, from, this.#host) : null),
+      ...this.#host,
+      tables: async (...what) => (options.copiesTables() ? openTables(...what, this.#host) : null),
       failed: (to, error) => {
         if (isThemisError(error, 'THEMIS_STATE_CORRUPT')) host.replica()?.stateFailed(error);
         this.#failed(to, error);
@@ -62,7 +54,7 @@ export class SnapshotTransfers {
   /** Asks the leader for a snapshot, when local snapshots and the log cannot rebuild the state. */
   request(): void {
     const node = this.#host.node();
-    const replica = node.isRunning ? node.replica(this.#group) : undefined;
+    const replica = node.isRunning ? node.replica(this.#host.group) : undefined;
     const leader = replica?.leader ?? null;
     if (replica === undefined || leader === null || leader === node.self.node) return;
     const { followedBallot: ballot, firstIndex, journalBase } = replica;
@@ -76,7 +68,7 @@ export class SnapshotTransfers {
   }
 
   #failed(node: number, error: unknown): void {
-    const shard = this.#group;
+    const shard = this.#host.group;
     const message = `The copy of ${groupName(shard)} to node ${node} failed: ${messageOf(error)}`;
     if (message === this.#lastFailure) return;
     this.#lastFailure = message;
@@ -89,6 +81,6 @@ export class SnapshotTransfers {
   ): void {
     const node = this.#host.node();
     if (node.isRunning)
-      node.send(to, { type: 'snapshotProgress', group: this.#group, ...progress });
+      node.send(to, { type: 'snapshotProgress', group: this.#host.group, ...progress });
   }
 }

@@ -86,7 +86,7 @@ export interface SnapshotPruning extends SnapshotOwner {
 }
 
 export type SnapshotFolderDeps = Pick<TableDeps, 'fileSystem' | 'kernel'>;
-type StateReadDeps = TableDeps & { readonly stores: KeyValueStores };
+export type StateReadDeps = TableDeps & { readonly stores: KeyValueStores };
 
 /** Like `findSnapshots`, but first removes the partial snapshots that a crash has left. */
 export function surveySnapshots(owner: SnapshotOwner, deps: SnapshotFolderDeps): SnapshotSurvey {

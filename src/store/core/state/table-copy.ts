@@ -16,7 +16,7 @@ import {
   withFile,
   writeWhole,
 } from '../../../runtime/io/index.js';
-import { decodeMeta, type KeyValueStores } from '../../../storage/state/index.js';
+import { decodeMeta } from '../../../storage/state/index.js';
 import {
   linkedCorrupt,
   linkedManifest,
@@ -30,7 +30,7 @@ import {
   tableName,
   writeDescription,
 } from '../../../storage/tables/index.js';
-import type { SnapshotOwner } from './snapshot-tasks.js';
+import type { SnapshotOwner, StateReadDeps } from './snapshot-tasks.js';
 import { stateDirectory } from './state-service.js';
 
 /** Number 0 is the MANIFEST. A file is longer than its table by the parity. */
@@ -52,19 +52,14 @@ export const tableCopyTasks = {
   'find-outgoing': (copy: Outgoing, deps: TableDeps) => listIn(copyPath(copy, copy.to), copy, deps),
 
   /** Replaces the member's earlier copy. Null without the addon or without hard links. */
-  'link-outgoing': async (
-    copy: Outgoing & { id: number },
-    deps: TableDeps & { stores: KeyValueStores },
-  ) => {
-    const folder = emptyFolder(copy, copy.to, deps);
-    const meta = await deps.stores.tables?.link?.(stateDirectory(copy.directory), folder);
+  'link-outgoing': async (copy: Outgoing & { copyId: number }, deps: StateReadDeps) => {
+    const { directory, identity, to, copyId } = copy;
+    const folder = emptyFolder(copy, to, deps);
+    const meta = await deps.stores.tables?.link?.(stateDirectory(directory), folder);
     if (!meta) return null;
     const { appliedIndex: index, appliedBallot: ballot } = decodeMeta(deps.kernel, meta);
-    writeDescription(
-      folder,
-      { ...copy.identity, index, ballot, copyId: copy.id, groups: [] },
-      deps,
-    );
+    writeDescription(folder, { ...identity, index, ballot, copyId, groups: [] }, deps);
+    deps.fileSystem.syncDirectory(folder);
     return listIn(folder, copy, deps);
   },
 
@@ -189,7 +184,7 @@ function listIn(folder: string, { identity }: SnapshotOwner, deps: TableDeps): T
   const linked = unlessRefused(() => readLinked(folder, identity, deps), 'THEMIS_SNAPSHOT_CORRUPT');
   if (linked?.copyId === undefined) return null;
   const files = [{ number: 0, bytes: 0 }, ...linked.tables].map(({ number, bytes }) => {
-    return { number, bytes, fileBytes: sizeIn(folder, number, deps) ?? 0 };
+    return { number, bytes, fileBytes: Math.max(bytes, sizeIn(folder, number, deps) ?? 0) };
   });
   return { copyId: linked.copyId, index: linked.index, ballot: linked.ballot, files };
 }

@@ -78,10 +78,8 @@ function world(to: FileSystem = folder()) {
   const sender = new SnapshotSender({
     group: 1,
     node: () => node as Pick<ReplicaNode, keyof typeof node> as ReplicaNode,
-    directory: '/s',
-    fileSystem: from,
-    kernel,
-    timers: memoryTimers(clock),
+    backend: { timers: memoryTimers(clock), fileSystem: from, kernel: { kernel } } as never,
+    setting: { directory: '/s', kernel: undefined, identity },
     tables: async () => null,
     newest: async () => 40,
     lagging: { copyBegins: () => undefined, copied: () => undefined },
