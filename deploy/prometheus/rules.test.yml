@@ -123,6 +123,16 @@ tests:
       - expr: count by (job) (ALERTS{alertname="ThemisReplicaLags",alertstate="firing"})
         eval_time: 75m
         exp_samples: [{ labels: '{job="bad"}', value: 1 }]
+  - name: 'ThemisCopyStalls: not while a former leader goes on'
+    interval: 1m
+    input_series:
+      - { series: 'themis_copy_stalled_seconds{node="3",job="bad",instance="a"}', values: 0+60x90 }
+      - { series: 'themis_copy_stalled_seconds{node="3",job="ok",instance="b"}', values: 0+60x90 }
+      - { series: 'themis_copy_stalled_seconds{node="3",job="ok",instance="c"}', values: 0x90 }
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="ThemisCopyStalls",alertstate="firing"})
+        eval_time: 75m
+        exp_samples: [{ labels: '{job="bad"}', value: 1 }]
   - name: 'ThemisDiskFillsUp: a disk that shrinks, and one that stays'
     interval: 1m
     input_series:

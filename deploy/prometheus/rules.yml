@@ -85,6 +85,16 @@ groups:
         annotations:
           summary: 'Node {{ $labels.node }} of {{ $labels.job }} is behind its leaders.'
           runbook: docs/RUNBOOKS.md#themisreplicalags
+      - alert: ThemisCopyStalls
+        expr: |
+          min by (job, node, shard_id) (themis_copy_stalled_seconds) > 60
+          or max by (job, node, shard_id) (themis_copy_attempt) > 2
+        for: 2m
+        keep_firing_for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Node {{ $labels.node }} of {{ $labels.job }} does not catch up in shard {{ $labels.shard_id }}.'
+          runbook: docs/RUNBOOKS.md#themiscopystalls
       - alert: ThemisDiskFillsUp
         expr: |
           themis_disk_free_bytes / themis_disk_total_bytes < 0.1

@@ -4,7 +4,7 @@
  * followed to a healthy end. An argument selects tests by a pattern of their names.
  */
 import { X509Certificate } from 'node:crypto';
-import { readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, renameSync, rmSync, unlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { test } from 'uvu';
@@ -112,6 +112,26 @@ function parkedSaga(): Incident {
   return { cause, mend: () => mend() };
 }
 
+/** Files where node 3 needs the folders of its copies. */
+function blockers(): string[] {
+  const shards = join(site.folderOf(3), 'shards');
+  return readdirSync(shards).map((shard) => join(shards, shard, 'snapshots/copies'));
+}
+
+/** Node 3 misses far more log than its shard has data, so it needs a copy. */
+async function blockCopies(): Promise<void> {
+  const { endpoints, certificates } = site.demo;
+  await site.stop(3);
+  const db = await connect(endpoints, { certificates });
+  for (let put = 0; put < 4_000; put++) await db.put('overwritten', 'v'.repeat(50_000));
+  await db.close();
+  for (const path of blockers()) {
+    rmSync(path, { recursive: true, force: true });
+    writeFileSync(path, '');
+  }
+  await site.restart(3);
+}
+
 async function failCalls(): Promise<void> {
   const { endpoints, certificates } = site.demo;
   const db = await connect(endpoints, { certificates, timeoutMs: 2_000 });
@@ -154,6 +174,7 @@ const incidents: Record<string, Incident> = {
   ThemisUnavailable: outage,
   ThemisDegraded: { cause: () => site.signal(3, 'SIGSTOP') },
   ThemisReplicaLags: { cause: () => site.signal(3, 'SIGSTOP') },
+  ThemisCopyStalls: { cause: blockCopies, mend: async () => blockers().forEach(unlinkSync) },
   ThemisDiskFillsUp: { cause: () => withDisk({ kind: 'full' }), mend: workingDisk },
   ThemisDiskSlow: { cause: () => withDisk({ kind: 'slow', ms: 300 }), mend: workingDisk },
   ThemisStateDamaged: {

@@ -70,6 +70,10 @@ const acceptor: readonly SimulatedBug[] = [
 ];
 
 const leader: readonly SimulatedBug[] = [
+  bug('an overtaken read of the disk is sent', 'protocols/consensus/leadership.js', [
+    `if (first !== progress.nextIndex || !progress.hasRoom)`,
+    `if (false)`,
+  ]),
   bug('a leader counts itself before its own sync', 'protocols/consensus/leadership.js', [
     `return node === self.node ? durableIndex :`,
     `return node === self.node ? durableIndex + this.#state.log.lastIndex - durableIndex :`,

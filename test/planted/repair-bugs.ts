@@ -5,6 +5,15 @@ const damage = 'test/crash/large-state-damage.test.js';
 
 export const repairBugs: readonly PlantedBug[] = [
   {
+    name: 'the log is not held for a copy',
+    file: 'src/storage/wal/segment-store.js',
+    find: 'this.#history.heldBytes.set(stream, bytes);',
+    replace: '',
+    test: 'test/simulation/nodes/catch-up.test.js',
+    filter: 'one copy suffices',
+    expects: 'one copy suffices under writes',
+  },
+  {
     name: 'the parity across tables leaves out the last word of each',
     file: 'src/storage/tables/table-groups.js',
     find: 'addWords(sum, read, words);',

@@ -105,6 +105,7 @@ export function checkDeadFiles(tree: Tree): string[] {
   const product = reach(tree, [...entries, ...below('workers/')]);
   const tests = paths.filter((path) => path.endsWith('.test.ts'));
   const commands = [
+    'bench/cluster/catch-up.ts',
     'bench/cluster/overload.ts',
     'bench/size/get-bytes.ts',
     'bench/kv/archive-cost.ts',

@@ -22,7 +22,6 @@ export type {
 export type {
   Activity,
   ClusterReport,
-  CopyReport,
   GroupHealth,
   Health,
   HealthReport,
@@ -34,6 +33,7 @@ export type {
 } from './health-report.js';
 export { closeRange, mergedCursor, openRanges } from './node-ranges.js';
 export type {
+  CopyReport,
   NodeAnswer,
   NodeReport,
   ReplicaReport,

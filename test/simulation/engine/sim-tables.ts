@@ -14,7 +14,7 @@ import { filesOf, type Table } from '../../storage/tables/leveldb-folder-bytes.j
 
 const entriesPerTable = 6;
 
-/** Adds the tasks of tables to `stores`, for the process that sees its files through `fileSystem`. */
+/** Adds the tasks of tables to `stores`, for the process that has this `fileSystem`. */
 export function withTables(
   stores: MemoryStores,
   fileSystem: FileSystem,

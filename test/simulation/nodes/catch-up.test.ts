@@ -11,6 +11,8 @@ import { whyNotWhole } from './whole-nodes.js';
 
 const keys = 240;
 const valueBytes = 3_000;
+/** A batch fills a segment. The history has 16 segments, and a snapshot follows every 20. */
+const batchPuts = 17;
 /** Each table takes a round trip, so a copy takes seconds. */
 const linkMs = 60;
 
@@ -27,21 +29,21 @@ class Absence {
 
   constructor(cluster: DirectedCluster, batchesBefore: number, batchesMissed: number) {
     this.cluster = cluster;
-    for (let batch = 0; batch < batchesBefore; batch++) cluster.wait(this.write(10));
+    for (let batch = 0; batch < batchesBefore; batch++) cluster.wait(this.write());
     const groups = must(cluster.leaderOf(1).node, 'it runs').status().groups.slice(1);
     this.shard = must(groups.toSorted((a, b) => b.committed - a.committed)[0], 'a shard').group;
     this.leader = cluster.leaderOf(this.shard);
     const others = cluster.machines.filter((one) => one !== this.leader);
     [this.absent, this.other] = others as [SimMachine, SimMachine];
     this.absent.end('killed');
-    for (let batch = 0; batch < batchesMissed; batch++) cluster.wait(this.write(10));
+    for (let batch = 0; batch < batchesMissed; batch++) cluster.wait(this.write());
     for (const { address } of [this.leader, this.other]) {
       cluster.land.delay(address, this.absent.address, linkMs);
     }
   }
 
-  write(count: number): Promise<void> {
-    const puts = Array.from({ length: count }, () => {
+  write(): Promise<void> {
+    const puts = Array.from({ length: batchPuts }, () => {
       const value = `${this.#written}`.padEnd(valueBytes);
       return { type: 'put', key: `{one}${this.#written++ % keys}`, value } as const;
     });
@@ -59,6 +61,14 @@ class Absence {
     this.cluster.run.until(60_000, what, () => (holds() ? null : 'not yet'));
   }
 
+  goesOnTo(files: number): void {
+    const kept = this.arrived.length;
+    this.until('the copy goes on', () => {
+      assert.ok(this.arrived.length >= kept, 'no file is discarded');
+      return this.arrived.length >= files;
+    });
+  }
+
   restart(machine: SimMachine, how: 'killed' | 'power', downMs: number): void {
     for (const event of machine.events) this.#events.add(event);
     machine.end(how);
@@ -68,8 +78,9 @@ class Absence {
 
   count(name: string): number {
     const all = new Set([...this.#events, ...this.cluster.machines.flatMap((one) => one.events)]);
-    return [...all].filter(({ event, details }) => event === name && details.shard === this.shard)
-      .length;
+    return [...all].filter(
+      ({ event, details }) => event === name && details['shard'] === this.shard,
+    ).length;
   }
 
   /** Ends when the replicas are equal, and no file of a copy is left. */
@@ -91,7 +102,7 @@ class Absence {
 
 test('entries that have left the memory of the leader come from its disk', () =>
   DirectedCluster.with(1, (cluster) => {
-    const absence = new Absence(cluster, 20, 22);
+    const absence = new Absence(cluster, 12, 12);
     const { leader, absent, shard } = absence;
     const stored = must(leader.replicaOf(shard), 'it leads').storedBy(absent.number);
     assert.ok(must(leader.replicaOf(shard), 'it leads').firstIndex > stored + 1, 'they have left');
@@ -100,63 +111,41 @@ test('entries that have left the memory of the leader come from its disk', () =>
     assert.equal(absence.count('copy started'), 0);
   }));
 
-test('one copy suffices although the log is replaced while it travels', () =>
+test('one copy suffices under writes, over a kill and a power cut of its receiver', () =>
   DirectedCluster.with(2, (cluster) => {
-    const absence = new Absence(cluster, 4, 70);
+    const absence = new Absence(cluster, 2, 30);
     absence.absent.start();
     absence.until('the copy runs', () => absence.arrived.length > 0);
     // More than the leader keeps without a hold.
-    for (let batch = 0; batch < 70; batch++) cluster.wait(absence.write(10));
-    assert.ok(absence.arrived.length > 0, 'the copy still runs');
+    for (let batch = 0; batch < 28; batch++) cluster.wait(absence.write());
+    absence.goesOnTo(20);
+    absence.restart(absence.absent, 'killed', 1_000);
+    absence.goesOnTo(26);
+    absence.restart(absence.absent, 'power', 1_000);
+    absence.goesOnTo(34);
     absence.finish();
     assert.equal(absence.count('copy started'), 1);
   }));
 
-for (const how of ['killed', 'power'] as const) {
-  test(`a copy goes on where it was when its receiver is gone: ${how}`, () =>
-    DirectedCluster.with(3, (cluster) => {
-      const absence = new Absence(cluster, 4, 70);
-      absence.absent.start();
-      absence.until('half has arrived', () => absence.arrived.length >= 20);
-      absence.restart(absence.absent, how, 3_000);
-      // A power cut may take the names of files.
-      let kept = absence.arrived.length;
-      absence.until('it goes on', () => {
-        assert.ok(absence.arrived.length >= kept, 'no file is discarded');
-        kept = absence.arrived.length;
-        return kept >= 30;
-      });
-      absence.finish();
-      assert.equal(absence.count('copy started'), 1);
-    }));
-}
-
-test('a leader that is killed finishes its copy as a follower', () =>
+test('a damaged table restarts a copy, and a killed leader finishes it as a follower', () =>
   DirectedCluster.with(5, (cluster) => {
-    const absence = new Absence(cluster, 4, 70);
-    absence.absent.start();
-    absence.until('most has arrived', () => absence.arrived.length >= 30);
-    absence.restart(absence.leader, 'killed', 1_200);
-    assert.equal(cluster.leaderOf(absence.shard), absence.other);
-    absence.until('it goes on', () => {
-      assert.ok(absence.arrived.length >= 30, 'no file is discarded');
-      return absence.arrived.length >= 36;
-    });
-    absence.finish();
-  }));
-
-test('a table that is damaged at its source is not installed', () =>
-  DirectedCluster.with(6, (cluster) => {
-    const absence = new Absence(cluster, 4, 70);
-    const { leader, absent, shard } = absence;
+    const absence = new Absence(cluster, 2, 30);
+    const { leader, absent, other, shard } = absence;
     absent.start();
     absence.until('the copy runs', () => absence.arrived.length > 0);
     const copy = `${location}/shards/group-${shard}/snapshots/copies/${absent.number}`;
     const file = leader.disk.files.open(`${copy}/000009.ldb`, { access: 'read-write' });
     file.write(Buffer.from('rot'), 0, 3, 100);
     file.close();
-    absence.finish();
+    absence.until('most has arrived', () => absence.arrived.length >= 30);
     assert.deepEqual([absence.count('copy failed'), absence.count('copy started')], [1, 2]);
+    const { unit, done, total, attempt, secondsLeft } = must(leader.copies[0], 'it is reported');
+    assert.deepEqual([unit, attempt, secondsLeft], ['bytes', 2, 1]);
+    assert.ok(done > 0.7 * total && done < total, `${done} of ${total}`);
+    absence.restart(leader, 'killed', 1_200);
+    absence.goesOnTo(36);
+    assert.equal(cluster.leaderOf(shard).number, other.number);
+    absence.finish();
   }));
 
 test.run();

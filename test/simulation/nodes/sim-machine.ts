@@ -159,6 +159,10 @@ export class SimMachine {
     engine.handOver(group, target.node.self.node).catch(() => undefined);
   }
 
+  get copies() {
+    return this.#engine?.node.copies ?? [];
+  }
+
   replicaOf(group: number) {
     return this.#engine?.node.replicaNode?.replica(group);
   }

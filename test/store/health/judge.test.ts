@@ -428,4 +428,20 @@ test('large values keep a node while their shard has no report, or it may have l
   assert.equal(mayStop(values(2, 0), { isDeviceFailed: true }), [false, true]);
 });
 
+test('a copy shows its bytes, phase, attempt and time, as its furthest sender reports them', () => {
+  const base = { shard: 1, node: 3, attempt: 2, unit: 'bytes', total: 4_000 } as const;
+  const moving = { ...base, done: 1_000, secondsLeft: 15, stalledSeconds: 0 };
+  const ignored = { ...base, done: 0, secondsLeft: null, stalledSeconds: 99 };
+  const rows = [
+    [{}, '1,000 of 4,000 bytes (sending, attempt 2, about 15 s left)'],
+    [{ stalledSeconds: 45 }, '1,000 of 4,000 bytes (sending, attempt 2, no nearer for 45 s)'],
+    [{ done: 4_000, secondsLeft: 0 }, '4,000 of 4,000 bytes (installing, attempt 2)'],
+  ] as const;
+  for (const [change, progress] of rows) {
+    const senders = { 1: { copies: [ignored] }, 2: { copies: [{ ...moving, ...change }] } };
+    const sentences = healthOf(3, senders).activities.map(({ sentence }) => sentence);
+    assert.equal(sentences, [`Node 3 catches up in shard 1: ${progress}.`]);
+  }
+});
+
 test.run();

@@ -13,7 +13,7 @@ import { ThemisError } from '../../../runtime/base/index.js';
 import { spaceLevels } from '../../../storage/wal/index.js';
 import type { DiskWatch } from '../../../store/core/index.js';
 
-/** What gossip carries about the storage of the other nodes. */
+/** The storage of the other nodes, as gossip reports it. */
 export interface PeerDisks {
   /** False while one of them runs a release that cannot receive tables. */
   readonly copiesTables?: boolean;

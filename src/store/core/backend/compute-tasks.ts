@@ -65,7 +65,12 @@ import { type PreparedState, prepareState, type StatePrepare } from '../state/st
 import { type RebuiltState, rebuildState, type StateRebuild } from '../state/state-rebuild.js';
 import { stateDirectory } from '../state/state-service.js';
 import { asideSnapshotPaths } from '../state/state-sources.js';
-import { copyPath, pruneIncoming, type TableCopyTasks, tableCopyTasks } from '../state/table-copy.js';
+import {
+  copyPath,
+  pruneIncoming,
+  type TableCopyTasks,
+  tableCopyTasks,
+} from '../state/table-copy.js';
 
 export interface ComputeTarget {
   /** The data folder. */
