@@ -50,7 +50,7 @@ export const repairBugs: readonly PlantedBug[] = [
   {
     name: 'a read that meets damage does not wait for the repair',
     file: 'src/storage/state/kv/switched-store.js',
-    find: 'await this.repair(error)',
+    find: 'await this.#repair(error)',
     replace: 'false',
     test: damage,
     filter: 'a destroyed table, with {}',
