@@ -111,6 +111,28 @@ for (const error of unreadable)
     await world.close();
   });
 
+test('a value that is known to be lost is never healthy after a restart', async () => {
+  const { files, named } = await stored();
+  const sound = files.clone();
+  for (const path of six.slice(0, 3)) damages.rotten(files, path);
+  const first = await openWorld(files, named, options);
+  first.repair.start();
+  await becomes(first, 'FAILED');
+  await first.close();
+  // The clock stands still, so the scrub does not get past its first stripe.
+  const second = await openWorld(files, named, options);
+  second.repair.start();
+  assert.ok(await until(second, () => second.report().lastScan !== null, 1));
+  assert.is(second.report().status, 'FAILED');
+  await second.close();
+  for (const path of sound.paths().filter((one) => one.endsWith('.volume')))
+    files.overwrite(path, sound.bytesOf(path), 0);
+  const third = await openWorld(files, named, options);
+  third.repair.start();
+  await becomes(third, 'HEALTHY');
+  await third.close();
+});
+
 test('the scrub goes on after a pass that failed', async () => {
   const { files, named } = await stored();
   let failures = 3;

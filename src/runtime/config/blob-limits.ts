@@ -42,6 +42,8 @@ export const deviceReadErrorsMax = 32;
 export const repairQueueMax = 65_536;
 /** Damaged fragments that are tracked until they are rebuilt. */
 export const damagedFragmentsMax = 65_536;
+/** Damaged stripes that the next open reads again before its first survey. */
+export const notedStripesMax = 128;
 /** Delay before a failed repair of a blob is retried; doubles with each further attempt. */
 export const repairRetryMs = 60_000;
 /** How often that delay doubles at most. */

@@ -1,4 +1,5 @@
 /** Fragments that a read or the scrub found damaged, until they are rebuilt. */
+import { groupBy } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { FragmentName } from '../device/index.js';
 
@@ -38,6 +39,16 @@ export class DamagedFragments {
       for (const [name, at] of ofBlob) if (at === device && ofBlob.delete(name)) this.#size -= 1;
       if (ofBlob.size === 0) this.#byBlob.delete(blob);
     }
+  }
+
+  /** The stripes with the most damaged fragments, up to `notedStripesMax`. */
+  worstStripes(): (readonly [blob: number, stripe: number])[] {
+    const stripes = [...this.#byBlob].flatMap(([blob, ofBlob]) => {
+      const groups = groupBy(ofBlob.keys(), (name) => Number.parseInt(name, 10));
+      return [...groups].map(([stripe, { length }]) => ({ blob, stripe, length }));
+    });
+    const worst = stripes.sort((a, b) => b.length - a.length).slice(0, limits.notedStripesMax);
+    return worst.map(({ blob, stripe }) => [blob, stripe]);
   }
 
   /** Devices that hold a damaged fragment. */

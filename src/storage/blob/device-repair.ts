@@ -2,7 +2,7 @@
  * Repair in a plain store: ShardRepair over its devices, with a scrub in catalog order, hot spares
  * and the states of devices. A device is healthy only after a full survey finds nothing missing.
  */
-import { ThemisError } from '../../runtime/base/index.js';
+import { harmless, ThemisError } from '../../runtime/base/index.js';
 import type { BlobEntry } from '../state/index.js';
 import { catalogPages } from './catalog-lookup.js';
 import { DeviceFragmentHosts, type DeviceFragmentHostsDeps } from './device-fragment-hosts.js';
@@ -13,6 +13,7 @@ import { showRedundancy } from './repair-metrics.js';
 import type { BlobListing, RepairDeviceView } from './repair-ports.js';
 import { allBlobs, type RepairOutcomes } from './repair-watch.js';
 import { Scrub, type ScrubStep } from './scrub.js';
+import type { ScrubNote } from './scrub-note.js';
 import type { ShardHealthReport } from './shard-health-report.js';
 import { ShardRepair, type ShardRepairDeps } from './shard-repair.js';
 import { stripeCount } from './stripe-layout.js';
@@ -44,6 +45,7 @@ export class DeviceRepair {
   readonly #spares: HotSpares;
   readonly #jobs: RepairJobs;
   readonly #failedDevices = new Set<number>();
+  #recalled: Promise<unknown> = Promise.resolve();
 
   constructor(deps: DeviceRepairDeps) {
     const { devices, compute, directory, clusterId } = deps;
@@ -53,6 +55,8 @@ export class DeviceRepair {
     this.#repair = new ShardRepair({
       ...deps,
       shardId,
+      // A survey reads no fragment, so it would call a value whole that is known to be lost.
+      catalog: { list: (...page) => this.#recalled.then(() => deps.catalog.list(...page)) },
       places: this.#places,
       namesKeys: true,
       listener: {
@@ -70,7 +74,11 @@ export class DeviceRepair {
       ...deps,
       steps: (after) => this.#scrubFrom(after),
       notes: {
-        read: () => compute.run('read-scrub-note', place),
+        read: () => {
+          const read = compute.run('read-scrub-note', place).then((note) => this.#recall(note));
+          this.#recalled = read.catch(harmless('the scrub reports it'));
+          return read;
+        },
         write: (note) => compute.run('write-scrub-note', { place, note }),
       },
       failed,
@@ -84,15 +92,16 @@ export class DeviceRepair {
   }
 
   start(): void {
+    this.#scrub.start();
     this.#repair.start();
     for (const device of this.#deps.devices.devices) this.#spares.deviceChanged(device);
-    this.#scrub.start();
   }
 
   /** Running jobs end without success. */
   async stop(): Promise<void> {
     await Promise.all([this.#repair.stop(), this.#spares.stop(), this.#scrub.stop()]);
     await this.#jobs.ended();
+    await this.#scrub.noteDamaged(this.#places.damaged.worstStripes());
     this.#places.slab.close();
   }
 
@@ -207,7 +216,17 @@ export class DeviceRepair {
     if (isDamaged) await this.#repair.inspect([entry]);
   }
 
+  /** Verifies the stripes that were damaged before the open. */
+  async #recall(note: ScrubNote | null): Promise<ScrubNote | null> {
+    for (const [blob, stripe] of note?.damaged ?? []) {
+      const [value] = this.#repair.decode(await this.#deps.catalog.list(blob - 1, 1));
+      if (value?.manifest.blob === blob) await this.#places.scrub(value.manifest, stripe);
+    }
+    return note;
+  }
+
   #surveyed(isWhole: boolean): void {
+    void this.#scrub.noteDamaged(this.#places.damaged.worstStripes());
     if (isWhole) {
       const { devices } = this.#deps;
       const damaged = this.#places.damaged.devices();

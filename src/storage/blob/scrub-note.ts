@@ -11,11 +11,11 @@
  *       40     8  after        the last blob that was verified in it; 0 for none
  *       48     8  found        damaged fragments that this pass found so far
  *       56     8  completedMs  wall clock when the last whole pass began; 0 for none
- *       64  4028  zero
+ *       64  4028  damaged      blob and stripe, 8 bytes each, of the known damage; then zero
  *     4092     4  CRC32C of everything before
  *
- * All integers are little-endian. The note only saves work: if it is lost, damaged or from another
- * cluster, the pass starts over.
+ * All integers are little-endian. If the note is lost, damaged or from another cluster, the pass
+ * starts over, and finds the damage again.
  */
 import { bufferOf, readU64, viewOf, writeU64 } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
@@ -30,6 +30,8 @@ export interface ScrubNote {
   readonly after: number;
   readonly found: number;
   readonly completedMs: number;
+  /** Absent if no damage is known. */
+  readonly damaged?: readonly (readonly [blob: number, stripe: number])[];
 }
 
 export interface ScrubNoteLocation {
@@ -50,6 +52,7 @@ export function encodeScrubNote(
   writeU64(view, 40, note.after);
   writeU64(view, 48, note.found);
   writeU64(view, 56, note.completedMs);
+  for (const [i, field] of (note.damaged ?? []).flat().entries()) writeU64(view, 64 + 8 * i, field);
   sealBlock(kernel, block, format);
   return block;
 }
@@ -66,7 +69,11 @@ export function decodeScrubNote(
     bufferOf(block.subarray(16, 32)).equals(clusterId);
   if (!isSound) return null;
   const view = viewOf(block);
+  const damaged = Array.from({ length: limits.notedStripesMax }, (_, i) => {
+    return [readU64(view, 64 + 16 * i), readU64(view, 72 + 16 * i)] as const;
+  }).filter(([blob]) => blob > 0);
   return {
+    ...(damaged.length > 0 && { damaged }),
     passMs: readU64(view, 32),
     after: readU64(view, 40),
     found: readU64(view, 48),

@@ -42,6 +42,8 @@ export class Scrub {
   readonly #rate: ByteRate;
   #note: ScrubNote = fresh;
   #notedMs = 0;
+  /** The last write of the note; null until the note is read. */
+  #saving: Promise<unknown> | null = null;
   #isStopped = true;
   #background: Promise<void> = Promise.resolve();
   #pause: { readonly timer: TimerHandle; readonly end: () => void } | null = null;
@@ -72,11 +74,19 @@ export class Scrub {
     await this.#background;
   }
 
+  /** Stores the known damage for the next start, if it has changed. Never rejects. */
+  async noteDamaged(damaged: NonNullable<ScrubNote['damaged']>): Promise<void> {
+    const isNew = String(damaged) !== String(this.#note.damaged ?? []);
+    if (isNew) this.#note = { ...this.#note, damaged };
+    await (isNew ? this.#save() : this.#saving);
+  }
+
   async #run(): Promise<void> {
     const { notes, clock, timers } = this.#deps;
     await this.#attempt(async () => {
       this.#note = (await notes?.read()) ?? fresh;
     });
+    this.#saving ??= Promise.resolve();
     while (!this.#isStopped) {
       if (this.#note.passMs === 0) this.#note = { ...this.#note, passMs: clock.wallMs() };
       const isComplete = await this.#attempt(() => this.#pass());
@@ -111,14 +121,16 @@ export class Scrub {
     }
     if (this.#isStopped) return;
     const { after, passMs } = this.#note;
-    this.#note = { ...fresh, completedMs: passMs };
+    this.#note = { ...this.#note, ...fresh, completedMs: passMs };
     // An empty pass is not worth a write.
     if (after > 0) await this.#save();
   }
 
   async #save(): Promise<void> {
     this.#notedMs = this.#deps.clock.monotonicMs();
-    await this.#attempt(async () => this.#deps.notes?.write(this.#note));
+    const write = async () => this.#deps.notes?.write(this.#note);
+    this.#saving &&= this.#saving.then(() => this.#attempt(write));
+    await this.#saving;
   }
 
   /** The configured rate, or more if a pass would take longer than `scrubPassMs`. */

@@ -36,6 +36,11 @@ test('a note comes back, also after a power cut and with one copy damaged', () =
 test('every flipped bit, and another cluster, is no note', () => {
   const block = encodeScrubNote(kernel, clusterId, note);
   assert.equal(decodeScrubNote(kernel, clusterId, block), note);
+  const known = { ...note, damaged: [[7, 0] as const, [2 ** 40, 3] as const] };
+  assert.equal(
+    decodeScrubNote(kernel, clusterId, encodeScrubNote(kernel, clusterId, known)),
+    known,
+  );
   assert.is(decodeScrubNote(kernel, clusterId.slice().reverse(), block), null);
   assert.is(decodeScrubNote(kernel, clusterId, block.subarray(0, 512)), null);
   for (let bit = 0; bit < block.length * 8; bit += 7) {
