@@ -5,10 +5,18 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open, type Themis } from '../../src/index.js';
 import { codeOf, MiB, messageOf, must, ThemisError } from '../../src/runtime/base/index.js';
-import { seededRandom } from '../../src/runtime/io/index.js';
+import { SystemError, seededRandom } from '../../src/runtime/io/index.js';
 import { tablesOf, wreckTable } from '../fixtures/table-damage.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { location, newMachine, statePath } from './memory-machine.js';
+import {
+  bytesOf,
+  finished,
+  location,
+  newMachine,
+  openOn,
+  statePath,
+  contentsOf as storedIn,
+} from './memory-machine.js';
 import { StoreWorkload } from './store-workload.js';
 
 const options = { segmentBytes: MiB } as const;
@@ -128,6 +136,36 @@ test('writes are refused when the log is damaged, too', async () => {
   assert.is((await db.health()).verdict, 'failed');
   assert.is(await db.get('key-399'), writer.acknowledged.get('key-399'), 'reads go on');
   await db.close();
+});
+
+test('writes outlast a disk that fails the state and its rebuild for a while', async () => {
+  const machine = newMachine();
+  const { files, stores } = machine;
+  const openFile = files.open.bind(files);
+  let failedReads: number | null = null;
+  files.open = (path, options) => {
+    if (failedReads === null || !path.endsWith('.wal') || options.access !== 'read')
+      return openFile(path, options);
+    failedReads++;
+    throw new SystemError('EIO', 'open', path);
+  };
+  const { store, clock } = await openOn(machine);
+  const done = <T>(work: Promise<T>) => finished(work, () => clock.advance(100));
+  const put = (key: string) => done(store.put(bytesOf(key), bytesOf('1')));
+  await put('before');
+  await done(storedIn(store));
+  failedReads = 0;
+  stores.failWrites(statePath, new ThemisError('THEMIS_IO', 'IO error: Input/output error'));
+  for (let puts = 0; failedReads < 3; puts++) {
+    assert.ok(puts < 100, 'the rebuild is tried again');
+    await put('during');
+    clock.advance(100);
+  }
+  failedReads = null;
+  await put('after');
+  await done(store.takeSnapshot());
+  assert.equal([...(await done(storedIn(store))).keys()], ['after', 'before', 'during']);
+  await done(store.close());
 });
 
 test('whatever is written, read and snapshotted while states break, nothing is lost', async () => {

@@ -128,6 +128,8 @@ export const auditStepFilesMax = 64;
 /** Delay before a failed rebuild of a state is tried again; it doubles up to the maximum. */
 export const repairRetryMsMin = 1_000;
 export const repairRetryMsMax = 3_600_000;
+/** How long writes wait for a disk that fails the reads of a rebuild, before they fail for good. */
+export const deviceErrorWaitMs = 30_000;
 
 /**
  * Applying may wait for a larger batch while fewer records than this are committed and unapplied.

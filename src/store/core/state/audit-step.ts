@@ -19,7 +19,7 @@
  */
 import { codeOf, messageOf } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import { alignedBytes, hardLinks } from '../../../runtime/io/index.js';
+import { alignedBytes, hardLinks, readDamaged, withFile } from '../../../runtime/io/index.js';
 import type { BlockFormat } from '../../../runtime/kernel/index.js';
 import {
   hasSoundParity,
@@ -139,8 +139,19 @@ function checkTable(table: NamedTable, step: AuditStep, deps: TableDeps): AuditF
     // A compaction may delete the table at any time.
     if (isLive(table, step, deps)) throw error;
   }
-  const why = `The table ${tableName(table)} is damaged beyond its parity.`;
-  return isLive(table, step, deps) ? { kind: 'state', why } : null;
+  if (!isLive(table, step, deps)) return null;
+  const fault = faultOf(`${step.statePath}/${tableName(table)}`, deps);
+  return { kind: 'state', why: `The table ${tableName(table)} ${fault}.` };
+}
+
+/** `repairTable` takes unreadable pages for damaged ones. `isDeviceError` knows this wording. */
+function faultOf(path: string, { fileSystem }: TableDeps): string {
+  const bytes = new Uint8Array(fileSystem.stat(path)?.bytes ?? 0);
+  if (bytes.length === 0) return 'is missing or empty';
+  return withFile(fileSystem, path, { access: 'read' }, (file) => {
+    const isRead = readDamaged(file, bytes, bytes.length, 0);
+    return isRead ? 'is damaged beyond its parity' : 'cannot be read: the disk gives an I/O error';
+  });
 }
 
 function checkListing(step: AuditStep, deps: TableDeps): AuditFinding | null {
@@ -170,7 +181,7 @@ function checkParity(path: string, group: TableGroup, deps: TableDeps): AuditFin
 
 function damagedSource(path: string, name: string): AuditFinding {
   const part = name.endsWith('.parity') ? 'parity' : 'snapshot';
-  return { kind: 'source', part, why: `${path}/${name} is damaged.` };
+  return { kind: 'source', part, why: `${path}/${name} is damaged or unreadable.` };
 }
 
 function checkCopy(path: string, deps: TableDeps): AuditFinding | null {

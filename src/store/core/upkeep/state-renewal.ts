@@ -9,12 +9,14 @@
  *   damage     the state is rebuilt from a snapshot and the log (state-rebuild.ts)
  */
 import { harmless, isThemisError, messageOf, ThemisError } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
 import { isTransient, pause, systemFailure } from '../../../runtime/io/index.js';
 import {
   type LiveSnapshots,
   readStateMeta,
   type SwitchedStore,
 } from '../../../storage/state/index.js';
+import { isDeviceError } from '../../../storage/tables/index.js';
 import type { StateRebuildReport } from '../../contract/index.js';
 import type { Backend, RenewedState } from '../backend/backend.js';
 import type { ComputeTarget } from '../backend/compute-tasks.js';
@@ -113,9 +115,12 @@ export class StateRenewal {
     const isRepeated = why.message === this.#last?.why && appliedIndex === this.#lastIndex;
     if (why.code === 'THEMIS_IO' && isRepeated) throw why;
     if (why.code === 'THEMIS_DISK_FULL' && isWanted()) await this.#deps.makeRoom();
+    const { clock, timers } = this.#deps.backend;
+    // A failure is final for writes, and an error of the device may pass.
+    const untilMs = clock.monotonicMs() + (isDeviceError(why) ? limits.deviceErrorWaitMs : 0);
     for (let pauseMs = 0; ; pauseMs = Math.min(Math.max(retryMs, 2 * pauseMs), retryMsMax)) {
-      if (pauseMs > 0) await pause(this.#deps.backend.timers, pauseMs);
-      const renewed = await this.#attempt(() =>
+      if (pauseMs > 0) await pause(timers, pauseMs);
+      const renewed = await this.#attempt(clock.monotonicMs() < untilMs, () =>
         isTransient(why)
           ? this.#copy(appliedIndex, pauseMs > 0)
           : this.#rebuild(why, appliedIndex, isWanted),
@@ -125,14 +130,14 @@ export class StateRenewal {
     }
   }
 
-  /** Returns null after a transient error. */
-  async #attempt(work: () => Promise<RenewedState | null>): Promise<RenewedState | null> {
+  /** Returns null after a transient error; with `mayPass`, after any error. */
+  async #attempt(mayPass: boolean, work: () => Promise<RenewedState | null>) {
     try {
       return await work();
     } catch (error) {
       const failure = systemFailure('Opening the state again', error);
-      if (!isTransient(failure)) throw failure;
-      if (failure.code === 'THEMIS_DISK_FULL') this.#deps.stalled();
+      if (!isTransient(failure) && !mayPass) throw failure;
+      if (isThemisError(failure, 'THEMIS_DISK_FULL')) this.#deps.stalled();
       return null;
     }
   }

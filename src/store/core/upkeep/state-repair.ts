@@ -43,6 +43,7 @@ export class StateRepair {
   #cause: ThemisError | null = null;
   /** The error for reads that meet the damage, once its ranges are known. */
   #loss: ThemisError | null = null;
+  #failures = 0;
   #work: Promise<void> = Promise.resolve();
   #retry: TimerHandle | null = null;
   #retryMs: number = limits.repairRetryMsMin;
@@ -94,7 +95,10 @@ export class StateRepair {
     const condition = isDeviceError(error) ? 'unreadable' : 'damaged';
     const parts = codeOf(error) === 'THEMIS_LOG_CORRUPT' ? ['log' as const] : snapshotParts;
     for (const part of parts) this.#deps.conditions.sourceIs(part, condition);
+    const failure = ++this.#failures;
     this.#then(async () => {
+      // Of several verifications that wait, only the last one runs.
+      if (failure !== this.#failures) return;
       const { clock } = this.#deps;
       const beganMs = clock.monotonicMs();
       await this.#verify(cause).catch((error: unknown) => {

@@ -4,9 +4,9 @@ import { basename } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { must } from '../../../../src/runtime/base/index.js';
-import { nodeFileSystem } from '../../../../src/runtime/io/index.js';
+import { nodeFileSystem, SystemError } from '../../../../src/runtime/io/index.js';
 import { levelStores } from '../../../../src/storage/state/index.js';
-import { linkedPaths, tableDeps } from '../../../../src/storage/tables/index.js';
+import { isDeviceError, linkedPaths, tableDeps } from '../../../../src/storage/tables/index.js';
 import { type AuditFinding, auditStep } from '../../../../src/store/core/state/audit-step.js';
 import { pruneAll, takeSnapshot } from '../../../../src/store/core/state/snapshot-tasks.js';
 import { copyOf } from '../../../crash/large-state.js';
@@ -70,5 +70,26 @@ testPass(
   },
   (findings) => assert.equal(findings, []),
 );
+
+test('a table that the disk cannot read is not called damaged', () => {
+  if (sound === null) return console.log('skip: an unreadable table: needs the addon');
+  const target = targetOf(copyOf(sound));
+  rmSync(`${target.statePath}/AUDIT`, { force: true });
+  const failing = Object.create(fileSystem, {
+    open: {
+      value: (...[path, options]: Parameters<typeof fileSystem.open>) => {
+        const file = fileSystem.open(path, options);
+        if (!path.endsWith('.ldb')) return file;
+        file.read = () => {
+          throw new SystemError('EIO', 'read', path);
+        };
+        return file;
+      },
+    },
+  });
+  const { findings } = auditStep({ ...target, position: null }, { ...deps, fileSystem: failing });
+  const whys = findings.flatMap((one) => (one.kind === 'state' ? one.why : []));
+  assert.ok(whys.length > 0 && whys.every(isDeviceError), whys.join());
+});
 
 test.run();
