@@ -1,7 +1,7 @@
 /** A loss is announced as it will be, is no larger than it must be, and is never forgotten. */
 // own process: it sets the sizes of all tables
 
-import { readdirSync, statSync } from 'node:fs';
+import { readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -25,7 +25,7 @@ function testFaults(
   faults: readonly Fault[],
   run: (folder: string, sound: SoundStore) => Promise<void>,
 ): void {
-  test(`${title}: ${faults.join(', ')}`, async () => {
+  test([title, ...faults].join(', '), async () => {
     if (sound === null) return console.log(`skip: ${title}: needs the addon`);
     const folder = copyOf(sound.folder);
     for (const fault of faults) {
@@ -72,20 +72,83 @@ for (const faults of lossy) {
   });
 }
 
-const refusalOf = (folder: string) => visit(folder, options).then(() => 'opened', messageOf);
+/** The refusal of an open, or what health() says once every key was read. */
+async function refusalOf(folder: string): Promise<string> {
+  const db = await open(folder, options).catch(messageOf);
+  if (typeof db === 'string') return db;
+  await Promise.allSettled(keys.map((key) => db.get(key)));
+  const { findings } = await db.health();
+  await db.close();
+  return findings.join(' ');
+}
 
-testFaults('a sound snapshot is preferred to a salvage', ['own missing'], async (folder, sound) => {
-  const later = readdirSync(join(folder, 'state')).filter((name) => {
-    return name.endsWith('.ldb') && statSync(join(folder, 'state', name)).nlink === 1;
+const segmentsOf = (folder: string) =>
+  readdirSync(join(folder, 'log'))
+    .filter((name) => name.endsWith('.wal'))
+    .sort();
+
+const logHarms: Record<string, (folder: string, sound: SoundStore) => void> = {
+  'a damaged log': (folder, { files }) => inject(folder, files.log, 'damaged'),
+  'a log that only the snapshot needs': (folder) =>
+    inject(folder, `log/${segmentsOf(folder).at(-3)}`, 'missing'),
+};
+for (const [harm, harmLog] of Object.entries(logHarms)) {
+  testFaults(`a sound snapshot is preferred, with ${harm}`, [], async (folder, sound) => {
+    // The next open moves the records of LevelDB's own log into a table.
+    await visit(folder, options);
+    const later = readdirSync(join(folder, 'state')).filter((name) => {
+      return name.endsWith('.ldb') && statSync(join(folder, 'state', name)).nlink === 1;
+    });
+    for (const name of later) inject(folder, `state/${name}`, 'missing');
+    harmLog(folder, sound);
+    assert.match(await refusalOf(folder), /discards ALL writes after record \d+\./);
+    const { values } = await visit(folder, accepting);
+    const [, inSnapshot = [], newest = []] = sound.rounds;
+    const isKept = (at: number) => values[at] === inSnapshot[at] || values[at] === newest[at];
+    assert.is(keys.filter((_, at) => !isKept(at)).length, 0);
   });
-  for (const name of later) inject(folder, `state/${name}`, 'missing');
-  inject(folder, sound.files.log, 'damaged');
-  assert.match(await refusalOf(folder), 'ALL writes after record');
-  const { values } = await visit(folder, accepting);
-  const [, inSnapshot = [], newest = []] = sound.rounds;
-  const lost = keys.filter((_, at) => values[at] !== inSnapshot[at] && values[at] !== newest[at]);
-  assert.is(lost.length, 0);
-});
+}
+
+testFaults(
+  'a refusal of the log announces damaged keys that no open has read',
+  ['lower damaged', 'parity missing'],
+  async (folder) => {
+    inject(folder, `log/${segmentsOf(folder).at(-1)}`, 'missing');
+    const refusal = await refusalOf(folder);
+    const [, ranges, end] =
+      /discards the (keys .*), and ALL writes after (.*)\.$/.exec(refusal) ?? [];
+    assert.ok(ranges, refusal);
+    const { damages } = await visit(folder, accepting);
+    assert.match(damages, `The ${ranges} were damaged`);
+    assert.match(damages, `Writes after ${end} may be lost`);
+  },
+);
+
+testFaults(
+  'a running store announces no cost, and the next open announces the right one',
+  ['lower damaged', 'parity missing'],
+  async (folder) => {
+    assert.not.match(await refusalOf(folder), 'discards');
+    const [, ranges] = /discards the (keys .*?)\. /.exec(await refusalOf(folder)) ?? [];
+    assert.match((await visit(folder, accepting)).damages, `The ${ranges} were damaged`);
+  },
+);
+
+const superblockHarms = {
+  missing: rmSync,
+  zeroed: (path: string) => writeFileSync(path, Buffer.alloc(statSync(path).size)),
+};
+for (const [harm, harmFile] of Object.entries(superblockHarms)) {
+  testFaults(`a ${harm} superblock leaves the end of the log open`, [], async (folder, sound) => {
+    harmFile(join(folder, 'superblock'));
+    assert.match(await refusalOf(folder), /last writes may be lost.*discards any writes after/);
+    const { values, damages } = await visit(folder, accepting);
+    assert.match(damages, /Writes after record \d+ may be lost/);
+    const newest = sound.rounds.at(-1) ?? [];
+    assert.ok(values.every((value, at) => value === newest[at]));
+    assert.is((await visit(folder, options)).damages, '');
+  });
+}
 
 testFaults(
   'a total loss is called so',
@@ -99,7 +162,7 @@ testFaults(
 );
 
 testFaults('a cut of the log is announced', ['manifest missing', 'log damaged'], async (folder) => {
-  assert.match(await refusalOf(folder), 'ALL later writes');
+  assert.match(await refusalOf(folder), 'ALL writes after record');
 });
 
 test.run();

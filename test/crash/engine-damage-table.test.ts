@@ -36,6 +36,7 @@ interface Life {
 type Harm = (machine: Machine, life: Life) => void;
 
 const block = 4096;
+const superblock = `${location}/superblock`;
 const keyOf = (n: number) => bytesOf(`key ${String(n).padStart(3, '0')}`);
 const named = ({ files }: Machine, end: string) => files.paths().filter((p) => p.endsWith(end));
 const segment = (machine: Machine, at: number) => must(named(machine, '.wal').at(at), 'a segment');
@@ -106,6 +107,11 @@ const logs: Readonly<Record<string, Harm>> = {
   'an empty last file': cut(-1, 0),
   'a cut middle file': cut(-2, 4 * block + 100),
   'no last file': (m) => remove(m, [segment(m, -1)]),
+  'no last file and no superblock': (m) => remove(m, [segment(m, -1), superblock]),
+  'no last file and a zeroed superblock': (m) => {
+    remove(m, [segment(m, -1)]);
+    m.files.overwrite(superblock, new Uint8Array(4 * block), 0);
+  },
   'no middle file': (m) => remove(m, [segment(m, -2)]),
   'no first file': (m) => remove(m, [segment(m, 0)]),
   'only its last file': (m) => remove(m, named(m, '.wal').slice(0, -1)),
@@ -140,8 +146,12 @@ async function tryOpen(machine: Machine, recovery: 'refuse' | 'accept-loss') {
   try {
     return await finished(opening, () => clock.advance(100));
   } catch (error) {
-    const codes = ['THEMIS_LOG_CORRUPT', 'THEMIS_LOG_UNKNOWN', 'THEMIS_SNAPSHOT_CORRUPT'];
-    if (recovery === 'refuse' && isThemisError(error) && codes.includes(error.code)) return null;
+    if (
+      recovery === 'refuse' &&
+      isThemisError(error) &&
+      /'accept-loss' discards/.test(error.message)
+    )
+      return null;
     throw error;
   }
 }
@@ -195,7 +205,7 @@ async function judge(damaged: Machine, life: Life): Promise<void> {
   assert.is(await tryOpen(machine, 'refuse'), null, 'a refusal is repeated');
   const restored = copyOf(machine);
   assert.is(await acceptLoss(machine, life), keys, 'a refusal changes nothing');
-  const harmed = named(life.machine, '.wal').filter((path) => {
+  const harmed = [...named(life.machine, '.wal'), superblock].filter((path) => {
     if (damaged.files.stat(path) === null) return true;
     return Buffer.compare(damaged.files.bytesOf(path), life.machine.files.bytesOf(path)) !== 0;
   });

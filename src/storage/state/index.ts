@@ -34,8 +34,8 @@ export { ReadCache, type ReadCacheMeter } from './cache/read-cache.js';
 export {
   guardedStore,
   holdsKey,
+  keptShare,
   losesKeys,
-  losesMost,
   rangeDamaged,
   rangesText,
 } from './kv/damaged-ranges.js';

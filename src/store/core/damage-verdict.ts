@@ -89,9 +89,7 @@ function refusal(damage: Damage, appliedIndex: number): ThemisError {
     code,
     `${damageText(damage)}; the state has applied up to ${appliedIndex}, so ${lost} may be lost. ` +
       `${hasLater(damage, appliedIndex) ? mixtureAdvice : ''}` +
-      'Restore the file from a backup, or open with ' +
-      "recovery: 'accept-loss', which discards these records and ALL later writes. " +
-      copyAdvice,
+      `Restore the file from a backup, or open with recovery: 'accept-loss'. ${copyAdvice}`,
   );
 }
 

@@ -171,15 +171,18 @@ async function recover(opening: StoreOpening): Promise<Recovered> {
     isNew ? undefined : aloneOf(opening, setting),
   );
   undo.add(() => opener.close());
-  const { first, log, report } = await startBoth(opening, setting, opener, isNew ? null : survey);
-  const prepared = await opener.closeGap(report, first);
-  const { appliedIndex } = prepared.meta;
-  const verdict = judgeLog(report, appliedIndex, recoveryOf(options));
+  const decide = async () => {
+    const { first, ...started } = await startBoth(opening, setting, opener, isNew ? null : survey);
+    const prepared = await opener.closeGap(started.report, first);
+    const verdict = judgeLog(started.report, prepared.meta.appliedIndex, recoveryOf(options));
+    return { ...started, prepared, verdict };
+  };
+  const { log, report, prepared, verdict } = await decide().catch((error) => opener.fail(error));
   if (verdict.restartLog) await log.restart(commandStream);
   const { damagedRanges } = prepared;
   const opened = await opener.handle();
   const handle = damagedRanges ? guardedStore(opened, damagedRanges) : opened;
-  const lastIndex = Math.max(report.lastIndex, appliedIndex);
+  const lastIndex = Math.max(report.lastIndex, prepared.meta.appliedIndex);
   return { log, report, setting, survey, prepared, verdict, earlierLosses, handle, lastIndex };
 }
 
@@ -266,7 +269,7 @@ function aloneOf(opening: StoreOpening, setting: ComputeTarget): LoneStore {
 
 function conditionsAtOpen(
   survey: SnapshotSurvey,
-  { setAside, damagedRanges }: PreparedState,
+  { setAside, damagedRanges, cost }: PreparedState,
   { snapshotWanted }: LogVerdict,
 ): FileConditions {
   const conditions = new FileConditions();
@@ -274,7 +277,8 @@ function conditionsAtOpen(
   if (snapshotWanted) conditions.sourceIs('log', 'damaged');
   if (damagedRanges === undefined) return conditions;
   conditions.sourceIs('snapshot', 'missing');
-  conditions.stateIs('damaged', `${rangeDamaged(damagedRanges).message} Writes are refused.`);
+  const { message } = rangeDamaged(damagedRanges);
+  conditions.stateIs('damaged', `${message} ${cost} Until then, writes are refused.`);
   return conditions;
 }
 

@@ -21,6 +21,7 @@ function reportOf(overrides: Partial<LogReport> & { readonly batchNumber?: numbe
     missing: [],
     ballotCeiling: 0,
     superblockRepaired: 0,
+    isSuperblockLost: false,
     firstIndex: 1,
     lastIndex: 200,
     segmentBytes: 65_536,

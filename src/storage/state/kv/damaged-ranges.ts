@@ -32,11 +32,12 @@ export function losesKeys(ranges: readonly DamagedKeyRange[]): boolean {
   return ranges.some(hasKeys);
 }
 
-/** Whether the ranges cover more than half of the bytes of users' keys. */
-export async function losesMost(
+/** The share of the bytes of users' keys that is outside the ranges; 1 only if no key is lost. */
+export async function keptShare(
   store: KeyValueStore,
   ranges: readonly DamagedKeyRange[],
-): Promise<boolean> {
+): Promise<number> {
+  if (!losesKeys(ranges)) return 1;
   let lostBytes = 0;
   let from: Uint8Array = Uint8Array.of(0);
   const allBytes = await store.approximateBytes(from, userKeysEnd);
@@ -46,7 +47,8 @@ export async function losesMost(
     lostBytes += await store.approximateBytes(from, range.last);
     from = range.last;
   }
-  return 2 * lostBytes > allBytes;
+  // A table that was emptied counts no bytes, so both sums may be 0.
+  return Math.max(0, allBytes - lostBytes) / (allBytes + 1);
 }
 
 function hasKeys({ first }: DamagedKeyRange): boolean {
@@ -92,8 +94,8 @@ export function rangeDamaged(ranges: readonly DamagedKeyRange[]): ThemisError {
   return new ThemisError(
     'THEMIS_RANGE_DAMAGED',
     `The ${rangesText(ranges)} are damaged or unreadable, and no snapshot or log can rebuild ` +
-      'them. Check the disk and open the store again; restore a backup; or open once with ' +
-      "recovery: 'accept-loss' to go on without these keys.",
+      'them. Copy out what you need, check the disk and open the store again. Then restore a ' +
+      "backup, or open once with recovery: 'accept-loss', whose cost health() names after an open.",
   );
 }
 

@@ -178,7 +178,7 @@ const tasks: ComputeTaskTable = {
   },
   'prepare-state': async (argument, deps) => {
     const prepared = await prepareState(argument, deps);
-    removeCorruptionMarker(deps.fileSystem, argument.directory);
+    if (prepared.cost === undefined) removeCorruptionMarker(deps.fileSystem, argument.directory);
     return prepared;
   },
   'find-in-log': (query, { fileSystem, kernel }) =>

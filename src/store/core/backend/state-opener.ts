@@ -5,7 +5,7 @@
  * The task that examines the state joins it, so that LevelDB recovers its files once. Only a state
  * that is replaced is examined and rebuilt without that handle.
  */
-import { isThemisError, ThemisError } from '../../../runtime/base/index.js';
+import { isThemisError, messageOf, ThemisError } from '../../../runtime/base/index.js';
 import type { KeyValueStore } from '../../../storage/state/index.js';
 import type { CheckedState } from '../../../storage/tables/index.js';
 import { missingText } from '../../../storage/wal/index.js';
@@ -16,13 +16,16 @@ import { stateDirectory } from '../state/state-service.js';
 import type { Backend } from './backend.js';
 import type { ComputeTarget } from './compute-tasks.js';
 
+/** The codes of the refusals that `accept-loss` overrides. */
+const lossCodes = /^THEMIS_((LOG|SNAPSHOT|SUPERBLOCK)_CORRUPT|LOG_UNKNOWN|INCARNATION_STALE)$/;
+
 /** Invariant: the handle is closed whenever the state may be replaced. */
 export class StateOpener {
   readonly #backend: Backend;
   readonly #setting: ComputeTarget;
   readonly #snapshots: SnapshotSurvey['snapshots'];
   readonly #path: string;
-  readonly #alone: LoneStore | undefined;
+  #alone: LoneStore | undefined;
   #handle: KeyValueStore | null = null;
 
   /** `alone` is given for a plain store that is not new. */
@@ -99,6 +102,17 @@ export class StateOpener {
       `The log begins after record ${logStart}, but what is left of state and snapshots ends at ` +
         `${appliedIndex}. Restore the folder from a backup.${missing}`,
     );
+  }
+
+  /** Ends a failed open: throws its error, and adds the cost of `accept-loss` to a refusal. */
+  async fail(error: unknown): Promise<never> {
+    if (!isThemisError(error) || !lossCodes.test(error.code)) throw error;
+    if (this.#alone === undefined || this.#alone.onLoss === 'accept') throw error;
+    this.#alone = { ...this.#alone, onLoss: 'plan' };
+    const { cost } = await this.prepare(0, 'later').catch((failure: unknown) => {
+      return { cost: `The cost of that is not known: ${messageOf(failure)}` };
+    });
+    throw new ThemisError(error.code, `${error.message} ${cost}`, error);
   }
 
   /** The handle that the main loop reads through. */

@@ -4,7 +4,7 @@
  */
 
 import { ceilingFor } from '../../../protocols/consensus/index.js';
-import { ThemisError } from '../../../runtime/base/index.js';
+import { isThemisError, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { type Clock, type FileSystem, systemFailure } from '../../../runtime/io/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
@@ -59,6 +59,8 @@ export interface LogStart {
   /** Least size of the file that keeps space for the next open; null for no file. Default 0. */
   readonly reserveBytes?: number | null;
   readonly acceptLoss: boolean;
+  /** Reads segments without their superblock, as `acceptLoss` does. Default false. */
+  readonly acceptsLostSuperblock?: boolean;
   /** Records after this index go into the backlog. */
   readonly appliedIndex: number;
   /**
@@ -95,6 +97,8 @@ export interface LogReport {
   /** Ballots below this may be promised in this run; Log.raiseBallotCeiling for more. */
   readonly ballotCeiling: number;
   readonly superblockRepaired: number;
+  /** It was missing or damaged, so the log may have lost its end unnoticed. */
+  readonly isSuperblockLost: boolean;
   /** Higher at every start of this node. */
   readonly boot: number;
   /** First and last index of the command stream in the log; both 0 when it is empty. */
@@ -208,7 +212,7 @@ const adviceWithoutFiles = {
 
 function readLog(start: LogStart, deps: LogFiles, cut: LogCut) {
   const { fileSystem, kernel } = deps;
-  const { superblock: before, repaired } = typed(start, () => superblockOf(start, deps));
+  const { superblock: before, repaired, isLost } = typed(start, () => superblockOf(start, deps));
   const reading = readingOf(start, kernel);
   const segmentBytes = segmentBytesFor(start, deps);
   let replayFrom: LogReport['replayFrom'] = null;
@@ -251,6 +255,7 @@ function readLog(start: LogStart, deps: LogFiles, cut: LogCut) {
   const reportOf = (run: RunReport): LogReport => ({
     ...run,
     superblockRepaired: repaired,
+    isSuperblockLost: isLost,
     firstIndex: stream?.firstIndex ?? 0,
     lastIndex: stream?.lastIndex ?? 0,
     segmentBytes,
@@ -409,28 +414,37 @@ function typed<T>(start: LogStart, work: () => T): T {
   }
 }
 
-/** Reads the promises of this node. A new folder gets its superblock before its log. */
+/**
+ * Reads the promises of this node. A new folder gets its superblock before its log. A damaged
+ * superblock counts as a missing one: either is replaced only if the loss is accepted.
+ */
 function superblockOf(start: LogStart, deps: LogFiles) {
   const { fileSystem, kernel } = deps;
-  const path = superblockPath(start.directory);
-  const read = readSuperblock(fileSystem, path, kernel, start.identity);
-  if (read.kind === 'valid') return read;
-  if (fileSystem.stat(`${start.directory}/log`) !== null) {
-    const used = fileSystem.list(`${start.directory}/log`).some((name) => name.endsWith('.wal'));
-    if (used) {
-      const message = `${path} is missing although the log has segments; restore it from a backup, or open with recovery: 'accept-loss'.`;
-      if (!start.acceptLoss) throw new ThemisError('THEMIS_INCARNATION_STALE', message);
-    }
+  const { directory, acceptLoss, acceptsLostSuperblock = false } = start;
+  const path = superblockPath(directory);
+  let isDamaged = false;
+  try {
+    const read = readSuperblock(fileSystem, path, kernel, start.identity);
+    if (read.kind === 'valid') return { ...read, isLost: false };
+  } catch (error) {
+    isDamaged = isThemisError(error, 'THEMIS_SUPERBLOCK_CORRUPT');
+    if (!isDamaged || start.journals !== undefined) throw error;
   }
-  if (start.hasRun === true && !start.acceptLoss) {
+  const names = fileSystem.stat(`${directory}/log`) ? fileSystem.list(`${directory}/log`) : [];
+  const isUsed = names.some((name) => name.endsWith('.wal'));
+  const isLost = isUsed || isDamaged;
+  if ((isLost || start.hasRun === true) && !acceptLoss && !(isUsed && acceptsLostSuperblock)) {
     const message =
-      `${start.directory} was in use, but has neither superblock nor log files. Put the missing ` +
-      "files back, or open with recovery: 'accept-loss'.";
-    throw new ThemisError('THEMIS_LOG_CORRUPT', message);
+      `${path} is ${isDamaged ? 'damaged or unreadable' : 'missing'}. It records the end of the ` +
+      `log, ${isUsed ? 'so the last writes may be lost' : 'whose files are missing'}. Put the ` +
+      "missing files back, restore a backup, or open with recovery: 'accept-loss'.";
+    const ifMissing = isUsed ? 'THEMIS_INCARNATION_STALE' : 'THEMIS_LOG_CORRUPT';
+    throw new ThemisError(isDamaged ? 'THEMIS_SUPERBLOCK_CORRUPT' : ifMissing, message);
   }
+  if (isDamaged) fileSystem.rename(path, `${path}.broken`);
   const superblock = firstSuperblock(start.identity);
   writeSuperblock(fileSystem, path, kernel, superblock);
-  return { superblock, repaired: 0 };
+  return { superblock, repaired: 0, isLost };
 }
 
 /**

@@ -3,9 +3,10 @@
  * the state, or salvages its sound blocks, or starts over from older data.
  *
  * Invariant: a new state is built beside the old one. Until it is verified, neither the old state
- * nor a snapshot is moved or removed, so the next open finds what this one has found.
+ * nor a snapshot is moved or removed, so the next open finds what this one has found. The choice of
+ * a source does not depend on `onLoss`, so a refusal announces the loss that `accept-loss` causes.
  */
-import { isThemisError, ThemisError } from '../../../runtime/base/index.js';
+import { isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
 import {
   asidePath,
   buildState,
@@ -13,10 +14,9 @@ import {
   examineState,
   expiringStateFormat,
   holdsKey,
+  keptShare,
   losesKeys,
-  losesMost,
   metaKey,
-  type OpenedState,
   type RebuildSource,
   rangeDamaged,
   rangesText,
@@ -47,6 +47,7 @@ import {
   asideSnapshots,
   examineLogAfter,
   type LogFinding,
+  lostWrites,
   type SourceEnd,
   type SourceSnapshot,
 } from './state-sources.js';
@@ -76,8 +77,11 @@ export interface StatePrepare {
 
 export interface LoneStore {
   readonly log: LogStart;
-  /** For damaged ranges: fail with THEMIS_RANGE_DAMAGED, report them, or delete their keys. */
-  readonly onLoss: 'refuse' | 'report' | 'accept';
+  /**
+   * For damaged ranges: fail with THEMIS_RANGE_DAMAGED, report them, or delete their keys. `plan`
+   * chooses as `accept` does, but discards nothing: its result is only the `cost`.
+   */
+  readonly onLoss: 'refuse' | 'report' | 'accept' | 'plan';
 }
 
 export interface PreparedState {
@@ -91,10 +95,24 @@ export interface PreparedState {
   readonly checked?: { readonly repairs: number; readonly unreadBytes: number };
   /** With `onLoss: 'report'`: the state lacks these, so reads need `guardedStore`. */
   readonly damagedRanges?: readonly DamagedKeyRange[];
-  /** With `onLoss: 'accept'`: a sentence about the loss. */
+  /** With `damagedRanges` or `onLoss: 'plan'`: a sentence on what `accept` would discard. */
+  readonly cost?: string;
+  /** With `onLoss: 'accept'`: sentences about the loss. */
   readonly acceptedLoss?: string;
 }
 
+/** A verified state in the folder `path`, which may take the place of the old one. */
+interface NewState {
+  readonly path: string;
+  readonly meta: StateMeta;
+  /** The path of its source, and its description for the report. */
+  readonly base: string;
+  readonly from: string;
+  /** Given for emptied blocks, and for a `doubt`: damage without a range. See also `keptShare`. */
+  readonly flaws?: { ranges: DamagedKeyRange[]; doubt: string | null; share: number };
+}
+
+const advice = "Restore the folder from a backup, or open with recovery: 'accept-loss'.";
 const noSnapshot: SourceSnapshot = { kind: 'copy', path: '', index: 0 };
 const emptyState: UnusableState = { kind: 'unusable', cause: 'empty', why: 'it has no records' };
 
@@ -105,18 +123,30 @@ const emptyState: UnusableState = { kind: 'unusable', cause: 'empty', why: 'it h
 export async function prepareState(start: StatePrepare, deps: StateDeps): Promise<PreparedState> {
   const prepared = await keepOrReplace(start, deps);
   const { alone, directory } = start;
+  if (prepared.cost !== undefined) return prepared;
+  if (alone?.onLoss === 'plan') return { ...prepared, cost: costOf(prepared, start, deps) };
   if (alone?.onLoss !== 'accept') return prepared;
   // The recovery of the log comes next, and cuts it without asking again.
-  const index = prepared.meta.appliedIndex;
-  const { condition, end } = examineLogAfter({ index }, alone.log, deps);
-  if (condition !== 'sound' || end < index) {
-    addToLossNote(
-      deps.fileSystem,
-      directory,
-      `Writes after record ${Math.max(index, end)} may be lost.`,
-    );
-  }
-  return prepared;
+  const writes = lostWrites(prepared.meta.appliedIndex, alone.log, start.snapshots, deps);
+  if (writes === null) return prepared;
+  const why = writes.isEndUnknown ? ': without the superblock, the end of the log is unknown' : '';
+  const later = `Writes after record ${writes.end} may be lost${why}.`;
+  const loss = writes.end === 0 && !writes.isEndUnknown ? 'ALL keys were discarded.' : later;
+  addToLossNote(deps.fileSystem, directory, loss);
+  return { ...prepared, acceptedLoss: `${prepared.acceptedLoss ?? ''} ${loss}`.trim() };
+}
+
+/** The only text that says how much `accept-loss` discards: no other place knows. */
+function costOf(kept: Pick<NewState, 'meta' | 'flaws'>, start: StatePrepare, deps: StateDeps) {
+  const { log } = must(start.alone, 'a plain store');
+  const writes = lostWrites(kept.meta.appliedIndex, log, start.snapshots, deps);
+  const ranges = kept.flaws?.ranges ?? [];
+  const parts = losesKeys(ranges) ? [`the ${rangesText(ranges)}`] : [];
+  if (writes?.isEndUnknown) parts.push(`any writes after record ${writes.end}, the last one found`);
+  else if (writes)
+    parts.push(writes.end > 0 ? `ALL writes after record ${writes.end}` : 'ALL keys');
+  const what = parts.join(', and ') || 'only records that fail their checksum';
+  return `An open with 'accept-loss' discards ${what}.`;
 }
 
 async function keepOrReplace(start: StatePrepare, deps: StateDeps): Promise<PreparedState> {
@@ -138,7 +168,8 @@ async function examine(start: StatePrepare, deps: StateDeps): ReturnType<typeof 
   const { statePath, alone } = start;
   if (start.folder === 'new' || !deps.stores.exists(statePath)) return { kind: 'absent' };
   // A loss can only be accepted if it is found, and the open of a large state reads no table.
-  const why = start.damage ?? (alone?.onLoss === 'accept' ? damageIn(statePath, deps) : null);
+  const isVerified = alone?.onLoss === 'accept' || alone?.onLoss === 'plan';
+  const why = start.damage ?? (isVerified ? damageIn(statePath, deps) : null);
   if (why === null) return examineState(folderAt(statePath, start, deps));
   return { kind: 'unusable', cause: isDeviceError(why) ? 'unreadable' : 'damaged', why };
 }
@@ -169,6 +200,7 @@ class StateReplacement {
   readonly #deps: StateDeps;
   /** Null if there is no state. */
   readonly #old: UnusableState | null;
+  readonly #why: string;
   readonly #found: Record<StorePart, FileCondition>;
   readonly #listed: readonly SourceSnapshot[];
   readonly #aside: readonly SourceSnapshot[] = [];
@@ -179,6 +211,7 @@ class StateReplacement {
     this.#start = start;
     this.#deps = deps;
     this.#old = old;
+    this.#why = old?.why ?? start.damage ?? 'its folder is missing';
     const state = old?.cause === 'damaged' || old?.cause === 'unreadable' ? old.cause : 'missing';
     this.#found = { state, snapshot: 'missing', parity: 'missing', log: 'sound' };
     // An earlier attempt may have set one aside.
@@ -191,15 +224,49 @@ class StateReplacement {
   }
 
   async run(): Promise<PreparedState> {
+    const { statePath } = this.#start;
+    const path = this.#old === null ? statePath : `${statePath}.building`;
     for (const snapshot of [...this.#listed, ...this.#aside, noSnapshot]) {
       const log = this.#logAfter(snapshot).condition;
       if (log === 'unreadable') this.#note('log', log);
       if (decideRepair({ ...allSound, state: this.#found.state, log }).action !== 'rebuild')
         continue;
-      const rebuilt = await this.#rebuildFrom(snapshot);
-      if (rebuilt !== null) return rebuilt;
+      const rebuilt = await this.#rebuildFrom(snapshot, path);
+      if (rebuilt !== null) return this.#adopt(rebuilt);
     }
-    return (await this.#salvage()) ?? this.#startOver();
+    return this.#salvage().finally(() => {
+      for (const end of ['building', 'salvage', 'older'])
+        this.#deps.stores.remove(`${statePath}.${end}`);
+    });
+  }
+
+  async #salvage(): Promise<PreparedState> {
+    const onLoss = this.#start.alone?.onLoss ?? 'refuse';
+    const newest = await this.#newest();
+    if (onLoss === 'accept') return this.#install(await this.#best(newest));
+    const plan = async () => costOf(await this.#best(newest), this.#start, this.#deps);
+    const { meta, flaws } = newest;
+    if (onLoss === 'plan') return { meta, rebuilt: null, setAside: [], cost: await plan() };
+    this.#refuseLoss(newest);
+    if (onLoss === 'refuse') return this.#install(newest);
+    if (flaws === undefined || !losesKeys(flaws.ranges)) return this.#adopt(newest);
+    const cost = await plan();
+    return { ...this.#adopt(newest), rebuilt: null, damagedRanges: flaws.ranges, cost };
+  }
+
+  /** Throws if the candidate lacks data, unless a read-only store can serve the rest. */
+  #refuseLoss({ base, meta, flaws }: NewState): void {
+    const { ranges = [], doubt = null } = flaws ?? {};
+    const log = this.#logAfter({ index: meta.appliedIndex });
+    if (log.condition === 'missing' && base !== this.#start.statePath)
+      throw log.refusal ?? noSource(this.#why, log.missing);
+    if (doubt !== null) throw noSource(doubt);
+    // The recovery of the log judges the rest.
+    if (!losesKeys(ranges)) return;
+    const isLogWhole = log.condition === 'sound' && log.end >= meta.appliedIndex;
+    const message = `The log is damaged, and so is the state.${log.missing} ${advice}`;
+    if (!isLogWhole) throw log.refusal ?? new ThemisError('THEMIS_LOG_CORRUPT', message);
+    if (this.#start.alone?.onLoss === 'refuse') throw rangeDamaged(ranges);
   }
 
   /** `unreadable` is never overwritten, because it forbids to discard files. */
@@ -223,16 +290,11 @@ class StateReplacement {
   }
 
   /** Null if the snapshot fails its checks. */
-  async #rebuildFrom(snapshot: SourceSnapshot, loss?: string): Promise<PreparedState | null> {
-    const { statePath, damage } = this.#start;
-    const path = this.#old === null ? statePath : `${statePath}.building`;
+  async #rebuildFrom(snapshot: SourceSnapshot, path: string): Promise<NewState | null> {
     try {
-      const suspects = tablesNamedIn(this.#old?.why ?? damage ?? '');
-      const meta = await this.#build(path, this.#sourceOf(snapshot), suspects);
+      const meta = await this.#build(path, this.#sourceOf(snapshot), tablesNamedIn(this.#why));
       const from = snapshot === noSnapshot ? 'the log' : `${snapshot.path} and the log`;
-      const prepared = this.#adopt(path, meta, from, loss);
-      const isNew = snapshot === noSnapshot && (this.#old === null || this.#old === emptyState);
-      return isNew ? { ...prepared, rebuilt: null } : prepared;
+      return { path, meta, base: snapshot.path, from };
     } catch (error) {
       if (!isThemisError(error, 'THEMIS_SNAPSHOT_CORRUPT') && !isDeviceError(error)) throw error;
       if (snapshot === noSnapshot) throw error;
@@ -273,7 +335,7 @@ class StateReplacement {
   }
 
   /** Puts a verified state in the place of the old one, and moves the failed snapshots aside. */
-  #adopt(path: string, meta: StateMeta, from: string, acceptedLoss?: string): PreparedState {
+  #adopt({ path, meta, base, from }: NewState, acceptedLoss?: string): PreparedState {
     const { directory, statePath, serving } = this.#start;
     const { stores, fileSystem } = this.#deps;
     if (acceptedLoss !== undefined) addToLossNote(fileSystem, directory, acceptedLoss);
@@ -290,87 +352,70 @@ class StateReplacement {
     }
     // While the store is open, the result is not verified before the log is applied to it.
     const failed = serving === undefined ? this.#listed.filter((one) => this.#failed.has(one)) : [];
+    const isNew = base === noSnapshot.path && (this.#old === null || this.#old === emptyState);
     return {
       meta,
-      rebuilt: { why: this.#old?.why ?? 'its folder was missing', from },
+      rebuilt: isNew ? null : { why: this.#old?.why ?? 'its folder was missing', from },
       wasDamaged: this.#old?.cause === 'damaged' || this.#old?.cause === 'unreadable',
       setAside: failed.map((one) => setSnapshotAside(fileSystem, directory, one.path)),
       ...(acceptedLoss !== undefined && { acceptedLoss }),
     };
   }
 
-  /** Tries the state, the state that was set aside, and the linked snapshots. */
-  async #salvage(): Promise<PreparedState | null> {
+  /** The newest data: the state, the state that was set aside, a snapshot, or the log alone. */
+  async #newest(): Promise<NewState> {
     const { statePath, alone } = this.#start;
     const { stores } = this.#deps;
-    if (alone === undefined || stores.tables === undefined) return null;
+    if (alone === undefined || stores.tables === undefined) return this.#startOver();
     const bases = [
       ...(this.#found.state === 'missing' ? [] : [statePath]),
       ...(stores.exists(asidePath(statePath)) ? [asidePath(statePath)] : []),
       ...[...this.#listed, ...this.#aside].filter(({ kind }) => kind === 'links'),
     ];
     for (const base of bases) {
-      const prepared = await this.#trySalvage(base, `${statePath}.salvage`, alone);
-      if (prepared !== null) return prepared;
+      const salvaged = await this.#trySalvage(base, `${statePath}.salvage`);
+      if (salvaged !== null) return salvaged;
     }
-    return null;
+    return this.#startOver();
   }
 
-  async #trySalvage(base: string | SourceSnapshot, view: string, alone: LoneStore) {
+  async #trySalvage(base: string | SourceSnapshot, view: string): Promise<NewState | null> {
     try {
-      return await this.#salvageFrom(base, view, alone);
+      return await this.#salvageFrom(base, view);
     } catch (error) {
       if (isDeviceError(error))
         this.#note(typeof base === 'string' ? 'state' : 'snapshot', 'unreadable');
       else if (!isThemisError(error, 'THEMIS_STATE_CORRUPT')) throw error;
       return null;
-    } finally {
-      this.#deps.stores.remove(view);
     }
   }
 
   /**
-   * For a salvaged state that lacks `ranges`, beside a damaged log. A snapshot is the better source
-   * if the log takes it as far, or if the store loses writes anyway and the state most of its data.
+   * An older source that keeps more than the newest one, or else the newest. Going back in time
+   * changes every key, so a source that ends earlier counts only if most keys are lost anyway.
    */
-  async #preferSnapshot(
-    { store, meta }: OpenedState,
-    ranges: DamagedKeyRange[],
-    alone: LoneStore,
-  ): Promise<PreparedState | null> {
-    const log = this.#logAfter({ index: meta.appliedIndex });
-    if (log.condition !== 'damaged') return null;
-    const leastEnd = (await losesMost(store, ranges)) ? 0 : meta.appliedIndex;
-    const better = [...this.#listed, noSnapshot].filter((one) => {
-      const { condition, end } = this.#logAfter(one);
-      return !this.#failed.has(one) && condition === 'damaged' && end >= leastEnd;
-    });
-    if (alone.onLoss !== 'accept') {
-      const { end } = better[0] === undefined ? log : this.#logAfter(better[0]);
-      const keys = better.length === 0 ? 'these keys' : 'any key that the snapshot has lost too';
-      throw new ThemisError(
-        'THEMIS_LOG_CORRUPT',
-        `The log is damaged, and so are the ${rangesText(ranges)}.${log.missing} Restore a ` +
-          "backup, or open with recovery: 'accept-loss', which discards ALL writes after record " +
-          `${end}, and ${keys}.`,
-      );
+  async #best(newest: NewState): Promise<NewState> {
+    const { meta, flaws } = newest;
+    if (flaws === undefined || !losesKeys(flaws.ranges)) return newest;
+    const isMostLost = flaws.share < 0.5;
+    const path = `${this.#start.statePath}.older`;
+    for (const one of [...this.#listed, noSnapshot]) {
+      const isAsFar = !this.#failed.has(one) && this.#logAfter(one).end >= meta.appliedIndex;
+      if (one.path === newest.base || !(isAsFar || isMostLost) || !this.#mayStartAt(one)) continue;
+      const isLinked = one.kind === 'links';
+      const older = await (isLinked ? this.#trySalvage(one, path) : this.#rebuildFrom(one, path));
+      if (older !== null && this.#keptRecords(older) > this.#keptRecords(newest)) return older;
     }
-    for (const snapshot of better) {
-      const prepared = await (snapshot.kind === 'links'
-        ? this.#trySalvage(snapshot, `${this.#start.statePath}.older`, alone)
-        : this.#rebuildFrom(snapshot));
-      if (prepared !== null) return prepared;
-    }
-    return null;
+    return newest;
+  }
+
+  /** An estimate that takes all records for equally large. */
+  #keptRecords({ meta: { appliedIndex: index }, flaws }: NewState): number {
+    return (flaws?.share ?? 1) * Math.max(index, this.#logAfter({ index }).end);
   }
 
   /** Null if the base is no usable state, or is not known to be one that the log continues. */
-  async #salvageFrom(
-    base: string | SourceSnapshot,
-    view: string,
-    alone: LoneStore,
-  ): Promise<PreparedState | null> {
-    const { onLoss } = alone;
+  async #salvageFrom(base: string | SourceSnapshot, view: string): Promise<NewState | null> {
     const start = this.#start;
     const { stores } = this.#deps;
     const from = typeof base === 'string' ? base : base.path;
@@ -389,22 +434,13 @@ class StateReplacement {
     });
     try {
       if (!this.#isContinued(base, meta)) return null;
-      if (own === null && losesKeys(ranges)) {
-        const older = await this.#preferSnapshot(found, ranges, alone);
-        if (older !== null) return older;
-      }
       // Sound blocks do not explain a wrong record, or versions of a key in the wrong order.
       const why = from === start.statePath && this.#old?.cause === 'damaged' ? this.#old.why : null;
-      const isExplained = why === null || tablesNamedIn(why).length > 0;
-      if (!isExplained && onLoss !== 'accept') throw noSource(why);
-      if (onLoss === 'refuse' && losesKeys(ranges)) throw rangeDamaged(ranges);
+      const doubt = why === null || tablesNamedIn(why).length > 0 ? null : why;
       const source = `the readable blocks of ${from} and the log`;
-      if (isExplained && (tables.length === 0 || onLoss === 'report')) {
-        await store.close();
-        const prepared = this.#adopt(view, meta, source);
-        return losesKeys(ranges) ? { ...prepared, rebuilt: null, damagedRanges: ranges } : prepared;
-      }
-      return await this.#rewrite(found, ranges, source, isExplained ? null : why);
+      const salvaged = { path: view, meta, base: from, from: source };
+      if (doubt === null && tables.length === 0) return salvaged;
+      return { ...salvaged, flaws: { ranges, doubt, share: await keptShare(store, ranges) } };
     } finally {
       await store.close();
     }
@@ -437,69 +473,56 @@ class StateReplacement {
     return this.#logAfter(end).condition === 'sound';
   }
 
-  /** Builds a whole state of the records that are certain. `doubt` is damage without a range. */
-  async #rewrite(
-    salvaged: OpenedState,
-    ranges: DamagedKeyRange[],
-    from: string,
-    doubt: string | null,
-  ): Promise<PreparedState> {
+  /** Adopts the candidate; if it has flaws, a whole state of its records that are certain. */
+  async #install(candidate: NewState): Promise<PreparedState> {
+    if (candidate.flaws === undefined) return this.#adopt(candidate);
     const { statePath, alone } = this.#start;
+    const { ranges, doubt } = candidate.flaws;
     const path = `${statePath}.building`;
-    const meta = await this.#build(path, certainRecords(salvaged, ranges, this.#deps.kernel));
-    if (!losesKeys(ranges) && doubt === null) return this.#adopt(path, meta, from);
-    if (alone?.onLoss !== 'accept') {
-      this.#deps.stores.remove(path);
-      throw rangeDamaged(ranges);
-    }
+    const store = await this.#deps.stores.open(candidate.path);
+    const records = certainRecords({ store, meta: candidate.meta }, ranges, this.#deps.kernel);
+    const meta = await this.#build(path, records).finally(() => store.close());
+    if (!losesKeys(ranges) && doubt === null) return this.#adopt({ ...candidate, path, meta });
+    if (alone?.onLoss !== 'accept') throw rangeDamaged(ranges);
     // The next snapshot would delete them, and they may have some of the lost records.
     for (const snapshot of this.#listed) this.#failed.add(snapshot);
     const what = losesKeys(ranges)
       ? `The ${rangesText(ranges)} were damaged, and may be absent.`
       : `The state was kept despite its damage: ${doubt?.replace(/\.?$/, '.')}`;
     const acceptedLoss = `${what} The damaged files are in ${asidePath(statePath)}.`;
-    return this.#adopt(path, meta, from, acceptedLoss);
+    return this.#adopt({ ...candidate, path, meta }, acceptedLoss);
   }
 
   /** Whether to build from a source after which the log lacks records. Recovery then judges it. */
   #mayStartAt(end: SourceEnd): boolean {
     const { alone, logStart } = this.#start;
     if (!decideRepair(this.#found).mayDiscard) return this.#logAfter(end).condition === 'sound';
-    const isAccepted = alone?.onLoss === 'accept' && end.index >= logStart;
-    return isAccepted || this.#logAfter(end).condition !== 'missing';
+    // A replica has tried every source that reaches its log.
+    return alone !== undefined && end.index >= logStart;
   }
 
-  async #startOver(): Promise<PreparedState> {
-    const why = this.#old?.why ?? this.#start.damage ?? 'its folder is missing';
+  async #startOver(): Promise<NewState> {
     for (const snapshot of [...this.#listed, noSnapshot]) {
       if (this.#failed.has(snapshot) || !this.#mayStartAt(snapshot)) continue;
-      const loss =
-        this.#logAfter(snapshot).condition === 'missing' && snapshot === noSnapshot
-          ? `ALL keys were discarded: the state was unusable (${why}), and no snapshot was sound.`
-          : undefined;
-      const rebuilt = await this.#rebuildFrom(snapshot, loss);
+      const rebuilt = await this.#rebuildFrom(snapshot, `${this.#start.statePath}.building`);
       if (rebuilt !== null) return rebuilt;
     }
     const { refusal, missing } = this.#logAfter(this.#listed[0] ?? noSnapshot);
-    const left = this.#listed.find((one) => !this.#failed.has(one));
-    const cost = left === undefined ? 'ALL keys' : `ALL writes after record ${left.index}`;
     // A replica asks a peer for a snapshot when it gets THEMIS_SNAPSHOT_CORRUPT.
     if (this.#start.alone === undefined || decideRepair(this.#found).mayDiscard) {
-      throw refusal ?? noSource(why, ` That discards ${cost}.${missing}`);
+      throw refusal ?? noSource(this.#why, missing);
     }
     throw new ThemisError(
       'THEMIS_IO',
-      `The state must be rebuilt (${why}), and the disk cannot read files that may have its ` +
-        'data. Nothing was discarded. Check the disk and open again. If they stay unreadable, ' +
+      `The state must be rebuilt (${this.#why}), and the disk cannot read files that may have ` +
+        'its data. Nothing was discarded. Check the disk and reopen. If they stay unreadable, ' +
         "restore a backup, or move them out of the folder and open with recovery: 'accept-loss'.",
     );
   }
 }
 
-function noSource(why: string, more = ''): ThemisError {
-  return new ThemisError(
-    'THEMIS_SNAPSHOT_CORRUPT',
-    `The state must be rebuilt (${why}), but no sound snapshot reaches up to the start of the ` +
-      `log. Restore the folder from a backup, or accept the loss with recovery: 'accept-loss'.${more}`,
-  );
+function noSource(why: string, missing = ''): ThemisError {
+  const what = 'no sound snapshot reaches up to the start of the log';
+  const message = `The state must be rebuilt (${why}), but ${what}.${missing} ${advice}`;
+  return new ThemisError('THEMIS_SNAPSHOT_CORRUPT', message);
 }

@@ -30,6 +30,8 @@ export interface LogFinding {
   readonly start: number | null;
   /** The last record that a replay from the source reaches; lower if the log ends before it. */
   readonly end: number;
+  /** The superblock is lost, and `end` is only the last record that was found. */
+  readonly isEndUnknown?: boolean;
   /** A sentence about missing files, or empty. */
   readonly missing: string;
   /** The error with which recovery refuses the log. */
@@ -74,21 +76,23 @@ export function examineLogAfter(
   { fileSystem, kernel }: SnapshotFolderDeps,
 ): LogFinding {
   const start = { ...log, acceptLoss: false, appliedIndex: index, appliedBallot: asideBallot ?? 0 };
-  const files = { fileSystem: unchangedFiles(fileSystem), kernel };
+  const staging = alignedBytes(stagingBytes);
+  const files = { fileSystem: unchangedFiles(fileSystem), kernel, staging };
   try {
-    const report = examineLog(start, { ...files, staging: alignedBytes(stagingBytes) });
-    const { firstIndex, lastIndex, tail, damages, replayFrom, missing } = report;
+    const report = examineLog({ ...start, acceptsLostSuperblock: true }, files);
+    const { firstIndex, lastIndex, tail, damages, replayFrom, missing, isSuperblockLost } = report;
     // A log without records may have been truncated after the newest snapshot.
     const isTruncated = lastIndex === 0 && (tail.sealed[0] ?? tail).sequence > 1;
     const isProved = asideBallot === undefined || lastIndex >= index;
     const reaches = firstIndex <= index + 1 && isProved && !(isTruncated && index === 0);
     const needed = damages.find((damage) => isNeeded(damage, index, replayFrom));
-    const reached = needed === undefined ? 'sound' : 'damaged';
+    const reached = needed === undefined && !isSuperblockLost ? 'sound' : 'damaged';
     const firstLost = needed?.lost.find(({ stream }) => stream === commandStream)?.firstIndex ?? 0;
     const end = needed === undefined ? lastIndex || index : Math.max(index, firstLost - 1);
     return {
       condition: reaches ? reached : 'missing',
       end: reaches ? end : index,
+      isEndUnknown: isSuperblockLost && reaches && needed === undefined,
       start: lastIndex > 0 && missing.length === 0 ? firstIndex - 1 : null,
       missing: missing.length === 0 ? '' : ` In the log, ${missingText(missing)}.`,
     };
@@ -101,9 +105,27 @@ export function examineLogAfter(
   }
 }
 
-/** The log lacks its files or its superblock, or belongs to another history than the source. */
+/** Null if the log takes a state at `index` to its end. Otherwise later writes than `end` are lost. */
+export function lostWrites(
+  index: number,
+  log: LogStart,
+  [newest]: readonly StoredSnapshot[],
+  deps: SnapshotFolderDeps,
+): LogFinding | null {
+  let found = examineLogAfter({ index }, log, deps);
+  // A state that ends before the log begins is rebuilt from a snapshot that reaches the log.
+  if (found.condition === 'missing' && newest !== undefined && newest.index > index) {
+    const bridged = examineLogAfter(newest, log, deps);
+    if (bridged.condition !== 'missing') found = bridged;
+  }
+  if (found.condition === 'sound' && found.end >= index) return null;
+  return { ...found, end: Math.max(index, found.end) };
+}
+
+/** The log lacks its files, or belongs to another history than the source. */
 const refusals: ReadonlySet<unknown> = new Set([
   'THEMIS_LOG_CORRUPT',
+  'THEMIS_SUPERBLOCK_CORRUPT',
   'THEMIS_INCARNATION_STALE',
   'THEMIS_FOLDER_FOREIGN',
 ]);
