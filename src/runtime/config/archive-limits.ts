@@ -49,6 +49,8 @@ export const archiveLookAllMsMax = 600_000;
 export const archiveObjectBytes = 4 * MiB;
 /** Newest commands that a store without replicas keeps for its archive; the rest is read from disk. */
 export const archiveTailBytes = 48 * MiB;
+/** Shards whose logs the writer reads at the same time. */
+export const archiveShardsAtOnce = 32;
 /** Cuts that wait for the archive; beyond that every second one is dropped. */
 export const archiveCutsMax = 4_096;
 /** Bytes of transactions in doubt that those cuts hold. */

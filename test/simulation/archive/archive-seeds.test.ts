@@ -17,7 +17,8 @@ testSeeds(test, 'an archive keeps its invariants', {
   twiceEvery: 4,
 });
 
-test('idle nodes cost under $0.50 a month, and only the writer reports a problem', () => {
+/** One bucket for the nodes of a directed cluster, and their archivers by address. */
+function simulatedArchive() {
   let made: SimBucket | undefined;
   const archivers = new Map<string, Archiver>();
   const archiverFor = async (life: SimLife, scheduler: Scheduler): Promise<Archiver> => {
@@ -26,9 +27,14 @@ test('idle nodes cost under $0.50 a month, and only the writer reports a problem
     archivers.set(life.host, archiver);
     return archiver;
   };
+  return { archivers, archiverFor, bucketOf: () => must(made, 'the nodes have started') };
+}
+
+test('idle nodes cost under $0.50 a month, and only the writer reports a problem', () => {
+  const { archivers, archiverFor, bucketOf } = simulatedArchive();
   const statuses = () => [...archivers.values()].map((archiver) => archiver.status());
   const script = (cluster: DirectedCluster): void => {
-    const bucket = must(made, 'the nodes have started');
+    const bucket = bucketOf();
     cluster.wait(cluster.db.put('tea', '3'));
     cluster.pass(500_000);
     bucket.requests.length = 0;
@@ -64,6 +70,27 @@ test('idle nodes cost under $0.50 a month, and only the writer reports a problem
     assert.ok(statuses().every(({ lagMs }) => lagMs > 25_000));
   };
   return DirectedCluster.with(1, script, {}, { isObserved: true, archiverFor });
+});
+
+test('the lag does not grow with the number of shards behind slow links', () => {
+  const { archivers, archiverFor } = simulatedArchive();
+  const script = (cluster: DirectedCluster): void => {
+    const { machines, land, db } = cluster;
+    for (const from of machines) {
+      for (const to of machines) land.delay(from.address, to.address, 100);
+    }
+    let puts = 0;
+    const stop = cluster.repeat(6, () => db.put(`key ${puts++}`, 'v'));
+    const writer = must(archivers.get(cluster.leaderOf(0).address), 'each node has an archiver');
+    // The end of the writer would lose the restore points of its lag.
+    for (let second = 0; second < 12; second++) {
+      cluster.pass(1_000);
+      assert.ok(writer.status().lagMs < 6_000, `it lags by ${writer.status().lagMs} ms`);
+    }
+    stop();
+  };
+  const layout = { shards: 16, areBusy: true };
+  return DirectedCluster.with(1, script, {}, { archiverFor, layout });
 });
 
 test('the event of a clear names its client', () =>

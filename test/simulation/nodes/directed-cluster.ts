@@ -22,6 +22,11 @@ const livenessMs = 60_000;
 const settleMs = 6_000;
 const kernel = loadKernel();
 
+interface Chosen extends Partial<MachineDeps> {
+  /** Busy nodes spread their leaders. */
+  readonly layout?: Pick<MachineDeps['swarm'], 'shards' | 'areBusy'>;
+}
+
 export class DirectedCluster {
   readonly run: SimulationRun;
   readonly land: SimLand;
@@ -34,7 +39,7 @@ export class DirectedCluster {
     seed: number,
     script: (cluster: DirectedCluster) => void,
     engine: MachineDeps['engine'] = {},
-    more: Pick<MachineDeps, 'isObserved' | 'archiverFor'> = {},
+    more: Pick<Chosen, 'isObserved' | 'archiverFor' | 'layout'> = {},
   ): Promise<void> {
     const run = new SimulationRun({ seed, profile: 'nodes' });
     const simulate = (): void => {
@@ -46,9 +51,9 @@ export class DirectedCluster {
     if (run.failure !== null) throw new Error(`seed ${seed}: ${run.failure}`);
   }
 
-  private constructor(run: SimulationRun, chosen: Partial<MachineDeps>) {
+  private constructor(run: SimulationRun, { layout, ...chosen }: Chosen) {
     const { random, scheduler, trace, note, fail, seed } = run;
-    const swarm = { ...nodesSwarmOf(random.stream('swarm')), ...healthy };
+    const swarm = { ...nodesSwarmOf(random.stream('swarm')), ...healthy, ...layout };
     this.run = run;
     this.land = new SimLand({ ...swarm, scheduler, trace, random: random.stream('net') });
     const shared = { scheduler, land: this.land, note, fail };

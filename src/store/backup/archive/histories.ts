@@ -12,7 +12,7 @@
  */
 
 import { groupOf } from '../../../protocols/metadata/index.js';
-import { isThemisError, ThemisError } from '../../../runtime/base/index.js';
+import { inLanes, isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { within } from '../../../runtime/io/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
@@ -169,16 +169,18 @@ export class StoreHistories {
     });
     const newest = new Map(await Promise.all(asked));
     const found: { group: number; own: HistoryPoint; version: number; continues: boolean }[] = [];
-    for (const { group, history } of header.shards) {
+    await inLanes(header.shards.length, limits.archiveShardsAtOnce, async (at) => {
+      const { group, history } = must(header.shards[at], 'a shard for each lane');
       const version = newest.get(group) ?? -1;
       const find = () => (version < history.written ? null : this.#withWritesOf(group, history));
       const own = (await find()) ?? ((await this.#loadOthers(group)) ? await find() : null);
-      // This store has written segments that the archive has lost since.
-      if (own === null) return this.isPast(number) ? 'newer' : 'lacks';
+      if (own === null) return;
       const continues = version >= history.upTo && (await this.#endsAlike(group, own, history));
       this.#of(group).shared = continues ? history : own;
       found.push({ group, own, version, continues });
-    }
+    });
+    // A store that is past the head has written segments that the archive has lost since.
+    if (found.length < header.shards.length) return this.isPast(number) ? 'newer' : 'lacks';
     if (found.every(({ continues }) => continues)) return 'continues';
     for (const { group, own, version } of found) {
       if ((await this.#replayed(group, own, version))?.written !== own.written) return 'newer';

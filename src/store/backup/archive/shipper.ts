@@ -126,11 +126,21 @@ export class Shipper {
   async add(cut: CutVersions, held: HeldCut | null): Promise<boolean> {
     if (cut === this.#marked) return true;
     if (this.#isPast(cut)) return false;
+    const steps: { reader: ShardLogReader; version: number }[] = [];
     for (const [group, version] of cut.versions) {
-      const shard = this.#shards.get(group) ?? (await this.#addSplit(group));
-      for (let span = await shard.reader.next(version); span !== null; ) {
+      const { reader } = this.#shards.get(group) ?? (await this.#addSplit(group));
+      steps.push({ reader, version });
+    }
+    // Read one after the other, the shards' round trips would add up to a lag of many seconds.
+    // The cuts of those seconds exist only in this process, so its end would leave a gap.
+    await inLanes(steps.length, limits.archiveShardsAtOnce, (at) => {
+      const { reader, version } = must(steps[at], 'a shard for each lane');
+      return reader.load(version);
+    });
+    for (const { reader, version } of steps) {
+      for (let span = await reader.next(version); span !== null; ) {
         await this.#append(span.memory, span.mayHaveLarge);
-        span = await shard.reader.next(version);
+        span = await reader.next(version);
       }
     }
     if (cut.later.length > 0) await this.#append(commandOf(cut.later), true);

@@ -169,9 +169,20 @@ export class ShardLogReader {
 
   /** Null when `upTo` is reached. Throws THEMIS_REVISION_COMPACTED. */
   async next(upTo: number): Promise<CommandSpan | null> {
+    await this.load(upTo);
+    const { memory, commands, hasLarge = true } = this.#page;
+    const count = commands.countUpTo(upTo);
+    if (count <= this.#next) return null;
+    const span = memory.subarray(commands.startAt(this.#next), commands.startAt(count));
+    this.#next = count;
+    this.#reach(commands.versionAt(count - 1));
+    return { memory: span, mayHaveLarge: hasLarge };
+  }
+
+  /** Reads pages until one has the next command up to a version, or that version is reached. */
+  async load(upTo: number): Promise<void> {
     for (let stalls = 0; this.version < upTo; ) {
-      const span = this.#take(upTo);
-      if (span !== null) return span;
+      if (this.#page.commands.countUpTo(upTo) > this.#next) return;
       this.#reach(Math.min(upTo, this.#page.upTo));
       if (this.version === upTo) break;
       const { upTo: after, position } = this.#page;
@@ -189,17 +200,6 @@ export class ShardLogReader {
     }
     // The next step may find another leader.
     this.#feed = null;
-    return null;
-  }
-
-  #take(upTo: number): CommandSpan | null {
-    const { memory, commands, hasLarge = true } = this.#page;
-    const count = commands.countUpTo(upTo);
-    if (count <= this.#next) return null;
-    const span = memory.subarray(commands.startAt(this.#next), commands.startAt(count));
-    this.#next = count;
-    this.#reach(commands.versionAt(count - 1));
-    return { memory: span, mayHaveLarge: hasLarge };
   }
 
   #reach(version: number): void {
