@@ -18,7 +18,7 @@ import {
   systemRandom,
 } from '../../runtime/io/index.js';
 import { loadKernel } from '../../runtime/kernel/index.js';
-import { Archiver } from '../../store/backup/index.js';
+import { Archiver, recordRestore } from '../../store/backup/index.js';
 import type {
   ArchiveBinding,
   OpenStore,
@@ -35,7 +35,7 @@ import {
   requireWritable,
   unchangingStore,
 } from '../../store/core/index.js';
-import { recordRestore, restoreIfMissing } from './restore-missing.js';
+import { restoreIfMissing } from './restore-missing.js';
 import { serveFolder } from './served-folder.js';
 
 export const openAnyStore: OpenStore = async (given, use = {}) => {

@@ -1,7 +1,6 @@
 /** The option `restore: 'if-missing'`: a folder without a store gets one from its archive. */
 import { isThemisError, ThemisError } from '../../runtime/base/index.js';
 import { isUrl, type ValidatedOptions } from '../../runtime/config/index.js';
-import type { EventRecorder } from '../../runtime/events/index.js';
 import { holdProcess, makeWithParents, parentOf, systemFailure } from '../../runtime/io/index.js';
 import {
   type BackupPorts,
@@ -9,7 +8,6 @@ import {
   Pace,
   type RestorePoint,
   restoreToFolder,
-  timeText,
 } from '../../store/backup/index.js';
 import { decisionAt, inspectFolder } from '../../store/core/index.js';
 
@@ -60,14 +58,3 @@ async function fill(ports: BackupPorts, point: RestorePoint, given: ValidatedOpt
 
 /** Options for the store in use, which the copy in progress must not have. */
 const ofUse = /^(archive.*|restore|shared|metricsPort|registry|onEvent|slo)$/;
-
-export function recordRestore(events: EventRecorder, point: RestorePoint): void {
-  const { source, timeMs, owners, runningAtMs, warnings } = point;
-  const done = `The store was restored from ${source.location}, as of ${timeText(timeMs)}.`;
-  const taken =
-    `The store ${owners[0]} had not closed the archive. If it still runs, it is fenced, and ` +
-    'this store lacks its later writes.';
-  const doubts = runningAtMs === null ? warnings : [...warnings, taken];
-  const level = doubts.length === 0 ? 'info' : 'warn';
-  events.record(level, 'archive restored', [done, ...doubts].join(' '));
-}

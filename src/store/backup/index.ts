@@ -14,6 +14,7 @@ export {
   newestPoint,
   openArchive,
   type RestorePoint,
+  recordRestore,
   restorePointAt,
 } from './archive/archive-reader.js';
 export { Archiver } from './archive/archiver.js';

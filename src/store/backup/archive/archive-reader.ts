@@ -3,6 +3,7 @@
 import type { KeyRange } from '../../../runtime/base/index.js';
 import { isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
 import { archiveLocationOf, limits } from '../../../runtime/config/index.js';
+import type { EventRecorder } from '../../../runtime/events/index.js';
 import {
   holdProcess,
   nodeClock,
@@ -71,6 +72,17 @@ export interface RestorePoint {
   /** Gives the archive to the restored store, if that was chosen. */
   readonly beforeFinish: BeforeFinish;
   close(): Promise<void>;
+}
+
+export function recordRestore(events: EventRecorder, point: RestorePoint): void {
+  const { source, timeMs, owners, runningAtMs, warnings } = point;
+  const done = `The store was restored from ${source.location}, as of ${timeText(timeMs)}.`;
+  const taken =
+    `The store ${owners[0]} had not closed the archive. If it still runs, it is fenced, and ` +
+    'this store lacks its later writes.';
+  const doubts = runningAtMs === null ? warnings : [...warnings, taken];
+  const level = doubts.length === 0 ? 'info' : 'warn';
+  events.record(level, 'archive restored', [done, ...doubts].join(' '));
 }
 
 export interface RestoreChoice {
