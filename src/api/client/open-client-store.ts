@@ -6,16 +6,13 @@ import { clusterOf, type Dial, type RpcClient, statusOf } from '../../network/rp
 import { harmless, isThemisError, messageOf, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import {
-  holdProcess,
   nodeBackgroundFiles,
-  nodeClock,
   nodeJsonCalls,
-  nodeTimers,
+  nodeRuntime,
   pause,
   type Runtime,
   runTimers,
   systemNames,
-  systemRandom,
   within,
 } from '../../runtime/io/index.js';
 import { type Kernel, loadKernel } from '../../runtime/kernel/index.js';
@@ -36,10 +33,7 @@ export interface ClientMachine extends ResolverDeps, Runtime {
 export function thisMachine(): ClientMachine {
   return {
     kernel: loadKernel().kernel,
-    clock: nodeClock(),
-    timers: nodeTimers(),
-    random: systemRandom(),
-    hold: holdProcess,
+    ...nodeRuntime(),
     files: nodeBackgroundFiles(),
     names: systemNames(),
     calls: nodeJsonCalls(),

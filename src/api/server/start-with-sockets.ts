@@ -21,6 +21,7 @@ import {
   loopWorkMeter,
   nodeClock,
   nodeJsonCalls,
+  nodeRuntime,
   nodeTimers,
   readingFrom,
   systemNames,
@@ -56,12 +57,7 @@ export async function startWithSockets(
   if (host !== undefined) {
     await waitForHost(host, { names: systemNames(), clock, timers }).finally(holdProcess());
   }
-  const archiver = await Archiver.of(directory, engine ?? {}, {
-    clock,
-    timers,
-    random: systemRandom(),
-    hold: holdProcess,
-  });
+  const archiver = await Archiver.of(directory, engine ?? {}, { ...nodeRuntime(), clock, timers });
   const events = new EventLog(clock);
   if (options.onEvent !== undefined) events.subscribe(options.onEvent);
   const links = await GrpcLinks.open({

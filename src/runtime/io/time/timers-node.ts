@@ -1,7 +1,9 @@
 /** Node's timers, unreferenced: a pending timer does not keep the process alive. */
 
 import { assert } from '../../base/index.js';
-import type { Timers } from './clock.js';
+import type { Runtime, Timers } from './clock.js';
+import { nodeClock } from './clock-node.js';
+import { systemRandom } from './random-seeded.js';
 import {
   clearInterval,
   clearTimeout,
@@ -16,6 +18,11 @@ const holdMs = 60_000;
 export function holdProcess(): () => void {
   const timer = setInterval(() => undefined, holdMs);
   return () => clearInterval(timer);
+}
+
+/** The clock, timers and random numbers of this machine. */
+export function nodeRuntime(): Runtime {
+  return { clock: nodeClock(), timers: nodeTimers(), random: systemRandom(), hold: holdProcess };
 }
 
 export function nodeTimers(): Timers {
