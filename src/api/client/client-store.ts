@@ -24,7 +24,7 @@ import {
 } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { EventQuery, ThemisEvent } from '../../runtime/events/index.js';
-import { type TimerHandle, within } from '../../runtime/io/index.js';
+import { within } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import { GivenUpCalls, type Measurements, type SloQuestion } from '../../runtime/slo/index.js';
 import type { Counter, Gauge, MetricsArena, Scrape } from '../../runtime/telemetry/index.js';
@@ -313,18 +313,18 @@ export class ClientStore extends RoutedStore {
 
   /** Also null if the record cannot be read in time: the other shards remain usable. */
   async #restoreAtOpen(): Promise<UnfinishedRestore | null> {
-    const service = this.routeTo(this.shardOf(restoreKey)).leader.current;
-    if (service === null) return null;
-    let timer: TimerHandle | undefined;
-    const late = new Promise<[]>((resolve) => {
-      const { timers, slackMs } = this.#deps;
-      timer = timers.after(limits.clientLeadersMs + (slackMs?.() ?? 0), () => resolve([]));
-    });
-    const read = service.getMany([restoreKey], { kind: 'newest' }).catch((error: unknown) => {
-      if (!isThemisError(error)) throw error;
-      return [];
-    });
-    const [record] = await Promise.race([read, late]).finally(() => timer?.cancel());
+    const { timers, slackMs } = this.#deps;
+    const { leader } = this.routeTo(this.shardOf(restoreKey));
+    if (leader.current === null) return null;
+    // The read follows a transfer of the leadership, as there are many in a new cluster.
+    const read = leader
+      .call((service) => service.getMany([restoreKey], { kind: 'newest' }))
+      .catch((error: unknown) => {
+        if (!isThemisError(error)) throw error;
+        return [];
+      });
+    const waitMs = limits.clientLeadersMs + (slackMs?.() ?? 0);
+    const [record] = await within(timers, waitMs, read, () => []);
     return decodeRestore(record);
   }
 

@@ -9,14 +9,7 @@ import {
   type ValidatedOptions,
 } from '../../runtime/config/index.js';
 import { type EventRecorder, isAtLeast } from '../../runtime/events/index.js';
-import {
-  holdProcess,
-  nodeClock,
-  nodeFileSystem,
-  nodeTimers,
-  systemFailure,
-  systemRandom,
-} from '../../runtime/io/index.js';
+import { nodeFileSystem, nodeRuntime, systemFailure } from '../../runtime/io/index.js';
 import { loadKernel } from '../../runtime/kernel/index.js';
 import { Archiver, recordRestore } from '../../store/backup/index.js';
 import type {
@@ -45,17 +38,12 @@ export const openAnyStore: OpenStore = async (given, use = {}) => {
     const message = 'archive is given with readOnly; only a store that is written has an archive.';
     throw new ThemisError('THEMIS_CONFIG_INVALID', message);
   }
-  const deps = {
-    clock: nodeClock(),
-    timers: nodeTimers(),
-    random: systemRandom(),
-    hold: holdProcess,
-  };
+  const deps = nodeRuntime();
   const archiver = await Archiver.of(location, options, deps);
   let store: EmbeddedStore | null = null;
   try {
     const ports = { ...deps, openStore: openAnyStore, fileSystem: nodeFileSystem() };
-    const restored = await restoreIfMissing(ports, options);
+    const restored = archiver && (await restoreIfMissing(ports, options, archiver));
     const flags = restored === null ? {} : { errorIfExists: false };
     const opened = await openEmbedded({ ...options, ...flags }, use);
     store = opened;

@@ -13,7 +13,7 @@ import {
 import { outlastCallers } from '../../network/session/index.js';
 import { HeldLeases } from '../../protocols/leases/index.js';
 import type { TransactionOperation } from '../../protocols/transaction/index.js';
-import { ThemisError } from '../../runtime/base/index.js';
+import { codeOf, ThemisError } from '../../runtime/base/index.js';
 import { optionTable, type ThemisOptions } from '../../runtime/config/index.js';
 import { type Clock, holdProcess, nodeTimers, type Timing } from '../../runtime/io/index.js';
 import { type CallTimer, kinds, unmeasured } from '../../runtime/slo/index.js';
@@ -97,6 +97,8 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
   /** Kept after the close begins, because sagas still write then. */
   #remoteClock: RemoteClock | undefined;
   #level: OpenedLevel | null = null;
+  /** Why the last close left writes that only this folder has. */
+  #unshipped: unknown = null;
 
   constructor(features: typeof levelManifest, options: ThemisOptions, deps: StoreLevelDeps) {
     super(features, withEncodings(options));
@@ -132,16 +134,22 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
     return closing === null || options?.passive === true ? open() : closing.then(open, open);
   }
 
-  /** Waits for the writes and transactions that were called before. */
-  override close(): Promise<void> {
+  /**
+   * Waits for the writes and transactions that were called before. With `restore: 'if-missing'` it
+   * rejects, once closed, if the archive may lack writes; another call tries to ship them again.
+   */
+  override async close(): Promise<void> {
+    if (this.#unshipped !== null) await this.open({ createIfMissing: false, errorIfExists: false });
     // Callbacks read through abstract-level, which refuses calls once it is closing.
-    return this[runningCalls].close(() => super.close());
+    await this[runningCalls].close(() => super.close());
+    if (this.#unshipped !== null) throw this.#unshipped;
   }
 
   async _open(options: OpenFlags & ThemisOptions): Promise<void> {
     refuseOtherOptions(this.#options, options);
     const { createIfMissing, errorIfExists } = options;
     const store = await this.#deps.open({ createIfMissing, errorIfExists });
+    this.#unshipped = null;
     this.#remoteClock = store.expiryClock;
     const { arbitration } = store;
     const { clock, timers } = this.#deps;
@@ -165,7 +173,11 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
     await level?.store.order.drain();
     await level?.store.drain?.();
     await level?.leases.close();
-    await level?.store.close();
+    await level?.store.close().catch((error: unknown) => {
+      // The store is closed, but abstract-level would take it for open after a rejection.
+      if (!codeOf(error)?.startsWith('THEMIS_ARCHIVE_')) throw error;
+      this.#unshipped = error;
+    });
   }
 
   /**

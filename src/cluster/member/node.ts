@@ -25,6 +25,7 @@ export type NodeStoreOptions = Pick<
   | 'archive'
   | 'archiveKeyFile'
   | 'archiveRetentionSeconds'
+  | 'restore'
   | 'slo'
 >;
 

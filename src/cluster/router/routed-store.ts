@@ -21,8 +21,8 @@ import { type ByteRange, namingKey } from '../../storage/blob/index.js';
 import { BlobReference, type StoreCursor, versionFloorKey } from '../../storage/state/index.js';
 import type {
   BlobSource,
+  DataStore,
   NodeCoordinator,
-  PublicStore,
   RemoteClock,
   StoreSpace,
   ValueStat,
@@ -82,17 +82,11 @@ export interface RoutedStoreDeps extends RouteDeps {
   readonly conflicted?: () => void;
 }
 
-/** The stores built on this one get the remaining methods from their nodes. */
-type Routed = Omit<
-  PublicStore,
-  'status' | 'health' | 'events' | 'metrics' | 'observe' | 'takeSnapshot'
->;
-
 /**
  * Invariants: a shard number has one route, and so one session, until the store closes; all calls
  * of one tick use the same slot map; every write of a caller passes through `order`.
  */
-export class RoutedStore implements Routed {
+export class RoutedStore implements DataStore {
   readonly order: OrderedWrites;
   readonly #deps: RoutedStoreDeps;
   readonly #routes = new Map<number, Route>();

@@ -40,6 +40,8 @@ export interface NodeMembership extends VersionedTopology {
   readonly segmentBytes?: number;
   /** The zone given at the last start; the directory may lag behind. Not sent to other nodes. */
   readonly zone?: string;
+  /** The node has an archive, and has never served clients. Not sent to other nodes. */
+  readonly awaitsArchive?: boolean | undefined;
   /** The latest start of each node, as this node has stored it. */
   readonly starts: readonly NodeStart[];
 }

@@ -17,9 +17,16 @@ export const archiveSkipsMax = 16;
 export const archiveInheritedMs = 600_000;
 /** Lag from which `health` reports the archive. */
 export const archiveLagMsMax = 15_000;
+/** With `restore: 'if-missing'`: the lag from which writes wait, and fail if the archive does. */
+export const archiveHoldMs = 10_000;
+export const archiveRefuseMs = 60_000;
 /** How long `open` waits for the archive, and how long if the store is empty. */
 export const archiveOpenMs = 2_000;
 export const archiveBlankOpenMs = 30_000;
+/** How often a new cluster that waits for its archive, or for a restore, checks again. */
+export const archiveAwaitMs = 2_000;
+/** The pause after a node's restore has failed; each attempt reads the whole restore point. */
+export const archiveRestoreRetryMs = 30_000;
 /** How long `close` waits for each answer, plus the time to send pending objects at this rate. */
 export const archiveCloseMs = 5_000;
 export const archiveCloseBytesPerMs = 64;

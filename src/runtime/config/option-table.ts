@@ -252,7 +252,7 @@ const rows = {
   restore: {
     range: { kind: 'choice', choices: ['never', 'if-missing'] },
     default: 'never',
-    help: 'whether a folder without a store is restored from the archive',
+    help: 'whether a folder without a store, or a new cluster, is restored from the archive',
   },
   metricsPort: {
     range: { kind: 'integer', min: 0, max: 65_535 },

@@ -161,8 +161,8 @@ export interface ThemisOptions {
   /** How far back the archive can restore, in seconds. Default: as before, or a week. */
   readonly archiveRetentionSeconds?: number | undefined;
   /**
-   * With `if-missing`, a folder without a store is restored from `archive`, and takes it over. If
-   * the archive is new, so is the store. Default `never`.
+   * With `if-missing`, a folder without a store, or a new cluster, is restored from `archive`, and
+   * takes it over. If the archive is new, so is the store. Default `never`.
    */
   readonly restore?: 'never' | 'if-missing' | undefined;
   /** Port that serves metrics; 0 takes a free one. Default: none is served. */
@@ -328,5 +328,6 @@ export const nodeOptionNames = [
   'archive',
   'archiveKeyFile',
   'archiveRetentionSeconds',
+  'restore',
   'slo',
 ] as const satisfies readonly (keyof ThemisOptions)[];

@@ -23,8 +23,8 @@ import {
   versionFloorKey,
 } from '../../storage/state/index.js';
 import {
+  type DataStore,
   decodeRestore,
-  type PublicStore,
   type RestoreRecord,
   refuseHalfRestored,
   restoreKey,
@@ -44,7 +44,7 @@ import {
 
 export interface FillDeps extends Timing {
   readonly source: RestoreSource;
-  readonly store: PublicStore;
+  readonly store: DataStore;
   /** Names the store in messages. */
   readonly location: string;
   /** Null for the whole store. */
@@ -123,7 +123,7 @@ class Fill {
     const isEmpty = range !== null || (await hasNoData(store));
     const found = decodeRestore(await store.get(restoreKey));
     if (range !== null) refuseHalfRestored(found);
-    if (isEmpty || found?.isRange === false) return found;
+    if (isEmpty || (found?.isRange === false && found.isAwaited !== true)) return found;
     const message =
       `${location} has entries or sagas, which a restore would replace; nothing was written. ` +
       'Restore into a new cluster.';
@@ -165,7 +165,7 @@ class Fill {
   }
 }
 
-async function hasNoData(store: PublicStore): Promise<boolean> {
+async function hasNoData(store: DataStore): Promise<boolean> {
   const sagasEnd = Buffer.concat([sagaKeysStart, Buffer.from([0xff])]);
   for (const range of [userRange({}), { gte: sagaKeysStart, lt: sagasEnd }]) {
     const cursor = store.iterate(asInternal(range));

@@ -11,13 +11,13 @@
 
 export { type ArchiveObjects, descriptorName } from './archive/archive-objects.js';
 export {
-  newestPoint,
   openArchive,
   type RestorePoint,
   recordRestore,
   restorePointAt,
 } from './archive/archive-reader.js';
 export { Archiver } from './archive/archiver.js';
+export { readsBlank } from './archive/histories.js';
 export { wholeTimes } from './archive/holes.js';
 export { keysText, lackingKeys } from './archive/lacking-values.js';
 export { releaseArchive } from './archive/ownership.js';
@@ -37,6 +37,7 @@ export { EntryReader } from './entry-reader.js';
 export { fillStore } from './fill-store.js';
 export { type OutageDeps, repeated } from './outages.js';
 export { type BackupOptions, type BackupProgress, Pace } from './pace.js';
+export { RestoreClaim } from './restore-claim.js';
 export {
   type BeforeFinish,
   type CopiedStore,

@@ -7,7 +7,7 @@ import type { KeyRange } from '../../runtime/base/index.js';
 import { compareBytes } from '../../runtime/base/index.js';
 import { chunksOfKey, lengthOf } from '../../storage/blob/index.js';
 import { asInternal, BlobReference, isReserved } from '../../storage/state/index.js';
-import type { PublicStore } from '../contract/index.js';
+import type { DataStore } from '../contract/index.js';
 import { StreamSource } from '../writes/index.js';
 import { BatchWriter, type WriteBatch } from './batch-writer.js';
 import { type CopiedValues, identityOf } from './copied-values.js';
@@ -20,7 +20,7 @@ export type MirrorCounts = { -readonly [Name in keyof MirrorProgress]: number };
 export interface MirrorOptions {
   readonly source: RestoreSource;
   readonly range: KeyRange;
-  readonly target: PublicStore;
+  readonly target: DataStore;
   /** Read large values into memory, since the target may store them inline. */
   readonly readsWhole: boolean;
   /** Set for a copy into a folder. With null, large values are compared byte by byte. */
@@ -156,7 +156,7 @@ export class Mirror {
 export async function isCopyOf(
   original: BlobReference,
   own: BackupEntry[1] | undefined,
-  { target, copied }: { readonly target: PublicStore; readonly copied: CopiedValues },
+  { target, copied }: { readonly target: DataStore; readonly copied: CopiedValues },
 ): Promise<boolean> {
   if (!(own instanceof BlobReference) || copied.sourceOf(own) !== identityOf(original))
     return false;

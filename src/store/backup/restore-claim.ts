@@ -13,8 +13,8 @@ import {
 import { harmless, isThemisError, SerialQueue } from '../../runtime/base/index.js';
 import { pause, retrying, type TimerHandle, type Timing } from '../../runtime/io/index.js';
 import {
+  type DataStore,
   decodeRestore,
-  type PublicStore,
   RestoreFences,
   type RestoreRecord,
   restoreFenceKey,
@@ -32,7 +32,7 @@ const pollMs = 200;
 const commitsMax = 3;
 
 export interface RestoreClaimDeps extends Timing {
-  readonly store: PublicStore;
+  readonly store: DataStore;
   /** Unique to this call. */
   readonly owner: string;
   readonly describe: () => UnfinishedRestore;
@@ -106,6 +106,12 @@ export class RestoreClaim {
     return this.#write(this.#isOwn, null);
   }
 
+  /** Writes or deletes the record of an awaited restore. It has no owner: any restore takes it. */
+  setAwaited(isAwaited: boolean): Promise<void> {
+    const isUntaken = (now: RestoreRecord | null) => now === null || now.isAwaited === true;
+    return this.#write(isUntaken, isAwaited ? null : undefined, { isAwaited });
+  }
+
   #renew(): Promise<void> {
     this.#renewing ??= this.#write(this.#isOwn, this.#deps.owner).finally(() => {
       this.#renewing = null;
@@ -117,6 +123,7 @@ export class RestoreClaim {
   #write(
     isExpected: (now: RestoreRecord | null) => boolean,
     owner: string | null | undefined,
+    more: Pick<RestoreRecord, 'isAwaited'> = {},
   ): Promise<void> {
     const { store, describe } = this.#deps;
     const run = async (attempt: Attempt): Promise<void> => {
@@ -124,7 +131,7 @@ export class RestoreClaim {
       if (!isExpected(now)) throw restoreRunning(now);
       const [fences, ended] = owner === now?.owner ? [now?.fences] : [[], now?.fences];
       attempt.write((ended ?? []).map((fence) => ({ type: 'del', key: restoreFenceKey(fence) })));
-      const record = { ...describe(), owner, beat: ++this.#beat, fences };
+      const record = { ...describe(), ...more, owner, beat: ++this.#beat, fences };
       const [key, value] = [restoreKey, Buffer.from(JSON.stringify(record))];
       attempt.write([owner === undefined ? { type: 'del', key } : { type: 'put', key, value }]);
     };

@@ -17,7 +17,7 @@ import {
   userRange,
   versionFloorKey,
 } from '../../storage/state/index.js';
-import type { PublicStore } from '../contract/index.js';
+import type { DataStore, PublicStore } from '../contract/index.js';
 import { identityOf } from './copied-values.js';
 import { EntryReader } from './entry-reader.js';
 import { type BackupOptions, type MirrorProgress, Pace } from './pace.js';
@@ -47,7 +47,7 @@ export type CopiedStore = Pick<
  * Called with the restored store after the last write, before the restore is marked complete.
  * `lost` are the keys that were left out.
  */
-export type BeforeFinish = (store: PublicStore, lost?: readonly Uint8Array[]) => Promise<void>;
+export type BeforeFinish = (store: DataStore, lost?: readonly Uint8Array[]) => Promise<void>;
 
 /** Includes every key that `belongsToData`. */
 export const dataRange: KeyRange = { lt: transactionKeysStart };
@@ -100,12 +100,7 @@ export function dataOf(cursor: StoreCursor): StoreCursor {
 
 export function withoutExpired(source: RestoreSource, nowMs: number): RestoreSource {
   const isAlive = ([, , expiresMs]: StoreEntry) => expiresMs === undefined || expiresMs > nowMs;
-  return {
-    location: source.location,
-    iterate: (range) => filtered(source.iterate(range), isAlive),
-    readLarge: (reference) => source.readLarge(reference),
-    floorRecord: () => source.floorRecord(),
-  };
+  return { ...source, iterate: (range) => filtered(source.iterate(range), isAlive) };
 }
 
 /** Leaves out the large values that cannot be read and have no copy yet, and reports each once. */

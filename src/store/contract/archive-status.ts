@@ -25,12 +25,13 @@ export interface ArchiveStatus {
 
 export interface RunningArchive {
   status(): ArchiveStatus;
-  /** In Prometheus' text format. */
-  metricsText(): Promise<string>;
   /** The metrics, sampled now. */
   metrics(): MetricsArena;
-  /** Ships the newest writes first, for as long as the archive makes progress. */
-  close(): Promise<void>;
+  /**
+   * Ships the newest writes for as long as the archive makes progress, and stops. With `restore:
+   * 'if-missing'` and writes left, it returns the error that the store's `close` ends with.
+   */
+  close(): Promise<Error | null>;
 }
 
 /** Connects an archive with its embedded store, which is opened first. */

@@ -41,6 +41,7 @@ export type {
   SplitReport,
 } from './node-report.js';
 export {
+  type DataStore,
   type EncodedValue,
   type OpenStore,
   type PublicStore,
@@ -71,6 +72,7 @@ export {
   restoreFenceKey,
   restoreKey,
   restoreRunning,
+  restoreText,
   type UnfinishedRestore,
   unfinishedRestore,
 } from './restore-record.js';

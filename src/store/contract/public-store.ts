@@ -112,6 +112,13 @@ export interface PublicStore extends Observable {
   drain?(): Promise<void>;
   close(): Promise<void>;
 }
+
+/** A store without its status: a router. The stores built on one get the rest from their nodes. */
+export type DataStore = Omit<
+  PublicStore,
+  'status' | 'health' | 'events' | 'metrics' | 'observe' | 'takeSnapshot'
+>;
+
 export function writeVersionFloor(store: PublicStore, value: Uint8Array): Promise<void> {
   return store.writeFloor?.(value) ?? store.write([{ type: 'put', key: versionFloorKey, value }]);
 }

@@ -13,6 +13,8 @@ export interface UnfinishedRestore {
   readonly entries: number;
   /** It replaces a range of a store that is in use; otherwise it fills the whole store. */
   readonly isRange: boolean;
+  /** No restore has begun: a new cluster waits for one, because its archive has data. */
+  readonly isAwaited?: boolean;
 }
 
 /** Stored as JSON. */
@@ -36,16 +38,22 @@ export async function unfinishedRestore(
   return decodeRestore(await store.get(restoreKey, snapshot));
 }
 
-function restoreText({ source, startedMs, isRange }: UnfinishedRestore): string {
-  const what = isRange ? 'restore of a range' : 'restore';
-  return `The ${what} from ${source}, begun at ${new Date(startedMs).toISOString()}, is unfinished`;
+/** Why the store lacks entries, and what to do; without the last full stop. */
+export function restoreText({ source, startedMs, isAwaited }: UnfinishedRestore): string {
+  if (isAwaited === true) {
+    return (
+      `This cluster is empty, and its archive ${source} belongs to an earlier store. Run "themis ` +
+      `restore ${source} --endpoints ...", or give the nodes another archive to start without data`
+    );
+  }
+  const begun = `The restore from ${source}, begun at ${new Date(startedMs).toISOString()}`;
+  return `${begun}, is unfinished. Wait for its end; if it was interrupted, run it again`;
 }
 
 /** Throws THEMIS_RESTORE_UNFINISHED for a store that has only a part of its entries. */
 export function refuseHalfRestored(restore: UnfinishedRestore | null): void {
   if (restore === null || restore.isRange) return;
-  const advice = 'Wait for its end; if it was interrupted, run it again.';
-  throw new ThemisError('THEMIS_RESTORE_UNFINISHED', `${restoreText(restore)}. ${advice}`);
+  throw new ThemisError('THEMIS_RESTORE_UNFINISHED', `${restoreText(restore)}.`);
 }
 
 export function restoreFenceKey(fence: number): Uint8Array {

@@ -12,8 +12,9 @@ import {
 } from '../../protocols/transaction/index.js';
 import { codeOf, type KeyRange } from '../../runtime/base/index.js';
 import type { ValidatedOptions } from '../../runtime/config/index.js';
+import { limits } from '../../runtime/config/index.js';
 import { type EventQuery, selectEvents, type ThemisEvent } from '../../runtime/events/index.js';
-import { whyNoThreads } from '../../runtime/io/index.js';
+import { whyNoThreads, within } from '../../runtime/io/index.js';
 import { lacksLevelDb } from '../../runtime/kernel/index.js';
 import {
   type CallMeter,
@@ -283,8 +284,13 @@ export class PlainStore extends Store implements PublicStore {
 
   /** Settles proposed writes and releases the folder. Unapplied records stay in the log. */
   async close(): Promise<void> {
-    const { audit, wal, shutDown } = this.#deps;
-    if (this.archive.running !== null) await this.archive.running.close();
+    const { audit, backend, wal, shutDown } = this.#deps;
+    if (this.archive.running !== null) {
+      // The archive's last cut must have the writes that are still on their way to the log.
+      await this.writer.close();
+      await within(backend.timers, limits.closeStalledMs, this.committer.answered());
+    }
+    const unshipped = this.archive.running && (await this.archive.running.close());
     audit.close();
     this.watches.close();
     this.arbitration.close();
@@ -297,6 +303,7 @@ export class PlainStore extends Store implements PublicStore {
     } finally {
       await shutDown();
     }
+    if (unshipped !== null) throw unshipped;
   }
 
   #sample(): void {

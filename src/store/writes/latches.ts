@@ -25,6 +25,7 @@ import type { TimerHandle } from '../../runtime/io/index.js';
  *   clear        a clear, until it has ended
  *   commit       the commit of a transaction, until it has ended
  *   retry        a transaction that a clear has refused, until it has run again
+ *   archive      the lag of an archive that writes must not outrun, until it has caught up
  */
 export type LatchMode =
   | 'read'
@@ -35,7 +36,8 @@ export type LatchMode =
   | 'moved'
   | 'clear'
   | 'commit'
-  | 'retry';
+  | 'retry'
+  | 'archive';
 
 const beforeWrite: readonly LatchMode[] = [
   'read',
@@ -44,6 +46,7 @@ const beforeWrite: readonly LatchMode[] = [
   'checked',
   'conditional',
   'moved',
+  'archive',
 ];
 
 /** The modes that each mode waits for. */
@@ -51,12 +54,13 @@ const waitsFor: Readonly<Record<LatchMode, readonly LatchMode[]>> = {
   read: [],
   watch: [],
   write: beforeWrite,
-  checked: ['write', 'checked'],
+  checked: ['write', 'checked', 'archive'],
   conditional: [...beforeWrite, 'clear'],
   moved: ['moved'],
   clear: ['retry', 'conditional'],
   commit: [],
   retry: ['clear'],
+  archive: [],
 };
 
 /** Keys, a range, or a test such as "lies in this shard". A test overlaps every range. */
@@ -238,6 +242,7 @@ export class Latch {
 
   /** True for a conditional write, the range of a clear, and a latch that waits for either. */
   get mayAwaitCommit(): boolean {
+    if (this.mode === 'archive') return false;
     if (this.mode === 'conditional' || !isKeyList(this.scope)) return true;
     return this.#isBehindCommits && !this.isGranted;
   }

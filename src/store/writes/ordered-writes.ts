@@ -18,7 +18,7 @@ import type { KeyRange } from '../../runtime/base/index.js';
 import { assert, ThemisError, Waiters } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { type Timers, within } from '../../runtime/io/index.js';
-import { Latches, type LatchMode } from './latches.js';
+import { type Latch, Latches, type LatchMode } from './latches.js';
 import { StreamedValues } from './streamed-values.js';
 import { copyOf, keysOf, payloadBytes, type WriteOperation } from './write-operation.js';
 
@@ -78,7 +78,10 @@ export const drainStalledMs = limits.leaderWaitMs + limits.closeStalledMs;
 const working: readonly LatchMode[] = ['write', 'checked', 'clear'];
 
 /** The order as the API uses it. Latches and their modes stay inside the stores. */
-export type WriteOrder = Pick<OrderedWrites, 'writeIf' | 'commit' | 'retry' | 'drain' | 'whenSent'>;
+export type WriteOrder = Pick<
+  OrderedWrites,
+  'writeIf' | 'commit' | 'retry' | 'hold' | 'drain' | 'whenSent'
+>;
 
 export class OrderedWrites {
   readonly latches = new Latches();
@@ -199,6 +202,8 @@ export class OrderedWrites {
    */
   commit(operations: Changeset, send: () => Promise<void>): Promise<void> {
     const keys = keysOf(operations);
+    const held = this.latches.whenReleased('archive', keys);
+    if (held !== null) return held.then(() => this.commit(operations, send));
     if (this.latches.isHeld('clear', keys)) {
       const message = 'A clear was deleting keys that the transaction writes; run it again.';
       const refusal = new ThemisError('THEMIS_TRANSACTION_CONFLICT', message);
@@ -247,6 +252,11 @@ export class OrderedWrites {
     const isWorking = (): boolean =>
       this.#reading > 0 || working.some((mode) => this.latches.isHeld(mode, {}));
     return this.#until(() => this.#waiting === 0 || (this.#isStalled && !isWorking()));
+  }
+
+  /** Makes later writes of these keys wait, for an archive that lags. */
+  hold(covers: (key: Uint8Array) => boolean): Latch {
+    return this.latches.acquire('archive', covers);
   }
 
   /** Passes an error of `work` to `rejected`, too. */

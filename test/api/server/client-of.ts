@@ -13,11 +13,15 @@ export function descriptionBy(node: RunningNode): ClusterDescription {
   return { revision: 1, clusterId: must(clusterId, 'it has joined'), nodes, shards: members };
 }
 
-export function clientOf(world: NodeWorld): Promise<ClientStore> {
+export function clientOf(
+  world: NodeWorld,
+  more: { restoring?: boolean } = {},
+): Promise<ClientStore> {
   const links = world.land.links();
   const describe = () => descriptionBy(must([...world.running.values()][0], 'one runs'));
   return clientOver(describe, {
     openSession: (address) => links.openSession(address),
     close: () => links.close(),
+    ...more,
   });
 }

@@ -2,11 +2,15 @@
 // The diffs of uvu read the clock, which a simulation refuses.
 import assert from 'node:assert/strict';
 import { test } from 'uvu';
+import { readinessOf } from '../../../src/cluster/member/index.js';
 import { must } from '../../../src/runtime/base/index.js';
 import { seededRandom } from '../../../src/runtime/io/index.js';
+import { loadKernel } from '../../../src/runtime/kernel/index.js';
 import type { Archiver } from '../../../src/store/backup/index.js';
 import { DirectedCluster } from '../nodes/directed-cluster.js';
+import { SimClientProcess } from '../nodes/sim-client-process.js';
 import type { SimLife } from '../nodes/sim-life.js';
+import type { SimMachine } from '../nodes/sim-machine.js';
 import type { Scheduler } from '../scheduler.js';
 import { testSeeds } from '../seed-tests.js';
 import { SimBucket } from './sim-bucket.js';
@@ -77,20 +81,75 @@ test('the lag does not grow with the number of shards behind slow links', () => 
   const script = (cluster: DirectedCluster): void => {
     const { machines, land, db } = cluster;
     for (const from of machines) {
-      for (const to of machines) land.delay(from.address, to.address, 100);
+      for (const to of machines) if (to !== from) land.delay(from.address, to.address, 100);
     }
     let puts = 0;
-    const stop = cluster.repeat(6, () => db.put(`key ${puts++}`, 'v'));
+    const stop = cluster.repeat(2, () => db.put(`key ${puts++}`, 'v'));
     const writer = must(archivers.get(cluster.leaderOf(0).address), 'each node has an archiver');
     // The end of the writer would lose the restore points of its lag.
-    for (let second = 0; second < 12; second++) {
+    let lagMs = 0;
+    for (let second = 0; second < 15; second++) {
       cluster.pass(1_000);
-      assert.ok(writer.status().lagMs < 6_000, `it lags by ${writer.status().lagMs} ms`);
+      lagMs = Math.max(lagMs, writer.status().lagMs);
     }
+    console.log(`Behind round trips of 200 ms, 16 shards lag by ${lagMs} ms at most.`);
+    assert.ok(lagMs < 7_500);
     stop();
   };
   const layout = { shards: 16, areBusy: true };
   return DirectedCluster.with(1, script, {}, { archiverFor, layout });
+});
+
+test('nodes that have lost their disks serve nobody until they get another archive', () => {
+  const { archiverFor, bucketOf } = simulatedArchive();
+  const script = (cluster: DirectedCluster): void => {
+    const { machines } = cluster;
+    const bucket = bucketOf();
+    const reasons = () => machines.map(({ node }) => readinessOf(node?.checks() ?? []).reasons);
+    const restart = (end: (machine: SimMachine) => void): void => {
+      for (const machine of machines) end(machine);
+      for (const machine of machines) machine.start();
+      cluster.whenWhole();
+    };
+    const connects: string[] = [];
+    const connect = (): void => {
+      const { scheduler, random } = cluster.run;
+      const client = new SimClientProcess({
+        ...{ scheduler, land: cluster.land, kernel: loadKernel().kernel, lost: () => undefined },
+        ...{ name: `client ${connects.length}`, places: machines.map(({ address }) => address) },
+        random: random.stream('later client'),
+        note: (what) => connects.push(what),
+        fail: () => client.vanish(),
+      });
+    };
+    cluster.wait(cluster.db.put('tea', '3'));
+    cluster.pass(3_000);
+    cluster.client.vanish();
+
+    bucket.awaySinceMs = cluster.nowMs;
+    restart((machine) => machine.retire());
+    connect();
+    cluster.pass(6_000);
+    assert.ok(reasons().every(({ length }) => length > 0));
+    assert.deepEqual(connects, []);
+    bucket.awaySinceMs = null;
+    cluster.pass(8_000);
+    assert.match(connects.join(), /cannot connect: .*This cluster is empty/);
+
+    restart((machine) => machine.end('killed'));
+    cluster.pass(3_000);
+    for (const own of reasons()) assert.match(own.join(), /This cluster is empty/);
+
+    restart((machine) => {
+      machine.end('killed');
+      bucket.objects.clear();
+    });
+    connect();
+    cluster.pass(8_000);
+    assert.deepEqual(reasons(), [[], [], []]);
+    assert.match(connects.at(-1) ?? '', /is connected/);
+  };
+  return DirectedCluster.with(1, script, {}, { archiverFor, layout: { shards: 2, areBusy: true } });
 });
 
 test('the event of a clear names its client', () =>

@@ -1,7 +1,7 @@
 /** A running node, as its own parts see it. `NodeProcess` implements it and owns all parts. */
 
 import type { Introduction } from '../../../protocols/metadata/index.js';
-import { isThemisError } from '../../../runtime/base/index.js';
+import { isThemisError, ThemisError } from '../../../runtime/base/index.js';
 import type { NodeEngine } from '../../replica/index.js';
 import type { NodeOptions, NodePhase } from '../node.js';
 import type { NodeData, NodeEnvironment } from '../node-links.js';
@@ -16,6 +16,7 @@ export interface NodeContext {
   readonly record: MembershipRecord;
   readonly gossip: Gossip;
   readonly comparisons: { readonly findings: readonly string[] };
+  readonly gate: { readonly whyClosed: string | null };
   readonly address: string;
   readonly phase: NodePhase;
   /** Why the node does not serve, as a clause. */
@@ -34,6 +35,10 @@ export interface NodeContext {
   store(): NodeData;
   /** Stops the node because of an error that no retry can fix. */
   fail(error: unknown): void;
+}
+
+export function notServing(why: string): ThemisError {
+  return new ThemisError('THEMIS_UNAVAILABLE', `This node does not serve: ${why}.`);
 }
 
 /** Background work that a node repeats. Invariant: at most one run is under way. */

@@ -146,8 +146,9 @@ export class ClusterStore extends RoutedStore {
 
   override async close(): Promise<void> {
     try {
-      if (this.archive.running !== null) await this.archive.running.close();
+      const unshipped = this.archive.running && (await this.archive.running.close());
       await super.close();
+      if (unshipped !== null) throw unshipped;
     } finally {
       await this.#deps.shutDown();
     }

@@ -11,6 +11,8 @@ export interface CheckedNode {
   readonly phase: NodePhase;
   /** Why the node does not serve yet. */
   readonly waitsFor: string;
+  /** Why a ready node serves no client yet: see ArchiveGate. */
+  readonly whyClosed?: string | null;
   readonly self: number | null;
   readonly nodes: readonly NodeRecord[];
   readonly groups: readonly ReplicaSummary[];
@@ -58,9 +60,9 @@ export function nodeChecks(node: CheckedNode): NodeCheck[] {
   ];
 }
 
-function whyNotServing({ phase, waitsFor, self, nodes }: CheckedNode): string {
+function whyNotServing({ phase, waitsFor, whyClosed, self, nodes }: CheckedNode): string {
   if (hasLeft(self, nodes)) return 'it has left the cluster, and may be stopped';
-  if (phase === 'ready') return '';
+  if (phase === 'ready') return whyClosed ?? '';
   return phase === 'starting' ? waitsFor : `it is ${phase}`;
 }
 

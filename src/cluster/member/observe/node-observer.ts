@@ -7,7 +7,7 @@ import {
   replicasWantedIn,
   slotOf,
 } from '../../../protocols/metadata/index.js';
-import { isThemisError, ThemisError } from '../../../runtime/base/index.js';
+import { isThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { EventQuery } from '../../../runtime/events/index.js';
 import { packageVersion, whyNoThreads } from '../../../runtime/io/index.js';
@@ -32,7 +32,7 @@ import {
 import { asFinding, findingSentence } from '../../../store/health/index.js';
 import type { ReplicaSummary } from '../../replica/index.js';
 import { addressesOf, placedGroups } from '../directory/known-nodes.js';
-import type { NodeContext } from '../directory/node-context.js';
+import { type NodeContext, notServing } from '../directory/node-context.js';
 import type { NodeSlots } from '../directory/node-slots.js';
 import type { NodeCheck, NodeFailure, NodeStatus } from '../node.js';
 import type { NodeEnvironment, NodeHandlers } from '../node-links.js';
@@ -146,8 +146,7 @@ export class NodeObserver {
     const health = await this.#health.collect();
     if (health !== null) return health;
     const { phase, waitsFor } = this.#node;
-    const why = phase === 'starting' ? waitsFor : 'it is stopping';
-    throw new ThemisError('THEMIS_UNAVAILABLE', `This node does not serve: ${why}.`);
+    throw notServing(phase === 'starting' ? waitsFor : 'it is stopping');
   }
 
   /** The events of all nodes that answer in time. */
@@ -170,7 +169,8 @@ export class NodeObserver {
     this.#ready.set(readinessOf(this.checks()).reasons.length === 0 ? 1 : 0);
     // The verdict does not list a node that has left.
     this.#mayStop.set(this.latest !== null && (own?.whyNotStop ?? null) === null ? 1 : 0);
-    const archive = (await this.#node.environment.archiver?.metricsText()) ?? '';
+    const { archiver } = this.#node.environment;
+    const archive = archiver ? await arenaText(archiver.metrics()) : '';
     const ofShards = await (engine?.metricsText() ?? this.#waitingText());
     return ofShards + (await arenaText(this.#arena)) + archive;
   }
@@ -215,6 +215,7 @@ export class NodeObserver {
       ...this.#peers(),
       phase,
       waitsFor,
+      whyClosed: this.#node.gate.whyClosed,
       groups: this.#openGroups().filter(
         ({ group, leader }) => leader !== null || group === 0 || !isUnused(group),
       ),
@@ -291,8 +292,8 @@ export class NodeObserver {
 
   /** Sets the answer to gRPC's health checks. */
   publishServing(): void {
-    const { environment, record, phase } = this.#node;
-    const isOut = hasLeft(this.#self, record.current?.nodes ?? []);
+    const { environment, record, phase, gate } = this.#node;
+    const isOut = hasLeft(this.#self, record.current?.nodes ?? []) || gate.whyClosed !== null;
     const isUnready = this.#unreadyRounds >= limits.unreadyRounds;
     environment.links.setServing(phase === 'ready' && !isOut && !isUnready);
   }
@@ -363,7 +364,8 @@ export class NodeObserver {
     try {
       const value =
         host?.isServing === true ? await host.replica?.store.get(restoreKey) : undefined;
-      this.#isRestoring = decodeRestore(value) !== null;
+      const restore = decodeRestore(value);
+      this.#isRestoring = restore !== null && restore.isAwaited !== true;
     } catch (error) {
       // An unreadable state has a finding of its own.
       if (!isThemisError(error)) throw error;

@@ -4,7 +4,8 @@
  *
  *   starting   `begin` listens. `#run` does the handshake (find-place.ts), opens the engine and
  *              starts its replicas
- *   ready      `#becomeReady`, once the node has the directory and its shards have leaders
+ *   ready      `#becomeReady`, once the node has the directory and its shards have leaders.
+ *              Clients of a new cluster may still wait for its archive (archive-gate.ts)
  *   draining   `drain` transfers its leaderships; it still replicates
  *   stopped    `#close`, after `stop` or `fail`
  *
@@ -47,7 +48,7 @@ import {
 } from '../directory/known-nodes.js';
 import { LeaderTransfers } from '../directory/leader-transfers.js';
 import { MembershipRecord } from '../directory/membership-record.js';
-import type { NodeContext } from '../directory/node-context.js';
+import { type NodeContext, notServing } from '../directory/node-context.js';
 import { Failover } from '../directory/node-failover.js';
 import { NodeSlots } from '../directory/node-slots.js';
 import type {
@@ -64,6 +65,7 @@ import { startProbe } from '../observe/shard-probe.js';
 import { NodePeers } from '../peers/node-peers.js';
 import { NodeStore } from '../peers/node-store.js';
 import { welcomeAt } from '../peers/welcome.js';
+import { ArchiveGate } from './archive-gate.js';
 import { PlaceFinder } from './find-place.js';
 import { whyLeaderless } from './leaderless.js';
 import { NodeRounds } from './node-rounds.js';
@@ -94,6 +96,7 @@ export class NodeProcess implements RunningNode, NodeContext {
   /** Status, checks, reports and events. */
   readonly observer: NodeObserver;
   readonly comparisons: ReplicaComparisons;
+  readonly gate: ArchiveGate = new ArchiveGate(this);
   readonly #folder: NodeFolder;
   readonly #eventFile: EventFile | null;
   readonly #journals: KnownJournals;
@@ -306,7 +309,10 @@ export class NodeProcess implements RunningNode, NodeContext {
 
   #handlers(): NodeHandlers {
     return {
-      store: () => this.store(),
+      store: () => {
+        if (this.gate.whyClosed !== null) throw notServing(this.gate.whyClosed);
+        return this.store();
+      },
       session: (port, guard, caller) => {
         this.#served.serve(port, guard, caller ? () => this.#failover.admit(caller) : undefined);
       },
@@ -319,7 +325,7 @@ export class NodeProcess implements RunningNode, NodeContext {
       change: (one) =>
         one.kind === 'fence' ? this.#failover.fence(one) : this.#directory.change(one),
       drain: () => this.drain(),
-      welcome: () => welcomeAt(this),
+      welcome: () => this.gate.admitConnect().then(() => welcomeAt(this)),
       watch: (signal) => this.record.watch(signal),
       status: () => this.observer.grpcStatus(),
     };
@@ -339,7 +345,8 @@ export class NodeProcess implements RunningNode, NodeContext {
     startProbe(this, engine);
     await engine.start();
     await record.update((own) => {
-      return own === null || own.phase === 'member' ? own : { ...own, phase: 'member' };
+      if (own === null || own.phase === 'member') return own;
+      return { ...own, phase: 'member', ...(environment.archiver && { awaitsArchive: true }) };
     });
     if (this.#closing !== null) return;
     this.#hasStarted = true;
@@ -413,6 +420,7 @@ export class NodeProcess implements RunningNode, NodeContext {
     this.#setPhase('ready');
     engine.keepFragments((values) => this.store().unnamed(values));
     this.observer.startArchive();
+    void this.gate.run();
     this.#ready.resolve();
   }
 
@@ -508,8 +516,7 @@ export class NodeProcess implements RunningNode, NodeContext {
   }
 
   #notServing(): ThemisError {
-    const why = this.#phase === 'stopped' ? 'it has stopped' : this.waitsFor;
-    return new ThemisError('THEMIS_UNAVAILABLE', `This node does not serve: ${why}.`);
+    return notServing(this.#phase === 'stopped' ? 'it has stopped' : this.waitsFor);
   }
 
   #setPhase(phase: NodePhase): void {

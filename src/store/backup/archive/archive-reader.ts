@@ -4,13 +4,7 @@ import type { KeyRange } from '../../../runtime/base/index.js';
 import { isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
 import { archiveLocationOf, limits } from '../../../runtime/config/index.js';
 import type { EventRecorder } from '../../../runtime/events/index.js';
-import {
-  holdProcess,
-  nodeClock,
-  nodeTimers,
-  spooledObjects,
-  systemRandom,
-} from '../../../runtime/io/index.js';
+import { nodeClock, nodeRuntime, spooledObjects } from '../../../runtime/io/index.js';
 import type { BeforeFinish, RestoreSource } from '../restore-source.js';
 import { ArchiveObjects, accessTo, noArchive, readSecret } from './archive-objects.js';
 import { listNotes } from './large-values.js';
@@ -18,46 +12,17 @@ import { ArchiveMoment } from './moment.js';
 import { handOver, seemsRunning } from './ownership.js';
 import { type ArchiveSpan, readContents, restoredMsOf, spanAt, timeText } from './spans.js';
 
-export interface ArchiveReading {
-  readonly keyFile?: string | undefined;
-  readonly signal?: AbortSignal | undefined;
-}
-
 /** The caller keeps the process alive. Throws THEMIS_ARCHIVE_FOREIGN, _KEY and _UNAVAILABLE. */
 export async function openArchive(
   location: string,
-  reading: ArchiveReading = {},
+  reading: { readonly keyFile?: string | undefined; readonly signal?: AbortSignal } = {},
 ): Promise<ArchiveObjects> {
-  const archive = await findArchive(location, reading);
-  if (archive === null) throw noArchive(archiveLocationOf(location).location, 'has no archive');
-  return archive;
-}
-
-/** The newest moment, for a store that takes the archive over. Null if it has had no store. */
-export async function newestPoint(
-  location: string,
-  keyFile?: string,
-): Promise<RestorePoint | null> {
-  const archive = await findArchive(location, { keyFile });
-  if (archive === null) return null;
-  const folders = await Promise.all(['log', 'bases'].map((name) => archive.store.list(name)));
-  if (folders.flat().length === 0) return null;
-  const choice = { atMs: null, range: null, readsOnce: true };
-  return restorePointAt(archive, { ...choice, takesOver: true, isUnattended: true });
-}
-
-async function findArchive(
-  location: string,
-  { keyFile, signal = new AbortController().signal }: ArchiveReading,
-): Promise<ArchiveObjects | null> {
+  const { keyFile, signal = new AbortController().signal } = reading;
   const place = archiveLocationOf(location);
-  const deps = {
-    clock: nodeClock(),
-    timers: nodeTimers(),
-    random: systemRandom(),
-    hold: holdProcess,
-  };
-  return ArchiveObjects.find(accessTo(place, await readSecret(keyFile), deps, signal));
+  const access = accessTo(place, await readSecret(keyFile), nodeRuntime(), signal);
+  const archive = await ArchiveObjects.find(access);
+  if (archive === null) throw noArchive(place.location, 'has no archive');
+  return archive;
 }
 
 export interface RestorePoint {
@@ -165,13 +130,14 @@ export async function restorePointAt(
   if (chosenMs !== null && alike.length > 1) {
     warnings.push('A clock was set back, so the archive has this time twice; this is the later.');
   }
+  const isRunning = seemsRunning(head, clock.wallMs(), limits.archiveOverdueMs);
   return {
     timeMs: moment.timeMs,
     owners: [head.header.owner, span.last.header.owner],
     // The newest floor is above the versions of all stores that have written the archive.
     source: { ...moment.source(head.header.floor), isStreamed },
     warnings,
-    runningAtMs: seemsRunning(head, clock.wallMs()) ? head.header.timeMs : null,
+    runningAtMs: isRunning ? head.header.timeMs : null,
     beforeFinish: async (heir, lost = []) => {
       const handover = { head, moment, route, heir, lost, nowMs: clock.wallMs() };
       if (takesOver) await handOver(archive, { ...handover, isUnattended: choice.isUnattended });

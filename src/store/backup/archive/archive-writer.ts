@@ -8,9 +8,9 @@ import { floorOf, versionFloorKey } from '../../../storage/state/index.js';
 import { type ArchiveObjects, archiveAway, archiveCorrupt } from './archive-objects.js';
 import { BaseKeeper, type BaseKeeperDeps } from './base-keeper.js';
 import { listBases } from './bases.js';
-import { type Standing, StoreHistories } from './histories.js';
+import { isBlank, type Standing, StoreHistories } from './histories.js';
 import { type ChainBreak, ChainWatch } from './holes.js';
-import { fencedByCopy, requireOwner, sharedWithCopy } from './ownership.js';
+import { fencedByCopy, isAbandoned, requireOwner, sharedWithCopy } from './ownership.js';
 import {
   type ArchiveHeader,
   type ArchiveSegment,
@@ -68,6 +68,7 @@ export class ArchiveWriter {
   readonly term: number;
   /** The check for missing objects, which runs concurrently with the rounds. */
   looking: Promise<void> | null = null;
+  histories: StoreHistories | null = null;
   readonly #watch: ChainWatch;
   readonly #deps: ArchiveWriterDeps;
   readonly #id = randomUUID();
@@ -79,9 +80,10 @@ export class ArchiveWriter {
   #overdueJob: Promise<void> | null | undefined;
   /** Whether a gap was reported since this writer's last segment. */
   #isLossReported = false;
+  /** A former owner takes no abandoned archive back, or two empty stores would take turns. */
+  #hasWritten = false;
   /** A chain that the store's logs cannot continue, or that has lost an object. */
   #brokenChain: number | null = null;
-  #histories: StoreHistories | null = null;
   /** The ids of other writers whose segments this writer has appended to. */
   #followed: string[] = [];
   /** The newest segment of a copy that this writer yields to, and when it was first seen. */
@@ -199,17 +201,21 @@ export class ArchiveWriter {
     const job = this.keeper.running;
     const archive = await open();
     const bases = await listBases(archive);
-    this.#histories ??= new StoreHistories(logs, kernel, archive.id, term);
-    const histories = this.#histories;
+    this.histories ??= new StoreHistories(logs, kernel, archive.id, term);
+    const { histories } = this;
     await histories.load();
     let head = await readHead(archive);
-    requireOwner(archive.location, head, owner);
-    const standing = head === null ? 'lacks' : await this.#standing(archive, head, histories);
+    const base = bases.at(-1);
+    const isEndLost = base !== undefined && base.segment > (head?.number ?? 0);
+    const mayTake = !this.#hasWritten && !isEndLost;
+    const owned =
+      head !== null && mayTake && isAbandoned(head, owner, clock.wallMs()) ? null : head;
+    requireOwner(archive.location, owned, owner);
+    const standing = owned === null ? 'lacks' : await this.#standing(archive, owned, histories);
     const author = { owner, writer: this.#id, term };
     // A job that was running may have ended with a base that the list lacks.
     if (job === null) await this.keeper.load(archive, bases, head);
-    const base = bases.at(-1);
-    if (base !== undefined && base.segment > (head?.number ?? 0)) {
+    if (isEndLost) {
       if (head === null && !histories.isKnown) throw archiveCorrupt(archive.location, endIsLost);
       head = standInFor(base, head, author);
       this.#break(head.header.chain, { why: endIsLost, wholeMs: null });
@@ -325,7 +331,8 @@ export class ArchiveWriter {
   /** Ships the queued cuts and `cut`. Returns whether `cut` became a restorable moment. */
   async #add(shipper: Shipper, cut: CutVersions, held: HeldCut | null): Promise<boolean> {
     if (!shipper.isBegun) {
-      await shipper.begin(cut);
+      const isNew = shipper.head === null || shipper.head.header.unused !== undefined;
+      await shipper.begin(cut, isNew && (await isBlank(this.#deps.store)));
       return true;
     }
     for (const earlier of this.#cuts.slice(0, Math.max(0, this.#cuts.indexOf(cut)))) {
@@ -345,12 +352,14 @@ export class ArchiveWriter {
     const isOwn = last?.writer === this.#id && last.chain === chain && last.moments.length > 0;
     const isSame = isOwn && last.check === shipper.check && last.span === line?.span;
     const isRecent = isSame && (line?.timeMs ?? 0) - last.timeMs < Math.min(dueMs, last.dueMs ?? 0);
-    if (kind === 'tick' && !isForced && !shipper.hasChanges && isRecent) return null;
+    const isDue = isForced || shipper.hasChanges || (last?.unused === 'opening' && this.hasBase);
+    if (kind === 'tick' && !isDue && isRecent) return null;
     const written = await shipper.flush(kind === 'close' ? 0 : dueMs);
     if (last !== undefined && last.writer !== this.#id && !this.#followed.includes(last.writer)) {
       this.#followed = [...this.#followed, last.writer].slice(-followedMax);
     }
     this.#isLossReported = false;
+    this.#hasWritten = true;
     return written;
   }
 
@@ -392,6 +401,7 @@ function standInFor(
     moments: [],
     shards: [],
     check: null,
+    unused: undefined,
   };
   return { number: segment, header, fingerprint: '' };
 }

@@ -1,11 +1,17 @@
 /**
  * Runs the archive of a store or a node, by the table in archive-states.ts. The leader of the
- * metadata shard writes it; the other nodes take its lag from that node's reports. No user write
- * ever waits for the archive.
+ * metadata shard writes it; the other nodes take its lag from that node's reports. User writes
+ * wait for the archive only in an embedded store with `restore: 'if-missing'`.
  */
 
 import { resolve } from 'node:path';
-import { assert, isThemisError, messageOf, ThemisError } from '../../../runtime/base/index.js';
+import {
+  assert,
+  harmless,
+  isThemisError,
+  messageOf,
+  ThemisError,
+} from '../../../runtime/base/index.js';
 import {
   type ArchiveLocation,
   archiveLocationOf,
@@ -16,8 +22,10 @@ import type { EventRecorder } from '../../../runtime/events/index.js';
 import { type TimerHandle, wholePath, within } from '../../../runtime/io/index.js';
 import { loadKernel } from '../../../runtime/kernel/index.js';
 import type { MetricsArena } from '../../../runtime/telemetry/index.js';
-import type { ArchiveStatus, NodeReport, RunningArchive } from '../../contract/index.js';
-import { arenaText } from '../../core/index.js';
+import { isReserved } from '../../../storage/state/index.js';
+import type { ArchiveStatus, DataStore, NodeReport, RunningArchive } from '../../contract/index.js';
+import type { Latch, WriteOrder } from '../../writes/index.js';
+import { Pace } from '../pace.js';
 import { ArchiveMetrics } from './archive-metrics.js';
 import {
   type AccessDeps,
@@ -27,17 +35,18 @@ import {
   readSecret,
   replacedText,
 } from './archive-objects.js';
+import { type RestorePoint, restorePointAt } from './archive-reader.js';
 import { type ArchiveState, isLasting, ruleIn, stateAfterFailure } from './archive-states.js';
 import { ArchiveWriter, type RoundKind } from './archive-writer.js';
 import { isBlank } from './histories.js';
 import type { ChainBreak } from './holes.js';
-import { requireOwner } from './ownership.js';
-import { readContents } from './spans.js';
+import type { ArchiveSegment } from './segments.js';
+import { decideStart, findingOf, inspectArchive, type StoreCondition } from './start-table.js';
 import type { ArchivedStore } from './store-cuts.js';
 
 export type ArchiveOptions = Pick<
   ThemisOptions,
-  'archive' | 'archiveKeyFile' | 'archiveRetentionSeconds' | 'kernel'
+  'archive' | 'archiveKeyFile' | 'archiveRetentionSeconds' | 'kernel' | 'restore'
 >;
 
 /** The store or node whose archive it is. */
@@ -75,6 +84,11 @@ export class Archiver implements RunningArchive {
   #isLagging = false;
   /** Up to when all writes can be restored; null while that is unknown. */
   #safeMs: number | null = null;
+  /** The segment that ends with the moment of `#safeMs`. */
+  #safeHead: ArchiveSegment | null = null;
+  /** Null unless the disk may be gone at the next start: writes must then wait for the archive. */
+  #order: WriteOrder | null = null;
+  #hold: Latch | undefined;
   /** Why the newest writes cannot be restored. A new base clears it. */
   #break: ChainBreak | null = null;
   /** When this process became the writer, or went on standby. */
@@ -122,25 +136,44 @@ export class Archiver implements RunningArchive {
     this.#tick(subject);
   }
 
-  /**
-   * Starts for an embedded store, and waits briefly for the first round. Throws if the archive
-   * belongs to another store. An empty store may be the new disk of that store, or race with it. So
-   * it also throws unless the archive takes its first base, without which no write is restorable.
-   */
-  async startFor(store: ArchivedStore, events: EventRecorder): Promise<void> {
+  /** Reads the archive, and decides by start-table.ts. `storeId` is null without a store. */
+  async decide(store: StoreCondition, storeId: string | null) {
+    const { name, error } = this.#state;
+    const found = await inspectArchive(this.#access, storeId ?? '', this.#deps.clock.wallMs()).then(
+      (archive) => (archive === 'own' && name === 'fenced' ? findingOf(error) : { archive }),
+      findingOf,
+    );
+    return decideStart(store, found, this.#options.restore === 'if-missing');
+  }
+
+  /** Lets `fill` copy the newest moment into a store, which takes the archive over. */
+  async restore(fill: (point: RestorePoint, pace: Pace) => Promise<unknown>) {
+    const choice = { atMs: null, range: null, readsOnce: true, takesOver: true };
+    const pace = new Pace(this.#deps, { signal: this.#stop.signal });
+    const point = await restorePointAt(await this.#open(), { ...choice, isUnattended: true });
+    try {
+      await point.source.requireWhole?.({});
+      await fill(point, pace);
+      return point;
+    } finally {
+      pace.end();
+      await point.close();
+    }
+  }
+
+  /** Starts for an embedded store. Throws if start-table.ts refuses it, or its first base fails. */
+  async startFor(store: DataStore, events: EventRecorder): Promise<void> {
+    if (this.#options.restore === 'if-missing') this.#order = store.order;
     const subject = { events, store: () => store, term: () => 0 };
     if (await isBlank(store)) {
-      const away = (): ThemisError => {
-        const why = `an empty store opens only if it answers. ${this.#cause()}`;
-        return archiveAway(this.#access.location, why);
-      };
-      await this.#within(limits.archiveBlankOpenMs, this.#begin(subject));
-      if (this.#state.name !== 'shipping') throw this.#state.error ?? away();
-      return;
+      if (await this.#within(limits.archiveBlankOpenMs, this.#begin(subject))) return;
+      const why = `an empty store opens only if it answers. ${this.#cause()}`;
+      throw this.#state.error ?? archiveAway(this.#access.location, why);
     }
     this.start(subject);
     await this.#within(limits.archiveOpenMs / 2, this.#running);
-    if (isThemisError(this.#state.error, 'THEMIS_ARCHIVE_FOREIGN')) throw this.#state.error;
+    const { action, cause } = decideStart('used', findingOf(this.#state.error));
+    if (action === 'refuse') throw cause;
   }
 
   /** Takes the reports of all nodes that answer, this node's included. */
@@ -169,10 +202,6 @@ export class Archiver implements RunningArchive {
     return { location, state: ruleIn(this.#state).shown, lagMs, ...this.#known, problem };
   }
 
-  metricsText(): Promise<string> {
-    return arenaText(this.metrics());
-  }
-
   metrics(): MetricsArena {
     const status = this.status();
     // Without a restorable time the lag is infinite, or it would hide the lag of other nodes.
@@ -190,41 +219,48 @@ export class Archiver implements RunningArchive {
     await this.#within(limits.archiveCloseMs, this.#shipLast('flush'));
   }
 
-  /** Ships the newest writes for as long as the archive makes progress, and stops. */
-  async close(): Promise<void> {
+  /** See RunningArchive. */
+  async close(): Promise<ThemisError | null> {
     this.#timer?.cancel();
     const calledMs = this.#deps.clock.monotonicMs();
     await this.#whileProgressing(this.#shipLast('close'));
     const isShipped = this.#state.name === 'shipping' && (this.#safeMs ?? -1) >= calledMs;
-    if (!isShipped && this.#writer !== null && !this.#stop.signal.aborted) {
-      const lacks = `The store closes, and its archive ${this.#access.location} may lack writes`;
-      const message = `${lacks}, so keep its folder. ${this.#cause()}`;
-      this.#subject?.events.record('warn', 'archive incomplete', message);
-    }
+    const isIncomplete = !isShipped && this.#writer !== null && !this.#stop.signal.aborted;
+    const lacks = `The store closes, and its archive ${this.#access.location} may lack writes`;
+    const error = this.#unshipped(`${lacks}, so keep its folder.`);
+    if (isIncomplete) this.#subject?.events.record('warn', 'archive incomplete', error.message);
     await this.abort();
+    if (!isIncomplete || this.#order === null) return null;
+    const compared =
+      this.#safeHead && this.#writer?.histories?.hasWritesAfter(this.#safeHead.header.shards);
+    const hasWrites = await compared?.catch(harmless('an unreadable log counts as unshipped'));
+    return hasWrites === false ? null : error;
   }
 
   /** Stops without shipping. */
   async abort(): Promise<void> {
     this.#timer?.cancel();
     this.#stop.abort();
+    this.#hold?.refuseWaiters(this.#unshipped('Nothing was written: the store closes.'));
+    this.#hold?.release();
     await this.#within(unwindMs, Promise.all([this.#running, this.job]));
   }
 
-  /** Starts for an empty store, and waits for its first base. Throws if the archive is another's. */
-  async #begin(subject: ArchiveSubject): Promise<void> {
-    const requireOwn = async (): Promise<void> => {
-      const archive = await ArchiveObjects.find(this.#access);
-      const { head = null, damage = null } = archive === null ? {} : await readContents(archive);
-      if (head === null && damage !== null) throw damage;
-      requireOwner(this.#access.location, head, subject.store().watches.storeId ?? '');
+  /** Starts for an empty store. Returns whether the archive has its first base, and is its own. */
+  async #begin(subject: ArchiveSubject): Promise<boolean> {
+    const requireBegin = async (): Promise<void> => {
+      const { action, cause } = await this.decide('empty', subject.store().watches.storeId);
+      if (action !== 'begin') throw cause;
     };
-    await requireOwn();
+    const isShipping = (): boolean => this.#state.name === 'shipping';
+    await requireBegin();
     this.start(subject);
     await this.#running;
     await this.job;
-    // Another empty store may have been faster.
-    if (this.#state.name !== 'shipping') await requireOwn();
+    // Until a segment follows the base, another empty store may take the archive.
+    if (isShipping() && this.#writer?.head?.header.unused) await this.#shipLast('flush');
+    if (!isShipping()) await requireBegin();
+    return isShipping();
   }
 
   /** Waits for `work` until no request has succeeded for longer than the running uploads need. */
@@ -282,14 +318,33 @@ export class Archiver implements RunningArchive {
   }
 
   /** Time before the start is excluded: all nodes may have been down. */
-  #isLate(): boolean {
-    return this.#msSince(Math.max(this.#safeMs ?? 0, this.#startedMs)) > limits.archiveLagMsMax;
+  #isLate(limitMs = limits.archiveLagMsMax): boolean {
+    return this.#msSince(Math.max(this.#safeMs ?? 0, this.#startedMs)) > limitMs;
+  }
+
+  #unshipped(what: string): ThemisError {
+    const code = this.#state.name === 'fenced' ? 'FENCED' : 'UNAVAILABLE';
+    return new ThemisError(`THEMIS_ARCHIVE_${code}`, `${what} ${this.#cause()}`);
+  }
+
+  /** Bounds the writes that the loss of the disk takes with it. Records of Themis pass. */
+  #holdWrites(): void {
+    if (!this.#isLate(limits.archiveHoldMs)) {
+      this.#hold?.release();
+      this.#hold = undefined;
+      return;
+    }
+    this.#hold ??= this.#order?.hold((key) => !isReserved(key));
+    const failure = this.#state.error ?? this.#writer?.keeper.problem;
+    if (!isLasting(failure) && !(failure && this.#isLate(limits.archiveRefuseMs))) return;
+    this.#hold?.refuseWaiters(this.#unshipped('Nothing was written: the archive takes no writes.'));
   }
 
   #tick(subject: ArchiveSubject): void {
     const term = subject.term();
     if (this.#running === null && term !== (this.#writer?.term ?? null)) this.#lead(subject, term);
     this.#recordLag(subject);
+    this.#holdWrites();
     if (this.#running === null && this.#waitTicks-- <= 0) this.#run(subject, 'tick');
     else if (ruleIn(this.#state).ships) this.#writer?.cutAside();
   }
@@ -321,11 +376,13 @@ export class Archiver implements RunningArchive {
 
   #succeeded(writer: ArchiveWriter | null, cutMs: number): void {
     this.#state = { name: writer === null ? 'standby' : 'starting' };
+    const head = writer?.head ?? null;
     const shipped = (): void => {
       if (writer !== this.#writer || !writer?.hasBase || this.#state.error !== undefined) return;
       this.#state = { name: 'shipping' };
       this.#break = null;
       this.#safeMs = Math.max(this.#safeMs ?? cutMs, cutMs);
+      this.#safeHead = head;
       this.#known = { ...writer.keeper.times, archivedMs: writer.head?.header.timeMs ?? null };
     };
     if (writer?.hasBase) shipped();
@@ -345,6 +402,7 @@ export class Archiver implements RunningArchive {
     const { wholeMs } = found;
     if (this.#state.name === 'shipping') this.#state = { name: 'starting' };
     this.#break = found;
+    this.#safeHead = null;
     this.#safeMs = wholeMs === null ? null : clock.monotonicMs() - (clock.wallMs() - wholeMs);
     this.#known = { ...this.#known, archivedMs: wholeMs };
   }
@@ -416,7 +474,7 @@ export class Archiver implements RunningArchive {
     if (!writer.hasBase || (kind === 'close' && writer.isJobOverdue)) await this.job;
   }
 
-  async #within<Late>(ms: number, work: Promise<unknown> | null, late?: () => Late) {
+  async #within<T, Late = undefined>(ms: number, work: Promise<T> | null, late?: () => Late) {
     if (work === null) return undefined;
     return within(this.#deps.timers, ms, work, late).finally(this.#deps.hold());
   }
@@ -425,6 +483,7 @@ export class Archiver implements RunningArchive {
 function placeOf(folder: string, options: ArchiveOptions): ArchiveLocation | null {
   const invalid = (message: string) => new ThemisError('THEMIS_CONFIG_INVALID', message);
   if (options.archive === undefined) {
+    if (options.restore === 'if-missing') throw invalid('restore is given without archive.');
     if ((options.archiveKeyFile ?? options.archiveRetentionSeconds) === undefined) return null;
     throw invalid('archiveKeyFile or archiveRetentionSeconds is given without archive.');
   }

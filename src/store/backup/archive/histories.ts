@@ -89,21 +89,24 @@ export function beginHistories(logs: WatchedLogs, archiveId: string, segment: nu
 }
 
 /**
- * Whether the store has no entries, and has never seen its base in the archive. False if it cannot
- * be read. Segments prove nothing: an `open` that fails at its first base has written some.
+ * Whether the store has no entries, and has never seen its base in the archive. Segments prove
+ * nothing: an `open` that fails at its first base has written some.
  */
-export async function isBlank(store: ArchivedStore): Promise<boolean> {
+export async function readsBlank(store: ArchivedStore): Promise<boolean> {
   const records = { gte: historyKeysStart, lt: Buffer.concat([historyKeysStart, Buffer.of(0xff)]) };
-  try {
-    for await (const _ of pagesOf(store.iterate(asInternal(userRange({}))), 1)) return false;
-    for await (const page of pagesOf(store.iterate(asInternal(records)), 1)) {
-      if (page.some(provesBase)) return false;
-    }
-    return true;
-  } catch (error) {
+  for await (const _ of pagesOf(store.iterate(asInternal(userRange({}))), 1)) return false;
+  for await (const page of pagesOf(store.iterate(asInternal(records)), 1)) {
+    if (page.some(provesBase)) return false;
+  }
+  return true;
+}
+
+/** A store that cannot be read is not blank. */
+export function isBlank(store: ArchivedStore): Promise<boolean> {
+  return readsBlank(store).catch((error: unknown) => {
     if (isThemisError(error)) return false;
     throw error;
-  }
+  });
 }
 
 /** A record that was stored as a large value is not read. */
@@ -168,7 +171,7 @@ export class StoreHistories {
       return [groupOf(shard), await this.#logs.newestOf(shard)] as const;
     });
     const newest = new Map(await Promise.all(asked));
-    const found: { group: number; own: HistoryPoint; version: number; continues: boolean }[] = [];
+    const found: { group: number; history: HistoryPoint; continues: boolean }[] = [];
     await inLanes(header.shards.length, limits.archiveShardsAtOnce, async (at) => {
       const { group, history } = must(header.shards[at], 'a shard for each lane');
       const version = newest.get(group) ?? -1;
@@ -177,15 +180,21 @@ export class StoreHistories {
       if (own === null) return;
       const continues = version >= history.upTo && (await this.#endsAlike(group, own, history));
       this.#of(group).shared = continues ? history : own;
-      found.push({ group, own, version, continues });
+      found.push({ group, history: own, continues });
     });
     // A store that is past the head has written segments that the archive has lost since.
     if (found.length < header.shards.length) return this.isPast(number) ? 'newer' : 'lacks';
     if (found.every(({ continues }) => continues)) return 'continues';
-    for (const { group, own, version } of found) {
-      if ((await this.#replayed(group, own, version))?.written !== own.written) return 'newer';
+    return (await this.hasWritesAfter(found)) ? 'newer' : 'equal';
+  }
+
+  /** Whether a log has a write after its point, or no longer reaches back to that. */
+  async hasWritesAfter(points: readonly Pick<ShardProgress, 'group' | 'history'>[]) {
+    for (const { group, history } of points) {
+      const end = await this.#replayed(group, history, await this.#logs.newestOf(group));
+      if (end?.written !== history.written) return true;
     }
-    return 'equal';
+    return false;
   }
 
   /**

@@ -34,7 +34,7 @@ export function requireOwner(location: string, head: ArchiveSegment | null, id: 
   }
   const advice =
     'Give each store an archive of its own. To get its data back, run "themis restore" into a ' +
-    'new folder, or into an empty cluster before clients write to it.';
+    'new folder, or into a new cluster, which serves no client until then.';
   const message = `The archive ${location} belongs to the store ${owner}, not to ${id}. ${advice}`;
   throw new ThemisError('THEMIS_ARCHIVE_FOREIGN', message);
 }
@@ -58,9 +58,19 @@ export function sharedWithCopy(location: string): ThemisError {
 }
 
 /** Whether the writer of the newest segment has not closed, and is not overdue with the next. */
-export function seemsRunning({ header }: ArchiveSegment, nowMs: number): boolean {
+export function seemsRunning({ header }: ArchiveSegment, nowMs: number, graceMs: number): boolean {
   const { dueMs = limits.archiveIdleMs, timeMs, shards } = header;
-  return shards.length > 0 && dueMs > 0 && nowMs < timeMs + dueMs + limits.archiveOverdueMs;
+  return shards.length > 0 && dueMs > 0 && nowMs < timeMs + dueMs + graceMs;
+}
+
+/**
+ * Whether the store `id` may take the archive from an owner that has shipped no write. An owner
+ * that is still opening serves only after its next segment, which the takeover then prevents.
+ */
+export function isAbandoned(head: ArchiveSegment, id: string, nowMs: number): boolean {
+  const { owner, unused } = head.header;
+  if (owner === id || unused === undefined) return false;
+  return unused === 'opening' || !seemsRunning(head, nowMs, limits.archiveSilenceMs);
 }
 
 /**
@@ -92,6 +102,7 @@ export async function releaseArchive(archive: ArchiveObjects, to?: string): Prom
       origin: undefined,
       span: undefined,
       gaps: undefined,
+      unused: undefined,
       restored: owner === header.owner ? header.restored : undefined,
     };
     if ((await appendSegment(archive, head, next, [])) !== null) return owner;
@@ -143,6 +154,7 @@ export async function handOver(archive: ArchiveObjects, handover: Handover): Pro
       shards,
       floor,
       check: null,
+      unused: undefined,
       fenced: former.filter((id) => id !== owner).slice(-fencedMax),
       restored: { timeMs: moment.timeMs, segment: number + 1 },
       moments: [{ timeMs: course.timeMs, end }],

@@ -44,6 +44,11 @@ export interface ArchiveHeader extends Timeline {
   readonly shards: readonly ShardProgress[];
   /** Bytes of commands in the chain, this segment's included. */
   readonly chainBytes: number;
+  /**
+   * Present while the owner has had no entry. `opening`: it has no base yet, and serves no caller.
+   * Absent in segments of 0.2.0 and earlier.
+   */
+  readonly unused?: 'opening' | 'open' | undefined;
   /** The newest hash of the store's own state in this chain. */
   readonly check: StateCheck | null;
   /** The store's record of its version floor, in base64. */

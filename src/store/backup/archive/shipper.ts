@@ -79,6 +79,7 @@ export class Shipper {
   /** The cut of the newest moment, if this shipper has marked it. */
   #marked: CutVersions | null = null;
   #floor: string | null;
+  #unused: ArchiveHeader['unused'];
   readonly #commands = new ReusedBytes();
   readonly #sealed = new ReusedBytes();
   #moments: { timeMs: number; end: number }[] = [];
@@ -93,6 +94,7 @@ export class Shipper {
     const { span, gaps } = continued ?? {};
     this.line = head && { timeMs: head.header.timeMs, ageMs: head.header.ageMs, span, gaps };
     this.check = continued?.check ?? null;
+    this.#unused = continued?.unused;
     this.#floor = head?.header.floor ?? null;
     for (const { group, marked, history } of continued?.shards ?? []) {
       if (marked !== null) this.#addShard(group, marked, history).marked = marked;
@@ -108,8 +110,9 @@ export class Shipper {
   }
 
   /** The first moment of a new chain. It has no commands: only a base gives its state. */
-  async begin(cut: CutVersions): Promise<void> {
+  async begin(cut: CutVersions, isUnused: boolean): Promise<void> {
     const { histories, sharesWrites } = this.#deps;
+    if (isUnused) this.#unused = 'opening';
     const starts = Array.from(cut.versions, async ([group, version]) => {
       return [group, await histories.startAt(group, version, sharesWrites)] as const;
     });
@@ -157,6 +160,10 @@ export class Shipper {
     const { head, chain, origin, check } = this;
     const floor = this.#floor;
     const before = head?.header.chain === chain ? head.header.chainBytes : 0;
+    // The store may serve once it has recorded its base, so the archive must say so first.
+    const isOpen = hasBase() && head?.header.unused !== 'opening';
+    if (this.hasChanges) this.#unused = undefined;
+    else if (this.#unused !== undefined && hasBase()) this.#unused = 'open';
     const header = {
       ...author,
       ...must(this.line, 'a chain begins with a moment'),
@@ -170,10 +177,11 @@ export class Shipper {
       restored: head?.header.restored,
       moments: this.#moments,
       shards: this.#progress(),
+      unused: this.#unused,
       chainBytes: before + this.#commands.length,
     };
     const isStart = head?.header.chain !== chain;
-    await histories.record(head?.number ?? 0, header.shards, { isStart, hasBase: hasBase() });
+    await histories.record(head?.number ?? 0, header.shards, { isStart, hasBase: isOpen });
     const written = await appendSegment(
       archive,
       head,

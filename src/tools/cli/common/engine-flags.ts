@@ -63,7 +63,7 @@ export function engineOptions(
   return given;
 }
 
-function flagOf({ name, range, help, default: fallback }: Option): Flag {
+export function flagOf({ name, range, help, default: fallback }: Option): Flag {
   const shown = fallback === null ? {} : { defaultText: defaultText(range.kind, fallback) };
   const base = { key: name, description: help, ...shown };
   switch (range.kind) {

@@ -1,14 +1,15 @@
 /** Flags of a node, including the engine options that a cluster lets each node choose. */
 
-import { limits, nodeOptionNames } from '../../../runtime/config/index.js';
+import { limits, nodeOptionNames, optionTable } from '../../../runtime/config/index.js';
 import { eventLevels } from '../../../runtime/events/index.js';
-import { engineFlags } from '../common/engine-flags.js';
+import { flagOf } from '../common/engine-flags.js';
 import type { Flag } from '../common/flag.js';
 import { insecureFlag } from '../common/shared-flags.js';
 import { failoverFlags } from './failover-flags.js';
 
-export const nodeEngineFlags: readonly Flag[] = engineFlags
-  .filter(({ key }) => nodeOptionNames.some((name) => name === key))
+export const nodeEngineFlags: readonly Flag[] = optionTable
+  .filter(({ name }) => nodeOptionNames.some((own) => own === name))
+  .map(flagOf)
   .map((flag) => {
     const isOwn = flag.key === 'snapshotSecondsMax';
     return isOwn ? { ...flag, defaultText: String(limits.nodeSnapshotSeconds) } : flag;

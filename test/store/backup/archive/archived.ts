@@ -78,7 +78,8 @@ export class Stepped {
     });
     const store = await openAnyStore(validateOptions(folder, optionsFor(options)));
     const stepped = new Stepped(store, must(archiver, 'it has an archive'), time);
-    stepped.archiver.start({ events: stepped.events, store: () => store, term: () => term });
+    if (archive.restore === 'if-missing') await stepped.archiver.startFor(store, stepped.events);
+    else stepped.archiver.start({ events: stepped.events, store: () => store, term: () => term });
     await stepped.archiver.flush();
     return stepped;
   }

@@ -6,6 +6,7 @@ import * as assert from 'uvu/assert';
 import { open, restoreFrom } from '../../../../src/api/database/index.js';
 import { KiB, messageOf } from '../../../../src/runtime/base/index.js';
 import { openArchive, rehearse, restorePointAt } from '../../../../src/store/backup/index.js';
+import { arenaText } from '../../../../src/store/core/index.js';
 import { runCli } from '../../../tools/cli/spawn-cli.js';
 import { bytes, codeFrom, handOver, inFolder, Stepped, small, stateAt } from './archived.js';
 import { type Fault, impostors, isReal, keys, startBucket, type TestBucket } from './s3-servers.js';
@@ -28,7 +29,7 @@ async function throughFaults(bucket: TestBucket, at: At): Promise<void> {
   await stepped.store.put(bytes('n'), bytes('2'));
   await stepped.step();
   assert.equal(await stateAt(archive, first, { keyFile }), { large: '101376 x 7', n: '1' });
-  assert.match(await stepped.archiver.metricsText(), 'themis_archive_failures_total 0');
+  assert.match(await arenaText(stepped.archiver.metrics()), 'themis_archive_failures_total 0');
   bucket.faultOf = () => 'none';
   // Expiry takes many requests, and tests the server more than the client.
   if (isReal) await stepped.stepUntil(() => (stepped.archiver.status().earliestMs ?? 0) > first);

@@ -1,15 +1,28 @@
 /** Restores as containers need them: at the open, into a volume, and by root. */
 // real-time: `close` waits only seconds for the archive
 import { spawnSync } from 'node:child_process';
-import { chownSync, mkdirSync, readdirSync, renameSync, statSync, writeFileSync } from 'node:fs';
+import {
+  chownSync,
+  mkdirSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { restoreFrom } from '../../../../src/api/database/restore.js';
 import { open, restore, type ThemisOptions } from '../../../../src/index.js';
-import { KiB, must } from '../../../../src/runtime/base/index.js';
-import { newestPoint } from '../../../../src/store/backup/index.js';
+import { type Attempt, defaultBudget } from '../../../../src/protocols/transaction/index.js';
+import { KiB } from '../../../../src/runtime/base/index.js';
+import { archiveLocationOf, limits } from '../../../../src/runtime/config/index.js';
+import { nodeRuntime } from '../../../../src/runtime/io/index.js';
+import { ArchiveObjects, accessTo } from '../../../../src/store/backup/archive/archive-objects.js';
+import { openArchive, rehearse, restorePointAt } from '../../../../src/store/backup/index.js';
 import { program, runCli } from '../../../tools/cli/spawn-cli.js';
-import { codeFrom, inFolder, optionsFor, small } from './archived.js';
+import { bytes, codeFrom, inFolder, optionsFor, Stepped, small, stateAt } from './archived.js';
 
 const large = 'x'.repeat(99 * KiB);
 const nobody = 65_534;
@@ -76,13 +89,133 @@ test('if-missing skips no write that is shipped during its restore', () =>
   inFolder(async (at) => {
     const options = { archive: at('archive'), restore: 'if-missing' } as const;
     await run(at('old'), options);
-    const point = must(await newestPoint(at('archive')), 'the archive has a store');
+    const choice = { atMs: null, range: null, takesOver: true, isUnattended: true };
+    const point = await restorePointAt(await openArchive(at('archive')), choice);
     assert.is(await run(at('old'), options), 2);
     const given = { store: small, beforeFinish: point.beforeFinish };
     const restored = restoreFrom(point.source, at('new'), given).finally(() => point.close());
     assert.is(await codeFrom(restored), 'THEMIS_ARCHIVE_FENCED');
     assert.is(await run(at('new'), options), 3);
     assert.is(await run(at('next'), options), 4);
+  }));
+
+/** An empty store that has begun the archive, as its last segment shows it. */
+const emptyOwners: Record<string, [string, (at: (name: string) => string) => Promise<unknown>]> = {
+  'failed at its first base': [
+    'ok',
+    async (at) => {
+      const { signal } = new AbortController();
+      const place = archiveLocationOf(at('archive'));
+      await ArchiveObjects.findOrCreate(accessTo(place, null, nodeRuntime(), signal));
+      symlinkSync(at('unmounted/bases'), at('archive/bases'));
+      const failed = open(at('former'), { ...small, archive: at('archive') });
+      assert.is(await codeFrom(failed), 'THEMIS_ARCHIVE_UNAVAILABLE');
+      rmSync(at('archive/bases'));
+    },
+  ],
+  closed: ['ok', (at) => stepped(at).then((former) => former.close())],
+  'fell silent': ['ok', (at) => stepped(at, Date.now() - 30_000).then(killed)],
+  'may still run': ['THEMIS_ARCHIVE_FOREIGN', (at) => stepped(at, Date.now() + 9e6).then(killed)],
+  'deleted its entry, and closed': [
+    'THEMIS_ARCHIVE_FOREIGN',
+    async (at) => {
+      const former = await stepped(at);
+      await former.store.put(bytes('key'), bytes('value'));
+      await former.store.delete(bytes('key'));
+      await former.close();
+    },
+  ],
+};
+
+async function stepped(at: (name: string) => string, nowMs?: number): Promise<Stepped> {
+  const former = await Stepped.open(at('former'), { archive: at('archive') }, {}, nowMs);
+  await former.step();
+  return former;
+}
+
+function killed({ archiver, store }: Stepped): Promise<void> {
+  return archiver.abort().then(() => store.close());
+}
+
+for (const [what, [expected, leave]] of Object.entries(emptyOwners)) {
+  test(`after an empty store that ${what}, the next open ends with ${expected}`, () =>
+    inFolder(async (at) => {
+      await leave(at);
+      const archive = at('archive');
+      const restore = what.startsWith('failed') ? 'if-missing' : 'never';
+      assert.is(await codeFrom(run(at('a'), { archive, restore })), expected);
+      if (expected !== 'ok') return;
+      assert.is(await run(at('b'), { archive, restore: 'if-missing' }), 2);
+      await rehearse(await openArchive(archive), () => undefined);
+    }));
+}
+
+for (const layout of [{}, { replicas: 3, shards: 2 }, { shared: true }]) {
+  test(`close resolves only when the archive has every write, ${JSON.stringify(layout)}`, () =>
+    inFolder(async (at) => {
+      const archive = at('archive');
+      const quiet = { archive, restore: 'if-missing', onEvent: () => undefined } as const;
+      const db = await open(at('a'), optionsFor({ ...layout, ...quiet }));
+      renameSync(archive, at('away'));
+      writeFileSync(archive, '');
+      await db.put('paid', 'in the outage');
+      for (const _ of [1, 2]) assert.is(await codeFrom(db.close()), 'THEMIS_ARCHIVE_UNAVAILABLE');
+      assert.is(db.status, 'closed');
+      rmSync(archive);
+      renameSync(at('away'), archive);
+      await db.close();
+      assert.equal(await stateAt(archive, null), { paid: 'in the outage' });
+
+      await db.open();
+      await Promise.all([db.put('large', large), db.put('paid', 'at the close'), db.close()]);
+      assert.equal(await stateAt(archive, null), { large: '101376 x 120', paid: 'at the close' });
+    }));
+
+  if ('shared' in layout) continue;
+  test(`writes wait for an archive that lags, and then fail, ${JSON.stringify(layout)}`, () =>
+    inFolder(async (at) => {
+      const options = { archive: at('archive'), restore: 'if-missing' } as const;
+      const container = await Stepped.open(at('a'), options, layout);
+      const { store } = container;
+      const ended: string[] = [];
+      const commit = async (attempt: Attempt): Promise<void> => {
+        const operations = [{ type: 'put', key: bytes('committed'), value: bytes('1') }] as const;
+        const send = () => attempt.commit(operations);
+        // The owner of a shared store commits for other processes without `order`.
+        await ('replicas' in layout ? store.order.commit(operations, send) : send());
+      };
+      const lagBehind = async (ms: number) => {
+        renameSync(options.archive, at('away'));
+        await store.put(bytes('early'), bytes('1'));
+        await container.step(ms);
+        const put = store.put(bytes('put'), bytes('1'));
+        const work = { run: async () => undefined, commit };
+        const writes = [put, store.transactions.run(work, defaultBudget)].map(codeFrom);
+        for (const write of writes) void write.then((code) => ended.push(`${code}`));
+        await container.step();
+        await store.get(bytes('early'));
+        return () => Promise.all(writes);
+      };
+      const held = await lagBehind(limits.archiveHoldMs + 1_000);
+      assert.equal(ended, []);
+      renameSync(at('away'), options.archive);
+      await container.step();
+      await container.step();
+      assert.equal(await held(), ['ok', 'ok']);
+
+      const refused = await lagBehind(limits.archiveHoldMs + 1_000);
+      await container.step(limits.archiveRefuseMs);
+      assert.equal(await refused(), ['THEMIS_ARCHIVE_UNAVAILABLE', 'THEMIS_ARCHIVE_UNAVAILABLE']);
+      await container.close();
+    }));
+}
+
+test('close resolves in an outage if the archive has every write', () =>
+  inFolder(async (at) => {
+    const options = { archive: at('archive'), restore: 'if-missing' } as const;
+    const db = await open(at('a'), { ...small, ...options, onEvent: () => undefined });
+    renameSync(options.archive, at('away'));
+    await db.close();
   }));
 
 test('devices inside the folder are restored with it', () =>

@@ -13,6 +13,7 @@ import {
   rehearse,
   restorePointAt,
 } from '../../../../src/store/backup/index.js';
+import { arenaText } from '../../../../src/store/core/index.js';
 import { runCli } from '../../../tools/cli/spawn-cli.js';
 import { bytes, codeFrom, inFolder, Stepped, shown, small, stateAt } from './archived.js';
 
@@ -98,7 +99,7 @@ test('an archive that is away stops no write, reports its lag, and then gets eve
     const { state, lagMs, problem } = stepped.archiver.status();
     assert.equal([state, lagMs], ['failing', 20_000]);
     assert.match(problem ?? '', 'lags by 20 s');
-    assert.match(await stepped.archiver.metricsText(), 'themis_archive_lag_seconds 20');
+    assert.match(await arenaText(stepped.archiver.metrics()), 'themis_archive_lag_seconds 20');
     assert.not.ok(readdirSync(at('')).includes('archive'), 'it is not begun again');
     renameSync(at('away'), archive);
     await stepped.stepUntil(() => stepped.archiver.status().problem === null);
@@ -116,7 +117,7 @@ test('a restart does not reset the gauge of the lag', () =>
     renameSync(archive, at('away'));
     writeFileSync(archive, 'not a folder');
     const stepped = await Stepped.open(at('db'), { archive });
-    const text = await stepped.archiver.metricsText();
+    const text = await arenaText(stepped.archiver.metrics());
     await stepped.close();
     assert.match(text, 'themis_archive_lag_seconds +Inf');
   }));

@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { readinessOf } from '../../../../src/cluster/member/index.js';
 import { connect, type Themis } from '../../../../src/index.js';
 import type { Attempt } from '../../../../src/protocols/transaction/index.js';
 import { must } from '../../../../src/runtime/base/index.js';
@@ -118,7 +119,8 @@ async function checkMoments(location: string): Promise<void> {
   await rehearse(archive, () => undefined);
 }
 
-test('nodes that were restored through a client continue the archive without a base', async () => {
+/** `never`: a client restores the nodes. */
+async function restoredNodes(restore: 'never' | 'if-missing'): Promise<void> {
   const world = new NodeWorld(3);
   const archive = `${world.root}/archive`;
   const former = await Stepped.open(`${world.root}/former`, { archive });
@@ -129,25 +131,24 @@ test('nodes that were restored through a client continue the archive without a b
   try {
     for (const node of [1, 2, 3]) {
       const deps = { ...timing, random: systemRandom(), hold: holdProcess };
-      world.archiver = await Archiver.of(world.folder(node), { archive }, deps);
+      world.archiver = await Archiver.of(world.folder(node), { archive, restore }, deps);
       archivers.push(must(world.archiver, 'it has an archive'));
       await world.start(node);
     }
-    await world.until(() => archivers.some((one) => one.status().state === 'failing'));
+    const reasons = () =>
+      [...world.running.values()].map((one) => readinessOf(one.checks()).reasons);
+    if (restore === 'never') {
+      await world.until(() => reasons().every((own) => /This cluster is empty/.test(own.join())));
+      const store = await clientOf(world, { restoring: true });
+      const choice = { atMs: null, range: null, takesOver: true };
+      const point = await restorePointAt(await openArchive(archive), choice);
+      const pace = new Pace(timing, {});
+      await fillStore({ ...timing, ...point, store, location: 'nodes', range: null, pace });
+      pace.end();
+      await store.close();
+    }
+    await world.until(() => reasons().flat().length === 0);
     const store = await clientOf(world);
-    const choice = { atMs: null, range: null, takesOver: true };
-    const { source, beforeFinish } = await restorePointAt(await openArchive(archive), choice);
-    const pace = new Pace(timing, {});
-    await fillStore({
-      ...timing,
-      source,
-      store,
-      location: 'nodes',
-      range: null,
-      pace,
-      beforeFinish,
-    });
-    pace.end();
     await store.put(bytes('after'), bytes('2'));
     const writtenMs = Date.now();
     await world.until(() => archivers.some((one) => (one.status().archivedMs ?? 0) > writtenMs));
@@ -158,7 +159,12 @@ test('nodes that were restored through a client continue the archive without a b
   } finally {
     await world.close();
   }
-});
+}
+
+for (const restore of ['never', 'if-missing'] as const) {
+  test(`new nodes are ready after their restore, and need no base, with ${restore}`, () =>
+    restoredNodes(restore));
+}
 
 const lackingMsMax = 5_000;
 const loadMs = 15_000;
