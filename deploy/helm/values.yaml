@@ -49,6 +49,16 @@ archive:
   credentialsSecret: ''
   # A secret whose entry `key` encrypts the archive.
   keySecret: ''
+  # if-missing: a cluster that has lost all volumes restores itself. never: it waits for `themis restore`.
+  restore: never
+
+networkPolicy:
+  # Admits only the chart's own pods and the peers below to the nodes. Egress stays open.
+  enabled: false
+  # Peers for port 7101, in the form of Kubernetes, such as [{ podSelector: { matchLabels: { app: web } } }].
+  clients: []
+  # Peers for port 9101: metrics and the admin API.
+  monitoring: []
 
 # More flags of `themis node`. A pod has 60 s to stop, so keep --drain-seconds below 50.
 flags: []
@@ -77,6 +87,9 @@ volumeMounts: []
 podAnnotations: {}
 affinity: {}
 
+# For all pods of the chart. Its other objects get the labels, too.
+labels: {}
+priorityClassName: ''
 nodeSelector: {}
 tolerations: []
 imagePullSecrets: []

@@ -114,7 +114,10 @@ step('the API server takes the chart with every value set', async () => {
   const own = { topologyKey: 'rack', labelSelector: { matchLabels: { app: 'web' } } };
   const terms = [{ matchExpressions: [{ key: 'db', operator: 'Exists' }] }];
   const values = {
-    archive: { url: 's3://b/p', credentialsSecret: 's3', keySecret: 'key' },
+    archive: { url: 's3://b/p', credentialsSecret: 's3', keySecret: 'key', restore: 'if-missing' },
+    labels: { team: 'shop' },
+    priorityClassName: 'databases',
+    networkPolicy: { enabled: true, clients: [{ podSelector: own.labelSelector }] },
     certificates: {
       issuer: { name: 'ca' },
       accessConfigMap: 'access',

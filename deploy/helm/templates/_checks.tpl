@@ -11,6 +11,18 @@
 {{- if and (not $archive.url) (or $archive.credentialsSecret $archive.keySecret) }}
 {{- fail "archive.credentialsSecret and archive.keySecret need archive.url" }}
 {{- end }}
+{{- if and (not $archive.url) (eq ($archive.restore | default "never") "if-missing") }}
+{{- fail "archive.restore needs archive.url" }}
+{{- end }}
+{{- range list "app" "app.kubernetes.io/name" "app.kubernetes.io/instance" }}
+{{- if hasKey ($.Values.labels | default dict) . }}
+{{- fail (printf "labels has %s, which the chart sets itself" .) }}
+{{- end }}
+{{- end }}
+{{- $policy := .Values.networkPolicy | default dict }}
+{{- if and (not $policy.enabled) (or $policy.clients $policy.monitoring) }}
+{{- fail "networkPolicy.clients and networkPolicy.monitoring need networkPolicy.enabled" }}
+{{- end }}
 {{- $replicas := .Values.replicas | default 3 | int }}
 {{- if lt (int .Values.nodes) $replicas }}
 {{- fail "nodes must be at least replicas" }}

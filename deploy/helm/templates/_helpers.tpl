@@ -7,10 +7,18 @@
 {{- range $at := until 3 }}{{ if $at }},{{ end }}{{ $.Release.Name }}-{{ $at }}.{{ include "themis.domain" $ }}:7101{{ end }}
 {{- end }}
 
+{{/* The value `labels`, each on a new line. No selector uses them, so they may change. */}}
+{{- define "themis.givenLabels" -}}
+{{- range $key, $value := .Values.labels }}
+{{ quote $key }}: {{ quote $value }}
+{{- end }}
+{{- end }}
+
 {{- define "themis.labels" -}}
 app: {{ .Release.Name | quote }}
 app.kubernetes.io/name: themis
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- include "themis.givenLabels" . }}
 {{- end }}
 
 {{/* The bytes of a quantity such as 2Gi, 2G or 512MiB; 0 for an unknown unit. */}}
@@ -26,6 +34,7 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 app: {{ .Release.Name }}-rollout
 app.kubernetes.io/name: themis-rollout
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- include "themis.givenLabels" . }}
 {{- end }}
 
 {{/* Pairs the StatefulSet with the rollout pod of the same revision. */}}
@@ -42,6 +51,9 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- define "themis.podDefaults" -}}
 # Variables of services would begin with THEMIS_, as settings do.
 enableServiceLinks: false
+{{- with .Values.priorityClassName }}
+priorityClassName: {{ quote . }}
+{{- end }}
 imagePullSecrets: {{ toJson .Values.imagePullSecrets }}
 nodeSelector: {{ toJson .Values.nodeSelector }}
 tolerations: {{ toJson .Values.tolerations }}

@@ -69,6 +69,9 @@ spec:
             {{- with $archive.url }}
             - {{ printf "--archive=%s" . | quote }}
             {{- end }}
+            {{- if eq ($archive.restore | default "never") "if-missing" }}
+            - --restore=if-missing
+            {{- end }}
             {{- if $archive.keySecret }}
             - --archive-key-file=/archive/key
             {{- end }}
@@ -78,6 +81,7 @@ spec:
           ports:
             - { name: grpc, containerPort: 7101 }
             - { name: http, containerPort: 9101 }
+          # /livez also answers while a new cluster waits for its restore, so no probe ends that.
           startupProbe:
             httpGet: { path: /livez, port: http }
             periodSeconds: 2

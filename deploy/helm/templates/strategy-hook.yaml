@@ -9,20 +9,21 @@ Runs once, in the upgrade of a release of the 0.1.0 chart. Its StatefulSet has t
 {{- fail (printf "with rollout.automatic=false, first run: kubectl patch statefulset %s -p '%s'" .Release.Name $patch) }}
 {{- end }}
 {{- $name := printf "%s-strategy" .Release.Name }}
+{{- $labels := merge (dict "app" $name) (.Values.labels | default dict) | toJson }}
 {{- $hook := dict "helm.sh/hook" "pre-upgrade" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" }}
 apiVersion: v1
 kind: ServiceAccount
-metadata: { name: {{ $name }}, annotations: {{ toJson $hook }} }
+metadata: { name: {{ $name }}, labels: {{ $labels }}, annotations: {{ toJson $hook }} }
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
-metadata: { name: {{ $name }}, annotations: {{ toJson $hook }} }
+metadata: { name: {{ $name }}, labels: {{ $labels }}, annotations: {{ toJson $hook }} }
 rules:
   - { apiGroups: [apps], resources: [statefulsets], verbs: [patch], resourceNames: [{{ .Release.Name | quote }}] }
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
-metadata: { name: {{ $name }}, annotations: {{ toJson $hook }} }
+metadata: { name: {{ $name }}, labels: {{ $labels }}, annotations: {{ toJson $hook }} }
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }} }
 subjects:
   - { kind: ServiceAccount, name: {{ $name }}, namespace: {{ .Release.Namespace | quote }} }
@@ -31,12 +32,13 @@ apiVersion: batch/v1
 kind: Job
 metadata:
   name: {{ $name }}
+  labels: {{ $labels }}
   annotations: {{ merge (dict "helm.sh/hook-weight" "1") $hook | toJson }}
 spec:
   backoffLimit: 2
   template:
     metadata:
-      labels: { app: {{ $name }} }
+      labels: {{ $labels }}
     spec:
       restartPolicy: Never
       serviceAccountName: {{ $name }}
