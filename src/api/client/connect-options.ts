@@ -1,5 +1,5 @@
 /** Options of `connect`, checked once. */
-import { ThemisError } from '../../runtime/base/index.js';
+import { invalid } from '../../runtime/base/index.js';
 import {
   type BalancerName,
   balancerNames,
@@ -124,8 +124,4 @@ function checkReads({ zone, readPreference, maxStalenessMs }: ConnectOptions): v
   const isTime = Number.isInteger(maxStalenessMs) && maxStalenessMs > 0;
   if (isTime && maxStalenessMs <= limits.staleReadMsMax) return;
   throw invalid(`maxStalenessMs is a whole number from 1 to ${limits.staleReadMsMax}.`);
-}
-
-function invalid(message: string): ThemisError {
-  return new ThemisError('THEMIS_CONFIG_INVALID', message);
 }

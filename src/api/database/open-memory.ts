@@ -1,5 +1,5 @@
 /** A database in memory: a plain store on the backend of volatile-backend.ts. */
-import { ThemisError } from '../../runtime/base/index.js';
+import { invalid, type ThemisError } from '../../runtime/base/index.js';
 import {
   type EncodingOption,
   limits,
@@ -103,8 +103,4 @@ export class MemoryThemis<K = string, V = string> extends Themis<K, V> {
 
 function noDevices(): ThemisError {
   return invalid('A database in memory takes no folder as a device; use open with a folder.');
-}
-
-function invalid(message: string): ThemisError {
-  return new ThemisError('THEMIS_CONFIG_INVALID', message);
 }

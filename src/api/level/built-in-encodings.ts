@@ -4,7 +4,8 @@
  * so no method needs a check of its own.
  */
 import { types } from 'node:util';
-import { invalid, shown } from './call-options.js';
+import { invalid } from '../../runtime/base/index.js';
+import { shown } from './call-options.js';
 import type { AnyLevel } from './levels.js';
 import { decodeTuple, encodeTuple, tuplesFrom } from './tuple-keys.js';
 

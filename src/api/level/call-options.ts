@@ -5,7 +5,7 @@
 import { inspect } from 'node:util';
 import { AbstractLevel, AbstractSnapshot } from 'abstract-level';
 import { HeldLease } from '../../protocols/leases/index.js';
-import { ThemisError } from '../../runtime/base/index.js';
+import { invalid } from '../../runtime/base/index.js';
 import { meantBy, warnOnce } from './near-misses.js';
 
 export interface ValueRule {
@@ -176,8 +176,4 @@ export function shown(value: unknown): string {
 
 export function warnIgnored(name: string, advice: string): void {
   warnOnce(`Themis ignores the option ${name}; ${advice}`);
-}
-
-export function invalid(message: string): ThemisError {
-  return new ThemisError('THEMIS_CONFIG_INVALID', message);
 }

@@ -13,8 +13,8 @@ import {
   type TransactionWork,
   type VersionRead,
 } from '../../protocols/transaction/index.js';
-import { isThemisError, ThemisError } from '../../runtime/base/index.js';
-import { invalid, isOptions, shown } from './call-options.js';
+import { invalid, isThemisError, ThemisError } from '../../runtime/base/index.js';
+import { isOptions, shown } from './call-options.js';
 import { type BeforeSend, noSignal, sendCommit } from './signals.js';
 
 export interface WriteConditions {

@@ -1,8 +1,8 @@
 /** The bounds of a caller's range: `prefix`, absent bounds, and the keys that they select. */
-import type { KeyRange } from '../../runtime/base/index.js';
+import { invalid, type KeyRange } from '../../runtime/base/index.js';
 import { ownRange } from '../../storage/state/index.js';
 import { asEncoded, builtInOf, spanFrom } from './built-in-encodings.js';
-import { invalid, isOptions, type OptionsCheck, warnIgnored } from './call-options.js';
+import { isOptions, type OptionsCheck, warnIgnored } from './call-options.js';
 import { callOptions } from './call-table.js';
 import { type AnyLevel, bytesOf, prefixed } from './levels.js';
 

@@ -2,7 +2,9 @@
  * The encoding `tuple`: arrays as bytes that sort element by element, in the format of
  * FoundationDB's tuple layer. Every number is a double there, so that all numbers sort together.
  */
-import { invalid, shown } from './call-options.js';
+
+import { invalid } from '../../runtime/base/index.js';
+import { shown } from './call-options.js';
 
 /** A key of the encoding `tuple`. Bytes sort before strings, then numbers, then booleans. */
 export type Tuple = readonly (Uint8Array | string | number | boolean)[];

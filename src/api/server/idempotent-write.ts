@@ -10,13 +10,13 @@ import { createHash } from 'node:crypto';
 import type { RoutedStore } from '../../cluster/router/index.js';
 import { slotOf } from '../../protocols/metadata/index.js';
 import type { VersionRead } from '../../protocols/transaction/index.js';
-import { bufferOf, isThemisError } from '../../runtime/base/index.js';
+import { bufferOf, isThemisError, malformed } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import { portableKernel } from '../../runtime/kernel/index.js';
 import { requestKeysStart } from '../../storage/state/index.js';
 import { type Fencing, writeUnder } from '../level/index.js';
-import { invalid, type RequestedWrite, writesOf } from './requested-writes.js';
+import { type RequestedWrite, writesOf } from './requested-writes.js';
 
 export interface IdempotentRequest {
   readonly idempotencyKey: string;
@@ -38,7 +38,7 @@ export async function writeOnce(
   const bytes = Buffer.byteLength(idempotencyKey);
   if (bytes === 0 || bytes > limits.idempotencyKeyBytesMax) {
     const allowed = `1 to ${limits.idempotencyKeyBytesMax}`;
-    throw invalid(`The idempotency key has ${bytes} bytes; give ${allowed}, or leave it unset.`);
+    throw malformed(`The idempotency key has ${bytes} bytes; give ${allowed}, or leave it unset.`);
   }
   const writes = writesOf(request.operations, clock);
   const first = writes[0] ?? conditions[0];
@@ -59,7 +59,7 @@ export async function writeOnce(
     const recorded = isConflict ? await store.get(key) : undefined;
     if (recorded === undefined) throw error;
     if (recorded.equals(value)) return;
-    throw invalid('Another request had this idempotency key; give each write its own.');
+    throw malformed('Another request had this idempotency key; give each write its own.');
   }
 }
 

@@ -10,10 +10,10 @@ import {
   fenced,
   uniqueId,
 } from '../../protocols/leases/index.js';
+import { malformed } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Clock, Timers } from '../../runtime/io/index.js';
 import { listLeases } from '../database/index.js';
-import { invalid } from './requested-writes.js';
 import { writeRequested } from './transaction-handlers.js';
 
 /** Calls `store` for each request. Throws the store's errors, and THEMIS_MESSAGE_INVALID. */
@@ -64,7 +64,7 @@ export function leaseHandlers(
 
 function fenceOf(lease: Fence | undefined): Fence {
   if (lease === undefined || lease.token === 0) {
-    throw invalid('The lease is missing; give the name and token that Acquire returned.');
+    throw malformed('The lease is missing; give the name and token that Acquire returned.');
   }
   checkFence(lease);
   return lease;

@@ -1,7 +1,7 @@
 /** Converts the keys and writes of gRPC clients to the store's types. */
 
 import type { TransactionOperation } from '../../protocols/transaction/index.js';
-import { ThemisError } from '../../runtime/base/index.js';
+import { malformed } from '../../runtime/base/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import { checkUserKey } from '../../storage/state/index.js';
 import { checkedWrite, type EncodedOperation } from '../level/index.js';
@@ -23,7 +23,7 @@ export function writesOf(
   clock: Clock,
 ): readonly TransactionOperation[] {
   const encoded = operations.map(({ operation }): EncodedOperation => {
-    if (operation === undefined) throw invalid('An operation of the batch is empty.');
+    if (operation === undefined) throw malformed('An operation of the batch is empty.');
     const { $case, value } = operation;
     if ($case === 'delete') return { type: 'del', key: checkedKey(value) };
     // 0 means no expiry.
@@ -36,9 +36,5 @@ export function writesOf(
 export function checkedKey(key: Uint8Array): Uint8Array {
   checkUserKey(key);
   if (key.length > 0) return key;
-  throw invalid('A key has one byte or more.');
-}
-
-export function invalid(message: string): ThemisError {
-  return new ThemisError('THEMIS_MESSAGE_INVALID', message);
+  throw malformed('A key has one byte or more.');
 }

@@ -4,12 +4,12 @@ import type { RoutedStore } from '../../cluster/router/index.js';
 import type { TransactionHandlers } from '../../network/rpc/index.js';
 import type { Fence } from '../../protocols/leases/index.js';
 import { type Attempt, defaultBudget, readingWork } from '../../protocols/transaction/index.js';
-import { ThemisError } from '../../runtime/base/index.js';
+import { malformed, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import { writeUnder } from '../level/index.js';
 import { writeOnce } from './idempotent-write.js';
-import { checkedKey, invalid, writesOf } from './requested-writes.js';
+import { checkedKey, writesOf } from './requested-writes.js';
 
 /** Maximum keys that a call reads or has conditions on. */
 const keysMax = 1_000;
@@ -41,7 +41,7 @@ export function transactionHandlers(store: () => RoutedStore, clock: Clock): Tra
       };
     },
     resolve: async ({ id }) => {
-      if (id === '') throw invalid('The id of the transaction is missing.');
+      if (id === '') throw malformed('The id of the transaction is missing.');
       return { isCommitted: (await store().unfinished.resolve(id)) === 'committed' };
     },
   };
@@ -65,5 +65,5 @@ export function writeRequested(
 }
 
 function checkCount(what: string, count: number): void {
-  if (count > keysMax) throw invalid(`The call has ${count} ${what}, and may have ${keysMax}.`);
+  if (count > keysMax) throw malformed(`The call has ${count} ${what}, and may have ${keysMax}.`);
 }

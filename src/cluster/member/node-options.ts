@@ -2,7 +2,7 @@
 
 import { etcdAddressOf } from '../../network/discovery/index.js';
 import { isReplicaCount } from '../../protocols/metadata/index.js';
-import { hostPortOf, isLoopback, isWildcard, ThemisError } from '../../runtime/base/index.js';
+import { hostPortOf, invalid, isLoopback, isWildcard } from '../../runtime/base/index.js';
 import {
   limits,
   nodeOptionNames,
@@ -155,8 +155,4 @@ function checkAddress(option: string, address: unknown, certificates: string | n
   if (certificates !== null || isLoopback(parts.host)) return;
   const advice = 'Give certificates, or use 127.0.0.1.';
   throw invalid(`${option}: ${String(address)} would be served without encryption. ${advice}`);
-}
-
-function invalid(message: string): ThemisError {
-  return new ThemisError('THEMIS_CONFIG_INVALID', message);
 }

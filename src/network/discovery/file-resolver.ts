@@ -5,7 +5,7 @@
  *   db-1.example.org:7101  zone-a
  *   db-2.example.org:7101  zone-b
  */
-import { messageOf, ThemisError } from '../../runtime/base/index.js';
+import { invalid, messageOf } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { type BackgroundFiles, transientFailure } from '../../runtime/io/index.js';
 import { type Endpoint, isReachable, type Resolver } from './endpoint.js';
@@ -36,8 +36,4 @@ function endpointsIn(path: string, text: string): Endpoint[] {
     endpoints.push({ address, zone });
   });
   return endpoints;
-}
-
-function invalid(message: string): ThemisError {
-  return new ThemisError('THEMIS_CONFIG_INVALID', message);
 }

@@ -4,8 +4,7 @@
  */
 import type { LeaseArbitration } from '../../protocols/leases/index.js';
 import type { Transactions } from '../../protocols/transaction/index.js';
-import type { KeyRange } from '../../runtime/base/index.js';
-import { assert } from '../../runtime/base/index.js';
+import { assert, type KeyRange, malformed } from '../../runtime/base/index.js';
 import type { StoreCursor } from '../../storage/state/index.js';
 import type { ReadPoint, ShardService } from '../../store/contract/index.js';
 import {
@@ -17,7 +16,7 @@ import {
   type SnapshotPins,
 } from '../../store/scans/index.js';
 import { type Handlers, type Resource, Resources } from '../frames/index.js';
-import { malformed, point } from './calls/codecs.js';
+import { point } from './calls/codecs.js';
 import { handlersOf, methods } from './calls/table.js';
 import { type AdmitPage, ServedCursor } from './served-cursor.js';
 import { ServedTransaction } from './served-transaction.js';

@@ -10,7 +10,7 @@
  * version 1 are 01 01 80 20 01 01.
  */
 
-import { assert, must, ThemisError, tryRead } from '../../runtime/base/index.js';
+import { assert, invalid, must, ThemisError, tryRead } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import { logIndexesMax } from '../../storage/state/index.js';
@@ -175,10 +175,6 @@ function writeVarint(bytes: number[], value: number): void {
     rest = Math.floor(rest / 128);
   }
   bytes.push(rest);
-}
-
-function invalid(message: string): ThemisError {
-  return new ThemisError('THEMIS_CONFIG_INVALID', message);
 }
 
 const generationStep = 65_536;

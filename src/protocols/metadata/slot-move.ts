@@ -6,7 +6,7 @@
  *   clearing   the map names the new owner; the former one deletes its copy
  *   done
  */
-import { ThemisError } from '../../runtime/base/index.js';
+import { invalid, ThemisError } from '../../runtime/base/index.js';
 import type { SlotMap } from './slot-map.js';
 import { groupOf } from './slot-map.js';
 
@@ -41,8 +41,4 @@ export function beginMove({ slots, move }: MovedSlots, from: number, to: number)
   if (shard === undefined || slots === null) throw invalid(`There is no shard ${from}.`);
   if (slots.upperHalfOf(shard).length === 0) throw invalid(`Shard ${from} has one slot only.`);
   return { from, to, attempt: 0, phase: 'copying' };
-}
-
-function invalid(message: string): ThemisError {
-  return new ThemisError('THEMIS_CONFIG_INVALID', message);
 }

@@ -8,16 +8,11 @@
  *   coordinator nor a function that it called can write.
  * - At most one call is awaited at a time.
  */
-import { assert, isThemisError, must, ThemisError } from '../../runtime/base/index.js';
+import { assert, invalid, isThemisError, must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { isOutage, type Timing } from '../../runtime/io/index.js';
 import type { Closing } from './closing.js';
-import {
-  type AnyStep,
-  type CompensationContext,
-  invalid,
-  type StepTransactionOptions,
-} from './definition.js';
+import type { AnyStep, CompensationContext, StepTransactionOptions } from './definition.js';
 import { advance, type CalledState, isCalled, type SagaEvent, type StepPlan } from './protocol.js';
 import { readAny, readOpen, writeRecord } from './records.js';
 import { repeat, retryDelayMs } from './repeat.js';

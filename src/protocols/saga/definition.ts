@@ -1,6 +1,6 @@
 /** The definition of a saga: its steps, and the context that their functions receive. */
 import type { Transcoder } from 'abstract-level';
-import { ThemisError } from '../../runtime/base/index.js';
+import { invalid } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 
 /** A JSON value, as abstract-level types it. */
@@ -120,8 +120,4 @@ export function checkName(what: string, name: unknown): asserts name is string {
   }
   // UTF-8 encodes every unpaired surrogate as U+FFFD, so different names would collide.
   if (/\p{Surrogate}/u.test(name)) throw invalid(`${what} contains half of a surrogate pair.`);
-}
-
-export function invalid(message: string): ThemisError {
-  return new ThemisError('THEMIS_CONFIG_INVALID', message);
 }

@@ -1,7 +1,6 @@
 /** The durable record of a saga, as JSON: everything that another process needs to resume it. */
-import { bufferOf, KiB, must } from '../../runtime/base/index.js';
+import { bufferOf, invalid, KiB, must } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { invalid } from './definition.js';
 
 export type Direction = 'running' | 'compensating';
 

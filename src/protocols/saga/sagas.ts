@@ -7,18 +7,12 @@
  * `sagaAbandonedMs`.
  */
 
-import { assert, harmless, isThemisError, ThemisError } from '../../runtime/base/index.js';
+import { assert, harmless, invalid, isThemisError, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { type Runtime, type TimerHandle, within } from '../../runtime/io/index.js';
 import { Closing } from './closing.js';
 import { Coordinator, type CoordinatorDeps, planOf } from './coordinator.js';
-import {
-  type AnyStep,
-  checkedSteps,
-  checkName,
-  invalid,
-  type SagaDefinition,
-} from './definition.js';
+import { type AnyStep, checkedSteps, checkName, type SagaDefinition } from './definition.js';
 import { advance, isCalled, type SagaEvent } from './protocol.js';
 import { readAny, readOpen, writeRecord } from './records.js';
 import { isOutcomeLost, repeat } from './repeat.js';

@@ -174,6 +174,16 @@ export class ThemisError extends Error {
   }
 }
 
+/** For an option or an argument that is refused. */
+export function invalid(message: string): ThemisError {
+  return new ThemisError('THEMIS_CONFIG_INVALID', message);
+}
+
+/** For a message of a peer that cannot be read. */
+export function malformed(message: string): ThemisError {
+  return new ThemisError('THEMIS_MESSAGE_INVALID', message);
+}
+
 /** True for a name that this version of Themis has in its registry. */
 export function isErrorCode(code: unknown): code is ErrorCode {
   return typeof code === 'string' && Object.hasOwn(registry, code);

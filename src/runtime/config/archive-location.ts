@@ -1,6 +1,6 @@
 /** Where an archive is: a folder, or a bucket that the AWS_ variables lead to. */
 import { resolve } from 'node:path';
-import { ThemisError } from '../base/index.js';
+import { invalid } from '../base/index.js';
 import { proxyFor, type Variables } from './proxy-variables.js';
 
 export interface BucketKeys {
@@ -114,8 +114,4 @@ function encryptionHeaders(env: Variables): Record<string, string> {
     throw invalid('AWS_SSE_KMS_KEY_ID must be the id, ARN or alias of a key, and needs aws:kms.');
   }
   return { [header]: method || 'aws:kms', [`${header}-aws-kms-key-id`]: key };
-}
-
-function invalid(message: string): ThemisError {
-  return new ThemisError('THEMIS_CONFIG_INVALID', message);
 }

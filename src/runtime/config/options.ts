@@ -5,8 +5,7 @@
  */
 
 import type { Transcoder } from 'abstract-level';
-import type { ThemisEvent } from '../base/index.js';
-import { GiB, KiB, MiB, must, ThemisError } from '../base/index.js';
+import { GiB, invalid, KiB, MiB, must, type ThemisEvent } from '../base/index.js';
 import { cacheBytesWithin } from './memory-plan.js';
 import { nearestWord } from './nearest.js';
 import { type Objectives, type ObjectivesInput, objectivesOf } from './objectives-option.js';
@@ -306,10 +305,6 @@ export function refuseInlineCommit(options: object): void {
   if (Reflect.get(options, 'inlineCommit') !== true) return;
   const why = 'a commit waits for a majority of replicas, which a blocked event loop would delay';
   throw invalid(`inlineCommit is only for a store without replicas: in a cluster ${why}.`);
-}
-
-function invalid(message: string): ThemisError {
-  return new ThemisError('THEMIS_CONFIG_INVALID', message);
 }
 
 /** The options that a node accepts; the cluster decides the others. */

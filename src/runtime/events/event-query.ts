@@ -1,5 +1,5 @@
 /** Selects events, of one node or of several. */
-import { ThemisError } from '../base/index.js';
+import { invalid } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { type EventQuery, eventLevels, isAtLeast, type ThemisEvent } from './event.js';
 
@@ -53,8 +53,4 @@ export function selectEvents(events: readonly ThemisEvent[], query: EventQuery):
     .filter(({ timeMs }) => timeMs >= sinceMs);
   const newest = limit === undefined ? selected : selected.slice(-limit);
   return newest.map((event) => ({ ...event, details: { ...event.details } }));
-}
-
-function invalid(message: string): ThemisError {
-  return new ThemisError('THEMIS_CONFIG_INVALID', message);
 }

@@ -4,7 +4,7 @@
  * upload does not keep the store open.
  */
 import { Readable } from 'node:stream';
-import { bufferOf, ThemisError } from '../../runtime/base/index.js';
+import { bufferOf, invalid, ThemisError } from '../../runtime/base/index.js';
 import { abortedStream } from '../../storage/blob/index.js';
 
 type Chunks = AsyncIterable<unknown> | Iterable<unknown>;
@@ -182,8 +182,4 @@ function bytesOf(chunk: unknown): Uint8Array {
   if (chunk instanceof Uint8Array) return chunk;
   if (typeof chunk === 'string') return bufferOf(new TextEncoder().encode(chunk));
   throw invalid(`A stream gave a chunk of type ${typeof chunk}; give bytes or strings.`);
-}
-
-function invalid(message: string): ThemisError {
-  return new ThemisError('THEMIS_CONFIG_INVALID', message);
 }

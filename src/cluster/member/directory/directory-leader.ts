@@ -22,7 +22,7 @@ import {
   type TopologyUpdate,
   withMembers,
 } from '../../../protocols/metadata/index.js';
-import { ThemisError } from '../../../runtime/base/index.js';
+import { invalid, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { renamed, upkeepOf } from './directory-upkeep.js';
 import { withFences } from './handshake.js';
@@ -279,8 +279,4 @@ function movedShard(
   if (record.members.includes(to)) throw invalid(`Node ${to} has a replica of shard ${shard}.`);
   const kept = record.members.filter((node) => node !== from);
   return withMembers(record, [...kept, to]);
-}
-
-function invalid(message: string): ThemisError {
-  return new ThemisError('THEMIS_CONFIG_INVALID', message);
 }

@@ -7,7 +7,7 @@
  * The server answers each `open` with exactly one `status`; the client may then open the next call.
  */
 
-import { messageOf, ThemisError } from '../../../runtime/base/index.js';
+import { malformed, messageOf, type ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { ByteSocket, Timers } from '../../../runtime/io/index.js';
 import type { CallHeaders, CallStatus } from '../server-stream.js';
@@ -70,10 +70,6 @@ export function checkLength(kind: number, length: number, messageBytesMax: numbe
 
 export function tooLong(length: number, bytesMax: number): ThemisError {
   return malformed(`A message of ${length} bytes came; ${bytesMax} is the limit.`);
-}
-
-export function malformed(message: string): ThemisError {
-  return new ThemisError('THEMIS_MESSAGE_INVALID', message);
 }
 
 export interface RecordTaker {

@@ -1,5 +1,5 @@
 /** The client's end of a `themis/1` connection. While idle, it does not keep the process alive. */
-import { ThemisError } from '../../../runtime/base/index.js';
+import { malformed, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import {
   type ByteSocket,
@@ -10,7 +10,6 @@ import {
 import {
   checkLength,
   headersBody,
-  malformed,
   RecordReader,
   type RecordTaker,
   RecordWriter,

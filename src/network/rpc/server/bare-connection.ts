@@ -6,14 +6,13 @@
  *   and is disconnected.
  * - Records of a call that has ended are skipped unread.
  */
-import { messageOf, ThemisError } from '../../../runtime/base/index.js';
+import { malformed, messageOf, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { type ByteSocket, encryptedBytesRead } from '../../../runtime/io/index.js';
 import {
   checkLength,
   greeting,
   headersOfBody,
-  malformed,
   RecordReader,
   type RecordTaker,
   RecordWriter,

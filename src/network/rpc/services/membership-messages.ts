@@ -12,7 +12,7 @@ import {
   SlotMap,
   type Topology,
 } from '../../../protocols/metadata/index.js';
-import { ThemisError } from '../../../runtime/base/index.js';
+import { malformed } from '../../../runtime/base/index.js';
 import {
   type Introduction as IntroductionMessage,
   type Membership,
@@ -120,7 +120,7 @@ export function membershipMessage(membership: NodeMembership): Membership {
 export function membershipOf(message: Membership | undefined): NodeMembership {
   const told = present(message, 'membership');
   const { clusterId, phase, self, groups, founders, revision, starts, segmentBytes } = told;
-  if (clusterId.length !== 16) throw invalid('The id of a cluster has 16 bytes.');
+  if (clusterId.length !== 16) throw malformed('The id of a cluster has 16 bytes.');
   return {
     clusterId: clusterId.toString('hex'),
     phase: nameOf(phases, phase),
@@ -162,14 +162,10 @@ function shardOf({ shard, nodes, epoch, founders }: ShardPlacement): ShardRecord
 /** The name that has this number. */
 function nameOf<Name extends string>(numbers: Readonly<Record<Name, number>>, number: number) {
   for (const name in numbers) if (numbers[name] === number) return name;
-  throw invalid(`A message has the unknown value ${number}; is the other node newer?`);
+  throw malformed(`A message has the unknown value ${number}; is the other node newer?`);
 }
 
 function present<T>(value: T | undefined, what: string): T {
   if (value !== undefined) return value;
-  throw invalid(`A message lacks the field ${what}.`);
-}
-
-function invalid(message: string): ThemisError {
-  return new ThemisError('THEMIS_MESSAGE_INVALID', message);
+  throw malformed(`A message lacks the field ${what}.`);
 }

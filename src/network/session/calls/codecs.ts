@@ -7,8 +7,7 @@ import {
   type TrackedPoint,
   type TransactionOperation,
 } from '../../../protocols/transaction/index.js';
-import type { KeyRange } from '../../../runtime/base/index.js';
-import { ThemisError } from '../../../runtime/base/index.js';
+import { type KeyRange, malformed } from '../../../runtime/base/index.js';
 import {
   allOf,
   type BodyReader,
@@ -54,10 +53,6 @@ import {
 } from '../../../store/watch/index.js';
 import type { WriteOperation } from '../../../store/writes/index.js';
 import { type AnswerCodec, answerOf, orDone } from '../../frames/index.js';
-
-export function malformed(message: string): ThemisError {
-  return new ThemisError('THEMIS_MESSAGE_INVALID', message);
-}
 
 /** A last argument that may be left out. */
 export function trailing<T>({ write, read }: Codec<T>): Codec<T | undefined> {

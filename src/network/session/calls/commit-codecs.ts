@@ -18,7 +18,7 @@ import {
   type ValueRead,
   type VersionedReads,
 } from '../../../protocols/transaction/index.js';
-import { must, type ThemisError } from '../../../runtime/base/index.js';
+import { malformed, must, type ThemisError } from '../../../runtime/base/index.js';
 import {
   type BodyReader,
   type BodyWriter,
@@ -39,7 +39,6 @@ import {
   keys,
   keysIn,
   keysOnly,
-  malformed,
   operations,
   readValues,
   trackedPoint,

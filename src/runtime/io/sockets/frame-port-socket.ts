@@ -4,7 +4,7 @@
  *   | length u32, little-endian | frame |
  */
 import type { Socket } from 'node:net';
-import { ThemisError } from '../../base/index.js';
+import { malformed } from '../../base/index.js';
 import { limits } from '../../config/index.js';
 import { type FramePort, noListener } from './frame-port.js';
 
@@ -33,7 +33,7 @@ class SocketFramePort implements FramePort {
       this.#error ??= error;
     });
     socket.on('close', () => {
-      if (this.#partBytes > 0) this.#error ??= invalid('The connection ended within a frame.');
+      if (this.#partBytes > 0) this.#error ??= malformed('The connection ended within a frame.');
       this.listener.ended(this.#error);
     });
   }
@@ -76,7 +76,7 @@ class SocketFramePort implements FramePort {
       const length = rest.readUInt32LE(at);
       if (length > limits.frameBytesMax) {
         const message = `A frame of ${length} bytes came; ${limits.frameBytesMax} is the limit.`;
-        this.#error = invalid(message);
+        this.#error = malformed(message);
         this.#socket.destroy();
         return;
       }
@@ -90,8 +90,4 @@ class SocketFramePort implements FramePort {
     this.#partBytes = rest.length - at;
     this.#parts = this.#partBytes === 0 ? [] : [rest.subarray(at)];
   }
-}
-
-function invalid(message: string): ThemisError {
-  return new ThemisError('THEMIS_MESSAGE_INVALID', message);
 }

@@ -20,6 +20,7 @@
  * The version of a command's writes is the index of its record.
  */
 import { viewOf, writeU64 } from '../../../runtime/base/index.js';
+import { u32 } from './state-record.js';
 import { expiresMsMax, expiryBytes, manifestBytesMin } from './stored-value.js';
 
 export const commandHeaderBytes = 8;
@@ -77,7 +78,7 @@ export function writeExpiringOperation(
 }
 
 export function commandOperations(memory: Uint8Array, offset: number): number {
-  return readU32(memory, offset);
+  return u32(memory, offset);
 }
 
 /** One of `operationKinds`, whether its value expires or not. */
@@ -95,7 +96,7 @@ export function leavesNoValue(kind: number): boolean {
 export function operationExpiry(memory: Uint8Array, offset: number): number {
   if ((memory[offset] as number) < expiryFlag) return 0;
   const at = offset + operationHeaderBytes + operationKeyBytes(memory, offset);
-  return Math.min(readU32(memory, at) + readU32(memory, at + 4) * 2 ** 32, expiresMsMax);
+  return Math.min(u32(memory, at) + u32(memory, at + 4) * 2 ** 32, expiresMsMax);
 }
 
 /** The value that a put has, or the manifest of a blob, without a copy. */
@@ -106,12 +107,12 @@ export function operationValue(memory: Uint8Array, offset: number): Uint8Array {
 }
 
 export function operationKeyBytes(memory: Uint8Array, offset: number): number {
-  return readU32(memory, offset) >>> 8;
+  return u32(memory, offset) >>> 8;
 }
 
 /** Length of all that follows the key; includes the expiry time. */
 export function operationValueBytes(memory: Uint8Array, offset: number): number {
-  return readU32(memory, offset + 4);
+  return u32(memory, offset + 4);
 }
 
 /** Where the operation after this one starts, if there is one. */
@@ -177,16 +178,6 @@ function copyInto(memory: Uint8Array, offset: number, bytes: Uint8Array): void {
     return;
   }
   for (let i = 0; i < length; i++) memory[offset + i] = bytes[i] as number;
-}
-
-function readU32(memory: Uint8Array, offset: number): number {
-  return (
-    ((memory[offset] as number) |
-      ((memory[offset + 1] as number) << 8) |
-      ((memory[offset + 2] as number) << 16) |
-      ((memory[offset + 3] as number) << 24)) >>>
-    0
-  );
 }
 
 function writeU32(memory: Uint8Array, offset: number, value: number): void {
