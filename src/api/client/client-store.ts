@@ -48,6 +48,7 @@ import { reportOf, statusOf } from './cluster-report.js';
 import type { ClusterTracker } from './cluster-tracker.js';
 import { NearReads, type NearReadsDeps } from './near-reads.js';
 import { NodeClock } from './node-clock.js';
+import type { NodeFinder } from './node-finder.js';
 
 export interface ClientStoreDeps extends Omit<ClusterAccessDeps, 'cluster' | 'lost'> {
   readonly view: ClusterTracker;
@@ -61,6 +62,7 @@ export interface ClientStoreDeps extends Omit<ClusterAccessDeps, 'cluster' | 'lo
   readonly arena: MetricsArena;
   /** Null: plaintext. */
   readonly certificates: CertificateFolder | null;
+  readonly finder?: Pick<NodeFinder, 'caveats'>;
   /** See ConnectOptions. */
   readonly timeoutMs?: number | undefined;
   readonly restoring?: boolean;
@@ -234,8 +236,11 @@ export class ClientStore extends RoutedStore {
     const answers = await this.#reports();
     const health = judge(reportOf(this.#deps.view.newest, answers));
     // Caveats, so that the verdict of a cluster is the same for all its clients.
-    const own = (this.#deps.certificates?.findings() ?? []).map((one) => `This client: ${one}`);
-    return { ...health, caveats: [...health.caveats, ...own] };
+    const own = [
+      ...(this.#deps.certificates?.findings() ?? []),
+      ...(this.#deps.finder?.caveats ?? []),
+    ];
+    return { ...health, caveats: [...health.caveats, ...own.map((one) => `This client: ${one}`)] };
   }
 
   async events(query: EventQuery): Promise<ThemisEvent[]> {

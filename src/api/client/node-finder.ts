@@ -63,6 +63,11 @@ export class NodeFinder {
     return this.#given.map(({ address }) => address);
   }
 
+  get caveats(): string[] {
+    const { failure } = this.#discovery;
+    return failure === null ? [] : [`its search for nodes fails, so it keeps its list. ${failure}`];
+  }
+
   /** Rejects if `places` resolves to no address. */
   start(): Promise<void> {
     return this.#discovery.start();

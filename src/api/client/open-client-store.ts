@@ -172,6 +172,7 @@ async function openOnce(
       close,
       restoring: options.restoring === true,
       given: () => finder.given,
+      finder,
       openSession: (address) => {
         if (certificates === null) checkLoopback(address);
         return sessions.openSession(address);

@@ -16,7 +16,7 @@ import {
 import { type Clock, holdProcess, systemRandom, type Timing } from '../../runtime/io/index.js';
 import { pagesOf, sagaKeysStart } from '../../storage/state/index.js';
 import type { PublicStore } from '../../store/contract/index.js';
-import { levelOf, meantBy, type Sublevel, warnOnce } from '../level/index.js';
+import { levelOf, meantBy, type Sublevel, warnOfOption } from '../level/index.js';
 import type { CallbackScope } from './callback-scopes.js';
 import { timedTransaction } from './run-transaction.js';
 import type { Transaction } from './transaction.js';
@@ -134,13 +134,13 @@ const optionalFields = ['compensate', 'attemptsMax', 'timeoutMs', 'isPivot'];
 /** Warns of misspelled or misplaced fields, which would be ignored silently. */
 export function warnOfSagaFields(definition: { readonly steps: readonly object[] }): void {
   for (const [member, field] of nearMisses(definition, optionalFields)) {
-    warnOnce(`Themis ignores the option ${member} of a saga; give ${field} to its steps.`);
+    warnOfOption(`Themis ignores the option ${member} of a saga; give ${field} to its steps.`);
   }
   for (const step of definition.steps) {
     // A class may have `undo` beside `compensate`.
     const lacking = optionalFields.filter((field) => !(field in step));
     for (const [member, field] of nearMisses(step, lacking)) {
-      warnOnce(`Themis ignores the option ${member} of a step; did you mean ${field}?`);
+      warnOfOption(`Themis ignores the option ${member} of a step; did you mean ${field}?`);
     }
   }
 }

@@ -6,7 +6,7 @@ import { inspect } from 'node:util';
 import { AbstractLevel, AbstractSnapshot } from 'abstract-level';
 import { HeldLease } from '../../protocols/leases/index.js';
 import { invalid } from '../../runtime/base/index.js';
-import { meantBy, warnOnce } from './near-misses.js';
+import { meantBy, warnOfOption } from './near-misses.js';
 
 export interface ValueRule {
   readonly accepts: (value: unknown) => boolean;
@@ -121,7 +121,7 @@ export class OptionsCheck {
 
   #absent(given: unknown): object {
     const { isStrict, ignoresIndex, indexWarning, example } = this.#row;
-    if (typeof given === 'number' && indexWarning !== undefined) warnOnce(indexWarning);
+    if (typeof given === 'number' && indexWarning !== undefined) warnOfOption(indexWarning);
     // `isTimed && { ttlMs }` is a way to give no options.
     if ((!given && !isStrict) || (typeof given === 'number' && ignoresIndex)) return noOptions;
     if (typeof given === 'function') {
@@ -175,5 +175,5 @@ export function shown(value: unknown): string {
 }
 
 export function warnIgnored(name: string, advice: string): void {
-  warnOnce(`Themis ignores the option ${name}; ${advice}`);
+  warnOfOption(`Themis ignores the option ${name}; ${advice}`);
 }

@@ -47,7 +47,7 @@ export {
   storedKey,
   storedValue,
 } from './levels.js';
-export { meantBy, warnOnce } from './near-misses.js';
+export { meantBy, warnOfOption } from './near-misses.js';
 export { keptKey, ownOptions } from './own-arguments.js';
 export {
   checkSoleOptions,

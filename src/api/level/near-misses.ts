@@ -1,4 +1,6 @@
 /** Finds the option that a misspelled name, or the name of another library, stands for. */
+
+import { warnOnce } from '../../runtime/base/index.js';
 import { nearestWord } from '../../runtime/config/index.js';
 
 /** The options of Themis, with their names in Redis, Deno KV, lmdb-js and others. */
@@ -47,12 +49,6 @@ export function meantBy(name: string, known: readonly string[]): string | null {
   return nearest?.toLowerCase() === `if${name}` ? null : nearest;
 }
 
-const warned = new Set<string>();
-/** Bounds `warned`: callers may make up the names of options. */
-const warningsMax = 256;
-
-export function warnOnce(message: string): void {
-  if (warned.has(message) || warned.size >= warningsMax) return;
-  warned.add(message);
-  process.emitWarning(message, { type: 'ThemisWarning', code: 'THEMIS_OPTION_IGNORED' });
+export function warnOfOption(message: string): void {
+  warnOnce('THEMIS_OPTION_IGNORED', message);
 }

@@ -291,7 +291,7 @@ export class ClusterNode {
     const { fragments } = this.largeValues;
     const { scrubBytesPerSecond } = options;
     const deps = { fragments, unnamed, clock, timers, scrubBytesPerSecond };
-    const upkeep = new FragmentUpkeep({ ...deps, metrics: metrics.repair });
+    const upkeep = new FragmentUpkeep({ ...deps, metrics: metrics.repair, events: backend.events });
     upkeep.start();
     this.#undo.add(() => upkeep.stop());
   }

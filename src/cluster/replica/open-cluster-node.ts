@@ -2,7 +2,7 @@
 
 import type { RecoveredGroup } from '../../protocols/consensus/index.js';
 import { replicasWantedIn } from '../../protocols/metadata/index.js';
-import { harmless, inLanes, ThemisError, Undo } from '../../runtime/base/index.js';
+import { inLanes, ThemisError, Undo } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { outcomeOf } from '../../runtime/pool/index.js';
 import { MetricsArena } from '../../runtime/telemetry/index.js';
@@ -187,7 +187,8 @@ async function openValues(
   const deps = { backend, node, identity, directory, kernelName, hasSnapshot };
   const fragments = new LocalFragments(deps);
   undo.add(() => fragments.close());
-  await fragments.openIfUsed().catch(harmless('calls that need fragments open them again'));
+  // The node serves without fragments; calls that need them open the device again.
+  await fragments.openIfUsed().catch((why) => backend.events.workFailed('Opening device-0', why));
   const nodes = (): readonly FragmentNode[] => [fragments, ...others()];
   const zones = () => new Map(topology?.().nodes.map((record) => [record.node, record.zone]));
   const replicas = () => replicasWantedIn(topology?.() ?? {});

@@ -1,5 +1,5 @@
 /** Keeps a list of endpoints up to date. A failed or empty lookup leaves the list unchanged. */
-import { harmless, ThemisError, untilAborted } from '../../runtime/base/index.js';
+import { harmless, messageOf, ThemisError, untilAborted } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import {
   type RandomStream,
@@ -18,6 +18,8 @@ export interface DiscoveryOptions {
 }
 
 export class Discovery {
+  /** Why the last lookup failed, or null. */
+  failure: string | null = null;
   readonly #options: DiscoveryOptions;
   #known = '';
   #next: TimerHandle | null = null;
@@ -68,9 +70,12 @@ export class Discovery {
     this.#next = null;
     this.#isSoon = false;
     this.#controller.abort();
-    this.#look()
-      .catch(harmless('the last known endpoints stay in use'))
-      .then(() => this.#wait());
+    void this.#look()
+      .then(() => null, messageOf)
+      .then((failure) => {
+        this.failure = failure;
+        this.#wait();
+      });
   }
 
   async #look(): Promise<void> {

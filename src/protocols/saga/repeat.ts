@@ -1,5 +1,5 @@
 /** Retries transient failures of the database with backoff, until it closes. */
-import { isThemisError } from '../../runtime/base/index.js';
+import { isThemisError, messageOf, warnOnce, wasInterrupted } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { maySucceed, retrying } from '../../runtime/io/index.js';
 import type { Closing } from './closing.js';
@@ -24,4 +24,10 @@ export function repeat<T>(
 
 export function isOutcomeLost(error: unknown): boolean {
   return isThemisError(error, 'THEMIS_OUTCOME_UNKNOWN');
+}
+
+/** A client has no log of events, so this is a warning of the process. */
+export function warnOfResumption(error: unknown): void {
+  if (wasInterrupted(error)) return;
+  warnOnce('THEMIS_SAGA_STALLED', `Sagas cannot go on, and are retried: ${messageOf(error)}`);
 }

@@ -15,7 +15,7 @@ import { Coordinator, type CoordinatorDeps, planOf } from './coordinator.js';
 import { type AnyStep, checkedSteps, checkName, type SagaDefinition } from './definition.js';
 import { advance, isCalled, type SagaEvent } from './protocol.js';
 import { readAny, readOpen, writeRecord } from './records.js';
-import { isOutcomeLost, repeat } from './repeat.js';
+import { isOutcomeLost, repeat, warnOfResumption } from './repeat.js';
 import type { SagaDatabase, SagaRecords } from './saga-database.js';
 import {
   decodeRecord,
@@ -208,7 +208,8 @@ export class Sagas<Tx> {
       this.#running.delete(id);
       release();
     });
-    ended.catch(harmless('a waiting caller gets it, or the next scan finds the saga'));
+    // A waiting caller gets the error, too; the next scan finds the saga.
+    ended.catch(warnOfResumption);
     this.#running.set(id, { coordinator, ended });
   }
 
@@ -247,7 +248,7 @@ export class Sagas<Tx> {
     if (this.#nextScan !== null) return this.#nextScan;
     const scan = this.#lastScan.then(() => {
       this.#nextScan = null;
-      return this.#scanOnce().catch(harmless('the next scan retries'));
+      return this.#scanOnce().catch(warnOfResumption);
     });
     this.#nextScan = scan;
     this.#lastScan = scan;
@@ -268,6 +269,7 @@ export class Sagas<Tx> {
       // One failed claim does not block the others; the next scan retries it.
       const done = this.#claim(record, steps).catch((error: unknown) => {
         if (isThemisError(error, 'THEMIS_READ_ONLY')) this.#refusal = error;
+        else warnOfResumption(error);
       });
       assert(this.#claiming === null, 'one saga is claimed at a time');
       this.#claiming = { id, done };

@@ -194,6 +194,12 @@ export function isThemisError(error: unknown, code?: ErrorCode): error is Themis
   return error instanceof ThemisError && (code === undefined || error.code === code);
 }
 
+/** True if a close, a lost leader or a conflict stopped the work, and not a fault of its own. */
+export function wasInterrupted(error: unknown): boolean {
+  const statuses = ['UNAVAILABLE', 'CANCELLED', 'UNKNOWN', 'DEADLINE_EXCEEDED', 'ABORTED'];
+  return isThemisError(error) && statuses.includes(errorCodes[error.code].status);
+}
+
 /**
  * The `code` of any error-like value (`EIO`, `LEVEL_LOCKED`, ...), or undefined. Errors that libuv
  * has no name for get that of the system (`EDQUOT`).

@@ -3,7 +3,7 @@
  * Imports nothing of Themis.
  */
 export { type HostPort, hostPortOf, isLoopback, isWildcard } from './address.js';
-export { assert, defect, failedAssertions, harmless, must, unreachable } from './assert.js';
+export { assert, defect, failedAssertions, must, unreachable, warnOnce } from './assert.js';
 export { ByteReader, invalidMessage, tryRead } from './byte-reader.js';
 export {
   alignUp,
@@ -35,11 +35,13 @@ export {
   messageOf,
   type StatusName,
   ThemisError,
+  wasInterrupted,
 } from './errors.js';
 export { escapedCharacter, escapedLine, steeringCharacters } from './escaped-line.js';
 export { type EventDetails, type EventLevel, eventLevels, type ThemisEvent } from './event.js';
 export { decodeFileSlices, decodeFileText } from './file-text.js';
 export { groupBy } from './group-by.js';
+export { harmless, reportIfDefect } from './harmless.js';
 export { isoTimeOf } from './iso-time.js';
 export {
   boundsOf,

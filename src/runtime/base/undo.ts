@@ -1,4 +1,4 @@
-import { harmless } from './assert.js';
+import { harmless } from './harmless.js';
 
 /** Cleanup steps, run newest first: when an open fails halfway, and when a store shuts down. */
 export class Undo {

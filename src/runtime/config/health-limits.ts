@@ -7,6 +7,8 @@ export const eventsKeptMax = 1_000;
 export const eventTextMax = 500;
 /** Equal events of different nodes within this time count as one. */
 export const eventsAlikeMs = 5_000;
+/** Background work that keeps failing records one event in this time. */
+export const workFailedEventMs = 60_000;
 /** Size at which a node's file of events is rewritten with the kept ones. */
 export const eventFileBytes = 4 * MiB;
 /** Pause between two writes of that file, so that a burst of events costs few syncs. */

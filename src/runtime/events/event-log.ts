@@ -1,5 +1,5 @@
 /** The recent events of a node or an embedded store, in memory. */
-import { escapedLine, groupBy, messageOf } from '../base/index.js';
+import { escapedLine, groupBy, messageOf, reportIfDefect, wasInterrupted } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { Clock } from '../io/index.js';
 import type { EventDetails, EventLevel, EventRecorder, ThemisEvent } from './event.js';
@@ -34,6 +34,16 @@ export class EventLog implements EventRecorder {
       node: this.node,
       details: Object.fromEntries(entries),
     });
+  }
+
+  /** Reports the failure of background work that is retried. health() reports outages itself. */
+  workFailed(work: string, error: unknown): void {
+    reportIfDefect(error);
+    const lastMs = this.#kept.findLast(({ details }) => details['work'] === work)?.timeMs;
+    const ageMs = Math.abs(this.#clock.wallMs() - (lastMs ?? Infinity));
+    if (wasInterrupted(error) || ageMs < limits.workFailedEventMs) return;
+    const message = `${work} failed, and is retried: ${messageOf(error)}`;
+    this.record('warn', 'work failed', message, { work });
   }
 
   /** Adds an event that another log has recorded. */

@@ -16,7 +16,7 @@ import type { StateClient } from './state/state-client.js';
 
 export interface ExpiringCommitterDeps
   extends Omit<CommitterOptions, 'expiring' | 'timers' | 'isStalled'> {
-  readonly backend: Pick<Backend, 'expiryClock' | 'callTiming' | 'timers' | 'kernel'>;
+  readonly backend: Pick<Backend, 'expiryClock' | 'callTiming' | 'timers' | 'kernel' | 'events'>;
   readonly state: Pick<OpenState, 'store'> & {
     readonly client: Pick<StateClient, 'whenApplied' | 'isStalled'>;
   };
@@ -46,6 +46,7 @@ export function createExpiringCommitter(deps: ExpiringCommitterDeps): {
     expire: async (due) => {
       if (!(await expire(deps, committer, due))) expiries.schedule(0);
     },
+    failed: (error) => backend.events.workFailed('The deletion of expired values', error),
   });
   return { committer, expiries };
 }

@@ -15,6 +15,7 @@ export interface ExpirySweeperDeps extends Timing {
   readonly earliest: (count: number, after: Expiry | null) => Promise<readonly Expiry[]>;
   /** Writes the deletion of these values. */
   readonly expire: (due: readonly Expiry[]) => Promise<void>;
+  readonly failed: (error: unknown) => void;
 }
 
 /** Maximum values that one round deletes. */
@@ -82,8 +83,10 @@ export class ExpirySweeper {
     }
     this.#isSweeping = true;
     this.#rounds()
-      // The store counts the error, and a later round finds the same entries.
-      .catch(() => this.#wakeAfter(retryMs))
+      .catch((error: unknown) => {
+        this.#deps.failed(error);
+        this.#wakeAfter(retryMs);
+      })
       .finally(() => {
         this.#isSweeping = false;
       });

@@ -37,7 +37,7 @@ class World {
   async #resolve() {
     this.lookups++;
     if (this.answer === 'hangs') await new Promise(() => undefined);
-    if (typeof this.answer === 'string') throw new TypeError('no answer');
+    if (typeof this.answer === 'string') throw new Error('no answer');
     return this.answer.map((address) => ({ address, zone: null }));
   }
 }
@@ -73,6 +73,8 @@ test('changes are found by looking again, and failures take nothing away', async
   for (const answer of ['fails', 'hangs', [], ['a:1', 'b:1'], ['c:1']] as const) {
     world.answer = answer;
     await world.time.pass(1.5 * limits.discoveryMs + limits.discoveryTimeoutMs);
+    const isFound = typeof answer !== 'string' && answer.length > 0;
+    assert.is(world.discovery.failure === null, isFound, 'the last failure is kept for health()');
   }
   assert.equal(world.found, ['a:1,b:1', 'c:1']);
   world.discovery.stop();

@@ -83,6 +83,25 @@ test('a function that takes too long has failed, and changes nothing afterwards'
   assert.equal(await db.iterator().all(), []);
 });
 
+test('a scan for abandoned sagas that keeps failing is a warning, once', async () => {
+  const world = new SagaWorld();
+  const { database } = await world.begin();
+  const warnings: string[] = [];
+  const note = ({ message }: Error) => warnings.push(message);
+  process.on('warning', note);
+  for (const code of ['THEMIS_UNAVAILABLE', 'THEMIS_RANGE_DAMAGED'] as const) {
+    const list = (): never => {
+      throw new ThemisError(code, code);
+    };
+    const sagas = world.runner(Object.assign(Object.create(database), { list }), true);
+    sagas.register('order', one({}));
+    await world.pass(3 * limits.sagaPollMs);
+    await sagas.close();
+  }
+  process.off('warning', note);
+  assert.equal(warnings, ['Sagas cannot go on, and are retried: THEMIS_RANGE_DAMAGED']);
+});
+
 test('what fails for good is parked, told, and goes on when it is resumed', async () => {
   const world = new SagaWorld();
   const { sagas, until } = await world.begin();

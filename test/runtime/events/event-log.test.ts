@@ -1,6 +1,7 @@
 /** Events: their bounds, their text, their selection over nodes, and their file. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { ThemisError } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import {
   checkEventQuery,
@@ -23,6 +24,23 @@ test('a flood of one kind is bounded and displaces no other kind or level', () =
     [...messages(log).slice(0, 2), messages(log).at(-1)],
     ['Once.', 'Once, too.', '2999'],
   );
+});
+
+test('work that keeps failing is an event a minute, and an interruption is none', () => {
+  const time = { nowMs: 0, wallMs: () => time.nowMs };
+  const log = new EventLog(time);
+  for (; time.nowMs < 2 * limits.workFailedEventMs; time.nowMs += 1_000) {
+    log.workFailed('A', new ThemisError('THEMIS_DISK_FULL', `${time.nowMs}`));
+    log.workFailed('B', new ThemisError('THEMIS_NOT_LEADER', 'Another node leads.'));
+    log.workFailed('B', new ThemisError('THEMIS_CLOSED', 'It is closed.'));
+  }
+  log.workFailed('B', new Error('Broken.'));
+  assert.equal(messages(log), [
+    'A failed, and is retried: 0',
+    `A failed, and is retried: ${limits.workFailedEventMs}`,
+    'B failed, and is retried: Broken.',
+  ]);
+  assert.equal(log.all[0]?.details, { work: 'A' });
 });
 
 test('text cannot end a line or steer a terminal, and a failing listener fails nothing', () => {

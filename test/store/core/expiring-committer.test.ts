@@ -2,6 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { limits } from '../../../src/runtime/config/index.js';
+import { EventLog } from '../../../src/runtime/events/index.js';
 import { loadKernel } from '../../../src/runtime/kernel/index.js';
 import { expiryKey } from '../../../src/storage/state/records/state-key.js';
 import { createExpiringCommitter } from '../../../src/store/core/expiring-committer.js';
@@ -13,7 +14,12 @@ test('a value whose write takes longer than it lives is deleted, too', async () 
   const clock = new ManualClock();
   const store = await new MemoryStores().open('/state');
   const { committer, expiries } = createExpiringCommitter({
-    backend: { expiryClock: clock, timers: memoryTimers(clock), kernel: loadKernel() },
+    backend: {
+      expiryClock: clock,
+      timers: memoryTimers(clock),
+      kernel: loadKernel(),
+      events: new EventLog(clock),
+    },
     state: { store, client: { whenApplied: async () => undefined, isStalled: false } },
     log,
     commandBytesMax: limits.commandBytesMax,

@@ -14,6 +14,7 @@ class World {
   looks = 0;
   entriesRead = 0;
   failure: Error | null = null;
+  readonly reported: unknown[] = [];
   readonly sweeper = new ExpirySweeper({
     clock: this.clock,
     timers: memoryTimers(this.clock),
@@ -27,6 +28,7 @@ class World {
       this.rounds.push(due.length);
       this.list = this.list.filter((entry) => !due.includes(entry));
     },
+    failed: (error) => this.reported.push(error),
   });
 
   put(ttlMs: number, count = 1, keyBytes = 4): void {
@@ -100,12 +102,13 @@ test('a clock that is set back makes values live longer', async () => {
   assert.equal(world.rounds, [1]);
 });
 
-test('a round that fails is tried again, and none comes after the stop', async () => {
+test('a round that fails is reported and tried again, and none comes after the stop', async () => {
   const world = new World();
   world.sweeper.start();
   world.put(10);
   world.failure = new RangeError('the disk is full');
   await world.pass(30);
+  assert.equal(new Set(world.reported), new Set([world.failure]));
   world.failure = null;
   await world.pass(12);
   assert.equal(world.rounds, [1]);

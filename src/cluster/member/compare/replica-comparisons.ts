@@ -4,7 +4,7 @@
  */
 import { lacksComparisons } from '../../../network/session/index.js';
 import { votersOf } from '../../../protocols/consensus/index.js';
-import { isThemisError, SerialQueue, ThemisError } from '../../../runtime/base/index.js';
+import { harmless, isThemisError, SerialQueue, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { pause, within } from '../../../runtime/io/index.js';
 import { probeKeysStart } from '../../../storage/state/index.js';
@@ -47,7 +47,7 @@ export class ReplicaComparisons {
   constructor(node: NodeContext, peers: NodePeers) {
     this.#node = node;
     this.#peers = peers;
-    this.#duty = new Duty(node);
+    this.#duty = new Duty(node, 'The comparison of replicas');
     this.#firstDueMs = node.environment.clock.monotonicMs() + limits.comparisonDelayMs;
   }
 
@@ -235,12 +235,9 @@ export class ReplicaComparisons {
   }
 
   async #save(group: number, progress: PassProgress): Promise<void> {
-    try {
-      await this.#node.store().put(progressKey(group), Buffer.from(JSON.stringify(progress)));
-    } catch (error) {
-      // Without the record, work is only repeated. The shard that has it reports its own outage.
-      if (!isThemisError(error)) throw error;
-    }
+    const record = Buffer.from(JSON.stringify(progress));
+    const written = this.#node.store().put(progressKey(group), record);
+    await written.catch(harmless('without the record, work is only repeated'));
   }
 
   #newProgress(): PassProgress {

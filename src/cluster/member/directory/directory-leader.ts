@@ -47,7 +47,7 @@ export class DirectoryLeader {
 
   constructor(node: LeaderContext) {
     this.#node = node;
-    this.#upkeep = new Duty(node);
+    this.#upkeep = new Duty(node, 'The upkeep of the directory');
   }
 
   /** Brings the directory up to date if this node leads, and gossips each change at once. */

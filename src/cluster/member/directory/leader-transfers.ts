@@ -28,7 +28,7 @@ export class LeaderTransfers {
 
   constructor(node: NodeContext) {
     this.#node = node;
-    this.#duty = new Duty(node);
+    this.#duty = new Duty(node, 'The transfer of leaders');
   }
 
   /** This node's load, for its introduction. */

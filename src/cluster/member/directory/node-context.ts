@@ -43,16 +43,18 @@ export function notServing(why: string): ThemisError {
 
 /** Background work that a node repeats. Invariant: at most one run is under way. */
 export class Duty {
-  readonly #node: Pick<NodeContext, 'fail'>;
+  readonly #node: Pick<NodeContext, 'fail' | 'environment'>;
+  readonly #name: string;
   #isRunning = false;
 
-  constructor(node: Pick<NodeContext, 'fail'>) {
+  constructor(node: Pick<NodeContext, 'fail' | 'environment'>, name: string) {
     this.#node = node;
+    this.#name = name;
   }
 
   /**
    * Does nothing while a run is under way. A ThemisError, such as a lost leadership, is left to the
-   * next run; a failed assertion has reported itself. Any other error stops the node.
+   * next run. Any other error stops the node.
    */
   run(work: () => Promise<void>): void {
     if (!this.#isRunning) void this.#run(work);
@@ -63,7 +65,8 @@ export class Duty {
     try {
       await work();
     } catch (error) {
-      if (!isThemisError(error)) this.#node.fail(error);
+      if (isThemisError(error)) this.#node.environment.events.workFailed(this.#name, error);
+      else this.#node.fail(error);
     } finally {
       this.#isRunning = false;
     }

@@ -10,7 +10,7 @@ import type { NodeEngine } from '../../replica/index.js';
 import { Duty, type NodeContext } from './node-context.js';
 import { SlotMover } from './slot-mover.js';
 
-type SlotsContext = Pick<NodeContext, 'record' | 'readyEngine' | 'store' | 'fail'>;
+type SlotsContext = Pick<NodeContext, 'record' | 'readyEngine' | 'store' | 'fail' | 'environment'>;
 
 /** Consecutive failures before a move is reported as stuck. A failover alone causes fewer. */
 const failuresMin = 3;
@@ -28,8 +28,8 @@ export class NodeSlots {
 
   constructor(node: SlotsContext) {
     this.#node = node;
-    this.#adding = new Duty(node);
-    this.#moving = new Duty(node);
+    this.#adding = new Duty(node, 'The creation of a replica');
+    this.#moving = new Duty(node, 'The move of slots');
   }
 
   /** Call when the directory or its leader may have changed. The next call retries a failure. */

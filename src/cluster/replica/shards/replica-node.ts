@@ -33,6 +33,7 @@ import {
 } from '../../../protocols/consensus/index.js';
 import {
   assert,
+  harmless,
   isThemisError,
   messageOf,
   ThemisError,
@@ -777,10 +778,7 @@ export function watchPinnedSegments(
       if (log.appendedBytes === checkedBytes) return;
       checkedBytes = log.appendedBytes;
       const checked = log.status<LogWriterStatus>().then(unpin);
-      // The log reports its failure to its own listener.
-      checked.catch((error: unknown) => {
-        if (!isThemisError(error)) throw error;
-      });
+      checked.catch(harmless('the log reports its failure to its listener'));
     },
   );
 }

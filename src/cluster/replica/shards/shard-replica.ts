@@ -371,7 +371,15 @@ export class ShardReplica implements StoreReplica {
   }
 
   #serveWhenApplied(ballot: number): void {
-    this.#serveApplied(ballot).catch(harmless('`stateFailed` reports a failed state'));
+    this.#serveApplied(ballot).catch((error: unknown) => {
+      const { backend, group } = this.#deps;
+      backend.events.workFailed(`The start of the leader of shard ${group}`, error);
+      // The group elects no other leader meanwhile. The host replaces a replica whose state failed.
+      backend.timers.after(limits.repairRetryMsMin, () => {
+        const isWaiting = this.log.ballot !== ballot && !this.#hasStateFailed;
+        if (isWaiting && this.#leadsUnder(ballot)) this.#serveWhenApplied(ballot);
+      });
+    });
   }
 
   async #serveApplied(ballot: number): Promise<void> {

@@ -6,8 +6,8 @@
  * A node need not have a replica of a fragment's shard, so it scrubs in the order of its index, not
  * of a catalog. Positions in the index do not survive a restart.
  */
-import { isThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
+import type { EventLog } from '../../../runtime/events/index.js';
 import { pause, type TimerHandle, type Timing } from '../../../runtime/io/index.js';
 import { type RepairMetrics, Scrub, type ScrubStep } from '../../../storage/blob/index.js';
 import type { DeviceSet, ExpectedFragment } from '../../../storage/device/index.js';
@@ -18,6 +18,7 @@ export interface FragmentUpkeepDeps extends Timing {
   /** Filters for values that no shard names; each leader confirms its leadership first. */
   readonly unnamed: (values: readonly number[]) => Promise<readonly number[]>;
   readonly metrics: RepairMetrics;
+  readonly events: EventLog;
   readonly scrubBytesPerSecond: number;
 }
 
@@ -107,8 +108,7 @@ export class FragmentUpkeep {
       this.#collectedMs = clock.monotonicMs();
       await this.collect();
     } catch (error) {
-      // A shard has no leader, or the node is stopping. Retried at the next interval.
-      if (!isThemisError(error)) throw error;
+      this.#deps.events.workFailed('The deletion of unused fragments', error);
     }
   }
 

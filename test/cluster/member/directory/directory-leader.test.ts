@@ -14,6 +14,7 @@ import {
   type NodeMembership,
 } from '../../../../src/protocols/metadata/index.js';
 import { codeOf } from '../../../../src/runtime/base/index.js';
+import { EventLog } from '../../../../src/runtime/events/index.js';
 import { nodeClock } from '../../../../src/runtime/io/index.js';
 import { newMachine, openOn } from '../../../crash/memory-machine.js';
 import { answersOf } from '../failover/views.js';
@@ -40,7 +41,11 @@ function leaderOf(
 ) {
   const engine: Partial<NodeEngine> = { directory: async () => directory, hears: () => false };
   return new DirectoryLeader({
-    environment: { clock: nodeClock(), nodeLostMs: 1_000 } as NodeEnvironment,
+    environment: {
+      clock: nodeClock(),
+      events: new EventLog(nodeClock()),
+      nodeLostMs: 1_000,
+    } as NodeEnvironment,
     record: new MembershipRecord(own, async () => undefined),
     gossip: { reached: new Set(addresses), round } as Partial<Gossip> as Gossip,
     engine: engine as NodeEngine,

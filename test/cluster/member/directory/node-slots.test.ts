@@ -13,6 +13,8 @@ import {
   newShard,
 } from '../../../../src/protocols/metadata/index.js';
 import { codeOf, ThemisError } from '../../../../src/runtime/base/index.js';
+import { EventLog } from '../../../../src/runtime/events/index.js';
+import { nodeClock } from '../../../../src/runtime/io/index.js';
 import { loadKernel } from '../../../../src/runtime/kernel/index.js';
 import { newMachine, openOn } from '../../../crash/memory-machine.js';
 
@@ -37,7 +39,9 @@ test('the reason is among the findings until the move goes on', async () => {
       throw new ThemisError('THEMIS_STATE_CORRUPT', 'A record is damaged.');
     },
   };
+  const events = new EventLog(nodeClock());
   const slots = new NodeSlots({
+    environment: { events } as never,
     record: new MembershipRecord({ ...topology, ...rest, self }, async () => undefined),
     readyEngine: engine as NodeEngine,
     store: () => ({ routeTo: () => ({ leader }) }) as never,
@@ -54,6 +58,10 @@ test('the reason is among the findings until the move goes on', async () => {
   await look();
   await look();
   assert.match(slots.findings().join(), /do not move .* A record is damaged/);
+  assert.equal(
+    events.all.map(({ message }) => message),
+    ['The move of slots failed, and is retried: A record is damaged.'],
+  );
   await directory.update(({ move }) => (move ? { move: { ...move, phase: 'done' } } : {}));
   slots.poll();
   while (slots.findings().length > 0) await new Promise((resolve) => setImmediate(resolve));

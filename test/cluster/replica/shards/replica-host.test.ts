@@ -9,6 +9,7 @@ import { holdProcess } from '../../../../src/runtime/io/index.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../api/database/cluster-world.js';
 import { FaultyFileSystem } from '../../../doubles/index.js';
 import { codeOfFailure } from '../../../fixtures/failures.js';
+import { transferLeader } from '../../member/embedded/transfer-leader.js';
 
 const release = holdProcess();
 test.after(release);
@@ -21,6 +22,24 @@ async function whenAllKnow(store: ClusterStore, group: number): Promise<void> {
     await new Promise((resolve) => setImmediate(resolve));
   }
 }
+
+test('a new leader whose first read fails reports that, and tries again', async () => {
+  const store = await openOnDisk(newDisk(), clusterOptions());
+  await store.put(bytes('key'), bytes('before'));
+  const next = ((store.cluster.leaderOf(1)?.node.self.node ?? 0) % 3) + 1;
+  const host = store.cluster.hostsOf(1).find(({ node }) => node.self.node === next);
+  const { territory } = must(host?.replica, 'it runs');
+  territory.load = async () => {
+    Reflect.deleteProperty(territory, 'load');
+    throw new ThemisError('THEMIS_RESOURCES_EXHAUSTED', 'No descriptor is free.');
+  };
+  await transferLeader(store.cluster, 1, next);
+  await store.put(bytes('key'), bytes('after'));
+  assert.is(store.cluster.leaderOf(1)?.node.self.node, next);
+  const failed = (await store.events({})).filter(({ event }) => event === 'work failed');
+  assert.match(failed[0]?.message ?? '', /leader of shard 1 failed.* No descriptor is free/);
+  await store.close();
+});
 
 test('a snapshot shortens the logs of its group, and a restart goes on from it', async () => {
   const disk = newDisk();

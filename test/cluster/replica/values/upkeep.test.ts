@@ -8,6 +8,7 @@ import type { LocalFragments } from '../../../../src/cluster/replica/values/loca
 import { unnamedAt } from '../../../../src/cluster/router/routed-values.js';
 import { MiB, must } from '../../../../src/runtime/base/index.js';
 import { limits } from '../../../../src/runtime/config/index.js';
+import { EventLog } from '../../../../src/runtime/events/index.js';
 import {
   type Clock,
   holdProcess,
@@ -37,6 +38,7 @@ function upkeepOf(store: ClusterStore, fragments: LocalFragments, clock: Clock):
     fragments,
     unnamed: (values) => unnamedAt(store.leaders, values),
     clock,
+    events: new EventLog(clock),
     timers: nodeTimers(),
     metrics: defineRepairMetrics(new MetricsArena(), 'test'),
     scrubBytesPerSecond: MiB,
