@@ -7,6 +7,7 @@ import { limits } from '../../runtime/config/index.js';
 import { outcomeOf } from '../../runtime/pool/index.js';
 import { MetricsArena } from '../../runtime/telemetry/index.js';
 import { ByteRate } from '../../storage/blob/index.js';
+import { makeFolder } from '../../storage/device/index.js';
 import {
   type Identity,
   isShortOfSpace,
@@ -42,12 +43,7 @@ import { portsOf } from './sealed-file.js';
 import type { LogOnDisk } from './shards/lagging-members.js';
 import { NodeMemory } from './shards/node-memory.js';
 import { hasEntries, ReplicaHost, type ReplicaHostOptions } from './shards/replica-host.js';
-import {
-  lacksTable,
-  makeFolder,
-  type PreparedReplica,
-  prepareReplicaState,
-} from './shards/replica-state.js';
+import { lacksTable, type PreparedReplica, prepareReplicaState } from './shards/replica-state.js';
 import { ClusterValues, type LargeValues } from './values/cluster-values.js';
 import { LocalFragments, type LocalFragmentsDeps } from './values/local-fragments.js';
 
@@ -205,7 +201,7 @@ async function prepareShards(
 ): Promise<(PreparedReplica | null)[]> {
   const { backend, directory } = options;
   const prepared = new Array<PreparedReplica | null>(options.groups).fill(null);
-  makeFolder(backend, `${directory}/shards`);
+  makeFolder(backend.fileSystem, `${directory}/shards`);
   await inLanes(options.groups, lanes, async (group) => {
     const setting = settingOf(options, identity, group);
     if (await hasData(backend, setting)) {

@@ -52,6 +52,6 @@ export {
   type WrittenFragment,
 } from './fragment-reader.js';
 export { type ExpectedFragment, type FragmentFailure, judgeFragment } from './judge-fragment.js';
-export { recognizeFolder, whyNotOwn } from './recognition.js';
+export { makeFolder, recognizeFolder, whyNotOwn } from './recognition.js';
 export { readTwin, writeTwin } from './twin-file.js';
 export { checkVolumes } from './volume-check.js';

@@ -3,6 +3,7 @@
  * applies the shard's ring; the main loop reads through a handle of its own.
  */
 
+import { makeFolder } from '../../../storage/device/index.js';
 import { LiveSnapshots, StateControl } from '../../../storage/state/index.js';
 import { hasLinkedAside } from '../../../storage/tables/index.js';
 import {
@@ -21,19 +22,13 @@ export interface PreparedReplica {
   readonly prepared: PreparedState;
 }
 
-export function makeFolder({ fileSystem }: Backend, path: string): void {
-  if (fileSystem.stat(path) !== null) return;
-  fileSystem.makeDirectory(path);
-  fileSystem.syncDirectory(path.slice(0, path.lastIndexOf('/')));
-}
-
 /** Audits and opens, rebuilds or creates the state in a shard's folder, and closes it again. */
 export async function prepareReplicaState(
   backend: Backend,
   setting: ComputeTarget,
   logStart: number,
 ): Promise<PreparedReplica> {
-  makeFolder(backend, setting.directory);
+  makeFolder(backend.fileSystem, setting.directory);
   const survey = await backend.compute('survey-snapshots', setting);
   const prepared = await new StateOpener(backend, setting, survey).prepare(logStart, 'later');
   return { setting, survey, prepared };

@@ -1,5 +1,5 @@
 /** Deletes, in batches, the records of transactions that every shard has applied. */
-import { assert, isThemisError } from '../../../runtime/base/index.js';
+import { assert, harmless } from '../../../runtime/base/index.js';
 import type { TimerHandle, Timers } from '../../../runtime/io/index.js';
 import type { CommandOperation } from '../common/command-operations.js';
 import { recordKey } from '../common/record.js';
@@ -37,7 +37,7 @@ export class ForgottenRecords {
     this.#gathering = this.#deps.timers.after(gatherMs, () => {
       this.#gathering = null;
       if (this.#names.length < deletedMin && round < gathersMax) this.#gather(round + 1);
-      else void this.#deleteAll();
+      else this.#deleteAll().catch(harmless('the next leader deletes the records'));
     });
   }
 
@@ -49,14 +49,9 @@ export class ForgottenRecords {
   }
 
   async #deleteAll(): Promise<void> {
-    try {
-      while (this.#names.length > 0) {
-        const names = this.#names.splice(0, deletedMax);
-        await this.#deps.write(names.map((name) => ({ type: 'del', key: recordKey(name) })));
-      }
-    } catch (error) {
-      // The next leader finds the records and deletes them.
-      if (!isThemisError(error)) throw error;
+    while (this.#names.length > 0) {
+      const names = this.#names.splice(0, deletedMax);
+      await this.#deps.write(names.map((name) => ({ type: 'del', key: recordKey(name) })));
     }
   }
 }
