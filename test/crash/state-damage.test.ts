@@ -1,11 +1,12 @@
 /** A state that takes no writes any more for its damage is built anew while the store is used. */
-import { closeSync, openSync, readdirSync, readSync, writeSync } from 'node:fs';
+import { closeSync, openSync, readdirSync, readSync, renameSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open, type Themis } from '../../src/index.js';
 import { codeOf, MiB, messageOf, must, ThemisError } from '../../src/runtime/base/index.js';
 import { SystemError, seededRandom } from '../../src/runtime/io/index.js';
+import { tableFiles } from '../../src/storage/tables/table-files.js';
 import { tablesOf, wreckTable } from '../fixtures/table-damage.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import {
@@ -192,6 +193,21 @@ test('whatever is written, read and snapshotted while states break, nothing is l
     all.lost += workload.oldVersions.lost;
   }
   assert.ok(all.rebuilds > 40 && all.kept > 20 && all.lost > 0, JSON.stringify(all));
+});
+
+test('compactRange rejects if its flush fails, and no write is lost', async () => {
+  if (tableFiles(undefined) === null) return;
+  const folder = temporaryFolder();
+  let db = await open(folder, options);
+  const writer = new Writer(db);
+  await writer.writeAll();
+  renameSync(join(folder, 'state'), join(folder, 'away'));
+  assert.is(await db.compactRange(first, last).then(() => 'resolved', codeOf), 'THEMIS_IO');
+  renameSync(join(folder, 'away'), join(folder, 'state'));
+  await db.close();
+  db = await open(folder, options);
+  assert.equal(await contentsOf(db), writer.acknowledged);
+  await db.close();
 });
 
 test.run();

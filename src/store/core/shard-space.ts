@@ -53,6 +53,7 @@ export class ShardSpace implements StoreSpace {
     if (compareBytes(start, end) >= 0) return;
     await client.unlessStalled(client.whenApplied(log.committedIndex));
     await client.unlessStalled(client.whenPruned(liveSnapshots));
+    await store.tables?.flush();
     // Old versions for snapshots are stored in separate key ranges, in the same order.
     for (const boundOf of [toStoredKey, historyBound, versionsKey]) {
       await store.compact(boundOf(start), boundOf(end));

@@ -108,6 +108,7 @@ export class AddonStore implements KeyValueStore {
     const [calls, level] = [this.#calls, this.#level];
     return {
       repairs: calls.repairs(level),
+      flush: () => calls.flush(level),
       prepareReopen: async () => {
         if (this.#writtenBytes <= limits.stateReplayBytesMax) return;
         await calls.flush(level).catch(harmless('on a full disk, the next open does the work'));

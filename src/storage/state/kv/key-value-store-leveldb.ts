@@ -233,6 +233,7 @@ class LevelStore implements KeyValueStore {
     if (tables === undefined) return undefined;
     return {
       ...tables,
+      flush: () => this.#ask(() => tables.flush()),
       link: (...what) => this.#ask(() => tables.link(...what)),
       checkOrder: (bytes) => this.#ask(() => tables.checkOrder(bytes)),
     };

@@ -45,6 +45,8 @@ export interface KeyValueStore {
 export interface StoreTables {
   /** Tables that reads and compactions of any handle have repaired since the folder was opened. */
   readonly repairs: number;
+  /** Writes the memtable to a table. `compact` does that, too, but reports no failure. */
+  flush(): Promise<unknown>;
   /** Before a close: writes the memtable to a table, unless the next open replays little anyway. */
   prepareReopen(): Promise<void>;
   /**

@@ -179,6 +179,8 @@ const tasks: ComputeTaskTable = {
   'prepare-state': async (argument, deps) => {
     const prepared = await prepareState(argument, deps);
     if (prepared.cost === undefined) removeCorruptionMarker(deps.fileSystem, argument.directory);
+    // A kill during a salvage leaves its folder.
+    for (const end of ['salvage', 'older']) deps.stores.remove(`${argument.statePath}.${end}`);
     return prepared;
   },
   'find-in-log': (query, { fileSystem, kernel }) =>

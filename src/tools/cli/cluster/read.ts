@@ -95,7 +95,10 @@ export function compareAtNodes(
     const addresses = cluster.nodes.map(({ address }) => address);
     const ask = (address: string) =>
       must(nodes[addresses.indexOf(address)], 'it is listed').compareReplicas(shard);
-    return firstAnswer(addresses, ask, lacksComparisons);
+    return firstAnswer(addresses, ask, lacksComparisons).catch((error: ThemisError) => {
+      const message = 'No node that answers can compare replicas; upgrade the nodes.';
+      throw lacksComparisons(error) ? new ThemisError(error.code, message) : error;
+    });
   });
 }
 

@@ -116,4 +116,15 @@ test('in a thread the tasks stand on real files, with the kernel that was asked 
   assert.is(unknown.kind, 'failed');
 });
 
+test('an open removes the folders that a kill has left of a salvage', async () => {
+  const it = world();
+  const left = [`${statePath}.salvage`, `${statePath}.older`];
+  for (const path of left) await (await it.stores.open(path)).close();
+  await it.run('prepare-state', { ...setting, ...empty });
+  assert.equal(
+    [statePath, ...left].map((path) => it.stores.exists(path)),
+    [true, false, false],
+  );
+});
+
 test.run();
