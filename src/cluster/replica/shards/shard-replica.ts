@@ -16,7 +16,8 @@ import {
   recordKeys,
   type TransactionPeer,
 } from '../../../protocols/transaction/index.js';
-import { harmless, type ThemisError } from '../../../runtime/base/index.js';
+import type { ThemisError } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
 import {
   blobOf,
   commandHeaderBytes,
