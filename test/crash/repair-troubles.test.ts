@@ -114,12 +114,18 @@ for (const error of unreadable)
 test('a value that is known to be lost is never healthy after a restart', async () => {
   const { files, named } = await stored();
   const sound = files.clone();
-  for (const path of six.slice(0, 3)) damages.rotten(files, path);
   const first = await openWorld(files, named, options);
+  const last = must([...named.values()].at(-1), 'a value');
+  for (let number = 0; number < 3; number++) {
+    const place = must(first.devices.locate(last.blob, 0, number), 'a place');
+    const { path, offset } = first.devices.readPlace(place);
+    files.flipBit(path, offset + 5_000, 1);
+  }
   first.repair.start();
-  await becomes(first, 'FAILED');
+  await first.blobs.read(last.manifest).then(() => assert.unreachable('it is lost'), String);
+  await becomes(first, 'FAILED', 0);
   await first.close();
-  // The clock stands still, so the scrub does not get past its first stripe.
+  // The clock stands still, so the scrub does not get past the first value.
   const second = await openWorld(files, named, options);
   second.repair.start();
   assert.ok(await until(second, () => second.report().lastScan !== null, 1));
