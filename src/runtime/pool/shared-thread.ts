@@ -1,10 +1,10 @@
 /**
  * One resident thread of a kind, shared by all its users in this process. It starts with the first
  * user and ends shortly after the last one leaves, so a program that opens stores in sequence
- * starts it once. While a user is busy, later users share another thread.
+ * starts it once. While a user is busy, later users share another thread. Such further threads
+ * also wait for their next user, so a cluster that is opened again starts none.
  */
 
-import { harmless } from '../base/index.js';
 import type { TimerHandle, Timers } from '../io/index.js';
 import { ResidentThread, type ResidentThreadOptions, type ThreadPart } from './resident-thread.js';
 
@@ -18,6 +18,7 @@ interface Running {
   readonly started: Promise<null>;
   readonly users: Set<ThreadUser>;
   ending: TimerHandle | null;
+  isRetired: boolean;
 }
 
 /** A user of the thread, until it leaves. */
@@ -83,6 +84,8 @@ export class SharedThread {
   readonly #timers: Timers;
   /** The thread that the next user joins. */
   #running: Running | null = null;
+  /** The other threads without a user. */
+  readonly #unused = new Set<Running>();
 
   constructor(options: SharedThreadOptions, timers: Timers) {
     this.#options = options;
@@ -92,15 +95,15 @@ export class SharedThread {
   /** Starts the thread unless it runs. `owner`: see `isAlone`. */
   use(owner: object = {}): ThreadUser {
     const isBusy = [...(this.#running?.users ?? [])].some((user) => user.isBusy());
-    if (this.#running === null || isBusy) this.#running = this.#start();
+    if (this.#running === null || isBusy) this.#running = this.#unusedOrNew();
     return this.#userOf(this.#running, owner);
   }
 
-  /** Takes a thread for this user alone: the one that has no user, or else a new one. */
+  /** Takes a thread for this user alone: one that has no user, or else a new one. */
   useAlone(): ThreadUser {
     const unused = this.#running?.users.size === 0 ? this.#running : null;
     if (unused !== null) this.#running = null;
-    return this.#userOf(unused ?? this.#start(), {});
+    return this.#userOf(unused ?? this.#unusedOrNew(), {});
   }
 
   /** Starts the thread ahead of its first user. */
@@ -114,27 +117,41 @@ export class SharedThread {
     return new ThreadUser(running, owner, () => this.#left(running));
   }
 
+  #unusedOrNew(): Running {
+    const [running = this.#start()] = this.#unused;
+    this.#unused.delete(running);
+    return running;
+  }
+
   #start(): Running {
     const thread = new ResidentThread(this.#options);
     const words = new Int32Array(new SharedArrayBuffer(4 * (this.#options.wordsCount ?? 0)));
     const started = thread.start<null>(words);
-    started.catch(harmless('each user awaits it'));
-    const running: Running = { thread, words, started, users: new Set(), ending: null };
-    thread.onExit = () => {
-      if (this.#running === running) this.#running = null;
-    };
+    const users = new Set<ThreadUser>();
+    const running: Running = { thread, words, started, users, ending: null, isRetired: false };
+    thread.onExit = () => this.#retire(running);
+    // Each user awaits `started`, and gets the error there.
+    started.catch(() => this.#retire(running));
     return running;
   }
 
   #left(running: Running): void {
     if (running.users.size > 0) return;
-    if (this.#running !== running) {
+    if (running.isRetired) {
       void running.thread.close();
       return;
     }
+    if (this.#running !== running) this.#unused.add(running);
     running.ending = this.#timers.after(unusedMs, () => {
-      this.#running = null;
+      this.#retire(running);
       void running.thread.close();
     });
+  }
+
+  /** No later user gets this thread. */
+  #retire(running: Running): void {
+    running.isRetired = true;
+    this.#unused.delete(running);
+    if (this.#running === running) this.#running = null;
   }
 }

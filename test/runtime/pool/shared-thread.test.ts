@@ -96,6 +96,22 @@ test('a user that wants its own thread takes the unused one, and keeps it to its
   clock.advance(60_000);
 });
 
+test('threads of single users wait for the next ones, unless they have died', async () => {
+  const { thread, clock } = shared();
+  const idsOf = (users: ThreadUser[]) =>
+    Promise.all(users.map(async (one) => (await ask(one)).threadId));
+  const first = [thread.useAlone(), thread.useAlone(), thread.useAlone()];
+  const before = await idsOf(first);
+  await first[0]?.run('ask', 'exit').catch(codeOf);
+  for (const user of first) user.leave();
+  const next = [thread.useAlone(), thread.use(), thread.useAlone()];
+  clock.advance(60_000);
+  const kept = (await idsOf(next)).filter((id) => before.includes(id));
+  assert.equal(kept, before.slice(1));
+  for (const user of next) user.leave();
+  clock.advance(60_000);
+});
+
 test('a part that does not open is closed, and tells why', async () => {
   const { thread, clock } = shared();
   const user = thread.use();

@@ -68,6 +68,9 @@ export class LogStarter {
     const { kernel, prepare } = this.#options;
     const isLarge = logBytesOf(start.directory) > sharedLogBytesMax;
     const user = this.#userFor(start.directory, isLarge);
+    // The thread may have served a store of the other kind before.
+    const isCrowded = this.#options.isNode && availableParallelism() < coresOfClusterMin;
+    user.words[logWords.crowded] = Number(isCrowded);
     const control = new Int32Array(new SharedArrayBuffer(logControlWords * 4));
     const part = user.part();
     const driver = new LogThreadDriver(part, control, prepare, user.words);
@@ -93,12 +96,8 @@ export class LogStarter {
   #userFor(directory: string, isLarge: boolean): ThreadUser {
     if (this.#user !== null && (!isLarge || this.#user.isAlone)) return this.#user;
     this.#user?.leave();
-    const user = logThreadFor(directory).useAlone();
-    this.#user = user;
-    if (this.#options.isNode && availableParallelism() < coresOfClusterMin) {
-      user.words[logWords.crowded] = 1;
-    }
-    return user;
+    this.#user = logThreadFor(directory).useAlone();
+    return this.#user;
   }
 }
 
