@@ -16,6 +16,8 @@ export interface ConsensusTiming {
   readonly electionMaxMs: number;
   /** Extra wait of a restarted replica for a message from a leader. */
   readonly firstElectionMs: number;
+  /** All members run in one process. No leader is then later than others, so that wait is fixed. */
+  readonly isOneProcess?: true;
   /** A candidate without progress aborts after this. */
   readonly phaseOneMs: number;
   /** An unanswered message is resent after this. */

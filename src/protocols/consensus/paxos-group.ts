@@ -320,7 +320,8 @@ export class PaxosGroup implements GroupReplica {
       return;
     }
     if (this.#electionAtMs !== never) return;
-    const firstMs = (state.timing.firstElectionMs + view.graceMs) * state.backoff;
+    const graceMs = state.timing.isOneProcess === true ? 0 : view.graceMs;
+    const firstMs = (state.timing.firstElectionMs + graceMs) * state.backoff;
     this.#waitForElection(this.#hasWaited ? 0 : firstMs);
     this.#hasWaited = true;
     // A sole voter that has yielded to a learner would otherwise start elections in a loop.

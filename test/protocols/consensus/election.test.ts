@@ -1,4 +1,5 @@
 /** Who may lead, and when a leader is lost: only what a quorum sees counts. */
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { ballotOf } from '../../../src/protocols/consensus/ballot.js';
@@ -11,7 +12,10 @@ import {
   whyLost,
 } from '../../../src/protocols/consensus/election.js';
 import type { ClusterView, Membership } from '../../../src/protocols/consensus/index.js';
+import { PaxosGroup } from '../../../src/protocols/consensus/paxos-group.js';
 import { seededRandom } from '../../../src/runtime/io/index.js';
+import { portableKernel } from '../../../src/runtime/kernel/portable.js';
+import { calmView, recoveredOf } from './log-fixture.js';
 
 const isLost = (...given: Parameters<typeof whyLost>) => whyLost(...given) !== null;
 
@@ -126,6 +130,25 @@ test('where many groups have no leader, their elections are spread out', () => {
   const late = delays.filter((delay) => delay >= consensusTiming.electionMaxMs);
   assert.ok(late.length > 100);
   assert.ok(delays.every((delay) => delay < consensusTiming.electionMaxMs + 2_000));
+});
+
+test('the first election allows for a slow leader, unless all members share a process', () => {
+  const waitsMs = [consensusTiming, { ...consensusTiming, isOneProcess: true } as const].map(
+    (timing) => {
+      const group = new PaxosGroup({
+        ...{ group: 1, self: { node: 1, incarnation: 1 }, priority: 0, timing },
+        ...{ kernel: portableKernel, random: seededRandom(1).stream('delays') },
+        view: { ...calmView, graceMs: 3_750 },
+        recovered: recoveredOf(),
+      });
+      group.step({ type: 'tick' }, 0, []);
+      return group.wakeAtMs;
+    },
+  );
+  assert.equal(
+    waitsMs.map((ms) => ms > 3_750),
+    [true, false],
+  );
 });
 
 test.run();

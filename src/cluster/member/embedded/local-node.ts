@@ -41,6 +41,7 @@ const timing: ConsensusTiming = {
   electionMaxMs: 60,
   // A node that opens after the others waits one heartbeat, to find their leader before it runs.
   firstElectionMs: limits.heartbeatMs,
+  isOneProcess: true,
 };
 
 /** Invariants: it is started once, and sends no consensus message before it is admitted. */
