@@ -1,13 +1,21 @@
 /** docs/reference/GUARANTEES.md: each call has its arguments as they were when it was made. */
-import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { setImmediate } from 'node:timers/promises';
 import * as assert from 'uvu/assert';
-import { open, restore, type Themis, type Transaction } from '../../src/index.js';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { lasting, steady } from './forms.js';
-import { engine } from './nodes.js';
-import { all, chunks, codeOf, hourMs, large, marked, type Topic, take, wrong } from './trial.js';
+import type { Themis, Transaction } from '../../src/index.js';
+import { steady } from './forms.js';
+import {
+  all,
+  chunks,
+  codeOf,
+  hourMs,
+  isOfLostLeader,
+  large,
+  marked,
+  type Topic,
+  take,
+  wrong,
+} from './trial.js';
 
 /** Overwrites bytes, arrays and plain objects at every depth. */
 function spoil(argument: unknown): void {
@@ -21,7 +29,7 @@ function spoil(argument: unknown): void {
 }
 
 /** Calls a method, and overwrites all its arguments as soon as it has returned. */
-function call<T = Promise<unknown>>(target: object, method: string, ...args: unknown[]): T {
+export function call<T = Promise<unknown>>(target: object, method: string, ...args: unknown[]): T {
   const result = Reflect.get(target, method).apply(target, args);
   spoil(args);
   return result;
@@ -127,20 +135,18 @@ const places: Record<string, readonly [Place, Record<string, Row>]> = {
   ],
 };
 
-/** The calls whose result or effect is not that of their arguments. */
-async function failuresIn(level: Themis, given: Given): Promise<string[]> {
+/** The calls of one place whose result or effect is not that of their arguments. */
+async function failuresIn(level: Themis, given: Given, [place, rows]: (typeof places)[string]) {
   const failures: string[] = [];
   let value = '';
-  for (const [where, [place, rows]] of Object.entries(places)) {
-    for (const [name, [row, result, left = 'old']] of Object.entries(rows)) {
-      if (value !== 'old') await level.put(wrong(given.key()), 'old', given.options());
-      const got = await place(level, given, row).catch((error: unknown) => {
-        if (/UNAVAILABLE|OUTCOME_UNKNOWN/.test(codeOf(error))) throw error;
-        return codeOf(error);
-      });
-      value = (await level.get(wrong(given.key()), given.options())) ?? '';
-      if (`${got ?? ''}` !== result || value !== left) failures.push(`${where}: ${name}`);
-    }
+  for (const [name, [row, result, left = 'old']] of Object.entries(rows)) {
+    if (value !== 'old') await level.put(wrong(given.key()), 'old', given.options());
+    const got = await place(level, given, row).catch((error: unknown) => {
+      if (isOfLostLeader(error)) throw error;
+      return codeOf(error);
+    });
+    value = (await level.get(wrong(given.key()), given.options())) ?? '';
+    if (`${got ?? ''}` !== result || value !== left) failures.push(name);
   }
   return failures;
 }
@@ -159,11 +165,13 @@ export const ownArguments: Topic = {
         options: (more) => ({ keyEncoding, ...more }),
         fence: () => ({ name: lease.name, token: lease.token }),
       });
-      const bytes = givenIn('buffer', () => Buffer.from(prefix));
-      const json = givenIn('json', () => ['user', { id: 1 }]);
-      const failures = await all([failuresIn(db, bytes), failuresIn(wrong(sublevel), json)]);
-      await lease.release();
-      assert.equal(failures, [[], []]);
+      const checks = Object.entries(places).map(async ([where, place]) => {
+        const bytes = givenIn('buffer', () => Buffer.from(prefix + where));
+        const json = givenIn('json', () => ['user', { where }]);
+        const failures = [failuresIn(db, bytes, place), failuresIn(wrong(sublevel), json, place)];
+        assert.equal(await all(failures), [[], []], where);
+      });
+      await all(checks).finally(() => lease.release());
     },
   ),
 
@@ -188,19 +196,4 @@ export const ownArguments: Topic = {
     assert.equal(await call(db, 'saga', prefix, { n: [1] }, { id: prefix }), { echo: { n: [1] } });
     assert.is((await db.sagas.get(prefix))?.id, prefix);
   },
-
-  'so may the options of backup and restore': marked({ forms: lasting }, async ({ db, own }) => {
-    const root = temporaryFolder();
-    const [copy, target, device] = [join(root, 'copy'), join(root, 'new'), join(root, 'device')];
-    const phases = new Set<string>();
-    const onProgress = ({ phase }: { phase: string }) => phases.add(phase);
-    await db.put('arguments', 'v');
-    await call(db, 'backup', copy, { onProgress });
-    assert.equal([...phases], ['copy', 'verify']);
-    const store = { ...engine, devices: [device], redundancy: 'NONE' };
-    await call({ restore }, 'restore', copy, target, { onProgress, store });
-    assert.ok(phases.has('check'));
-    assert.is(await own(await open(target)).get('arguments'), 'v');
-    await db.del('arguments');
-  }),
 };

@@ -2,11 +2,11 @@
 import { existsSync, readdirSync, rmdirSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
-import { type BackupProgress, open, restore, type Themis } from '../../src/index.js';
-import { codeOf, ThemisError } from '../../src/runtime/base/index.js';
+import { type BackupProgress, open, restore, type Themis, ThemisError } from '../../src/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
+import { engine, patient } from './access.js';
+import { call } from './arguments.js';
 import { lasting } from './forms.js';
-import { engine } from './nodes.js';
 import { runChild } from './run-child.js';
 import {
   all,
@@ -35,24 +35,32 @@ async function inCopy<T>(folder: string, read: (copy: Themis) => Promise<T>): Pr
 
 /** A backup, restored into a store of the trial's own layout. */
 async function restored({ site, own }: Trial, backup: string): Promise<Themis> {
-  const folder = newFolder();
-  const layout = site.access.kind === 'replicas' ? { replicas: 3, shards: 2 } : {};
-  const { entries, written } = await restore(backup, folder, { store: { ...engine, ...layout } });
-  assert.is(written, entries);
+  const [folder, phases] = [newFolder(), new Set<string>()];
+  const isReplicas = site.access.kind === 'replicas';
+  const layout = isReplicas
+    ? { replicas: 3, shards: 2, ...patient }
+    : { devices: [newFolder()], redundancy: 'NONE' };
+  const onProgress = ({ phase }: { phase: string }) => phases.add(phase);
+  const options = { onProgress, store: { ...engine, ...layout } };
+  const report = call<ReturnType<typeof restore>>({ restore }, 'restore', backup, folder, options);
+  const { entries, written } = await report;
+  assert.equal([written, phases.has('check')], [entries, true]);
   await refused(invalid, restore(backup, folder));
-  return own(await open(folder));
+  return own(await open(folder, isReplicas ? patient : {}));
 }
 
 export const backup: Topic = {
+  // `call` overwrites the options of the backup and of the restore at once.
   'it has the moment of its call, with large values and times, and is restored': marked(
-    { hasOneMove: true },
+    { movesMax: 1 },
     async (trial) => {
       const { db, keys, prefix } = trial;
       const [folder, expiresMs] = [newFolder(), Date.now() + hourMs];
       await all([fill(db, keys, 'before'), db.put(`${prefix}large`, large, { expiresMs })]);
       const count = (await db.keys().all()).length;
       const progress: BackupProgress[] = [];
-      const report = db.backup(folder, { onProgress: (step) => progress.push(step) });
+      const onProgress = (step: BackupProgress) => progress.push(step);
+      const report = call<ReturnType<Themis['backup']>>(db, 'backup', folder, { onProgress });
       await all<unknown>([report, ...keys.map((key) => db.put(key, 'after'))]);
       const { entries, written, deleted } = await report;
       assert.ok(
@@ -62,7 +70,7 @@ export const backup: Topic = {
       assert.equal([...new Set(progress.map(({ phase }) => phase))], ['copy', 'verify']);
       const check = async (copy: Themis) => {
         const values = await copy.getMany([...keys]);
-        // A backup whose snapshot ends with its leader takes a later one: that needs another run.
+        // A backup whose snapshot ends with its leader takes a later one. The runner judges that.
         if (values.every((value) => value === 'after')) throw failure('THEMIS_UNAVAILABLE');
         assert.equal(
           values,
@@ -72,13 +80,17 @@ export const backup: Topic = {
         assert.equal([entry?.value === large, entry?.expiresMs], [true, expiresMs]);
       };
       await inCopy(folder, check);
+      // Tools that copy files often leave out empty folders.
+      for (const path of readdirSync(folder).map((name) => join(folder, name))) {
+        if (statSync(path).isDirectory() && readdirSync(path).length === 0) rmdirSync(path);
+      }
       await check(await restored(trial, folder));
       await db.del(`${prefix}large`);
     },
   ),
 
-  'an aborted one leaves the earlier one, and the next writes only what is new': marked(
-    { hasOneMove: true },
+  'an aborted one leaves the earlier one; the next is private, and writes only what is new': marked(
+    { movesMax: 1 },
     async ({ db, prefix }) => {
       const [folder, keys] = [newFolder(), numbered(prefix, 100)];
       const [changed = '', removed = ''] = keys;
@@ -98,6 +110,7 @@ export const backup: Topic = {
         `${[entries, written, deleted]}`,
       );
       assert.not(existsSync(`${folder}.themis-new`));
+      assert.is(statSync(folder).mode & 0o077, 0);
       await inCopy(folder, async (copy) => {
         assert.equal(await read(copy), ['new', undefined]);
         await refused('LEVEL_LOCKED', db.backup(folder));
@@ -130,24 +143,6 @@ export const backup: Topic = {
     }
   },
 
-  'a program that waits for nothing else stays alive during long calls': marked(
-    { forms: lasting },
-    async (trial) => assert.equal((await runChild(trial, 'long calls')).lines, ['done']),
-  ),
-
-  'a renewed one is private, and is restored without its empty folders': async (trial) => {
-    const [{ db, keys }, folder] = [trial, newFolder()];
-    await fill(db, keys, 'v');
-    await db.backup(folder);
-    await db.backup(folder);
-    assert.is(statSync(folder).mode & 0o077, 0);
-    for (const name of readdirSync(folder)) {
-      const path = join(folder, name);
-      if (statSync(path).isDirectory() && readdirSync(path).length === 0) rmdirSync(path);
-    }
-    assert.is(await (await restored(trial, folder)).get(keys[0]), 'v');
-  },
-
   'a link that leads nowhere is refused as its folder': async ({ db }) => {
     const link = newFolder();
     symlinkSync(`${link}-not-mounted`, link);
@@ -166,60 +161,39 @@ export const backup: Topic = {
     await refused('THEMIS_ABORTED', db.backup(newFolder(), { signal: AbortSignal.abort() }));
   },
 
-  'it keeps sagas, finished or not': marked({ forms: lasting }, async ({ db, prefix }) => {
-    const [called, done, folder] = [gate(), gate(), newFolder()];
-    const run = ({ input }: { input: unknown }) => {
-      if (input !== 'waits') return null;
-      called.open();
-      return done.opened;
-    };
-    db.registerSaga(prefix, { steps: [{ name: 'step', run }] });
-    const ids = [`${prefix}finished`, `${prefix}waits`];
-    await db.saga(prefix, null, { id: `${prefix}finished` });
-    const waiting = db.saga(prefix, 'waits', { id: `${prefix}waits` });
-    await all<unknown>([waiting, called.opened.then(() => db.backup(folder)).finally(done.open)]);
-    const found = await inCopy(folder, (copy) => all(ids.map((id) => copy.sagas.get(id))));
-    assert.equal(
-      found.map((saga) => saga?.state),
-      ['completed', 'running'],
-    );
-  }),
-
-  'it keeps leases, refuses their earlier tokens, and hands out higher ones': marked(
+  'it keeps sagas and leases; a restore fences their tokens, and raises all versions': marked(
     { forms: lasting },
-    async ({ db, prefix }) => {
-      const folder = newFolder();
-      const kept = await db.lease(`${prefix}kept`, { ttlMs: 3_600_000 });
-      await db.backup(folder);
+    async ({ db, prefix, keys: [a] }) => {
+      const [called, done, folder] = [gate(), gate(), newFolder()];
+      const run = ({ input }: { input: unknown }) => {
+        if (input !== 'waits') return null;
+        called.open();
+        return done.opened;
+      };
+      db.registerSaga(prefix, { steps: [{ name: 'step', run }] });
+      await db.saga(prefix, null, { id: `${prefix}finished` });
+      const kept = await db.lease(`${prefix}kept`, { ttlMs: hourMs });
+      await all(numbered('', 30).map((value) => db.put(a, value)));
+      const before = await db.putVersioned(a, 'before');
+      const waiting = db.saga(prefix, 'waits', { id: `${prefix}waits` });
+      await all<unknown>([waiting, called.opened.then(() => db.backup(folder)).finally(done.open)]);
       const later = await db.lease(prefix);
-      await Promise.all([kept.release(), later.release()]);
-      await restore(folder, `${folder}-restored`);
+      await all([kept.release(), later.release()]);
+      await restore(folder, `${folder}-restored`, { store: engine });
       await inCopy(`${folder}-restored`, async (copy) => {
+        const stateOf = async (id: string) => (await copy.sagas.get(prefix + id))?.state;
+        assert.equal(await all(['finished', 'waits'].map(stateOf)), ['completed', 'running']);
         const lease = { name: kept.name, token: kept.token };
-        assert.is(await copy.put(prefix, 'late', { lease }).catch(codeOf), 'THEMIS_FENCED');
-        assert.is(await copy.lease(kept.name, { waitMs: 0 }).catch(codeOf), 'THEMIS_LEASE_HELD');
+        await refused('THEMIS_FENCED', copy.put(prefix, 'late', { lease }));
+        await refused('THEMIS_LEASE_HELD', copy.lease(kept.name, { waitMs: 0 }));
         assert.ok((await copy.lease(prefix)).token > later.token);
+        assert.ok((await copy.putVersioned(a, 'after')) > before);
       });
     },
   ),
 
-  'versions after a restore are above all earlier ones': marked(
+  'a program that waits for nothing else stays alive during long calls': marked(
     { forms: lasting },
-    async (trial) => {
-      const {
-        db,
-        keys: [a],
-      } = trial;
-      const folder = newFolder();
-      for (const value of numbered('', 30)) await db.put(a, value);
-      const before = (await db.getEntry(a))?.version ?? 0;
-      await db.backup(folder);
-      await restore(folder, `${folder}-restored`);
-      const after = await inCopy(`${folder}-restored`, async (copy) => {
-        await copy.put(a, 'after the restore');
-        return (await copy.getEntry(a))?.version ?? 0;
-      });
-      assert.ok(after > before, `${after} after ${before}`);
-    },
+    async (trial) => assert.equal((await runChild(trial, 'long calls')).lines, ['done']),
   ),
 };

@@ -1,9 +1,12 @@
 /** docs/reference/ERROR-CODES.md and the limits: a mistake gets its code, and writes nothing. */
+
 import * as assert from 'uvu/assert';
 import { type Themis, ThemisError, type Transaction } from '../../src/index.js';
 import { readDoc } from './differences.js';
+import { openSnapshots } from './internals.js';
 import { spreadKeys } from './keys.js';
 import {
+  all,
   type Check,
   chunks,
   del,
@@ -14,6 +17,7 @@ import {
   refused,
   type Topic,
   times,
+  until,
   wrong,
 } from './trial.js';
 
@@ -167,15 +171,13 @@ export const badInput: Topic = {
     assert.equal([code === 'ok', await db.has(a)], [false, false]);
   },
 
-  // The callback takes longer than the pause between two moves.
   'closed iterators of transactions do not count as open': marked(
-    { hasOneMove: true },
+    { movesMax: 1 },
     async ({ db, prefix }) => {
-      const range = { gte: `{${prefix}}`, lt: `{${prefix}}~` };
-      const scans = (tx: Transaction) =>
-        Promise.all(Array.from({ length: 100 }, () => tx.keys(range).all()));
+      const before = openSnapshots;
       const work = async (tx: Transaction) => {
-        for (let round = 0; round < 42; round++) await scans(tx);
+        await all(times(50, () => tx.keys({ prefix: `{${prefix}}` }).all()));
+        await until('they are released', () => openSnapshots - before < 10);
       };
       await db.transaction(work, { timeoutMs: 120_000 });
     },

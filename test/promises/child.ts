@@ -1,7 +1,7 @@
 /** A program that uses a store until it is killed: `child.js <job as JSON>`. */
-import { restore } from '../../src/index.js';
+import * as shipped from '../fixtures/shipped.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { type Access, openBy } from './forms.js';
+import { type Access, openWith } from './access.js';
 import { fill, gate, large } from './trial.js';
 
 export interface Job {
@@ -12,7 +12,7 @@ export interface Job {
 }
 
 const { access, work, name, keys } = JSON.parse(process.argv[2] ?? '') as Job;
-const db = await openBy(access);
+const db = await openWith(shipped, access);
 if (work === 'one put') await fill(db, keys.slice(0, 1));
 for (let round = 1; work === 'batches'; round++) {
   await fill(db, keys, `${round}`);
@@ -20,11 +20,11 @@ for (let round = 1; work === 'batches'; round++) {
 }
 if (work === 'long calls') {
   const folder = temporaryFolder();
-  await fill(db, keys, large);
+  await fill(db, keys.slice(0, 1), large);
   const { bytes } = await db.backup(`${folder}/first`);
   const slowly = { bytesPerSecond: 4 * bytes };
   await db.backup(`${folder}/second`, slowly);
-  await restore(`${folder}/second`, `${folder}/restored`, slowly);
+  await shipped.restore(`${folder}/second`, `${folder}/restored`, slowly);
   await db.scrub();
   await db.repair();
   await db.takeSnapshot();

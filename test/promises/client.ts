@@ -2,8 +2,10 @@
  * docs/CLIENT.md, and the promise of docs/internals/REPLICAS.md that a change of leader fails no
  * write.
  */
+
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
 import * as assert from 'uvu/assert';
 import { type ConnectOptions, connect, type Themis } from '../../src/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
@@ -82,6 +84,7 @@ export const client: Topic = {
       const at = nodes.leaderOf(trial.keys[0]);
       await nodes.stop(at, 'abrupt');
       await trial.db.getMany([...trial.keys]).finally(() => nodes.start(at));
+      await nodes.gatherLeaders(trial.db);
     }),
   ),
 
@@ -92,14 +95,9 @@ export const client: Topic = {
       const at = nodes.leaderOf(a);
       await nodes.stop(at, 'drained');
       await nodes.start(at);
-      const results: string[] = [];
-      while (results.length < 20 && results.at(-1) !== 'v') {
-        await trial.db.getMany([...trial.keys]);
-        const snapshot = db.snapshot();
-        results.push(`${await db.get(a, { snapshot }).catch(codeOf)}`);
-        await snapshot.close();
-      }
-      assert.is(results.at(-1), 'v');
+      const snapshot = trial.own(db.snapshot());
+      assert.is(await db.get(a, { snapshot }), 'v');
+      await nodes.gatherLeaders(trial.db);
     },
     ['connect'],
   ),
@@ -177,12 +175,20 @@ export const client: Topic = {
     },
     ['connect'],
   ),
+};
 
-  'getEntry ends by timeoutMs': onNodes(
-    async (trial) => {
+/** Each has nodes of its own, and mostly waits. */
+function inOutage(check: Check): Check {
+  return marked({ forms: ['connect'], isSlow: true }, check);
+}
+
+export const outages: Topic = {
+  'getEntry and questions about sagas end by timeoutMs; a new cluster refuses old clients':
+    inOutage(async (trial) => {
       const nodes = trial.own(await Nodes.found(1));
+      const [old, [a]] = [await clientOf(trial, nodes.addresses), trial.keys];
+      await old.put(a, 'in the first cluster');
       const { db, hold } = await nodes.lateClient({ timeoutMs: 1_000 });
-      const [a] = trial.keys;
       const send = hold(a);
       const error = await trial
         .own(db)
@@ -191,40 +197,21 @@ export const client: Topic = {
       send();
       assert.is(codeOf(error), 'THEMIS_DEADLINE_EXCEEDED');
       assert.not.match(error.message, /write/);
-    },
-    ['connect'],
-  ),
 
-  'the questions about sagas do not wait out an outage': onNodes(
-    async (trial) => {
-      const nodes = trial.own(await Nodes.found(1));
       const { sagas } = await clientOf(trial, nodes.addresses, { timeoutMs: 300 });
-      await nodes.stop(0, 'abrupt');
+      await nodes.stop(0, 'wiped');
       const calls = [sagas.list(), sagas.get('id'), sagas.resume('id')];
       const codes = await all(calls.map((call) => call.then(String, codeOf)));
       assert.equal(new Set(codes), new Set(['THEMIS_UNAVAILABLE']));
-    },
-    ['connect'],
-  ),
 
-  'a put is refused after the cluster was founded anew': onNodes(
-    async (trial) => {
-      const nodes = trial.own(await Nodes.found(1));
-      const old = await clientOf(trial, nodes.addresses, { timeoutMs: 1_500 });
-      const [a] = trial.keys;
-      await old.put(a, 'in the first cluster');
-      await nodes.stop(0, 'wiped');
       await nodes.start(0);
       const fresh = await clientOf(trial, nodes.addresses);
       for (const value of times(5, String)) await fresh.put(a, value);
       await refused('THEMIS_CLUSTER_FOREIGN', old.put(a, 'late'));
       assert.is(await fresh.get(a), '4');
-    },
-    ['connect'],
-  ),
+    }),
 
-  'calls that failed are counted although a node was starting meanwhile': marked(
-    { forms: ['connect'], isSlow: true },
+  'calls that failed are counted although a node was starting meanwhile': inOutage(
     async (trial) => {
       const nodes = trial.own(await Nodes.found(3));
       const db = await clientOf(trial, nodes.addresses, { timeoutMs: 1_500 });
@@ -238,20 +225,30 @@ export const client: Topic = {
     },
   ),
 
-  'without a majority calls fail with the documented codes, and work again with one': marked(
-    { forms: ['connect'], isSlow: true },
+  'without a majority calls fail with the documented codes, and watches wait for one': inOutage(
     async (trial) => {
       const nodes = trial.own(await Nodes.found(1));
       const [db, [a, b]] = [await clientOf(trial, nodes.addresses), trial.keys];
       await db.put(a, 'v');
+      const [watcher, key] = [await clientOf(trial, nodes.addresses), `${a} watched`];
+      const keyOf = (watch: ReturnType<Themis['watch']>) =>
+        watch.next().then(({ value }) => value?.changes[0]?.key, codeOf);
+      const feed = watcher.watch({ gte: key, lte: key });
+      await feed.started();
+      const watched = [keyOf(feed)];
       await nodes.stop(0, 'abrupt');
+      watched.push(keyOf(watcher.watch({ gte: key, lte: key })));
       const [read, write, ...others] = await all<unknown>([
         db.get(a).catch(codeOf),
         db.put(b, 'v').then(String, codeOf),
         db.getEntry(a).catch(codeOf),
         db.put(a, 'new', { ifAbsent: true }).catch(codeOf),
       ]);
+      // The outage outlasts a watch's wait for a leader, too.
+      await setTimeout(2_000);
       await nodes.start(0);
+      await watcher.put(key, 'v');
+      assert.equal(await all<unknown>(watched), [key, key]);
       assert.equal([read, await db.get(a)], ['THEMIS_UNAVAILABLE', 'v']);
       assert.equal(others, ['THEMIS_UNAVAILABLE', 'THEMIS_UNAVAILABLE']);
       await until('the node counts them', async () => (await db.slo()).failed_calls === 4);

@@ -11,7 +11,7 @@ type Row = [call: (db: Themis, keys: Keys) => unknown, embedded: string, nodes?:
 
 const range = ([a]: Keys) => ({ gte: a, lt: `${a}!`, limit: 1 });
 
-/** By method. Each row finds a value at the first key. */
+/** By method. A put before each row gives the first key a value. */
 const rows: Readonly<Record<string, Row>> = {
   get: [(db, [a]) => db.get(a), 'r'],
   getSync: [(db, [a]) => Reflect.get(db.supports, 'getSync') && db.getSync(a), 'r', ''],
@@ -67,13 +67,15 @@ async function counts(db: Themis): Promise<[letter: string, calls: number][]> {
 export const counted: Topic = {
   'every method is counted by its kind': marked({ forms: steady }, async ({ db, keys, site }) => {
     const wrong: string[] = [];
+    let before = new Map(await counts(db));
     for (const [name, [call, embedded, nodes = embedded]] of Object.entries(rows)) {
       await db.put(keys[0], 'v');
-      const before = new Map(await counts(db));
       await call(db, keys);
-      const added = (await counts(db)).map(([kind, calls]) => {
-        return kind.repeat(calls - (before.get(kind) ?? 0));
+      const after = await counts(db);
+      const added = after.map(([kind, calls]) => {
+        return kind.repeat(calls - (before.get(kind) ?? 0) - (kind === 'w' ? 1 : 0));
       });
+      before = new Map(after);
       const here = site.access.kind === 'shared' ? (byOwner[name] ?? embedded) : embedded;
       const meant = new RegExp(`^${site.nodes === null ? here : nodes}$`);
       if (!meant.test(added.join(''))) wrong.push(`${name}: ${added.join('')}`);

@@ -7,19 +7,19 @@ import { Readable } from 'node:stream';
 import * as assert from 'uvu/assert';
 import type { ThemisOptions, Transaction } from '../../src/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { type Access, kinds, openBy } from './forms.js';
+import type { Access } from './access.js';
+import { kinds, openNew } from './forms.js';
 import {
-  codeOf,
   fill,
   gate,
   KiB,
   MiB,
+  marked,
   outcome,
   put,
   type Topic,
   type Trial,
   take,
-  until,
 } from './trial.js';
 
 export function readDoc(name: string): string {
@@ -70,19 +70,15 @@ export const probes: Readonly<Record<string, (trial: Trial) => Promise<string>>>
     await db.put(a, 'v');
     return worksOr(() => assert.is(db.getSync(a), 'v'));
   },
-  "durability: 'buffered'": ({ site: { access }, own }) => {
-    const fresh = access.kind === 'connect' ? access : { ...access, folder: temporaryFolder() };
-    return worksOr(async () => own(await openBy(fresh, { durability: 'buffered' })));
-  },
-  inlineCommit: ({ site: { access }, own }) => {
-    const fresh = access.kind === 'connect' ? access : { ...access, folder: temporaryFolder() };
-    return worksOr(async () => own(await openBy(fresh, { inlineCommit: true })));
-  },
+  "durability: 'buffered'": ({ site, own }) =>
+    worksOr(async () => own(await openNew(site.access, { durability: 'buffered' }))),
+  inlineCommit: ({ site, own }) =>
+    worksOr(async () => own(await openNew(site.access, { inlineCommit: true }))),
   'redundancy, redundancyByPrefix': async ({ site: { access } }) => {
-    const fresh = access.kind === 'connect' ? access : { ...access, folder: temporaryFolder() };
+    const folder = temporaryFolder();
     const redundancyByPrefix = { k: 'MIRROR:2', 'kept/': 'MIRROR:3' } as const;
     const parities = async (options: ThemisOptions): Promise<unknown[]> => {
-      const db = await openBy(fresh, { inlineBytesMax: 100, ...options });
+      const db = await openNew(access, { inlineBytesMax: 100, ...options }, folder);
       await db.put('other', 'x'.repeat(101));
       await db.putStream('k', Readable.from(['x'.repeat(101)]));
       await db.update('kept/1', () => 'x'.repeat(101));
@@ -197,11 +193,11 @@ export const probes: Readonly<Record<string, (trial: Trial) => Promise<string>>>
     return runs === 1 ? 'may commit' : 'runs again';
   },
   'diskBytes of contents()': async ({ db }) => {
-    const { diskBytes } = await db.contents();
-    const entries = await db.approximateSize(Buffer.alloc(0), Buffer.alloc(16 * KiB, 0xff), {
-      keyEncoding: 'buffer',
-    });
-    return diskBytes > entries ? 'of the folder' : 'approximateSize of all keys';
+    const [low, high] = [Buffer.alloc(0), Buffer.alloc(16 * KiB, 0xff)];
+    const entries = () => db.approximateSize(low, high, { keyEncoding: 'buffer' });
+    // A flush or compaction may end between two of these calls.
+    const [before, { diskBytes }, after] = [await entries(), await db.contents(), await entries()];
+    return diskBytes > Math.max(before, after) ? 'of the folder' : 'approximateSize of all keys';
   },
   'Buffers, snapshots and recovery in info()': async ({ db }) => {
     const { ringBytes, recovery, liveSnapshots, snapshotIndex } = await db.info();
@@ -215,16 +211,9 @@ export const probes: Readonly<Record<string, (trial: Trial) => Promise<string>>>
 };
 
 export const differences: Topic = Object.fromEntries(
-  Object.entries(probes).map(([row, probe]) => [
-    row,
-    async (trial: Trial) => {
-      // A change of leader may add a run of a callback, or fail `getSync`.
-      const found: string[] = [];
-      await until('the row is measured', async () => {
-        found.push(await probe(trial).catch(codeOf));
-        return found.at(-1) === trial.meant(row) || found.length === 10;
-      });
-      assert.is(found.at(-1), trial.meant(row));
-    },
-  ]),
+  Object.entries(probes).map(([row, probe]) => {
+    // These rows count the runs of a callback, to which a change of leader adds one.
+    const marks = /^(A serializable callback|percolator:)/.test(row) ? { movesMax: 0 } : {};
+    return [row, marked(marks, async (trial) => assert.is(await probe(trial), trial.meant(row)))];
+  }),
 );

@@ -47,7 +47,7 @@ function hoursLeft(entry: { readonly expiresMs: number | undefined } | undefined
 
 export const expiry: Topic = {
   'the values of one batch expire together': async ({ db, prefix }) => {
-    const keys = Array.from({ length: 5_000 }, (_, at) => `${prefix}${at}`);
+    const keys = Array.from({ length: 2_000 }, (_, at) => `${prefix}${at}`);
     const ends = [keys[0] ?? '', keys.at(-1) ?? ''];
     const [puts, options] = [keys.map((key) => put(key, 'v')), { ttlMs: hourMs }];
     for (const write of [

@@ -1,10 +1,9 @@
 /** The forms in which a program can have a store, and one store in each of them. */
-import { setTimeout } from 'node:timers/promises';
+
 import { connect, open, openMemory, type Themis, type ThemisOptions } from '../../src/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { moveLeader } from './internals.js';
-import { shards } from './keys.js';
-import { engine, Nodes } from './nodes.js';
+import { type Access, openWith } from './access.js';
+import { Nodes } from './nodes.js';
 
 /** The columns of the table of differences in docs/reference/FORMS.md. */
 export const kinds = ['plain', 'replicas', 'connect', 'shared'] as const;
@@ -22,19 +21,20 @@ export const clustered: readonly Form[] = [...replicated, ...connected];
 export const lasting: readonly Form[] = kinds;
 export const steady: readonly Form[] = [...kinds, 'memory'];
 
-/** How to open a store; it survives JSON, for child processes. */
-export type Access =
-  | { readonly kind: 'memory' }
-  | { readonly kind: 'plain' | 'replicas' | 'shared'; readonly folder: string }
-  | { readonly kind: 'connect'; readonly addresses: readonly string[] };
+export function openBy(access: Access, options?: ThemisOptions): Promise<Themis> {
+  return openWith({ open, openMemory, connect }, access, options);
+}
 
-export function openBy(access: Access, options: ThemisOptions = {}): Promise<Themis> {
-  if (access.kind === 'memory') return openMemory(options);
-  if (access.kind === 'connect') return connect(access.addresses, { insecure: true, ...options });
-  const layout = { plain: {}, replicas: { replicas: 3, shards }, shared: { shared: true } }[
-    access.kind
-  ];
-  return open(access.folder, { ...engine, ...layout, ...options });
+/** Opens a new store that is cheap to create. Through `connect`, that is only a new client. */
+export function openNew(
+  like: Access | 'plain',
+  options?: ThemisOptions,
+  folder = temporaryFolder(),
+): Promise<Themis> {
+  const access = like === 'plain' ? { kind: like } : like;
+  if (access.kind === 'memory' || access.kind === 'connect') return openBy(access, options);
+  const small = { segmentBytes: 2 ** 20, ...(access.kind === 'replicas' && { shards: 1 }) };
+  return openBy({ kind: access.kind, folder }, { ...small, ...options });
 }
 
 export class Site {
@@ -64,6 +64,7 @@ export class Site {
     const owner = form === 'shared' ? await openBy(access) : null;
     const site = new Site(access, nodes, await openBy(access));
     site.#owner = owner;
+    await nodes?.gatherLeaders(site.db);
     return site;
   }
 
@@ -89,48 +90,5 @@ export class Site {
     await this.db.close();
     await this.#owner?.close();
     await this.nodes?.close();
-  }
-}
-
-/** Moves the leader of one group after the other, the metadata shard included, until stopped. */
-export class LeaderChanges {
-  /** Completed moves, by group. */
-  readonly moves = Array.from({ length: shards + 1 }, () => 0);
-  #isStopped = false;
-  #movesLeft = Infinity;
-  #pause = new AbortController();
-  readonly #ended = this.#run();
-
-  /** Starts the next move now, so that it overlaps even a short check. */
-  hurry(): void {
-    this.#pause.abort();
-  }
-
-  async limitedTo(moves: number, work: () => Promise<void>): Promise<void> {
-    this.#movesLeft = moves;
-    await work().finally(() => {
-      this.#movesLeft = Infinity;
-    });
-  }
-
-  async stop(): Promise<void> {
-    this.#isStopped = true;
-    this.hurry();
-    await this.#ended;
-  }
-
-  async #run(): Promise<void> {
-    for (let group = 0; !this.#isStopped; group = (group + 1) % this.moves.length) {
-      const startMs = performance.now();
-      // A node that stops meanwhile rejects the move.
-      const isMoved = this.#movesLeft-- > 0 && (await moveLeader(group).catch(() => false));
-      if (isMoved) this.moves[group] = (this.moves[group] ?? 0) + 1;
-      // The pause grows with the load of the machine, so that calls always make progress.
-      const pauseMs = Math.min(2_000, 100 + 10 * (performance.now() - startMs));
-      this.#pause = new AbortController();
-      if (this.#isStopped) return;
-      // `hurry` rejects the pause.
-      await setTimeout(pauseMs, null, { signal: this.#pause.signal }).catch(() => null);
-    }
   }
 }

@@ -1,7 +1,10 @@
-/** The suite's only imports from below the public API: they move leaders, and count steps. */
+/** The suite's only imports from below the public API: they move leaders, and count. */
+
+import { setTimeout } from 'node:timers/promises';
 import { LeaderTransfers } from '../../src/cluster/member/directory/leader-transfers.js';
 import { ReplicaNode } from '../../src/cluster/replica/shards/replica-node.js';
 import { OwnCursor } from '../../src/protocols/transaction/sorted-writes.js';
+import { LiveSnapshots } from '../../src/storage/state/index.js';
 
 /** No public call moves a leader, so every node of this process is recorded as it starts. */
 const nodes = new Set<ReplicaNode>();
@@ -11,23 +14,42 @@ ReplicaNode.prototype.addGroup = function (this: ReplicaNode, group) {
   return addGroup.call(this, group);
 };
 
-/** Hands a group to a node, by default the next of three. False if that node has not taken it. */
+// Load and slow disks depend on the host, so they must not move leaders.
+LeaderTransfers.prototype.balance = () => undefined;
+LeaderTransfers.prototype.offSlowDisk = () => undefined;
+
+function leaderOf(group: number): ReplicaNode | undefined {
+  for (const node of nodes) if (!node.isRunning) nodes.delete(node);
+  return [...nodes].find((node) => {
+    const role = node.replica(group)?.role;
+    return role?.kind === 'leader' && role.ready;
+  });
+}
+
+/**
+ * Hands a group to a node, by default the next of three, and waits until it has a leader again.
+ * False if that node has not taken it.
+ */
 export async function moveLeader(group: number, to?: number): Promise<boolean> {
-  for (const node of nodes) {
-    if (!node.isRunning) nodes.delete(node);
-    else if (node.replica(group)?.role.kind === 'leader') {
-      return node.self.node === to || node.transfer(group, to ?? (node.self.node % 3) + 1);
-    }
-  }
-  return false;
+  const node = leaderOf(group);
+  if (node === undefined) return false;
+  if (node.self.node === to) return true;
+  const isMoved = await node.transfer(group, to ?? (node.self.node % 3) + 1);
+  while (node.isRunning && leaderOf(group) === undefined) await setTimeout(5);
+  return isMoved;
 }
 
-const { balance } = LeaderTransfers.prototype;
-
-/** Whether the nodes of this process move leaders by themselves. */
-export function letNodesPlaceLeaders(isOn: boolean): void {
-  LeaderTransfers.prototype.balance = isOn ? balance : () => undefined;
-}
+/** The snapshots that count towards the limit of open ones, in all stores of this process. */
+export let openSnapshots = 0;
+const { acquire, release } = LiveSnapshots.prototype;
+LiveSnapshots.prototype.acquire = function (version) {
+  acquire.call(this, version);
+  openSnapshots++;
+};
+LiveSnapshots.prototype.release = function (version) {
+  release.call(this, version);
+  openSnapshots--;
+};
 
 /** Counts the steps of transactions' cursors over their own writes while `work` runs. */
 export async function ownWritesPassed(work: () => Promise<unknown>): Promise<number> {

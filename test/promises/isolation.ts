@@ -2,7 +2,7 @@
 import * as assert from 'uvu/assert';
 import type { Themis, Transaction, TransactionOptions } from '../../src/index.js';
 import { steady } from './forms.js';
-import { type Keys, keyIn, shardOf } from './keys.js';
+import { type Keys, keyIn, shardOf, spreadKeys } from './keys.js';
 import {
   all,
   asAnother,
@@ -155,32 +155,23 @@ export const isolation: Topic = {
     },
   ),
 
-  ...Object.fromEntries(
-    protocols.flatMap((protocol) =>
-      Object.entries(
-        forEach(
-          readers,
-          (name) => `${name} has what was acknowledged before its call (${protocol})`,
-          (read) => async (trial) => {
-            const { db, keys } = trial;
-            await fill(db, keys, 'old');
-            for (const [at, key] of keys.entries()) {
-              await db.transaction((tx) => tx.getMany([...keys]).then(() => tx.put(key, 'one')), {
-                protocol,
-              });
-              assert.is((await read(db, trial))[at], 'one');
-              await db.transaction((tx) => tx.batch(keys.map((each) => put(each, key))), {
-                protocol,
-              });
-              assert.equal(
-                await read(db, trial),
-                times(4, () => key),
-              );
-            }
-          },
-        ),
-      ),
-    ),
+  ...forEach(
+    byProtocol,
+    (name) => `every kind of read has what was acknowledged before its call (${name})`,
+    (options) => async (trial) => {
+      const { db, keys } = trial;
+      const eachSees = (check: (values: Awaited<ReturnType<Read>>, name: string) => void) =>
+        all(
+          Object.entries(readers).map(async ([name, read]) => check(await read(db, trial), name)),
+        );
+      await fill(db, keys, 'old');
+      for (const [at, key] of keys.entries()) {
+        await db.transaction((tx) => tx.getMany([...keys]).then(() => tx.put(key, 'one')), options);
+        await eachSees((values, name) => assert.is(values[at], 'one', name));
+        await db.transaction((tx) => tx.batch(keys.map((each) => put(each, key))), options);
+        await eachSees((values, name) => assert.equal(values, Array(4).fill(key), name));
+      }
+    },
   ),
 
   ...forEach(
@@ -322,7 +313,7 @@ export const isolation: Topic = {
     { 'a shard that it read': 4, 'another shard': 3 },
     (name) => `percolator writes to ${name} beside writes of what it only read`,
     (count) =>
-      marked({ hasOneMove: true }, async ({ db, keys }) => {
+      marked({ movesMax: 1 }, async ({ db, keys }) => {
         const [a, , , d] = keys;
         let runs = 0;
         const report = async (tx: Transaction) => {
@@ -339,7 +330,7 @@ export const isolation: Topic = {
     { 'one shard': '{tag}', 'several shards': '' },
     (name) => `a transaction over ${name} gets its turn beside a constant writer`,
     (tag) =>
-      marked({ hasOneMove: true }, async (trial) => {
+      marked({ movesMax: 1 }, async (trial) => {
         const keys = trial.keys.map((key) => key + tag);
         const other = await trial.another();
         const writes: Promise<void>[] = [];
@@ -413,24 +404,26 @@ export const isolation: Topic = {
 
   'the turn of a transaction holds up no read': marked({ forms: steady }, async ({ db, keys }) => {
     const [key] = keys;
-    /** Whether the reads ended while the turn still held a writer. A busy machine may outlast it. */
-    const areReadsEarlier = async (): Promise<boolean> => {
-      const conflict = once(() => db.put(key, 'between'));
-      let runs = 0;
-      let waiting: Promise<unknown> | undefined;
-      let isEarlier = false;
-      await db.transaction(async (tx) => {
-        await tx.put(key, `${await tx.get(key)}!`);
-        if (++runs !== 2) return conflict();
-        const ifVersion = (await db.getEntry(key))?.version ?? 0;
-        waiting = outcome(asAnother(() => db.put(key, 'later', { ifVersion })));
-        for (const _ of keys) await db.getMany([...keys]);
-        isEarlier = (await db.get(key)) === 'between';
-      });
-      await waiting;
-      return isEarlier;
+    const conflict = once(() => db.put(key, 'between'));
+    let runs = 0;
+    let waiting: Promise<unknown> | undefined;
+    let isEarlier = false;
+    const readOften = async (some: readonly string[], count: number) => {
+      for (let read = 0; read < count; read++) await db.getMany([...some]);
+      return count;
     };
-    assert.ok((await areReadsEarlier()) || (await areReadsEarlier()) || (await areReadsEarlier()));
+    await db.transaction(async (tx) => {
+      await tx.put(key, `${await tx.get(key)}!`);
+      if (++runs !== 2) return conflict();
+      const ifVersion = (await db.getEntry(key))?.version ?? 0;
+      waiting = outcome(asAnother(() => db.put(key, 'later', { ifVersion })));
+      // Reads of other keys are the clock: a busy host delays them, too, and the turn does not.
+      const reads = [readOften(keys, 4), readOften(spreadKeys(`${key} other`), 20)];
+      isEarlier = (await Promise.race(reads)) === 4;
+      await all(reads);
+    }, patient);
+    await waiting;
+    assert.ok(isEarlier);
   }),
 
   'transactions on the same keys take turns': async ({ db, keys }) => {

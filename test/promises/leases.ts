@@ -88,20 +88,16 @@ export const leases: Topic = {
 
   'the longest batch is applied in any shard, and a longer one is refused': async ({
     db,
-    prefix,
     keys: [a, b],
   }) => {
-    const lease = await db.lease(prefix, lasting);
+    const lease = await db.lease(`{${a}}`, lasting);
+    const longest = (tag: string) => times(65_536, (at) => del(`{${tag}}${at}`));
+    await refused('THEMIS_BATCH_TOO_LARGE', db.batch([...longest(a), del(a)], { lease }));
+    await refused('THEMIS_BATCH_TOO_LARGE', db.batch([...longest(a), del(a), del(b)]));
+    // The shard of the lease, and another one.
     for (const tag of [a, b]) {
-      const keys = times(65_536, (at) => `{${tag}}${at}`);
       await db.put(`{${tag}}0`, 'v');
-      const longer = [...keys, tag].map((key) => del(key));
-      await refused('THEMIS_BATCH_TOO_LARGE', db.batch(longer, { lease }));
-      await refused('THEMIS_BATCH_TOO_LARGE', db.batch([...longer, del(a), del(b)]));
-      await db.batch(
-        keys.map((key) => del(key)),
-        { lease },
-      );
+      await db.batch(longest(tag), { lease });
       assert.is(await db.get(`{${tag}}0`), undefined);
     }
     await lease.release();

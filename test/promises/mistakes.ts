@@ -9,6 +9,7 @@ import { steady } from './forms.js';
 import {
   chunks,
   fill,
+  isOfLostLeader,
   marked,
   once,
   outcome,
@@ -29,7 +30,7 @@ async function failureOf(work: () => unknown): Promise<string> {
     return 'ok';
   } catch (error) {
     const { code, message } = error as { code: string; message: string };
-    if (/UNAVAILABLE|UNKNOWN/.test(code)) throw error;
+    if (isOfLostLeader(error)) throw error;
     return `${code} ${message}`;
   }
 }
@@ -151,7 +152,7 @@ const destroyed: readonly (readonly [encoding: string, values: readonly unknown[
 
 /** Credits 10 through `write`, in each run of a callback that has read the balance. */
 function creditsOnce(write: (db: Themis, key: string, value: string) => Promise<unknown>) {
-  return marked({ hasOneMove: true }, async ({ db, keys: [a, b] }) => {
+  return marked({ movesMax: 1 }, async ({ db, keys: [a, b] }) => {
     for (const mayAwait of [false, true]) {
       await db.put(a, '0');
       const credit = async (tx: Transaction) => {

@@ -1,4 +1,5 @@
 /** Nodes on real sockets and disks, and a client whose messages to one of them can be delayed. */
+
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { rmSync } from 'node:fs';
 import type { Socket } from 'node:net';
@@ -6,12 +7,10 @@ import { join } from 'node:path';
 import { connect, type RunningNode, startNode, type Themis } from '../../src/index.js';
 import { freeAddresses } from '../api/server/free-ports.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
-
-import { letNodesPlaceLeaders, moveLeader } from './internals.js';
+import { engine, patient } from './access.js';
+import { moveLeader } from './internals.js';
 import { shardOf, shards, spreadKeys } from './keys.js';
-
-/** Small enough to create quickly, large enough for the longest batch. */
-export const engine = { computeThreads: 1, segmentBytes: 32 * 2 ** 20 } as const;
+import { times, until } from './trial.js';
 
 export interface LateClient {
   readonly db: Themis;
@@ -37,9 +36,10 @@ export class Nodes {
   }
 
   async start(at: number): Promise<void> {
-    const own = { directory: join(this.#folder, `${at}`), listen: this.addresses[at] };
+    const directory = join(this.#folder, `${at}`);
+    const own = { directory, listen: this.addresses[at], engine: { ...engine, ...patient } };
     const peers = [...this.addresses];
-    const starting = startNode({ ...own, peers, certificates: null, shards, engine });
+    const starting = startNode({ ...own, peers, certificates: null, shards });
     // The call has copied its options.
     peers.fill('reused');
     const node = await starting;
@@ -65,23 +65,22 @@ export class Nodes {
     return Math.max(0, this.#running.findIndex(leads));
   }
 
-  get hasOneLeader(): boolean {
-    return this.#running.some((node) => {
-      return node.status().groups.every(({ group, isServing }) => group === 0 || isServing);
-    });
+  /** Makes one node lead all shards, as nodes do under usual load. */
+  gatherLeaders(db: Themis): Promise<void> {
+    return this.#placeLeaders(db, () => 1);
   }
 
   /** Gives every node a shard to lead, as under high load, until the result is closed. */
   async spreadLeaders(db: Themis): Promise<{ close(): Promise<void> }> {
-    const place = async (nodeOf: (shard: number) => number): Promise<void> => {
-      const all = Array.from({ length: shards }, (_, at) => at + 1);
-      await Promise.all(all.map((shard) => moveLeader(shard, nodeOf(shard))));
-      // This waits for the leaders.
-      await db.hasMany([...spreadKeys('')]);
-    };
-    letNodesPlaceLeaders(false);
-    await place((shard) => (shard % this.addresses.length) + 1);
-    return { close: () => place(() => 1).finally(() => letNodesPlaceLeaders(true)) };
+    await this.#placeLeaders(db, (shard) => (shard % this.addresses.length) + 1);
+    return { close: () => this.gatherLeaders(db) };
+  }
+
+  async #placeLeaders(db: Themis, nodeOf: (shard: number) => number): Promise<void> {
+    const place = (shard: number) => until('it has moved', () => moveLeader(shard, nodeOf(shard)));
+    await Promise.all(times(shards, (at) => place(at + 1)));
+    // This makes the client find the leaders.
+    await db.hasMany([...spreadKeys('')]);
   }
 
   async lateClient(options: { readonly timeoutMs?: number } = {}): Promise<LateClient> {

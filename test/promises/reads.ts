@@ -2,8 +2,7 @@
 import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import * as assert from 'uvu/assert';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { openBy, steady } from './forms.js';
+import { openNew, steady } from './forms.js';
 import {
   all,
   chunks,
@@ -369,15 +368,14 @@ export const reads: Topic = {
   'health says what is weaker without the addon, and stays healthy': marked(
     { forms: ['plain', 'replicas'] },
     async ({ site }) => {
-      const kind = site.access.kind === 'replicas' ? 'replicas' : 'plain';
-      const db = await openBy({ kind, folder: temporaryFolder() }, { kernel: 'portable' });
+      const db = await openNew(site.access, { kernel: 'portable' });
       const { verdict, caveats } = await db.health().finally(() => db.close());
       assert.is(verdict, 'healthy');
       assert.match(caveats.join(), 'runs without the addon');
     },
   ),
 
-  'health has no caveats where the addon runs': marked({ hasOneMove: true }, async ({ db }) => {
+  'health has no caveats where the addon runs': marked({ movesMax: 1 }, async ({ db }) => {
     const [{ kernel }, { caveats }] = [await db.info(), await db.health()];
     assert.is(caveats.length === 0, kernel.name.startsWith('addon/'));
   }),

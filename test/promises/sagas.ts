@@ -4,6 +4,7 @@ import { type SagaStep, type Themis, ThemisError, type Transaction } from '../..
 import { runChild } from './run-child.js';
 import {
   all,
+  alone,
   asAnother,
   type Check,
   codeOf,
@@ -23,6 +24,7 @@ import {
 type Step = SagaStep<unknown, Record<string, unknown>, Transaction>;
 
 const compensated = 'THEMIS_SAGA_COMPENSATED';
+const abandonedMs = 20_000;
 const fail = () => Promise.reject(failure('DECLINED'));
 
 /** Registers steps under the prefix of the trial; the result runs them, with that as the id. */
@@ -59,16 +61,19 @@ const afterKill: Check = async (trial) => {
     prefix,
     keys: [a],
   } = trial;
+  const spawnedMs = performance.now();
   const { db, lines } = await runChild(trial, 'saga', 1);
-  const startMs = performance.now();
+  const openedMs = performance.now();
   const second: Step['run'] = async ({ key, transaction }) => {
     await transaction((tx) => tx.update(a, (calls = '') => `${calls}|`));
     return key;
   };
   const run = saga(db, prefix, { name: 'first', run: fail }, { name: 'second', run: second });
   await until('it ends unasked', async () => (await db.sagas.get(prefix))?.state === 'completed');
-  const waited = performance.now() - startMs < 15_000 ? 'at once' : 'after 20 to 30 s';
-  assert.is(waited, trial.meant('Saga of a process that died goes on'));
+  // Each bound is measured so that a slow start of the child or of the handle cannot break it.
+  if (trial.meant('Saga of a process that died goes on') === 'at once')
+    assert.ok(performance.now() - openedMs < abandonedMs, 'it is not left to be abandoned');
+  else assert.ok(performance.now() - spawnedMs >= abandonedMs, 'it is left to its owner at first');
   assert.equal([await run(), await db.get(a)], [{ first: 'by the child', second: lines[0] }, '|']);
 };
 
@@ -101,7 +106,7 @@ export const sagas: Topic = {
   },
 
   'a new process goes on after a kill, and repeats no transaction': marked(
-    { forms: ['plain', 'replicas'] },
+    { isAlone: true, forms: ['plain', 'replicas'] },
     afterKill,
   ),
   'another client goes on after a kill, and repeats no transaction': marked(
@@ -351,39 +356,46 @@ export const sagas: Topic = {
     assert.is((await db.sagas.get(prefix))?.errorCode, 'DECLINED');
   },
 
-  'a saga that a close interrupts goes on at once': async (trial) => {
+  'a saga that a close interrupts goes on at once': alone(async (trial) => {
     const db = await interrupt(trial);
     const startMs = performance.now();
     assert.equal(await saga(db, trial.prefix, {})(), { s0: 0 });
-    assert.ok(performance.now() - startMs < 15_000, 'it is not left to be abandoned');
-  },
+    assert.ok(performance.now() - startMs < abandonedMs, 'it is not left to be abandoned');
+  }),
 
-  'a saga whose steps changed is parked until it is resumed with the old ones': async (trial) => {
-    const { site, prefix } = trial;
-    const changed = await interrupt(trial);
-    await refused('THEMIS_SAGA_PARKED', saga(changed, prefix, { name: 'renamed' })());
-    const parked = (await changed.sagas.list()).find(({ id }) => id === prefix);
-    assert.equal([parked?.state, parked?.name, typeof parked?.error], ['parked', prefix, 'string']);
-    const db = await site.reopen();
-    const run = saga(db, prefix, {});
-    await refused('THEMIS_SAGA_PARKED', run());
-    await db.sagas.resume(prefix);
-    assert.equal(await run(), { s0: 0 });
-    assert.not((await db.sagas.list()).some(({ id }) => id === prefix));
-  },
+  'a saga whose steps changed is parked until it is resumed with the old ones': alone(
+    async (trial) => {
+      const { site, prefix } = trial;
+      const changed = await interrupt(trial);
+      await refused('THEMIS_SAGA_PARKED', saga(changed, prefix, { name: 'renamed' })());
+      const parked = (await changed.sagas.list()).find(({ id }) => id === prefix);
+      assert.equal(
+        [parked?.state, parked?.name, typeof parked?.error],
+        ['parked', prefix, 'string'],
+      );
+      const db = await site.reopen();
+      const run = saga(db, prefix, {});
+      await refused('THEMIS_SAGA_PARKED', run());
+      await db.sagas.resume(prefix);
+      assert.equal(await run(), { s0: 0 });
+      assert.not((await db.sagas.list()).some(({ id }) => id === prefix));
+    },
+  ),
 
-  'a saga stays past its pivot when a later version has none': async ({ db, site, prefix }) => {
-    const step = waiting();
-    const ended = outcome(saga(db, prefix, { isPivot: true }, step)());
-    await step.called;
-    const again = await site.reopen();
-    await ended;
-    const calls = [fail, () => 'shipped'];
-    const run = saga(again, prefix, {}, { run: () => calls.shift()?.() });
-    assert.equal(await run(), { s0: 0, s1: 'shipped' });
-  },
+  'a saga stays past its pivot when a later version has none': alone(
+    async ({ db, site, prefix }) => {
+      const step = waiting();
+      const ended = outcome(saga(db, prefix, { isPivot: true }, step)());
+      await step.called;
+      const again = await site.reopen();
+      await ended;
+      const calls = [fail, () => 'shipped'];
+      const run = saga(again, prefix, {}, { run: () => calls.shift()?.() });
+      assert.equal(await run(), { s0: 0, s1: 'shipped' });
+    },
+  ),
 
-  'a pivot that close interrupted is never turned back': async ({ db, site, prefix }) => {
+  'a pivot that close interrupted is never turned back': alone(async ({ db, site, prefix }) => {
     const calls = [fail, () => 'charged'];
     const [first, step] = [{ compensate: () => calls.splice(0) }, waiting()];
     const ended = outcome(saga(db, prefix, first, { ...step, isPivot: true })());
@@ -392,10 +404,10 @@ export const sagas: Topic = {
     await ended;
     const run = saga(again, prefix, first, { isPivot: true, run: () => calls.shift()?.() });
     assert.equal(await run(), { s0: 0, s1: 'charged' });
-  },
+  }),
 
   'orderly restarts do not count as failures of a step': marked(
-    { forms: ['plain'] },
+    { isAlone: true, forms: ['plain'] },
     async (trial) => {
       const { site, prefix } = trial;
       let db = await interrupt(trial);
@@ -419,7 +431,7 @@ export const sagas: Topic = {
     assert.not.match((await last())[0] ?? '', /^ff/);
   },
 
-  'outcomes are counted': async ({ db, prefix }) => {
+  'outcomes are counted': alone(async ({ db, prefix }) => {
     const counts = async () => {
       const page = await db.metrics();
       return ['success', 'failure'].map((result) =>
@@ -437,7 +449,7 @@ export const sagas: Topic = {
       await counts(),
       before.map((count) => count + 1),
     );
-  },
+  }),
 
   'bad definitions, ids and inputs are refused': async ({ db, prefix }) => {
     const [run, other] = [

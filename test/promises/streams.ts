@@ -34,13 +34,6 @@ export const streams: Topic = {
     await refused('LEVEL_SNAPSHOT_NOT_OPEN', text(db.getStream(a, { snapshot })));
   },
 
-  'has and conditions work on a value above 16 MiB': async ({ db, keys: [a] }) => {
-    await db.put(a, 'x'.repeat(16 * MiB + 1));
-    assert.equal([await db.has(a), await db.transaction((tx) => tx.has(a))], [true, true]);
-    await refused('THEMIS_VERSION_CONFLICT', db.put(a, 'v', { ifAbsent: true }));
-    await db.del(a);
-  },
-
   'a source is a Readable, a web stream or an async iterable, of bytes or text': async ({
     db,
     keys: [a],
@@ -57,7 +50,7 @@ export const streams: Topic = {
     }
   },
 
-  'a value longer than a batch is stored, and read whole or in parts': async ({
+  'a value longer than a batch is stored, found, and read whole or in parts': async ({
     db,
     keys: [a],
   }) => {
@@ -66,6 +59,8 @@ export const streams: Topic = {
     assert.ok((await buffer(db.getStream(a))).equals(value));
     const stat = await db.stat(a);
     assert.equal([stat?.bytes, stat?.large === null], [value.length, false]);
+    assert.equal([await db.has(a), await db.transaction((tx) => tx.has(a))], [true, true]);
+    await refused('THEMIS_VERSION_CONFLICT', db.put(a, 'v', { ifAbsent: true }));
     const { length } = value;
     for (const [start, end] of [
       [0, 6],

@@ -1,27 +1,35 @@
 /**
- * Runs every promise against one store of one form. An argument selects promises by a pattern of
- * their names, and prints each result with its processor time:
+ * Runs every promise once against one store of one form. An argument selects promises by a pattern
+ * of their names, and prints each failure at once and the processor time while each was awaited:
  * `node dist/test/promises/connect.test.js watch:`.
  */
+import { availableParallelism, loadavg } from 'node:os';
 import { setTimeout } from 'node:timers/promises';
+import { setFlagsFromString } from 'node:v8';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Themis, ThemisSnapshot } from '../../src/index.js';
 import { meantIn } from './differences.js';
-import { changing, type Form, LeaderChanges, openBy, Site } from './forms.js';
+import { changing, type Form, openBy, Site } from './forms.js';
 import { spreadKeys } from './keys.js';
-import { knownFailures } from './known-failures.js';
-import { promises } from './topics.js';
-import { type Check, codeOf, type Trial, until } from './trial.js';
+import { LeaderChanges } from './leader-changes.js';
+import { topics } from './topics.js';
+import { type Check, codeOf, type Trial } from './trial.js';
+
+// Most code runs here too briefly to repay V8's optimizer, which took a quarter of the time.
+setFlagsFromString('--interrupt-budget=1000000');
 
 const trialMs = 150_000;
-/** Runs of a check that a change of leader ends in a documented way. */
-const runsMax = 8;
-/** Passes in a row that show a known failure to be mended. */
-const passesMin = 3;
+/**
+ * Checks that run side by side, and so share syncs and packets. Each takes longer for it, so a busy
+ * host runs fewer: its calls must still meet their deadlines.
+ */
+const checksAtOnce = Math.ceil(12 / Math.max(1, (loadavg()[0] ?? 0) / availableParallelism()));
 
 const filter = process.argv[2];
 let trials = 0;
+
+type Named = readonly [name: string, check: Check];
 
 export function runPromises(form: Form): void {
   let site: Site;
@@ -29,108 +37,87 @@ export function runPromises(form: Form): void {
   const atEnd: (() => void)[] = [];
   test.before(async () => {
     site = await Site.start(form);
-    // The first promises count calls, which a change of leader would repeat.
-    await until('the leaders are together', () => site.nodes?.hasOneLeader ?? true);
-    if (changing.includes(form)) changes = new LeaderChanges();
+    if (changing.includes(form)) changes = new LeaderChanges(meantIn(site.access.kind));
   });
   test.after(async () => {
     await changes?.stop();
     await site.close();
   });
-  for (const [name, check] of promises) {
-    if (!new RegExp(filter ?? '').test(name) || check.forms?.includes(form) === false) continue;
-    // Options are checked before a write reaches a leader.
-    if (changing.includes(form) && name.startsWith('options:')) continue;
-    let verdict = Promise.resolve();
-    test(name, async () => {
-      changes?.hurry();
-      verdict = judge(form, name, () => failureOf(site, check, changes));
-      if (check.isSlow === true) void Promise.allSettled([verdict]);
-      else await verdict;
-    });
-    if (check.isSlow === true) atEnd.push(() => test(`${name} (result)`, () => verdict));
+  const run = async ([name, check]: Named): Promise<void> => {
+    const trial = () => runTrial(site, check, changes);
+    await (changes?.during(name, check.movesMax ?? Infinity, trial) ?? trial());
+  };
+  for (const group of groupsIn(form)) {
+    let verdicts: Promise<void>[] | undefined;
+    for (const [at, [name, check]] of group.entries()) {
+      test(name, async () => {
+        const start = process.cpuUsage();
+        verdicts ??= group.map(run);
+        void Promise.allSettled(verdicts);
+        if (check.isSlow === true) return;
+        if (filter !== undefined) await print(name, start, verdicts[at]);
+        await verdicts[at];
+      });
+      if (check.isSlow === true) atEnd.push(() => test(`${name} (result)`, () => verdicts?.[at]));
+    }
   }
   for (const register of atEnd) register();
   if (changing.includes(form) && filter === undefined) {
-    test('every group changed its leader many times', () => {
-      assert.ok(Math.min(...(changes?.moves ?? [0])) >= 10, `moves by group: ${changes?.moves}`);
+    test('every group changed its leader many times, and that ended few checks', () => {
+      const { moves = [0], interrupted = [] } = changes ?? {};
+      assert.ok(Math.min(...moves) >= 10, `moves by group: ${moves}`);
+      assert.ok(interrupted.length <= trials / 10, interrupted.join('\n'));
     });
   }
   test.run();
 }
 
-/** A promise must hold, unless it is a known failure: then it must fail. */
-async function judge(form: Form, name: string, run: () => Promise<Error | null>): Promise<void> {
-  const known = knownFailures.find(
-    (one) => one.promises.includes(name) && one.forms.includes(form),
-  );
-  const mustFail = known !== undefined && known.isRace !== true;
-  const start = process.cpuUsage();
-  let error = await run();
-  for (let passes = 1; mustFail && error === null && passes < passesMin; passes++)
-    error = await run();
-  if (filter !== undefined) {
-    const result = error === null ? 'holds' : `${known ? 'known' : 'FAILS'}: ${textOf(error)}`;
-    const { user, system } = process.cpuUsage(start);
-    console.log(`${Math.round((user + system) / 1000)} ms ${name}: ${result}`);
-  }
-  if (error !== null && known === undefined) throw error;
-  assert.not(mustFail && error === null, `It holds in "${form}": update known-failures.ts.`);
+async function print(name: string, start: NodeJS.CpuUsage, verdict?: Promise<void>): Promise<void> {
+  const failure = await verdict?.catch((error: Error & { details?: string }) => {
+    return `: FAILS with ${codeOf(error)} ${error.message} ${error.details ?? error.cause ?? ''}`;
+  });
+  const { user, system } = process.cpuUsage(start);
+  console.log(`${Math.round((user + system) / 1000)} ms ${name}${failure ?? ''}`);
 }
 
-function textOf(error: Error & { actual?: unknown; expects?: unknown }): string {
-  const values = 'actual' in error ? JSON.stringify([error.actual, error.expects]) : '';
-  return `${codeOf(error)} ${error.message} ${values} ${error.cause ?? ''}`.slice(0, 400);
+/** The checks of a form in their order. Those of one group run side by side. */
+function groupsIn(form: Form): Named[][] {
+  const isChanging = changing.includes(form);
+  const isWanted = ([name, { forms }]: Named): boolean => {
+    // Options are checked before a write reaches a leader.
+    if (isChanging && name.startsWith('options:')) return false;
+    return new RegExp(filter ?? '').test(name) && forms?.includes(form) !== false;
+  };
+  // While leaders change, each check gets moves of its own.
+  const isAlone = ([, check]: Named) => isChanging || check.isAlone === true;
+  return topics.flatMap((topic) => {
+    const wanted = topic.filter(isWanted);
+    const shared = wanted.filter((one) => !isAlone(one));
+    const groups: Named[][] = [];
+    while (shared.length > 0) groups.push(shared.splice(0, checksAtOnce));
+    return [...groups, ...wanted.filter(isAlone).map((one) => [one])];
+  });
 }
 
-/** A busy machine causes elections in every cluster, so this applies to the steady forms, too. */
-async function failureOf(
-  site: Site,
-  check: Check,
-  changes: LeaderChanges | null,
-): Promise<Error | null> {
-  const meant = meantIn(site.access.kind);
-  const excused = [
-    meant('Snapshot or iterator whose node is lost'),
-    meant('Commit whose node dies'),
-  ];
-  for (let run = 1; ; run++) {
-    try {
-      // A check that takes longer than the pause between two moves gets fewer with each run.
-      const moves = (check.hasOneMove === true ? [1] : [Infinity, Infinity, 1])[run - 1] ?? 0;
-      const trial = () => runTrial(site, check);
-      await (changes?.limitedTo(moves, trial) ?? trial());
-      return null;
-    } catch (error) {
-      if (run === runsMax || !excused.includes(codeOf(error))) return error as Error;
-      if (filter !== undefined) console.log(`again after ${textOf(error as Error)}`);
-      // Reads go on during a transfer of leadership, while a new snapshot is refused until its end.
-      await Promise.allSettled([site.db.hasMany([...spreadKeys('')]), setTimeout(100 * run)]);
-    }
-  }
-}
-
-async function usableSnapshot(db: Themis, { keys, own, meant }: Trial): Promise<ThemisSnapshot> {
-  for (let tries = 1; ; tries++) {
-    try {
-      const snapshot = own(db.snapshot());
-      await db.hasMany([...keys], { snapshot });
-      return snapshot;
-    } catch (error) {
-      if (tries === runsMax || codeOf(error) !== meant('Snapshot or iterator whose node is lost'))
-        throw error;
-      // This waits for the leaders.
-      await db.hasMany([...keys]);
-    }
-  }
-}
-
-async function runTrial(site: Site, check: Check): Promise<void> {
+async function runTrial(site: Site, check: Check, changes: LeaderChanges | null): Promise<void> {
   const name = `t${++trials}`;
   const owned: { close(): Promise<unknown> }[] = [];
   const own: Trial['own'] = (resource) => {
     owned.unshift(resource);
     return resource;
+  };
+  const takeSnapshot = async (db: Themis = site.db): Promise<ThemisSnapshot> => {
+    const isExcused = changes?.excuses();
+    try {
+      const snapshot = own(db.snapshot());
+      await db.hasMany([...trial.keys], { snapshot });
+      return snapshot;
+    } catch (error) {
+      if (isExcused?.(codeOf(error)) !== true) throw error;
+      // This waits for the leaders.
+      await db.hasMany([...trial.keys]);
+      return takeSnapshot(db);
+    }
   };
   const trial: Trial = {
     site,
@@ -140,7 +127,7 @@ async function runTrial(site: Site, check: Check): Promise<void> {
     keys: spreadKeys(`${name}:`),
     meant: meantIn(site.access.kind),
     own,
-    takeSnapshot: (db = site.db) => usableSnapshot(db, trial),
+    takeSnapshot,
     another: async () => (site.isExclusive ? site.db : own(await openBy(site.access))),
     late: async () => {
       if (site.nodes === null)

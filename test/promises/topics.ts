@@ -3,7 +3,7 @@ import { ownArguments } from './arguments.js';
 import { backup } from './backup.js';
 import { badInput } from './bad-input.js';
 import { callOrder } from './call-order.js';
-import { client } from './client.js';
+import { client, outages } from './client.js';
 import { counted } from './counted.js';
 import { differences } from './differences.js';
 import { durability } from './durability.js';
@@ -20,19 +20,22 @@ import { signals } from './signals.js';
 import { streams } from './streams.js';
 import { together } from './together.js';
 import { transactions } from './transactions.js';
-import type { Check } from './trial.js';
+import { alone } from './trial.js';
 import { versions } from './versions.js';
 import { watch } from './watch.js';
 
+/** Topics of short calls on keys of their own, without busy loops or short TTLs. */
+const sideBySide = ['sagas', 'transactions', 'versions', 'call order', 'options', 'mistakes'];
+
 /**
- * Counts come first, while nothing else runs, and then backups, while the store is small. Expiry is
- * last, because it moves the wall clock.
+ * Counts come first, while nothing else runs, and then backups, while the store is small. Outages
+ * follow the last move of a leader, which could hit their nodes. Expiry moves the wall clock.
  */
-const topics = {
+export const topics = Object.entries({
   counted,
   backup,
-  arguments: ownArguments,
   sagas,
+  arguments: ownArguments,
   watch,
   together,
   differences,
@@ -51,11 +54,10 @@ const topics = {
   patterns,
   durability,
   client,
+  outages,
   expiry: { ...expiry, ...shortLived },
-};
-
-export const promises: ReadonlyMap<string, Check> = new Map(
-  Object.entries(topics).flatMap(([topic, checks]) => {
-    return Object.entries(checks).map(([name, check]) => [`${topic}: ${name}`, check] as const);
-  }),
-);
+}).map(([topic, checks]) => {
+  return Object.entries(checks).map(([name, check]) => {
+    return [`${topic}: ${name}`, sideBySide.includes(topic) ? check : alone(check)] as const;
+  });
+});

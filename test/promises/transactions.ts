@@ -4,10 +4,10 @@
  */
 import * as assert from 'uvu/assert';
 import type { Themis, Transaction, TransactionBatch } from '../../src/index.js';
-import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { clustered, openBy, steady } from './forms.js';
+import { clustered, openNew, steady } from './forms.js';
 import {
   all,
+  alone,
   asAnother,
   type Check,
   del,
@@ -143,31 +143,30 @@ export const transactions: Topic = {
     assert.equal(await db.getMany([a, `!${prefix}!7`]), ['root', '{"n":2}']);
   },
 
-  'a large value is written and read like any other': async ({ db, keys: [a, b], range }) => {
+  'a large value is written and read like any other': alone(async ({ db, keys: [a, b], range }) => {
     await db.transaction(async (tx) => {
       await tx.batch([put(a, large), put(b)]);
       assert.ok((await tx.get(a)) === large);
     });
     assert.ok((await db.transaction((tx) => tx.values(range).all()))[0] === large);
-  },
+  }),
 
-  'hooks add to the transaction, and one write event follows its commit': async ({
-    db,
-    keys: [a, b, c],
-  }) => {
-    const events: number[] = [];
-    const listener = (operations: unknown[]) => events.push(operations.length);
-    const hook = (operation: { key: unknown }, batch: { add(operation: object): unknown }) => {
-      if (`${operation.key}` === a) batch.add(put(c, 'by the hook'));
-    };
-    db.on('write', listener).hooks.prewrite.add(hook);
-    const work = db.transaction(async (tx) => {
-      await tx.batch([put(a), put(b)]);
-      assert.equal(events, []);
-    });
-    await work.finally(() => db.off('write', listener).hooks.prewrite.delete(hook));
-    assert.equal([events, await db.get(c)], [[3], 'by the hook']);
-  },
+  'hooks add to the transaction, and one write event follows its commit': alone(
+    async ({ db, keys: [a, b, c] }) => {
+      const events: number[] = [];
+      const listener = (operations: unknown[]) => events.push(operations.length);
+      const hook = (operation: { key: unknown }, batch: { add(operation: object): unknown }) => {
+        if (`${operation.key}` === a) batch.add(put(c, 'by the hook'));
+      };
+      db.on('write', listener).hooks.prewrite.add(hook);
+      const work = db.transaction(async (tx) => {
+        await tx.batch([put(a), put(b)]);
+        assert.equal(events, []);
+      });
+      await work.finally(() => db.off('write', listener).hooks.prewrite.delete(hook));
+      assert.equal([events, await db.get(c)], [[3], 'by the hook']);
+    },
+  ),
 
   'hooks of a sublevel see its writes in a transaction, decoded': async ({ db, prefix }) => {
     const people = db.sublevel<string, { city: string }>(`${prefix}people`, {
@@ -183,59 +182,60 @@ export const transactions: Topic = {
     assert.equal(await cities.values().all(), ['konrad', 'ada', 'grace']);
   },
 
-  'hooks of the database see the keys of a transaction as those of put': async ({
-    db,
-    keys: [a, b],
-  }) => {
-    const seen = new Set<unknown>();
-    const hook = ({ key }: { key: unknown }) => void seen.add(key);
-    db.hooks.prewrite.add(hook);
-    const work = all([db.put(a, 'v'), db.transaction((tx) => tx.put(b, 'v'))]);
-    await work.finally(() => db.hooks.prewrite.delete(hook));
-    assert.equal([...seen], [a, b]);
-  },
+  'hooks of the database see the keys of a transaction as those of put': alone(
+    async ({ db, keys: [a, b] }) => {
+      const seen = new Set<unknown>();
+      const hook = ({ key }: { key: unknown }) => void seen.add(key);
+      db.hooks.prewrite.add(hook);
+      const work = all([db.put(a, 'v'), db.transaction((tx) => tx.put(b, 'v'))]);
+      await work.finally(() => db.hooks.prewrite.delete(hook));
+      assert.equal([...seen], [a, b]);
+    },
+  ),
 
-  'reads see what hooks add; listeners get the writes as of put, if they are committed': async ({
-    db,
-    prefix,
-  }) => {
-    const people = db.sublevel<string, { city: string }>(`${prefix}people`, {
-      valueEncoding: 'json',
-    });
-    const cities = db.sublevel(`${prefix}cities`);
-    people.hooks.prewrite.add(({ key, value }, batch) => {
-      batch.add({ ...put(value.city, key), sublevel: wrong<never>(cities) });
-    });
-    const events: unknown[] = [];
-    const listener = (operations: { key: unknown; value: unknown }[]) =>
-      events.push(
-        operations.map(({ key, value }) => [`${key}`, Buffer.isBuffer(value) ? `${value}` : value]),
-      );
-    people.on('write', listener);
-    db.on('write', listener);
-    const person = { city: 'London' };
-    const write = async (tx: Transaction) => {
-      // The first run finds the sublevels still opening.
-      void tx.in(people).put('ada', person);
-      assert.is(await tx.in(cities).get('London'), 'ada');
-    };
-    try {
+  'reads see what hooks add; listeners get the writes as of put, if they are committed': alone(
+    async ({ db, prefix }) => {
+      const people = db.sublevel<string, { city: string }>(`${prefix}people`, {
+        valueEncoding: 'json',
+      });
+      const cities = db.sublevel(`${prefix}cities`);
+      people.hooks.prewrite.add(({ key, value }, batch) => {
+        batch.add({ ...put(value.city, key), sublevel: wrong<never>(cities) });
+      });
+      const events: unknown[] = [];
+      const listener = (operations: { key: unknown; value: unknown }[]) =>
+        events.push(
+          operations.map(({ key, value }) => [
+            `${key}`,
+            Buffer.isBuffer(value) ? `${value}` : value,
+          ]),
+        );
+      people.on('write', listener);
+      db.on('write', listener);
+      const person = { city: 'London' };
+      const write = async (tx: Transaction) => {
+        // The first run finds the sublevels still opening.
+        void tx.in(people).put('ada', person);
+        assert.is(await tx.in(cities).get('London'), 'ada');
+      };
+      try {
+        await refused(
+          'MINE',
+          db.transaction((tx) => write(tx).then(() => Promise.reject(failure('MINE')))),
+        );
+        await db.transaction(write);
+        const ofTransaction = events.splice(0).reverse();
+        await people.put('ada', person);
+        assert.equal([ofTransaction.length, ofTransaction], [2, events]);
+      } finally {
+        db.off('write', listener);
+      }
       await refused(
-        'MINE',
-        db.transaction((tx) => write(tx).then(() => Promise.reject(failure('MINE')))),
+        'LEVEL_HOOK_ERROR',
+        db.transaction((tx) => tx.in(people).del('ada')),
       );
-      await db.transaction(write);
-      const ofTransaction = events.splice(0).reverse();
-      await people.put('ada', person);
-      assert.equal([ofTransaction.length, ofTransaction], [2, events]);
-    } finally {
-      db.off('write', listener);
-    }
-    await refused(
-      'LEVEL_HOOK_ERROR',
-      db.transaction((tx) => tx.in(people).del('ada')),
-    );
-  },
+    },
+  ),
 
   'the condition of a write does not apply to the writes that its hooks add': async ({
     db,
@@ -357,8 +357,10 @@ export const transactions: Topic = {
   'a nested update is refused': writesNothing('THEMIS_TRANSACTION_NESTED', (_, db) =>
     db.update('nested', () => 'v'),
   ),
-  'more than 65,536 writes are refused': writesNothing('THEMIS_BATCH_TOO_LARGE', (tx) =>
-    tx.batch(times(65_537, (at) => del(`{many}${at}`))),
+  'more than 65,536 writes are refused': alone(
+    writesNothing('THEMIS_BATCH_TOO_LARGE', (tx) =>
+      tx.batch(times(65_537, (at) => del(`{many}${at}`))),
+    ),
   ),
   'a refused write fails its transaction, even if nobody awaits it': writesNothing(
     'LEVEL_INVALID_VALUE',
@@ -410,7 +412,7 @@ export const transactions: Topic = {
 
   // On a store of its own, because the shared one could never be closed again.
   'a refused call of keys leaves the database closable': marked({ forms: ['plain'] }, async () => {
-    const db = await openBy({ kind: 'plain', folder: temporaryFolder() });
+    const db = await openNew('plain');
     const tx = await db.transaction((open) => open);
     await refused('THEMIS_TRANSACTION_ENDED', () => tx.keys().all());
     await refused('ok', db.close());
@@ -429,7 +431,7 @@ export const transactions: Topic = {
   },
 
   'another store is no part of a transaction': async ({ db, own, keys: [a] }) => {
-    const other = own(await openBy({ kind: 'plain', folder: temporaryFolder() }));
+    const other = own(await openNew('plain'));
     await db.transaction((tx) => all<unknown>([tx.put(a, 'here'), other.update(a, () => 'there')]));
     assert.equal([await db.get(a), await other.get(a)], ['here', 'there']);
     await refused(
@@ -462,23 +464,26 @@ export const transactions: Topic = {
   },
 
   // While leaders change without pause, the list need not be empty at any moment.
-  'no transaction stays unfinished': marked({ forms: steady }, async ({ db, keys }) => {
-    for (const protocol of protocols) {
-      await db.transaction((tx) => tx.batch(keys.map((key) => put(key))), { protocol });
-    }
-    await until('the list is empty', async () => (await db.transactions.list()).length === 0);
-    assert.is(await db.transactions.get('1-1-1'), undefined);
-    await refused('THEMIS_TRANSACTION_ENDED', db.transactions.resolve('1-1-1'));
-  }),
+  'no transaction stays unfinished': marked(
+    { isAlone: true, forms: steady },
+    async ({ db, keys }) => {
+      for (const protocol of protocols) {
+        await db.transaction((tx) => tx.batch(keys.map((key) => put(key))), { protocol });
+      }
+      await until('the list is empty', async () => (await db.transactions.list()).length === 0);
+      assert.is(await db.transactions.get('1-1-1'), undefined);
+      await refused('THEMIS_TRANSACTION_ENDED', db.transactions.resolve('1-1-1'));
+    },
+  ),
 
-  'conflicts under percolator are counted': async ({ db, keys: [a] }) => {
+  'conflicts under percolator are counted': alone(async ({ db, keys: [a] }) => {
     const count = async () =>
       Number(/^themis_percolator_conflicts_total (\d+)$/m.exec(await db.metrics())?.[1]);
     const before = await count();
     const interfere = once(() => db.put(a, 'between'));
     await db.update(a, () => interfere().then(() => 'v'), { protocol: 'percolator' });
     assert.ok((await count()) > before);
-  },
+  }),
 
   'keys with the same part in braces lie in one shard': marked(
     { forms: clustered },

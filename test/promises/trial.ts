@@ -21,7 +21,7 @@ export interface Trial {
   another(): Promise<Themis>;
   /** The same with messages that can be delayed; embedded forms have none to delay. */
   late(): Promise<LateClient>;
-  /** Takes a snapshot at once, and another one while a change of leader refuses it. */
+  /** Takes a snapshot at once, and another one if a leader that the suite moved has refused it. */
   takeSnapshot(db?: Themis): Promise<ThemisSnapshot>;
   /** Closes a resource when the trial ends. */
   own<T extends { close(): Promise<unknown> }>(resource: T): T;
@@ -32,8 +32,10 @@ export interface Marks {
   readonly forms?: readonly Form[];
   /** Waits for many seconds, so it runs beside the next promises, with handles of its own. */
   readonly isSlow?: boolean;
-  /** Every change of leader costs it a copy or one of few attempts, so it meets only one. */
-  readonly hasOneMove?: boolean;
+  /** In a topic that runs side by side: it is heavy, or restarts or counts what all share. */
+  readonly isAlone?: boolean;
+  /** Changes of leader that it may meet, if each costs it a copy or one of few attempts. */
+  readonly movesMax?: number;
 }
 
 export type Check = ((trial: Trial) => Promise<void>) & Marks;
@@ -42,7 +44,11 @@ export type Check = ((trial: Trial) => Promise<void>) & Marks;
 export type Topic = Readonly<Record<string, Check>>;
 
 export function marked(marks: Marks, check: Check): Check {
-  return Object.assign((trial: Trial) => check(trial), marks);
+  return Object.assign((trial: Trial) => check(trial), check, marks);
+}
+
+export function alone(check: Check): Check {
+  return marked({ isAlone: true }, check);
 }
 
 export const KiB = 1024;
@@ -93,13 +99,18 @@ export function codeOf(error: unknown): string {
   return String(code ?? name);
 }
 
-/** `ok`, or the code that the work throws or rejects with. The runner judges a lost leader. */
+/** Only the runner may excuse such an error, so no check swallows it. */
+export function isOfLostLeader(error: unknown): boolean {
+  return /^THEMIS_(UNAVAILABLE|OUTCOME_UNKNOWN)$/.test(codeOf(error));
+}
+
+/** `ok`, or the code that the work throws or rejects with. */
 export async function outcome(work: Promise<unknown> | (() => unknown)): Promise<string> {
   try {
     await (typeof work === 'function' ? work() : work);
     return 'ok';
   } catch (error) {
-    if (/^THEMIS_(UNAVAILABLE|OUTCOME_UNKNOWN)$/.test(codeOf(error))) throw error;
+    if (isOfLostLeader(error)) throw error;
     return codeOf(error);
   }
 }
@@ -108,10 +119,13 @@ export async function refused(code: string, work: Parameters<typeof outcome>[0])
   assert.is(await outcome(work), code);
 }
 
-/** Polls a condition for a minute at most. */
+/** Polls a condition for a minute at most, less often the longer it takes. */
 export async function until(what: string, holds: () => Promise<boolean> | boolean): Promise<void> {
-  for (const endMs = performance.now() + 60_000; !(await holds()); await setTimeout(10)) {
-    assert.ok(performance.now() < endMs, `waited in vain until ${what}`);
+  for (let pausedMs = 0; !(await holds()); ) {
+    assert.ok(pausedMs < 60_000, `waited in vain until ${what}`);
+    const pauseMs = Math.max(10, pausedMs / 20);
+    await setTimeout(pauseMs);
+    pausedMs += pauseMs;
   }
 }
 
@@ -162,9 +176,11 @@ export async function beside(
   await all([main, ...lanes]);
 }
 
-/** As `Promise.all`, but leaves nothing running when it rejects. */
+/** As `Promise.all`, but leaves nothing running, and a lost leader hides no other failure. */
 export async function all<T>(works: readonly Promise<T>[]): Promise<T[]> {
-  await Promise.allSettled(works);
+  for (const result of await Promise.allSettled(works)) {
+    if (result.status === 'rejected' && !isOfLostLeader(result.reason)) throw result.reason;
+  }
   return Promise.all(works);
 }
 

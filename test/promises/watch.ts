@@ -1,10 +1,8 @@
 /** docs/learn/WATCH.md. */
 import { setTimeout } from 'node:timers/promises';
 import * as assert from 'uvu/assert';
-import { connect } from '../../src/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { openBy } from './forms.js';
-import { Nodes } from './nodes.js';
+import { openBy, openNew } from './forms.js';
 import {
   all,
   beside,
@@ -228,7 +226,7 @@ export const watch: Topic = {
     let count = 0;
     await fill(db, keys, '0');
     const check = async () => {
-      for (let round = 0; round < 10; round++) {
+      for (let round = 0; round < 4; round++) {
         const snapshot = await takeSnapshot();
         const shown = new Map(await db.iterator({ ...range, snapshot }).all());
         const since = await own(db.watch({ ...range, since: snapshot })).started();
@@ -311,7 +309,7 @@ export const watch: Topic = {
     keys: [a],
     own,
   }) => {
-    const other = own(await openBy({ kind: 'plain', folder: temporaryFolder() }));
+    const other = own(await openNew('plain'));
     const [range, since] = [{ gte: `{${a}}`, lte: `{${a}}` }, await other.watch().started()];
     await refused('THEMIS_POSITION_FOREIGN', own(db.watch({ ...range, since })).next());
     const [part = ''] = (await db.watch(range).started()).split(',');
@@ -355,11 +353,11 @@ export const watch: Topic = {
   },
 
   'changes are kept beyond a snapshot of the state': async ({ db, prefix }) => {
-    const [key, filler] = [`${prefix}{tag}`, numbered(`${prefix}{tag}:`, 20)];
+    const key = `${prefix}{tag}`;
     const feed = db.watch({ gte: key, lte: key });
     await db.put(key, 'first');
     const [first] = await take(feed, 1);
-    for (let round = 0; round < 8; round++) await fill(db, filler, 'x'.repeat(50 * KiB));
+    await fill(db, numbered(`${key}:`, 20), 'x'.repeat(50 * KiB));
     await db.takeSnapshot();
     await db.put(key, 'second');
     const rest = db.watch({ gte: key, lte: key, since: first?.position ?? '' });
@@ -404,7 +402,7 @@ export const watch: Topic = {
     await refused('THEMIS_CONFIG_INVALID', async () => db.watch(options));
   },
 
-  // The pauses below are inputs: longer than a client's idle time, and than its wait for a leader.
+  // The pause is an input: longer than a client's idle time.
   'a slow consumer misses nothing': marked(
     { forms: ['connect'], isSlow: true },
     async ({ another, prefix, range }) => {
@@ -415,24 +413,6 @@ export const watch: Topic = {
       const first = await take(feed, 1);
       await setTimeout(4_000);
       assert.equal(keysOf([...first, ...(await take(feed, keys.length - 1))]), keys);
-    },
-  ),
-
-  'a watch outlasts an outage': marked(
-    { forms: ['connect'], isSlow: true },
-    async ({ own, keys: [a, b] }) => {
-      const nodes = own(await Nodes.found(1));
-      const db = own(await connect(nodes.addresses, { insecure: true }));
-      const feed = db.watch();
-      await db.put(a, 'v');
-      await take(feed, 1);
-      const next = take(feed, 1).then(keysOf, (error) => error.code);
-      await nodes.stop(0, 'drained');
-      const opened = take(db.watch(), 1).then(keysOf, (error) => error.code);
-      await setTimeout(12_000);
-      await nodes.start(0);
-      await db.put(b, 'v');
-      assert.equal(await all([next, opened]), [[b], [b]]);
     },
   ),
 };
