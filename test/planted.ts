@@ -35,8 +35,9 @@ const width = Math.max(...all.map(({ name }) => name.length));
 let survived = 0;
 try {
   for (const bug of chosen) {
-    const { problem, seconds } = await plantation.try(bug);
-    const verdict = problem === null ? `caught by "${bug.expects}"` : `SURVIVED: ${problem}`;
+    const { problem, seed, seconds } = await plantation.try(bug);
+    const how = seed === null ? '' : ` with THEMIS_TEST_SEED=${seed}`;
+    const verdict = problem === null ? `caught by "${bug.expects}"${how}` : `SURVIVED: ${problem}`;
     say(bug.name, seconds, verdict);
     if (problem !== null) survived++;
   }
@@ -49,9 +50,10 @@ try {
     if (!isCaught) survived++;
   }
   const lanes = Math.max(1, Number(values.jobs) || 1);
-  const findings = await findAll(simulated, lanes, ({ bug, seeds, oracle, seconds }) => {
-    say(bug.name, seconds, seeds === null ? `SURVIVED: ${oracle}` : `seed ${seeds}: ${oracle}`);
-    if (seeds === null) survived++;
+  const findings = await findAll(simulated, lanes, ({ bug, seed, oracle, seconds }) => {
+    const how = `--profile ${bug.profile} --seed ${seed}`;
+    say(bug.name, seconds, seed === null ? `SURVIVED: ${oracle}` : `${how}: ${oracle}`);
+    if (seed === null) survived++;
   });
   if (findings.length > 0) console.log(`\n${tableOf(findings)}\n`);
 } finally {

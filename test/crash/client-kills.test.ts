@@ -5,13 +5,15 @@
  * have taken effect at any time after, or never; a checker finds an order that explains it all.
  */
 // long: each case starts and kills client processes
+
 import { join } from 'node:path';
 import { test } from 'uvu';
 import type { ThemisOptions } from '../../src/index.js';
 import { KiB, MiB } from '../../src/runtime/base/index.js';
-import { seededRandom, systemRandom } from '../../src/runtime/io/index.js';
+import { seededRandom } from '../../src/runtime/io/index.js';
 import { keyValueModel, mergedOperationsOf } from '../../src/tools/checker/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
+import { randomSeed } from '../fixtures/test-seed.js';
 import { mustBeLinearizable } from '../tools/checker/verdicts.js';
 import {
   assertTelling,
@@ -23,8 +25,7 @@ import {
   runClients,
 } from './client-runs.js';
 
-const seed = Number(process.env['THEMIS_TEST_SEED'] ?? systemRandom().stream('seed').u32());
-console.log(`seed ${seed} (repeat with THEMIS_TEST_SEED=${seed})`);
+const seed = randomSeed();
 
 const clientCount = 7;
 

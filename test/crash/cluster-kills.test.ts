@@ -4,17 +4,17 @@
  */
 // long: two clusters live through several kills
 // real-time: node processes must elect leaders before their clients' deadlines
+
 import { test } from 'uvu';
-import { systemRandom } from '../../src/runtime/io/index.js';
 import { keyValueModel } from '../../src/tools/checker/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
+import { randomSeed } from '../fixtures/test-seed.js';
 import { mustBeLinearizable } from '../tools/checker/verdicts.js';
 import { assertTelling } from './client-runs.js';
 import { type Life, runCluster } from './cluster-lives.js';
 import { clusterOptions as options } from './cluster-sweeps.js';
 
-const seed = Number(process.env['THEMIS_TEST_SEED'] ?? systemRandom().stream('seed').u32());
-console.log(`seed ${seed} (repeat with THEMIS_TEST_SEED=${seed})`);
+const seed = randomSeed();
 
 const scenarios: readonly { readonly name: string; readonly lives: readonly Life[] }[] = [
   {

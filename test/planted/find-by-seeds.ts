@@ -5,18 +5,12 @@
 import type { Profile } from '../simulation/swarm.js';
 import { type Edit, Plantation } from './run-planted.js';
 
-/** They begin with the seeds of `npm test`. */
-const budgets: Readonly<Partial<Record<Profile, SeedBudget>>> = {
-  values: { from: 1, seeds: 100 },
-  archive: { from: 1, seeds: 100 },
-  reads: { from: 1, seeds: 40 },
-  nodes: { from: 1_001, seeds: 42 },
-};
-const usualBudget: SeedBudget = { from: 1, seeds: 500 };
+/** The search ends here, or at the time limit of run-planted.ts. Most bugs need a few seeds. */
+const seedsMax = 5_000;
 
-interface SeedBudget {
-  readonly from: number;
-  readonly seeds: number;
+/** The search begins with the seeds of the profile's test file. */
+function firstSeedOf({ profile }: SimulatedBug): number {
+  return profile === 'nodes' ? 1_001 : 1;
 }
 
 export interface SimulatedBug {
@@ -28,8 +22,8 @@ export interface SimulatedBug {
 
 export interface Finding {
   readonly bug: SimulatedBug;
-  /** Null when all seeds of the budget passed. */
-  readonly seeds: number | null;
+  /** The first seed that failed; null if none did. */
+  readonly seed: number | null;
   /** The failing seed's message, or why nothing could be run. */
   readonly oracle: string;
   readonly seconds: number;
@@ -64,25 +58,18 @@ export async function findAll(
 
 async function findBySeeds(plantation: Plantation, bug: SimulatedBug): Promise<Finding> {
   const began = performance.now();
-  const { from, seeds } = budgets[bug.profile] ?? usualBudget;
   const budget = [
-    ...['--from', String(from), '--seeds', String(seeds)],
+    ...['--from', String(firstSeedOf(bug)), '--seeds', String(seedsMax)],
     ...['--profile', bug.profile, '--no-shrink'],
   ];
   const run = await plantation.runWith(bug.edits, script, budget);
   const seconds = (performance.now() - began) / 1000;
-  if (typeof run === 'string') return { bug, seeds: null, oracle: run, seconds };
+  if (typeof run === 'string') return { bug, seed: null, oracle: run, seconds };
   const failure = /^seed (\d+) failed: (.*)$/m.exec(run.output);
-  if (failure !== null) {
-    return {
-      bug,
-      seeds: Number(failure[1]) - from + 1,
-      oracle: oracleIn(failure[2] ?? ''),
-      seconds,
-    };
-  }
+  if (failure !== null)
+    return { bug, seed: Number(failure[1]), oracle: oracleIn(failure[2] ?? ''), seconds };
   const oracle = run.failed ? run.output.slice(-1500) : 'nothing';
-  return { bug, seeds: null, oracle, seconds };
+  return { bug, seed: null, oracle, seconds };
 }
 
 /** The name of the oracle: what stands before the first colon of its sentence. */
@@ -92,8 +79,9 @@ function oracleIn(sentence: string): string {
 
 /** The seeds that each bug needed, and the oracle that found it. */
 export function tableOf(findings: readonly Finding[]): string {
-  const rows = findings.map(({ bug, seeds, oracle }) => {
-    return `| ${bug.name} | ${seeds ?? 'survived'} | ${oracle.split('\n')[0]} |`;
+  const rows = findings.map(({ bug, seed, oracle }) => {
+    const needed = seed === null ? 'survived' : seed - firstSeedOf(bug) + 1;
+    return `| ${bug.name} | ${needed} | ${oracle.split('\n')[0]} |`;
   });
   return ['| bug | seeds needed | oracle |', '| --- | ---: | --- |', ...rows].join('\n');
 }

@@ -1,4 +1,4 @@
-/** The runner of planted bugs itself, on quick ones; `npm run test:planted` plants all. */
+/** The runner of planted bugs itself, on a quick one; `npm run test:planted` plants all. */
 import { transform } from 'esbuild';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -8,17 +8,8 @@ import { chaosBugs } from './chaos-bugs.js';
 import { Plantation, type PlantedBug } from './run-planted.js';
 
 const plantation = new Plantation();
-const quick = [
-  'damage at the end of the log counts as a torn write',
-  'the checksum of a record in the state is not looked at',
-  'the folder is not locked',
-];
-
-function named(name: string): PlantedBug {
-  const bug = plantedBugs.find((one) => one.name === name);
-  assert.ok(bug !== undefined, name);
-  return bug as PlantedBug;
-}
+const name = 'damage at the end of the log counts as a torn write';
+const bug = plantedBugs.find((one) => one.name === name) as PlantedBug;
 
 test('names are unique, and there are enough bugs', () => {
   assert.is(new Set(plantedBugs.map(({ name }) => name)).size, plantedBugs.length);
@@ -39,15 +30,15 @@ test('every bug has its place in the code of today, which still parses', async (
   await Promise.all(sources.map((source) => transform(source, { logLevel: 'silent' })));
 });
 
-for (const name of quick) {
-  test(`caught: ${name}`, async () => {
-    assert.is((await plantation.try(named(name))).problem, null);
-  });
-}
+test('a bug is caught by its test, at the first seed that shows it', async () => {
+  const seed = "(console.log('THEMIS_TEST_SEED='), process.env.THEMIS_TEST_SEED)";
+  const replace = `${seed} === '1' ? ${bug.replace} : ${bug.find}`;
+  const result = await plantation.try({ ...bug, replace });
+  assert.equal([result.problem, result.seed], [null, 1]);
+});
 
 test('a bug that no test notices is told, and so is one without a place', async () => {
-  const bug = named('the folder is not locked');
-  const harmless = await plantation.try({ ...bug, replace: `${bug.find} // the same` });
+  const harmless = await plantation.try({ ...bug, replace: bug.find });
   assert.match(harmless.problem ?? '', 'survived');
   const elsewhere = await plantation.try({ ...bug, find: 'nowhere to be found' });
   assert.match(elsewhere.problem ?? '', 'occurs 0 times');

@@ -34,8 +34,12 @@ export interface PlantedResult {
   readonly bug: PlantedBug;
   /** Null when the bug was caught; else what went wrong. */
   readonly problem: string | null;
+  /** The `THEMIS_TEST_SEED` that caught it; null for a test without seeds. */
+  readonly seed: number | null;
   readonly seconds: number;
 }
+
+type Verdict = Pick<PlantedResult, 'problem' | 'seed'>;
 
 export interface ScriptRun {
   readonly failed: boolean;
@@ -47,11 +51,13 @@ const outputFolder = path.resolve(path.dirname(fileURLToPath(import.meta.url)), 
 const testSeconds = 240;
 /** Seeds by the hundred take long on a machine that does other things, too. */
 const seedsSeconds = 900;
+/** Runs of a test that takes a seed. Any change of timing moves the seed that shows a bug. */
+const testSeedsMax = 10;
 
 export class Plantation {
   readonly #root: string;
   readonly #output: string;
-  /** Tests that pass without a bug. */
+  /** Tests that pass without a bug, each with its filter and seed. */
   readonly #sound = new Set<string>();
 
   /** Copies what is compiled into a temporary folder. */
@@ -60,7 +66,8 @@ export class Plantation {
     this.#output = path.join(this.#root, path.basename(outputFolder));
     const packageRoot = path.dirname(outputFolder);
     for (const part of ['src', 'workers', 'test']) {
-      fs.cpSync(path.join(outputFolder, part), path.join(this.#output, part), { recursive: true });
+      const [from, to] = [path.join(outputFolder, part), path.join(this.#output, part)];
+      fs.cpSync(from, to, { recursive: true, filter: (name) => !/\.(map|d\.ts)$/.test(name) });
     }
     for (const beside of ['node_modules', 'build', 'prebuilds', 'package.json', 'docs']) {
       const target = path.join(packageRoot, beside);
@@ -71,8 +78,7 @@ export class Plantation {
   /** Plants the bug, runs its test, and takes the bug out again. */
   async try(bug: PlantedBug): Promise<PlantedResult> {
     const began = performance.now();
-    const problem = await this.#problemOf(bug);
-    return { bug, problem, seconds: (performance.now() - began) / 1000 };
+    return { bug, ...(await this.#search(bug)), seconds: (performance.now() - began) / 1000 };
   }
 
   /** Threads start from their bundles, which is much faster; no edit reaches them any more. */
@@ -97,13 +103,14 @@ export class Plantation {
     edits: readonly Edit[],
     script: string,
     scriptArguments: readonly string[] = [],
+    seed = 0,
   ): Promise<ScriptRun | string> {
     const changed = this.edited(edits);
     if (typeof changed === 'string') return changed;
     const sources = [...changed.keys()].map((file) => [file, this.#read(file)] as const);
     try {
       for (const [file, text] of changed) this.#write(file, text);
-      return await this.#run(script, scriptArguments);
+      return await this.#run(script, scriptArguments, seed);
     } finally {
       for (const [file, text] of sources) this.#write(file, text);
     }
@@ -132,25 +139,41 @@ export class Plantation {
     fs.writeFileSync(path.join(this.#output, file), text);
   }
 
-  async #problemOf(bug: PlantedBug): Promise<string | null> {
+  /** Tries one seed after the other, until the expected test fails with the bug and not without. */
+  async #search(bug: PlantedBug): Promise<Verdict> {
+    const { test, expects } = bug;
     const filter = bug.filter === undefined ? [] : [bug.filter];
-    if (!this.#sound.has(bug.test)) {
-      const { failed, output } = await this.#run(bug.test, filter);
-      if (failed) return `${bug.test} fails without it: ${output.slice(-1500)}`;
-      this.#sound.add(bug.test);
+    let problem = `it survived ${test}`;
+    for (let seed = 0; seed < testSeedsMax; seed++) {
+      const run = await this.runWith([bug], test, filter, seed);
+      if (typeof run === 'string') return { problem: run, seed: null };
+      const takesSeed = run.output.includes('THEMIS_TEST_SEED=');
+      if (failuresIn(run.output).some((name) => name.startsWith(expects))) {
+        return {
+          problem: await this.#whyUnsound(test, filter, seed),
+          seed: takesSeed ? seed : null,
+        };
+      }
+      if (run.failed) problem = `${test} failed, but not "${expects}": ${run.output.slice(-1500)}`;
+      if (!takesSeed) break;
     }
-    const run = await this.runWith([bug], bug.test, filter);
-    if (typeof run === 'string') return run;
-    const { failed, output } = run;
-    if (!failed) return `it survived ${bug.test}`;
-    if (failuresIn(output).some((name) => name.startsWith(bug.expects))) return null;
-    return `${bug.test} failed, but not "${bug.expects}": ${output.slice(-1500)}`;
+    return { problem, seed: null };
   }
 
-  #run(script: string, scriptArguments: readonly string[] = []): Promise<ScriptRun> {
+  async #whyUnsound(test: string, filter: readonly string[], seed: number): Promise<string | null> {
+    const name = [test, ...filter, seed].join(' ');
+    if (this.#sound.has(name)) return null;
+    const { failed, output } = await this.#run(test, filter, seed);
+    if (failed) return `${test} fails without it: ${output.slice(-1500)}`;
+    this.#sound.add(name);
+    return null;
+  }
+
+  #run(script: string, scriptArguments: readonly string[], seed: number): Promise<ScriptRun> {
     return new Promise((resolve, reject) => {
       const child = spawn(process.execPath, [path.join(this.#output, script), ...scriptArguments], {
         cwd: this.#root,
+        env: { ...process.env, THEMIS_TEST_SEED: `${seed}` },
         timeout: (scriptArguments.length > 0 ? seedsSeconds : testSeconds) * 1000,
         killSignal: 'SIGKILL',
       });

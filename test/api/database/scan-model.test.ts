@@ -2,15 +2,16 @@
  * Scans against a model: iterators that are read a page at a time, between writes of all kinds,
  * time that passes, snapshots and transactions. Each sees what was there when it was created.
  */
+
 import type { AbstractSnapshot } from 'abstract-level';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { must } from '../../../src/runtime/base/index.js';
-import { seededRandom, systemRandom } from '../../../src/runtime/io/index.js';
+import { seededRandom } from '../../../src/runtime/io/index.js';
+import { randomSeed } from '../../fixtures/test-seed.js';
 import { openWorld, pass, type World } from './expiry/expiry-world.js';
 
-const seed = Number(process.env['THEMIS_TEST_SEED'] ?? systemRandom().stream('seed').u32());
-console.log(`seed ${seed} (repeat with THEMIS_TEST_SEED=${seed})`);
+const seed = randomSeed();
 
 const keysMax = 99;
 

@@ -3,6 +3,7 @@
 import type { Themis } from '../../../src/index.js';
 import { KiB, must } from '../../../src/runtime/base/index.js';
 import { loadKernel } from '../../../src/runtime/kernel/index.js';
+import { seedOffset } from '../../fixtures/test-seed.js';
 import { withoutMachine } from '../determinism-guard.js';
 import { atTask } from '../simulation.js';
 import { SimulationRun } from '../simulation-run.js';
@@ -41,14 +42,14 @@ export class DirectedCluster {
     engine: MachineDeps['engine'] = {},
     more: Pick<Chosen, 'isObserved' | 'archiverFor' | 'layout'> = {},
   ): Promise<void> {
-    const run = new SimulationRun({ seed, profile: 'nodes' });
+    const run = new SimulationRun({ seed: seed + seedOffset, profile: 'nodes' });
     const simulate = (): void => {
       const cluster = new DirectedCluster(run, { engine, ...more });
       script(cluster);
       for (const machine of cluster.machines) machine.end('killed');
     };
     await atTask(() => withoutMachine(() => run.guard(simulate)));
-    if (run.failure !== null) throw new Error(`seed ${seed}: ${run.failure}`);
+    if (run.failure !== null) throw new Error(`seed ${run.seed}: ${run.failure}`);
   }
 
   private constructor(run: SimulationRun, { layout, ...chosen }: Chosen) {

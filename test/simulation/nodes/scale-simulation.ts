@@ -6,6 +6,7 @@ import type { Themis } from '../../../src/index.js';
 import { KiB, must } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import type { LoadedKernel } from '../../../src/runtime/kernel/index.js';
+import { seedOffset } from '../../fixtures/test-seed.js';
 import { location } from '../engine/engine-disk.js';
 import { SimulationRun } from '../simulation-run.js';
 import { publicStoreOf } from './isolation-user.js';
@@ -64,7 +65,7 @@ class CountingLand extends SimLand {
 }
 
 export class ScaleSimulation {
-  readonly #run = new SimulationRun({ seed: 1, profile: 'nodes' });
+  readonly #run = new SimulationRun({ seed: 1 + seedOffset, profile: 'nodes' });
   readonly #land: CountingLand;
   readonly #machines: readonly SimMachine[];
   readonly #client: SimClientProcess;

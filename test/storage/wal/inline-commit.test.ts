@@ -1,15 +1,16 @@
 /** Commits on the event loop leave the log that its thread would write, also when the disk fails. */
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, KiB } from '../../../src/runtime/base/index.js';
-import { type RandomStream, seededRandom, systemRandom } from '../../../src/runtime/io/index.js';
+import { type RandomStream, seededRandom } from '../../../src/runtime/io/index.js';
 import { type SyncMode, syncModes } from '../../../src/storage/wal/sync-mode.js';
 import type { FaultRule, MemoryFileSystem } from '../../doubles/index.js';
+import { randomSeed } from '../../fixtures/test-seed.js';
 import { LentLog } from './lent-log.js';
 import { assertContents, recover } from './log-fixture.js';
 
-const seed = Number(process.env['THEMIS_TEST_SEED'] ?? systemRandom().stream('seed').u32());
-console.log(`seed ${seed} (repeat with THEMIS_TEST_SEED=${seed})`);
+const seed = randomSeed();
 
 /** Mostly lone records, between everything else that moves the end of a log. */
 async function work(it: LentLog, random: RandomStream, steps: number): Promise<void> {

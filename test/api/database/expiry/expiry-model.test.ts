@@ -2,15 +2,16 @@
  * Random writes, time that passes, restarts and power cuts, against a map with a time for each
  * value: reads are the map's at every moment, and in the end so is the disk.
  */
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { seededRandom, systemRandom } from '../../../../src/runtime/io/index.js';
+import { seededRandom } from '../../../../src/runtime/io/index.js';
 import { type Machine, newMachine, powerCut } from '../../../crash/memory-machine.js';
 import { FaultyFileSystem, ManualClock } from '../../../doubles/index.js';
+import { randomSeed } from '../../../fixtures/test-seed.js';
 import { keysOnDisk, openWorld, pass, type World } from './expiry-world.js';
 
-const seed = Number(process.env['THEMIS_TEST_SEED'] ?? systemRandom().stream('seed').u32());
-console.log(`seed ${seed} (repeat with THEMIS_TEST_SEED=${seed})`);
+const seed = randomSeed();
 
 interface Timed {
   readonly value: string;

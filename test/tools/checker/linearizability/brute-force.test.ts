@@ -2,9 +2,10 @@
  * The checker and the definition agree: on every history of up to three operations on one key,
  * and on many random ones of four to six on two keys.
  */
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type RandomStream, seededRandom, systemRandom } from '../../../../src/runtime/io/index.js';
+import { type RandomStream, seededRandom } from '../../../../src/runtime/io/index.js';
 import { checkLinearizability } from '../../../../src/tools/checker/linearizability/check.js';
 import type {
   OperationOutcome,
@@ -15,11 +16,11 @@ import {
   type KeyValueOutput,
   keyValueModel,
 } from '../../../../src/tools/checker/linearizability/key-value-model.js';
+import { randomSeed } from '../../../fixtures/test-seed.js';
 import { isLinearizableByDefinition } from './brute-force.js';
 import { assertExplains } from './replay.js';
 
-const seed = Number(process.env['THEMIS_TEST_SEED'] ?? systemRandom().stream('seed').u32());
-console.log(`seed ${seed} (repeat with THEMIS_TEST_SEED=${seed})`);
+const seed = randomSeed();
 
 type KeyValueOperation = RecordedOperation<KeyValueInput, KeyValueOutput>;
 

@@ -2,19 +2,20 @@
  * The checker accepts what is linearizable by construction, with an order that a plain store
  * confirms, and rejects the same histories after each kind of violation was planted in them.
  */
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type RandomStream, seededRandom, systemRandom } from '../../../../src/runtime/io/index.js';
+import { type RandomStream, seededRandom } from '../../../../src/runtime/io/index.js';
 import { checkLinearizability } from '../../../../src/tools/checker/linearizability/check.js';
 import { operationsOf } from '../../../../src/tools/checker/linearizability/history.js';
 import { keyValueModel } from '../../../../src/tools/checker/linearizability/key-value-model.js';
+import { randomSeed } from '../../../fixtures/test-seed.js';
 import { mustBeLinearizable } from '../verdicts.js';
 import { plants } from './planted-violations.js';
 import { type HistoryShape, RandomHistory } from './random-history.js';
 import { assertExplains } from './replay.js';
 
-const seed = Number(process.env['THEMIS_TEST_SEED'] ?? systemRandom().stream('seed').u32());
-console.log(`seed ${seed} (repeat with THEMIS_TEST_SEED=${seed})`);
+const seed = randomSeed();
 const random = seededRandom(seed);
 
 const mixes: readonly HistoryShape['mix'][] = [
