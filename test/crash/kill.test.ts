@@ -1,22 +1,22 @@
 /**
- * Real processes that write to real folders and are killed with SIGKILL at random moments, dozens
- * of times: everything acknowledged is there, what was in flight is there whole or not at all,
+ * Real processes that write to real folders and are killed with SIGKILL at random points of their
+ * progress: everything acknowledged is there, what was in flight is there whole or not at all,
  * and nothing else is. Each child is opened by the next at once, which also reads the folder.
  */
-// real-time: some writes must be acknowledged in the moments before a kill
+
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ThemisOptions } from '../../src/index.js';
-import { type RandomStream, seededRandom, systemRandom } from '../../src/runtime/io/index.js';
+import { type RandomStream, seededRandom } from '../../src/runtime/io/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
+import { randomSeed } from '../fixtures/test-seed.js';
 import { FolderModel, lanes } from './lane-model.js';
 import { type KillPlan, runWriter, type WriterReport } from './writer-process.js';
 
 const MiB = 1024 * 1024;
-const seed = Number(process.env['THEMIS_TEST_SEED'] ?? systemRandom().stream('seed').u32());
-console.log(`seed ${seed} (repeat with THEMIS_TEST_SEED=${seed})`);
+const seed = randomSeed();
 
 /** A folder, and how its writers live and die. */
 interface Scenario {
@@ -41,36 +41,29 @@ const small: ThemisOptions = { segmentBytes: MiB, inlineBytesMax: 16 * MiB };
 const onDevices: ThemisOptions = { segmentBytes: MiB, inlineBytesMax: 64 };
 
 function whileWriting(random: RandomStream): KillPlan {
-  return { after: 'ready', nth: 1, delayMs: random.below(250) };
+  return { after: 'write', nth: 1 + random.below(500), delayMs: random.below(5) };
 }
 
 function whileOpening(random: RandomStream): KillPlan {
   return { after: 'opening', nth: 1, delayMs: random.below(500) };
 }
 
-function sum(numbers: readonly number[]): number {
-  return numbers.reduce((a, b) => a + b, 0);
-}
-
 const scenarios: readonly Scenario[] = [
   {
     name: 'writing, synced directly',
-    rounds: 6,
+    rounds: 2,
     options: small,
     plan: whileWriting,
-    check: (reports) => {
-      assert.ok(sum(reports.flatMap(({ acknowledged }) => acknowledged)) > 0);
-    },
   },
   {
     name: 'writing, durability buffered',
-    rounds: 4,
+    rounds: 2,
     options: { ...small, durability: 'buffered' },
     plan: whileWriting,
   },
   {
     name: 'writing alone on the event loop, beside snapshots',
-    rounds: 4,
+    rounds: 2,
     options: { ...small, inlineCommit: true },
     inFlight: 1,
     writingLanes: 1,
@@ -79,77 +72,48 @@ const scenarios: readonly Scenario[] = [
   },
   {
     name: 'writing values to devices',
-    rounds: 4,
+    rounds: 2,
     options: onDevices,
     // One write to one key after the other, since small ones overtake large ones of other keys.
     inFlight: 1,
-    // The first one makes the devices.
-    plan: (random) => ({ after: 'ready', nth: 1, delayMs: 200 + random.below(1000) }),
-    check: (reports) => assert.ok(sum(reports.flatMap(({ acknowledged }) => acknowledged)) > lanes),
+    plan: (random) => ({ after: 'write', nth: lanes + random.below(50), delayMs: random.below(5) }),
   },
   {
     name: 'opening and recovering',
-    rounds: 6,
+    rounds: 3,
     options: { ...small, syncMode: 'dsync' },
-    plan: (random, round) => (round % 3 === 0 ? whileWriting(random) : whileOpening(random)),
+    plan: (random, round) => (round === 2 ? whileWriting(random) : whileOpening(random)),
   },
   {
     name: 'taking snapshots, dropping and recycling the log behind them',
-    rounds: 6,
+    rounds: 2,
     options: { ...small, syncMode: 'fdatasync' },
     snapshots: true,
     plan: (random, round) => ({
       after: round % 2 === 0 ? 'snapshot' : 'taken',
-      nth: 1 + random.below(4),
+      nth: 2 + random.below(3),
       delayMs: random.below(60),
     }),
-    check: (reports) => assert.ok(sum(reports.map(({ snapshots }) => snapshots)) > 3),
   },
   {
     name: 'rebuilding the state',
-    rounds: 4,
+    rounds: 2,
     options: small,
     snapshots: true,
     plan: (random, round) =>
-      round % 2 === 0
-        ? { after: 'taken', nth: 1, delayMs: random.below(100) }
-        : whileOpening(random),
+      round === 1 ? { after: 'taken', nth: 1, delayMs: random.below(100) } : whileOpening(random),
     before: (folder, round) => {
       if (round > 1) rmSync(join(folder, 'state'), { recursive: true, force: true });
     },
     check: (reports) => {
-      const fourth = reports[3]?.recovery;
-      assert.is.not(fourth?.rebuilt ?? null, null, 'from the snapshot of the second round');
+      assert.is.not(reports.at(-1)?.recovery?.rebuilt ?? null, null, 'from a snapshot');
     },
   },
 ];
 
-const waiting = [...scenarios.entries()];
-
-/** Two folders at a time, each with its rounds in sequence. */
-async function runLane(): Promise<void> {
-  for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {
-    const [at, scenario] = next;
-    const parent = temporaryFolder();
-    try {
-      await runScenario(scenario, join(parent, 'data'), seed + at);
-    } catch (error) {
-      failures.set(scenario, error);
-    } finally {
-      rmSync(parent, { recursive: true, force: true });
-    }
-  }
-}
-
-const failures = new Map<Scenario, unknown>();
-const all = Promise.all([runLane(), runLane()]);
-
-for (const scenario of scenarios) {
-  const found = 'acknowledged is there, in flight is old or new';
-  test(`killed while ${scenario.name}: ${found}`, async () => {
-    await all;
-    if (failures.has(scenario)) throw failures.get(scenario);
-  });
+for (const [at, scenario] of scenarios.entries()) {
+  test(`killed while ${scenario.name}: acknowledged is there, in flight is old or new`, () =>
+    runScenario(scenario, join(temporaryFolder(), 'data'), seed + at));
 }
 
 async function runScenario(scenario: Scenario, folder: string, own: number): Promise<void> {

@@ -46,7 +46,8 @@ function straceOf(folder: string, trace: string, injection: Injection): string[]
     '-e',
     `inject=${call}:error=${error}:when=${when}`,
   ];
-  return ['strace', '-f', '-xx', '-s', '16', '-o', trace, ...what, ...watched];
+  // With the filter, no other system call stops the process.
+  return ['strace', '-f', '--seccomp-bpf', '-xx', '-s', '16', '-o', trace, ...what, ...watched];
 }
 
 /** Records of the batches that were written and synced, as strace saw them. */
@@ -147,12 +148,12 @@ for (const { syncMode, call, error } of failures) {
 for (const files of ['segments', 'spares'] as const) {
   testInjected(`ENOSPC in ${files}: refused until there is space, then goes on`, async () => {
     const injection = { call: 'pwrite64', error: 'ENOSPC', when: '6..9', files } as const;
-    const plan = { after: 'full', nth: 1, delayMs: 2500 } as const;
+    const plan = { after: 'late write', nth: 200, delayMs: 0 } as const;
     const { report, trace } = await runInjected(inLog, injection, plan);
     assert.match(trace, 'INJECTED');
     assert.ok(report.fulls > 0);
     assert.is(report.failed, null);
-    assert.ok(report.late > 0, 'writing went on');
+    assert.ok(report.late >= plan.nth, 'writing went on');
   });
 }
 

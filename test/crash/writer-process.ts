@@ -11,7 +11,8 @@ const program = fileURLToPath(new URL('../fixtures/writer-child.js', import.meta
 
 /** Kill when the child has said `after` for the `nth` time, and `delayMs` later. */
 export interface KillPlan {
-  readonly after: 'opening' | 'ready' | 'snapshot' | 'taken' | 'full';
+  /** A `write` is an acknowledgement; a `late write` is one after a rejection or refusal. */
+  readonly after: 'opening' | 'ready' | 'snapshot' | 'taken' | 'write' | 'late write';
   readonly nth: number;
   readonly delayMs: number;
 }
@@ -68,8 +69,10 @@ export async function runWriter(
   let left = plan?.nth ?? 0;
   createInterface({ input: child.stdout }).on('line', (line) => {
     if (!line.endsWith('.')) return;
+    const { late } = said;
     hear(said, line.slice(0, -1));
-    if (plan !== null && line === `${plan.after}.` && --left === 0) killLater(child, plan.delayMs);
+    const event = /^\d/.test(line) ? `${said.late > late ? 'late ' : ''}write.` : line;
+    if (plan !== null && event === `${plan.after}.` && --left === 0) killLater(child, plan.delayMs);
   });
   await closed;
   clearTimeout(patience);
