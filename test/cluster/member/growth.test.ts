@@ -50,6 +50,8 @@ function stateOf(world: NodeWorld, node: number): string | undefined {
 test('a node joins and takes its share; a lost one is replaced; one leaves', async () => {
   const world = new NodeWorld(3);
   world.nodeLostMs = 1_500;
+  // Idle nodes would gather the leaders at one of them.
+  world.areBusy = true;
   try {
     await world.startAll([1, 2, 3]);
     await world.until(() => String(loads(world)) === '3,3,3,0');
