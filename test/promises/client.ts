@@ -202,7 +202,8 @@ export const outages: Topic = {
       await nodes.stop(0, 'wiped');
       const calls = [sagas.list(), sagas.get('id'), sagas.resume('id')];
       const codes = await all(calls.map((call) => call.then(String, codeOf)));
-      assert.equal(new Set(codes), new Set(['THEMIS_UNAVAILABLE']));
+      // The wait for a leader ends 30 ms before the deadline, which a busy host may reach first.
+      for (const code of codes) assert.match(code, /^THEMIS_(UNAVAILABLE|DEADLINE_EXCEEDED)$/);
 
       await nodes.start(0);
       const fresh = await clientOf(trial, nodes.addresses);

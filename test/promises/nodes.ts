@@ -88,8 +88,12 @@ export class Nodes {
     const record = (message: unknown) => sockets.push((message as { socket: Socket }).socket);
     subscribe('net.client.socket', record);
     const db = await connect(this.addresses, { ...options, insecure: true });
-    // `info` connects to every node.
-    const used = Promise.all([db.getMany([...spreadKeys('')]), db.info()]);
+    const keys = [...spreadKeys('')];
+    // `info` connects to every node. A transaction connects, too, and no `timeoutMs` ends it.
+    const used: Promise<unknown> =
+      options.timeoutMs === undefined
+        ? Promise.all([db.getMany(keys), db.info()])
+        : db.transaction((tx) => tx.getMany(keys));
     await used.finally(() => unsubscribe('net.client.socket', record));
     const hold: LateClient['hold'] = (key) => {
       const address = this.addresses[this.leaderOf(key)];
