@@ -4,13 +4,13 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { rmSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
 import { connect, type RunningNode, startNode, type Themis } from '../../src/index.js';
 import { freeAddresses } from '../api/server/free-ports.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import { engine, patient } from './access.js';
 import { moveLeader } from './internals.js';
 import { shardOf, shards, spreadKeys } from './keys.js';
-import { times, until } from './trial.js';
 
 export interface LateClient {
   readonly db: Themis;
@@ -77,8 +77,13 @@ export class Nodes {
   }
 
   async #placeLeaders(db: Themis, nodeOf: (shard: number) => number): Promise<void> {
-    const place = (shard: number) => until('it has moved', () => moveLeader(shard, nodeOf(shard)));
-    await Promise.all(times(shards, (at) => place(at + 1)));
+    const place = async (shard: number): Promise<void> => {
+      for (let tries = 1; !(await moveLeader(shard, nodeOf(shard))); tries++) {
+        if (tries === 600) throw new Error(`The leader of shard ${shard} does not move.`);
+        await setTimeout(100);
+      }
+    };
+    await Promise.all(Array.from({ length: shards }, (_, at) => place(at + 1)));
     // This makes the client find the leaders.
     await db.hasMany([...spreadKeys('')]);
   }
