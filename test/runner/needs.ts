@@ -41,6 +41,7 @@ export const needs = {
   chromium: debian('chromium'),
   sandboxes: debian('iproute2 bubblewrap', 'ip bwrap'),
   seaweed: conda('seaweedfs', 'weed'),
+  helm: conda('kubernetes-helm', 'helm'),
   kubernetes: conda(
     'kubernetes-server kubernetes-client kubernetes-helm',
     'kube-apiserver kubectl helm',

@@ -188,7 +188,7 @@ export function dailySuites(): Suite[] {
   };
   return [
     ofFiles('quick', []),
-    ofFiles('files', needsOfCi),
+    ofFiles('files', [...needsOfCi, needs.helm]),
     ofFiles('real-time', needsOfCi),
     ofFiles('long', needsOfCi),
     { name: 'changing', parts: changingParts() },

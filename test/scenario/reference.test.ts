@@ -4,7 +4,6 @@ import * as assert from 'uvu/assert';
 import { errorCodes } from '../../src/runtime/base/errors.js';
 import { type Option, optionTable, rangeText } from '../../src/runtime/config/index.js';
 import { commands } from '../../src/tools/cli/commands.js';
-import { engineFlags } from '../../src/tools/cli/common/engine-flags.js';
 import { flagDescription, flagName } from '../../src/tools/cli/common/flag.js';
 import { nodeEngineFlags, nodeFlags } from '../../src/tools/cli/node/flags.js';
 import { fieldsOf } from '../manual/api-page.js';
@@ -81,7 +80,10 @@ test('the reference lists every command', () => {
 test('the reference lists every setting of a node, with its default', () => {
   const text = section('reference/COMMANDS', 'Settings of a node');
   const rows = new Map(rowsOf(text));
-  const own = nodeFlags.filter((flag) => !engineFlags.includes(flag));
+  // That option of `open` has another default at a node.
+  const own = nodeFlags.filter((flag) => {
+    return !nodeEngineFlags.includes(flag) || flag.key === 'snapshotSecondsMax';
+  });
   assert.equal([...rows.keys()].sort(), own.map(flagName).sort());
   for (const flag of own) {
     const row = rows.get(flagName(flag))?.join(' ') ?? '';

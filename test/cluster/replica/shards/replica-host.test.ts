@@ -1,4 +1,5 @@
 /** The host of a group on a node: its snapshot shortens the log, and damage is told from mishap. */
+import { setImmediate } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
@@ -72,7 +73,9 @@ test('a failed state declines a snapshot that its log does not continue', async 
   const { firstIndex } = must(host.node.replica(1), 'it runs');
   host.stateDiverged(firstIndex);
   const areDeclined: unknown[] = [];
-  const send = (_: number, { installed }: SnapshotProgress) => areDeclined.push(installed);
+  const send = (_: number, { installed }: Partial<SnapshotProgress>) => {
+    if (installed !== undefined) areDeclined.push(installed);
+  };
   Object.assign(host.node, { send });
   const part = { ballot: 1, entryBallot: 1, chain: 0, offset: 0, totalBytes: 9, checksum: 0 };
   for (const index of [firstIndex - 2, firstIndex - 1]) {
@@ -82,6 +85,7 @@ test('a failed state declines a snapshot that its log does not continue', async 
       bytes: new Uint8Array(),
     } as never);
   }
+  while (areDeclined.length < 2) await setImmediate();
   Reflect.deleteProperty(host.node, 'send');
   // Otherwise the leader would offer the first one without end, and never a later one.
   assert.equal(areDeclined, [true, false]);
