@@ -199,10 +199,10 @@ export const probes: Readonly<Record<string, (trial: Trial) => Promise<string>>>
     const [before, { diskBytes }, after] = [await entries(), await db.contents(), await entries()];
     return diskBytes > Math.max(before, after) ? 'of the folder' : 'approximateSize of all keys';
   },
-  'Buffers, snapshots and recovery in info()': async ({ db }) => {
-    const { ringBytes, recovery, liveSnapshots, snapshotIndex } = await db.info();
+  'Buffers, open snapshots and recovery in info()': async ({ db }) => {
+    const { ringBytes, recovery, liveSnapshots } = await db.info();
     if (ringBytes > 0 && recovery.durationMs > 0) return 'reported';
-    const sum = ringBytes + recovery.durationMs + liveSnapshots + snapshotIndex;
+    const sum = ringBytes + recovery.durationMs + liveSnapshots;
     return sum === 0 ? '0 or empty' : 'partly';
   },
   'metrics()': async ({ db }) => {

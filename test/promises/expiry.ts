@@ -78,6 +78,46 @@ export const expiry: Topic = {
     }
   },
 
+  'a sublevel gives its time to every write without one, also below it': async ({ db, prefix }) => {
+    const timed = db.sublevel(prefix, { ttlMs: 2 * hourMs });
+    const below = wrong<typeof timed>(timed.sublevel('below'));
+    for (const sublevel of [timed, below]) {
+      const writes: Record<string, (key: string, options: { ttlMs?: number }) => Promise<unknown>> =
+        {
+          put: (key, options) => sublevel.put(key, 'v', options),
+          batch: (key, options) => sublevel.batch([put(key)], options),
+          chained: (key, options) => sublevel.batch().put(key, 'v', options).write(),
+          root: (key, options) => db.batch([{ ...put(key), sublevel, ...options }]),
+          stream: (key, options) => sublevel.putStream(key, chunks('v'), options),
+          update: (key, options) => sublevel.update(key, () => 'v', options),
+          tx: (key, options) => db.transaction((tx) => tx.in(sublevel).put(key, 'v', options)),
+        };
+      for (const [name, write] of Object.entries(writes)) {
+        await all([write(name, {}), write(`${name} own`, { ttlMs: 5 * hourMs })]);
+        const entries = await all([sublevel.getEntry(name), sublevel.getEntry(`${name} own`)]);
+        assert.equal(entries.map(hoursLeft), [2, 5], name);
+      }
+    }
+  },
+
+  'a put that a hook adds gets the time of its sublevel': async ({ db, prefix }) => {
+    const top = db.sublevel(prefix);
+    const hook: Parameters<typeof top.hooks.prewrite.add>[0] = ({ key }, batch) => {
+      if (/^\w+$/.test(key)) batch.add({ ...put(`${key} added`), sublevel: wrong(timed) });
+    };
+    // This hook is older than the sublevel that it adds to.
+    top.hooks.prewrite.add(hook);
+    const timed = wrong<typeof top>(top.sublevel('timed', { ttlMs: 2 * hourMs }));
+    timed.hooks.prewrite.add(hook);
+    for (const [name, level] of Object.entries({ top, timed })) {
+      await level.put(`${name}Put`, 'v');
+      await level.batch().put(`${name}Chained`, 'v').write();
+      await db.transaction((tx) => tx.in(level).put(`${name}Tx`, 'v'));
+    }
+    const entries = await all((await timed.keys().all()).map((key) => timed.getEntry(key)));
+    assert.equal(entries.map(hoursLeft), Array(9).fill(2));
+  },
+
   'an expired value is none for every read, also at an earlier snapshot': async ({
     db,
     keys: [a, b, c],
@@ -326,46 +366,6 @@ export const expiry: Topic = {
       await db.batch(keys.map((key) => ({ ...put(key), expiresMs })));
       while (Date.now() <= expiresMs) assert.is(new Set(await read()).size, 1);
     }
-  },
-
-  'a sublevel gives its time to every write without one, also below it': async ({ db, prefix }) => {
-    const timed = db.sublevel(prefix, { ttlMs: 2 * hourMs });
-    const below = wrong<typeof timed>(timed.sublevel('below'));
-    for (const sublevel of [timed, below]) {
-      const writes: Record<string, (key: string, options: { ttlMs?: number }) => Promise<unknown>> =
-        {
-          put: (key, options) => sublevel.put(key, 'v', options),
-          batch: (key, options) => sublevel.batch([put(key)], options),
-          chained: (key, options) => sublevel.batch().put(key, 'v', options).write(),
-          root: (key, options) => db.batch([{ ...put(key), sublevel, ...options }]),
-          stream: (key, options) => sublevel.putStream(key, chunks('v'), options),
-          update: (key, options) => sublevel.update(key, () => 'v', options),
-          tx: (key, options) => db.transaction((tx) => tx.in(sublevel).put(key, 'v', options)),
-        };
-      for (const [name, write] of Object.entries(writes)) {
-        await all([write(name, {}), write(`${name} own`, { ttlMs: 5 * hourMs })]);
-        const entries = await all([sublevel.getEntry(name), sublevel.getEntry(`${name} own`)]);
-        assert.equal(entries.map(hoursLeft), [2, 5], name);
-      }
-    }
-  },
-
-  'a put that a hook adds gets the time of its sublevel': async ({ db, prefix }) => {
-    const top = db.sublevel(prefix);
-    const hook: Parameters<typeof top.hooks.prewrite.add>[0] = ({ key }, batch) => {
-      if (/^\w+$/.test(key)) batch.add({ ...put(`${key} added`), sublevel: wrong(timed) });
-    };
-    // This hook is older than the sublevel that it adds to.
-    top.hooks.prewrite.add(hook);
-    const timed = wrong<typeof top>(top.sublevel('timed', { ttlMs: 2 * hourMs }));
-    timed.hooks.prewrite.add(hook);
-    for (const [name, level] of Object.entries({ top, timed })) {
-      await level.put(`${name}Put`, 'v');
-      await level.batch().put(`${name}Chained`, 'v').write();
-      await db.transaction((tx) => tx.in(level).put(`${name}Tx`, 'v'));
-    }
-    const entries = await all((await timed.keys().all()).map((key) => timed.getEntry(key)));
-    assert.equal(entries.map(hoursLeft), Array(9).fill(2));
   },
 
   'a time that is none is refused': async ({ db, keys: [a], prefix }) => {
