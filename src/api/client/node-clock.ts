@@ -71,11 +71,12 @@ export class NodeClock implements RemoteClock {
     const { clock } = this.#deps;
     for (let round = 0; round < 2; round++) {
       const sentMs = clock.monotonicMs();
+      // Before the answers: nodes on this machine may give their time from before a step.
+      this.#ownOffsetMs = clock.wallMs() - sentMs;
       const isAnswered = await this.#round(sentMs);
       if (!isAnswered || clock.monotonicMs() - sentMs <= limits.clockErrorMs) break;
     }
     this.#sampledMs = clock.monotonicMs();
-    this.#ownOffsetMs = clock.wallMs() - this.#sampledMs;
     this.#sampling = null;
     this.#isInvalid = false;
   }

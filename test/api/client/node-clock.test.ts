@@ -37,6 +37,15 @@ test('it follows the median of the nodes, or the own clock if none answers', asy
   assert.is(await clientWith(-hourMs, [null, null]).errorOnceSet(), -hourMs);
 });
 
+test('a step of a shared clock during a sample leads to another sample', async () => {
+  const nodes = [2 * hourMs];
+  const { own, estimate, errorOnceSet } = clientWith(2 * hourMs, nodes);
+  const sampled = estimate.whenSet();
+  own.errorMs = nodes[0] = 0;
+  await sampled;
+  assert.is(await errorOnceSet(), 0);
+});
+
 test('calls wait for a sample only after a step, a sleep, or a long time', async () => {
   const { truth, own, estimate, errorOnceSet } = clientWith(0, [0]);
   const step = (): void => {
