@@ -138,10 +138,16 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
    * Waits for the writes and transactions that were called before. With `restore: 'if-missing'` it
    * rejects, once closed, if the archive may lack writes; another call tries to ship them again.
    */
-  override async close(): Promise<void> {
-    if (this.#unshipped !== null) await this.open({ createIfMissing: false, errorIfExists: false });
+  override close(): Promise<void> {
     // Callbacks read through abstract-level, which refuses calls once it is closing.
-    await this[runningCalls].close(() => super.close());
+    const close = () => this[runningCalls].close(() => super.close());
+    // A further await would let an `open` that waits for this call begin before it resolves.
+    return this.#options.restore === 'if-missing' ? this.#closeShipped(close) : close();
+  }
+
+  async #closeShipped(close: () => Promise<void>): Promise<void> {
+    if (this.#unshipped !== null) await this.open({ createIfMissing: false, errorIfExists: false });
+    await close();
     if (this.#unshipped !== null) throw this.#unshipped;
   }
 
