@@ -20,7 +20,7 @@ async function whenAllKnow(store: ClusterStore, group: number): Promise<void> {
   const { committedIndex } = (await store.cluster.whenServed(group)).log;
   const lags = (host: ReplicaHost) => host.node.replica(group)?.commitIndex !== committedIndex;
   while (store.cluster.hostsOf(group).some(lags)) {
-    await new Promise((resolve) => setImmediate(resolve));
+    await setImmediate();
   }
 }
 
@@ -135,7 +135,7 @@ test('a replica whose data could not be deleted comes back when it is a member a
   await store.put(bytes('b'), bytes('2'));
   const { committedIndex } = (await store.cluster.whenServed(1)).log;
   while (host.replica?.appliedIndex !== committedIndex) {
-    await new Promise((resolve) => setImmediate(resolve));
+    await setImmediate();
   }
   await store.close();
 });
