@@ -1,4 +1,5 @@
 /** The processes, waits and ledger of the demo, without a run. */
+// own process: it sets variables of the environment
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf } from '../../../src/runtime/base/index.js';
