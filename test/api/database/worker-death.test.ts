@@ -21,6 +21,7 @@ type Role = 'log' | 'state' | 'compute';
 
 const threads: typeof WorkerThreads = createRequire(import.meta.url)('node:worker_threads');
 const workers = new Map<Role, WorkerThreads.Worker>();
+const logThreads: WorkerThreads.Worker[] = [];
 let onStarted: (role: Role, worker: WorkerThreads.Worker) => void = () => undefined;
 
 class KnownWorker extends threads.Worker {
@@ -29,6 +30,7 @@ class KnownWorker extends threads.Worker {
     const role = /workers\/(log|state|compute)\.c?js/.exec(isStart ? String(message.filename) : '');
     if (role !== null) {
       workers.set(role[1] as Role, this);
+      if (role[1] === 'log') logThreads.push(this);
       onStarted(role[1] as Role, this);
     }
     super.postMessage(message, transfer);
@@ -247,9 +249,15 @@ test('a further store starts no thread before there is work', () =>
     await db.close();
   }));
 
+/** The threads of closed stores wait for the next open, which would then start none. */
+async function endLogThreads(): Promise<void> {
+  await Promise.all(logThreads.splice(0).map((thread) => thread.terminate()));
+}
+
 test('replicas open without a compute thread', () =>
   inFolder(async (folder) => {
     await (await open(folder, { ...options, replicas: 3 })).close();
+    await endLogThreads();
     const started: Role[] = [];
     onStarted = (role) => started.push(role);
     // No other test has a pool of this size, and a read-only store starts no audit.
@@ -267,6 +275,7 @@ test('a node that restarts starts its log thread first, and only once', () =>
     };
     const own = { directory, certificates: null, shards: 1, listen: '127.0.0.1:0' };
     await run(startNode(own));
+    await endLogThreads();
     const started: Role[] = [];
     onStarted = (role) => role === 'log' && started.push(role);
     const starting = startNode(own);
