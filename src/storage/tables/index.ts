@@ -14,7 +14,7 @@ export {
 } from './leveldb-errors.js';
 export { type CompactionStep, nextCompactionStep, type StepQuery } from './leveldb-steps.js';
 export { readVersion, removeUnusedTables, tablesIn } from './leveldb-unused.js';
-export type { LiveTable } from './leveldb-version.js';
+export type { LiveTable, NamedTable } from './leveldb-version.js';
 export {
   hasLinkedAside,
   type LinkedSnapshot,
@@ -54,7 +54,6 @@ export {
 } from './table-groups.js';
 export {
   bytesOfTables,
-  type NamedTable,
   repairTable,
   type TableDeps,
   tableDeps,

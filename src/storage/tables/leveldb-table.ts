@@ -19,7 +19,7 @@ import { type FileHandle, readDamaged, readWhole } from '../../runtime/io/index.
 import type { Kernel } from '../../runtime/kernel/index.js';
 import { entriesOfBlock, type KeyVersion, parseInternalKey } from './leveldb-block.js';
 import { maskCrc, unmaskCrc } from './leveldb-log.js';
-import type { LiveTable } from './leveldb-version.js';
+import type { NamedTable } from './leveldb-version.js';
 import { snappyDecompress } from './snappy.js';
 
 const footerBytes = 48;
@@ -38,9 +38,6 @@ export type TableVerdict =
   | { readonly kind: 'damaged'; readonly offset: number; readonly why: string };
 
 type TableFile = Pick<FileHandle, 'read'>;
-
-/** From the MANIFEST; the table's parity may follow its bytes. */
-type ListedTable = Pick<LiveTable, 'number' | 'bytes'>;
 
 interface BlockHandle {
   readonly offset: number;
@@ -69,7 +66,7 @@ class TableDamage {
 }
 
 /** Checks a whole table. Memory is 1 MiB, or one block. */
-export function checkTable(file: FileHandle, kernel: Kernel, table: ListedTable): TableVerdict {
+export function checkTable(file: FileHandle, kernel: Kernel, table: NamedTable): TableVerdict {
   const fileBytes = table.bytes;
   const handles = findBlocks(file, kernel, table);
   if (handles instanceof TableDamage) return damaged(handles);
@@ -93,11 +90,7 @@ export function checkTable(file: FileHandle, kernel: Kernel, table: ListedTable)
 }
 
 /** The data blocks of a table, in the order of their keys; null if its index is damaged. */
-export function dataBlocks(
-  file: TableFile,
-  kernel: Kernel,
-  table: ListedTable,
-): DataBlock[] | null {
+export function dataBlocks(file: TableFile, kernel: Kernel, table: NamedTable): DataBlock[] | null {
   const roots = readFooter(file, table.bytes);
   if (roots instanceof TableDamage) return null;
   const blocks = readIndex(file, kernel, roots.index, table);
@@ -164,7 +157,7 @@ function damaged({ offset, why }: TableDamage): TableVerdict {
 function findBlocks(
   file: FileHandle,
   kernel: Kernel,
-  table: ListedTable,
+  table: NamedTable,
 ): readonly BlockHandle[] | TableDamage {
   const roots = readFooter(file, table.bytes);
   if (roots instanceof TableDamage) return roots;
@@ -204,7 +197,7 @@ function readIndex(
   file: TableFile,
   kernel: Kernel,
   root: BlockHandle,
-  table: ListedTable,
+  table: NamedTable,
   isMeta = false,
 ): DataBlock[] | TableDamage {
   const contents = readBlock(file, kernel, root);

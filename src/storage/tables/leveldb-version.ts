@@ -37,6 +37,9 @@ export interface LiveTable {
   readonly lastSequence: number;
 }
 
+/** In the table's file, its parity may follow these bytes. */
+export type NamedTable = Pick<LiveTable, 'number' | 'bytes'>;
+
 /** The effect of one edit. A table that moves between levels is in both lists. */
 export interface TableChange {
   readonly removed: LiveTable[];

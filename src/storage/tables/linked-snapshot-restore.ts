@@ -9,16 +9,11 @@ import {
   writeSmallFile,
 } from '../../runtime/io/index.js';
 import { rewriteStaleKeys } from './classic-order.js';
+import type { NamedTable } from './leveldb-version.js';
 import { type LinkedSnapshot, linkedCorrupt, linkedManifest } from './linked-snapshot.js';
 import type { SuspectTables } from './table-damage.js';
 import { copyFile, rebuildTable, type TableGroup } from './table-groups.js';
-import {
-  looksWhole,
-  type NamedTable,
-  repairTable,
-  type TableDeps,
-  tableName,
-} from './table-repair.js';
+import { looksWhole, repairTable, type TableDeps, tableName } from './table-repair.js';
 
 export interface LinkingDeps extends TableDeps {
   readonly links: FileLinks;

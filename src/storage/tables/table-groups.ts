@@ -19,8 +19,8 @@ import {
   withFile,
   writeWhole,
 } from '../../runtime/io/index.js';
-import type { LiveTable } from './leveldb-version.js';
-import { type NamedTable, repairTable, type TableDeps, tableName } from './table-repair.js';
+import type { LiveTable, NamedTable } from './leveldb-version.js';
+import { repairTable, type TableDeps, tableName } from './table-repair.js';
 
 /** Plain data, stored in the snapshot's description. */
 export interface TableGroup {

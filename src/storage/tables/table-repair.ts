@@ -3,7 +3,7 @@ import { codeOf, isThemisError } from '../../runtime/base/index.js';
 import { type FileHandle, type FileSystem, withFile } from '../../runtime/io/index.js';
 import { type Kernel, loadKernel } from '../../runtime/kernel/index.js';
 import { blockEntries, checkTable, dataBlocks, hasFooter } from './leveldb-table.js';
-import type { LiveTable } from './leveldb-version.js';
+import type { LiveTable, NamedTable } from './leveldb-version.js';
 import { type TableFiles, tableFiles } from './table-files.js';
 
 export interface TableDeps {
@@ -21,8 +21,6 @@ export function tableDeps(fileSystem: FileSystem, kernel: string | undefined): T
     tableFiles: tableFiles(kernel),
   };
 }
-
-export type NamedTable = Pick<LiveTable, 'number' | 'bytes'>;
 
 export type TableFinding = 'sound' | 'repaired' | 'damaged';
 
