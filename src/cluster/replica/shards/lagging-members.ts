@@ -58,8 +58,10 @@ export class LaggingMembers {
     this.#deps = deps;
   }
 
+  /** A member that does not answer has a finding of its own. */
   get findings(): string[] {
-    return [...this.#members.values()].flatMap(({ finding }) => finding ?? []);
+    const heard = [...this.#members].filter(([node]) => this.#deps.node().hears(node));
+    return heard.flatMap(([, { finding }]) => finding ?? []);
   }
 
   get reports(): CopyReport[] {
@@ -94,6 +96,12 @@ export class LaggingMembers {
     backend.events.record('info', 'copy started', message, { node: to, shard, attempt });
     member.progress = null;
     if (attempt > limits.copyAttemptsUsual) this.#noteOutrun(to, member);
+  }
+
+  /** The member has installed a copy that it asked for, which was no failed attempt to catch up. */
+  rebuilt(to: number): void {
+    const member = this.#members.get(to);
+    if (member !== undefined) Object.assign(member, { attempts: 0, finding: null });
   }
 
   /** `sentBytes` is 0 while the member's position is unknown. */

@@ -38,7 +38,7 @@ export interface SnapshotSenderOptions {
   readonly newest: (from: number) => Promise<number>;
   /** The encoded session table, as of this entry at least. */
   readonly sessions: (index: number) => Uint8Array;
-  readonly lagging: Pick<LaggingMembers, 'copyBegins' | 'copied'>;
+  readonly lagging: Pick<LaggingMembers, 'copyBegins' | 'copied' | 'rebuilt'>;
   readonly failed: (to: number, error: unknown) => void;
 }
 
@@ -103,6 +103,7 @@ export class SnapshotSender {
     if (sending === undefined && message.receivedBytes === 0) this.send(to, message.index, true);
     if (sending === undefined || message.index !== sending.state.name.index) return;
     if (message.installed) {
+      if (sending.isRequested) this.#options.lagging.rebuilt(to);
       this.#end(to, true);
       return;
     }

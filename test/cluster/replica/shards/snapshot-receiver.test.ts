@@ -82,7 +82,7 @@ function world(to: FileSystem = folder()) {
     setting: { directory: '/s', kernel: undefined, identity },
     tables: async () => null,
     newest: async () => 40,
-    lagging: { copyBegins: () => undefined, copied: () => undefined },
+    lagging: { copyBegins: () => undefined, copied: () => undefined, rebuilt: () => undefined },
     failed: (_to, error) => failures.push(error),
     sessions: () => sessions,
   });
