@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open, type ThemisOptions } from '../../src/index.js';
-import { KiB, messageOf } from '../../src/runtime/base/index.js';
+import { codeOf, KiB, messageOf } from '../../src/runtime/base/index.js';
 import { validateOptions } from '../../src/runtime/config/index.js';
 import { loadLevelCalls } from '../../src/runtime/kernel/index.js';
 import type { Backend } from '../../src/store/core/backend/backend.js';
@@ -14,7 +14,7 @@ import { createNodeBackend } from '../../src/store/core/backend/backend-node.js'
 import { openStoreOn } from '../../src/store/core/open-store.js';
 import { useTinyTables } from '../fixtures/tiny-tables.js';
 import { type Fault, inject, keys, options, type SoundStore, soundStore } from './fault-pairs.js';
-import { copyOf } from './large-state.js';
+import { copyOf, keyAt, valueAt } from './large-state.js';
 
 useTinyTables({ writeBufferBytes: 512 * KiB, fileBytes: 256 * KiB });
 const sound = loadLevelCalls(undefined) === null ? null : await soundStore();
@@ -131,6 +131,33 @@ testFaults(
     assert.not.match(await refusalOf(folder), 'discards');
     const [, ranges] = /discards the (keys .*?)\. /.exec(await refusalOf(folder)) ?? [];
     assert.match((await visit(folder, accepting)).damages, `The ${ranges} were damaged`);
+  },
+);
+
+testFaults(
+  'after a compaction has met the damage, scans beside it have every acknowledged write',
+  ['lower damaged', 'parity missing'],
+  async (folder) => {
+    const db = await open(folder, options);
+    const acknowledged: string[] = [];
+    for (let round = 0; round < 2_000; round++) {
+      const key = `~${String(round).padStart(9, '0')}`;
+      // Tables that span the damaged one.
+      const wide = [`${keyAt(round % keys.length)}+`, key].map((one) => {
+        return { type: 'put', key: one, value: valueAt(round, 16 * KiB) } as const;
+      });
+      if ((await db.batch(wide).catch(() => 'refused')) === 'refused') break;
+      acknowledged.push(key);
+    }
+    assert.ok(acknowledged.length < 2_000, 'a compaction has ended the writes');
+    const { appliedIndex, committedIndex } = await db.info();
+    assert.ok(appliedIndex < committedIndex, 'some writes wait in the log');
+    const found = await db.keys({ gte: '~' }).all();
+    // The refused write may have been logged.
+    assert.equal(found.slice(0, acknowledged.length), acknowledged);
+    assert.is(await db.count({ gte: '~' }), found.length);
+    assert.is(await db.keys().all().then(String, codeOf), 'THEMIS_RANGE_DAMAGED');
+    await db.close();
   },
 );
 

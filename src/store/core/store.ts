@@ -469,7 +469,7 @@ export class Store {
     } catch (error) {
       throw this.counted(error);
     }
-    const opened = client.tryToApply(needed).then((isApplied) => {
+    const opened = client.applyForRead(needed).then((isApplied) => {
       const cursor = isApplied
         ? this.reader.iterate(range, version, hasExpired)
         : this.reader.iteratePending(range, version, hasExpired);

@@ -8,7 +8,7 @@
  * need history, and keeping history for every read would cost every write a read.)
  *
  * The creator of an iterator waits until everything up to its version is applied. Pending entries
- * are merged into it only while the state has no space for them.
+ * are merged into it only while the state cannot take them: it has no space, or is beyond repair.
  *
  * A value that has expired is read as none, also at a snapshot, whether it was deleted yet or not.
  */

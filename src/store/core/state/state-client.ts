@@ -159,6 +159,14 @@ export class StateClient {
     }
   }
 
+  /** Like `tryToApply`, and also false once no repair is left: reads of the state still work. */
+  applyForRead(index: number): Promise<boolean> {
+    return this.tryToApply(index).catch((error: unknown) => {
+      if (error !== this.#failure || this.#interruption === null) throw error;
+      return false;
+    });
+  }
+
   /** Everything up to `index`, which ends at `position`, is committed and may be applied. */
   commit(position: number, index: number): void {
     if (this.#isHeld) {

@@ -229,7 +229,7 @@ export class StateRenewal {
 function cannotRebuild(why: ThemisError, error: unknown): ThemisError {
   const code = isThemisError(error) ? error.code : 'THEMIS_STATE_CORRUPT';
   const message =
-    `${why.message} It could not be rebuilt while the store is open. Open the store again: if ` +
-    `only tables are damaged, scans of the other keys then work. ${messageOf(error)}`;
+    `${why.message} It could not be rebuilt while the store is open. Copy out what you need, ` +
+    `and open the store again. ${messageOf(error)}`;
   return new ThemisError(code, message, error);
 }
