@@ -1,10 +1,11 @@
 /**
- * How long writes wait when the process of a leader is killed: from its end to the answer to a
- * write that is sent then. Others keep writing meanwhile, and each of them must succeed.
+ * How long writes wait when the process of a leader is killed or frozen: from then to the answer to
+ * a write that is sent then. Others keep writing meanwhile, and each of them must succeed.
  */
 import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { connect } from '../../src/api/client/index.js';
+import { must } from '../../src/runtime/base/index.js';
 import { rowsOf, type Sample, type SuiteResult } from '../harness/index.js';
 import { Meter } from '../kv/index.js';
 import { startEtcdPeer } from './etcd-members.js';
@@ -15,28 +16,50 @@ import { startThemis } from './themis-members.js';
 /** Keys with this part have one shard. */
 const hot = '{hot}';
 const betweenMs = 50;
-/** How long all members are up before the next leader is killed. */
-const wholeMs = 500;
 
-export async function measureKills(options: ClusterOptions, result: SuiteResult): Promise<void> {
-  const samples = new Map<string, Sample[]>();
-  options.progress(`cluster: kills ${options.kills} leaders`);
-  const themis = await startThemis(path.join(options.folder, 'themis'), 3);
-  try {
-    await themis.locate(hot);
-    const db = await connect(themis.addresses, { insecure: true });
-    const killing = measure(themis, options, (key, value) => db.put(key, value));
-    samples.set('themis client', [await killing.finally(() => db.close())]);
-  } finally {
-    await themis.close();
-  }
-  const etcd = await startEtcdPeer(options, result);
-  if (etcd !== null) {
-    options.progress(`cluster: kills ${options.kills} leaders of etcd`);
-    samples.set('etcd', [await measure(etcd, options, etcd.put).finally(etcd.close)]);
-  }
-  const parameters = { inFlight: options.inFlight[0] ?? 64, bytes: options.valueBytes };
-  result.rows.push(...rowsOf({ workload: 'kill', parameters, samples, durability: majority }));
+interface LeaderFault {
+  /** How long all members are up before the next fault. */
+  readonly wholeMs: number;
+  /** Resolves to a function that brings the member back. */
+  inject(members: KillableMembers): Promise<() => Promise<unknown>>;
+}
+
+const faults = {
+  kill: { wholeMs: 500, inject: (members) => members.killLeader() },
+  freeze: {
+    // The frozen member must learn that it leads no more.
+    wholeMs: 2_000,
+    async inject(members) {
+      const at = members.addresses.indexOf(await members.leader());
+      const child = must(members.processes[at], 'a process');
+      child.kill('SIGSTOP');
+      return async () => child.kill('SIGCONT');
+    },
+  },
+} satisfies Record<string, LeaderFault>;
+
+export function measureLeaderFaults(workload: keyof typeof faults) {
+  return async (options: ClusterOptions, result: SuiteResult): Promise<void> => {
+    const samples = new Map<string, Sample[]>();
+    const fault = faults[workload];
+    options.progress(`cluster: ${workload}s ${options.kills} leaders`);
+    const themis = await startThemis(path.join(options.folder, 'themis'), 3);
+    try {
+      await themis.locate(hot);
+      const db = await connect(themis.addresses, { insecure: true });
+      const measuring = measure(themis, fault, options, (key, value) => db.put(key, value));
+      samples.set('themis client', [await measuring.finally(() => db.close())]);
+    } finally {
+      await themis.close();
+    }
+    const etcd = await startEtcdPeer(options, result);
+    if (etcd !== null) {
+      options.progress(`cluster: ${workload}s ${options.kills} leaders of etcd`);
+      samples.set('etcd', [await measure(etcd, fault, options, etcd.put).finally(etcd.close)]);
+    }
+    const parameters = { inFlight: options.inFlight[0] ?? 64, bytes: options.valueBytes };
+    result.rows.push(...rowsOf({ workload, parameters, samples, durability: majority }));
+  };
 }
 
 /**
@@ -54,6 +77,7 @@ async function firstAnswered(put: () => Promise<void>): Promise<Promise<void>[]>
 
 async function measure(
   members: KillableMembers,
+  { wholeMs, inject }: LeaderFault,
   { kills, inFlight: [inFlight = 64], valueBytes, signal }: ClusterOptions,
   put: (key: string, value: string) => Promise<void>,
 ): Promise<Sample> {
@@ -69,7 +93,7 @@ async function measure(
     try {
       for (let i = 0; i < kills; i++) {
         await delay(wholeMs, undefined, { signal });
-        const restart = await members.killLeader();
+        const restart = await inject(members);
         const ended = performance.now();
         const writes = await firstAnswered(() => put(`${hot}first`, value));
         meter.histogram.record((performance.now() - ended) * 1e6);

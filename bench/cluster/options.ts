@@ -15,12 +15,12 @@ export interface ClusterOptions extends SuiteOptions, Timing {
   readonly accounts: number;
   /** Records of YCSB and of `restore`. */
   readonly keys: number;
-  /** Faults of `kill` and of `failover`. */
+  /** Faults of `kill`, `freeze` and `failover`. */
   readonly kills: number;
+  /** Ends those workloads. */
+  readonly signal: AbortSignal;
   /** Of `paced` and `secure`, a second. */
   readonly rates: { readonly unary: number; readonly client: number };
-  /** Ends `kill` and `failover`. */
-  readonly signal: AbortSignal;
 }
 
 export const majority = 'sync of a majority';

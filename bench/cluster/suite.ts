@@ -10,7 +10,7 @@ import { measureCalls } from './calls.js';
 import { measureFailover } from './failover.js';
 import { measureIdle, measureMemory } from './footprint.js';
 import { measureOne, measureYcsb } from './forms.js';
-import { measureKills } from './kills.js';
+import { measureLeaderFaults } from './kills.js';
 import type { ClusterOptions } from './options.js';
 import { measureRestore } from './restore.js';
 import { measureSecure } from './secure.js';
@@ -26,7 +26,8 @@ const groups: readonly (readonly [readonly string[], Measure])[] = [
   [['secure', 'secure-one'], measureSecure],
   [['memory'], measureMemory],
   [['idle'], measureIdle],
-  [['kill'], measureKills],
+  [['kill'], measureLeaderFaults('kill')],
+  [['freeze'], measureLeaderFaults('freeze')],
   [['failover'], measureFailover],
   [['restore'], measureRestore],
   [ycsbWorkloads.map(({ name }) => name), measureYcsb],

@@ -428,7 +428,7 @@ export class ShardLeader {
   async #hedge(policy: CallPolicy, silentMs: number): Promise<void> {
     const others = this.services.filter((service) => service !== this.#leader);
     if (this.#isSearching || others.length === 0) return;
-    if (silentMs > limits.leaderElectionMs && !policy.takeBudget()) return;
+    if (silentMs > limits.leaderPollMs && !policy.takeBudget()) return;
     const leads = await Promise.all(others.map((one) => this.#probe(one, this.#hedged)));
     policy.metrics.hedges[leads.includes(true) ? 'won' : 'lost'].inc();
   }

@@ -350,7 +350,7 @@ export class SilenceWatch {
   /** Checks during this silence that ran late, because this process was busy or paused. */
   #busyLooks = 0;
 
-  /** `silent` is called repeatedly during a silence, with backoff after `leaderElectionMs`. */
+  /** `silent` is called repeatedly during a silence, with backoff after `leaderPollMs`. */
   constructor(time: Timing, queues: readonly WatchedQueue[], silent: (silentMs: number) => void) {
     this.#time = time;
     this.#queues = queues;
@@ -379,8 +379,8 @@ export class SilenceWatch {
     else if (!wasBusy || ++this.#busyLooks > busyLooksMax) {
       this.#silentMs += limits.leaderSilenceMs;
       const usualMs = Math.max(...this.#queues.map((queue) => queue.usualMs));
-      const lateMs = this.#reportedMs - limits.leaderElectionMs;
-      const gapMs = Math.min(lateMs, limits.leaderSilenceMsMax);
+      const lateMs = this.#reportedMs - limits.leaderPollMs;
+      const gapMs = Math.min(lateMs / 2, limits.leaderSilenceMsMax);
       if (this.#silentMs < Math.max(usualAnswers * usualMs, this.#reportedMs + gapMs)) return;
       this.#reportedMs = this.#silentMs;
       this.#silent(this.#silentMs);

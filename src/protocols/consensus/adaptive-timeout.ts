@@ -2,6 +2,9 @@
  * A timeout that follows the delays that were seen, as TCP's does (RFC 6298). It follows their
  * peak and not their mean, because the stalls of a busy host are rare and long. Only liveness rests
  * on it: no read and no promise depends on a time.
+ *
+ * A process that is frozen until it has been replaced always returns just after the timeout. Such
+ * waits must not raise it step by step, so those that have expired count up to a lower bound only.
  */
 import { assert } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
@@ -11,26 +14,30 @@ export class AdaptiveTimeout {
   ms: number;
   readonly #minMs: number;
   readonly #maxMs: number;
+  readonly #expiredMaxMs: number;
   /** The timeout does not fall before this time. */
   #heldUntilMs = Number.NEGATIVE_INFINITY;
 
   /** Without `maxMs` the timeout is a constant. */
-  constructor(minMs: number, maxMs = minMs) {
+  constructor(minMs: number, maxMs = minMs, expiredMaxMs = maxMs) {
     assert(minMs <= maxMs, 'a timeout has a range');
     this.ms = minMs;
     this.#minMs = minMs;
     this.#maxMs = maxMs;
+    this.#expiredMaxMs = Math.min(expiredMaxMs, maxMs);
   }
 
   /** Records a wait that has ended well. One above the timeout shows that it expired needlessly. */
   observe(delayMs: number, nowMs: number): void {
+    const hasExpired = delayMs >= this.ms;
+    const maxMs = hasExpired ? this.#expiredMaxMs : this.#maxMs;
     // No timeout would have outlasted it, so it was an outage.
-    if (delayMs > this.#maxMs) return;
-    const wantedMs = delayMs * limits.timeoutMargin;
+    if (delayMs > maxMs) return;
+    const wantedMs = Math.min(delayMs * limits.timeoutMargin, delayMs + this.#expiredMaxMs);
     if (wantedMs > Math.max(this.#minMs, this.ms / 2)) {
-      const holdMs = delayMs >= this.ms ? limits.timeoutBackoffHoldMs : limits.timeoutHoldMs;
+      const holdMs = hasExpired ? limits.timeoutBackoffHoldMs : limits.timeoutHoldMs;
       this.#heldUntilMs = Math.max(this.#heldUntilMs, nowMs + holdMs);
-      const boundMs = Math.min(this.#maxMs, this.ms * limits.timeoutGrowthMax);
+      const boundMs = Math.min(maxMs, this.ms * limits.timeoutGrowthMax);
       this.ms = Math.max(this.ms, Math.min(wantedMs, boundMs));
     } else if (this.ms > this.#minMs && nowMs >= this.#heldUntilMs) {
       this.ms = Math.max(this.#minMs, this.ms / 2);

@@ -169,6 +169,7 @@ export class Connectivity implements ClusterView {
       this.#peers.delete(node);
     }
     const { adaptive, heartbeatTimeoutMs } = this.#timing;
+    const minMs = adaptive?.minMs ?? heartbeatTimeoutMs;
     for (const node of nodes) {
       if (node === this.#self || this.#peers.has(node)) continue;
       this.#peers.set(node, {
@@ -176,7 +177,7 @@ export class Connectivity implements ClusterView {
         fresh: false,
         heardAtMs: Number.NEGATIVE_INFINITY,
         arrivedAtMs: Number.NEGATIVE_INFINITY,
-        timeout: new AdaptiveTimeout(adaptive?.minMs ?? heartbeatTimeoutMs, adaptive?.maxMs),
+        timeout: new AdaptiveTimeout(minMs, adaptive?.maxMs, limits.expiredTimeoutMsMax),
         boot: 0,
         sequence: 0,
         fit: false,

@@ -42,8 +42,10 @@ export const fruitlessAttachmentsMax = 32;
 export const silentAttachmentWeight = 6;
 /** A leader that answers nothing for this long, and for four usual answers, is suspected. */
 export const leaderSilenceMs = 100;
-/** For this long, about one election, a suspected leader's replicas are polled at that interval. */
+/** About the time until a silent leader is replaced, on a host without delays. */
 export const leaderElectionMs = 1_000;
+/** For this long a suspected leader's replicas are polled at the interval `leaderSilenceMs`. */
+export const leaderPollMs = 2_000;
 /** Longest interval at which the replicas are polled afterwards. */
 export const leaderSilenceMsMax = 1_600;
 /** Interval at which a leader is pinged while only watches and waiters for leases call it. */

@@ -100,6 +100,11 @@ export const heartbeatMs = 50;
 export const heartbeatTimeoutMs = 250;
 /** Delays raise that timeout, `logStallMs` and `loopStallMs` up to this. */
 export const adaptiveTimeoutMsMax = 4_000;
+/**
+ * A gap between heartbeats that outlasted the timeout raises it up to this; a longer gap is an
+ * outage. Also the greatest margin that the timeout keeps above the other gaps.
+ */
+export const expiredTimeoutMsMax = 900;
 /** An adaptive timeout rises to this multiple of a delay, and by this factor at most at once. */
 export const timeoutMargin = 3;
 export const timeoutGrowthMax = 4;

@@ -12,8 +12,8 @@ test('silence is reported every 100 ms for as long as an election takes, then ra
   const time = { clock, timers: memoryTimers(clock) };
   new SilenceWatch(time, [queue], (silentMs) => reports.push(silentMs)).start();
   clock.advance(6_000);
-  assert.equal(reports.splice(0, 10), [100, 200, 300, 400, 500, 600, 700, 800, 900, 1_000]);
-  assert.equal(reports, [1_100, 1_200, 1_400, 1_800, 2_600, 4_200, 5_800]);
+  const polls = Array.from({ length: 23 }, (_, at) => 100 * (at + 1));
+  assert.equal(reports, [...polls, 2_500, 2_800, 3_200, 3_800, 4_700]);
 });
 
 test('a busy process first gets the turns to send a call and read its answer', async () => {

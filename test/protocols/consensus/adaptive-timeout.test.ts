@@ -34,9 +34,26 @@ const cases: Record<string, [delayMs: number, atSeconds: number, expectedMs: num
   'an outage is no delay': [[4_001, 0, 250]],
 };
 
-for (const [name, steps] of Object.entries(cases)) {
+/** With a bound of 900 ms for waits that have expired. */
+const boundedCases: typeof cases = {
+  'freezes that end just after each expiry raise it once': [
+    [600, 0, 900],
+    [1_200, 5, 900],
+    [1_200, 10, 900],
+    [50, 300, 450],
+  ],
+  'near misses raise it beyond the bound, with that margin at most': [
+    [600, 0, 900],
+    [800, 1, 1_700],
+    [1_600, 2, 2_500],
+    [2_400, 3, 3_300],
+    [3_200, 4, 4_000],
+  ],
+};
+
+for (const [name, steps] of Object.entries({ ...cases, ...boundedCases })) {
   test(name, () => {
-    const timeout = new AdaptiveTimeout(250, 4_000);
+    const timeout = new AdaptiveTimeout(250, 4_000, name in cases ? 4_000 : 900);
     for (const [delayMs, atSeconds, expectedMs] of steps) {
       timeout.observe(delayMs, 1_000 * atSeconds);
       assert.is(timeout.ms, expectedMs, `after ${delayMs} ms at ${atSeconds} s`);

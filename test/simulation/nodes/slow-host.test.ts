@@ -75,6 +75,16 @@ test('a silent leader is replaced within a second, or after electionTimeoutMs', 
   assert.ok(usualMs < 1_000 && raisedMs > 2_000, `${outages}`);
 });
 
+test('leaders that freeze and return do not slow the next failover', () =>
+  DirectedCluster.with(1, (cluster) => {
+    const outages = [800, 800, 800, 1_500, 1_500, 1_500, 3_500, 3_500, 3_500].map((pauseMs) => {
+      const tookMs = outageMs(cluster, (leader) => cluster.pause(leader, pauseMs));
+      cluster.pass(pauseMs + 2_000);
+      return tookMs;
+    });
+    assert.ok(Math.max(...outages) < 2_500, `${outages}`);
+  }));
+
 test('a lost leader has its cause, and frequent losses are a finding for a minute', () =>
   DirectedCluster.with(1, (cluster) => {
     const { machines, land } = cluster;
