@@ -24,17 +24,16 @@ export const testRoot = fileURLToPath(new URL('..', import.meta.url));
  * slash also leaves out those on the real clock.
  */
 export const quickFiles: readonly string[] = [
-  // The promises in every form, and a store against a map.
-  ...['plain', 'memory', 'replicas', 'connect', 'lists'].map((name) => `promises/${name}.`),
-  ...['api/database/memory/abstract-level.', 'model/model.'],
+  // The promises of a plain store and of a cluster, and a store against a map.
+  ...['promises/plain.', 'promises/connect.', 'promises/lists.', 'model/model.'],
   // The contracts of log, state, coding, consensus, transactions and wire.
   ...['storage/wal/', 'storage/state/', 'runtime/kernel/', 'protocols/consensus/'],
   ...['protocols/transaction/', 'network/frames/', 'network/session/', 'cluster/router/'],
   // Seeds of every simulated world but the slow one of nodes.
   ...['simulation/seeds.', 'simulation/engine/', 'simulation/values/'],
   ...['simulation/sagas/', 'simulation/transactions/'],
-  // Kills and power cuts.
-  ...['crash/kill.', 'crash/wal-crashes.'],
+  // Power cuts.
+  'crash/wal-crashes.',
   // The rules of the tree and of the manual, and the cost of this list.
   ...['tidy/tidy.', 'manual/', 'scenario/reference.', 'runner/schedule.'],
 ];
@@ -44,7 +43,9 @@ const slowFiles: readonly string[] = [
   'protocols/consensus/log-choice.test.js',
   'protocols/consensus/scripted-storm.test.js',
   'protocols/transaction/two-phase/losses.test.js',
+  'runtime/kernel/coder.test.js',
   'storage/state/kv/key-value-store-leveldb.test.js',
+  'storage/wal/system-errors.test.js',
 ];
 
 /** Files that only compute, on clocks of their own, so that no deadline passes while they wait. */

@@ -1,6 +1,6 @@
 /** The table of the suites of `test:all` and `test:nightly`: what each needs, and its parts with their estimated seconds. */
 import { join } from 'node:path';
-import { chaosScenarios } from '../../src/tools/chaos/index.js';
+import { chaosScenarios, type ListedScenario, workloadNames } from '../../src/tools/chaos/index.js';
 import { sweeps } from '../crash/all-sweeps.js';
 import { alertNames } from '../deploy/files.js';
 import { simulatedBugs, testedBugs } from '../planted/catalog.js';
@@ -114,14 +114,27 @@ function plantedParts(): Part[] {
   );
 }
 
-/** The suite `release` has the upgrade. A seed chooses the protocol, so each scenario has its own. */
-function chaosParts(length: 'short' | 'long'): Part[] {
-  const scenarios = chaosScenarios.filter(({ isUpgrade }) => isUpgrade !== true);
-  const parts = scenarios.map(({ name }, at) => {
-    const words = ['chaos', 'run', name, '--seed', `${at}`, '--page', `dist/chaos-${name}.html`];
-    return script(`chaos/${name}`, 40, ['../bundle/admin/cli/main.js', ...words], alone);
+/** The suite `release` has the upgrade. */
+const playedScenarios = chaosScenarios.filter(({ isUpgrade }) => isUpgrade !== true);
+
+/** A seed chooses the protocol, so each scenario has its own. */
+function chaosPart(suite: string, scenario: ListedScenario, flags: readonly string[]): Part {
+  const { name } = scenario;
+  const seed = `${playedScenarios.indexOf(scenario)}`;
+  const words = ['chaos', 'run', name, '--seed', seed, '--page', `dist/chaos-${name}.html`];
+  return script(`${suite}/${name}`, 40, ['../bundle/admin/cli/main.js', ...words, ...flags], alone);
+}
+
+/** One round of each scenario that then takes under a minute. The workloads take turns. */
+function shortChaosParts(): Part[] {
+  const parts = playedScenarios.map((scenario, at) => {
+    const fitting = workloadNames.filter((name) => {
+      return name !== 'writes' && name !== 'registers' && !scenario.without?.includes(name);
+    });
+    const workloads = `registers,${fitting[at % fitting.length]}`;
+    return chaosPart('chaos', scenario, ['--seconds', '5', '--workloads', workloads]);
   });
-  return withCosts(parts).filter(({ seconds }) => length === (seconds < 60 ? 'short' : 'long'));
+  return withCosts(parts).filter(({ seconds }) => seconds < 60);
 }
 
 function operationParts(): Part[] {
@@ -192,7 +205,7 @@ export function dailySuites(): Suite[] {
     ofFiles('real-time', needsOfCi),
     ofFiles('long', needsOfCi),
     { name: 'changing', parts: changingParts() },
-    { name: 'chaos', parts: chaosParts('short') },
+    { name: 'chaos', parts: shortChaosParts() },
     { name: 'native', parts: sanitizerParts(), needs: [needs.compiler] },
     { name: 'release', parts: releaseParts(releases.slice(-1)), needs: [needs.history] },
   ];
@@ -213,7 +226,7 @@ export function nightlySuites(histories: string | undefined): Suite[] {
     { name: 'sweeps', parts: sweepParts() },
     { name: 'disks', parts: diskParts(), needs: [fileSystems, mounts] },
     { name: 'planted', parts: plantedParts() },
-    { name: 'chaos', parts: chaosParts('long') },
+    { name: 'whole-chaos', parts: playedScenarios.map((one) => chaosPart('whole-chaos', one, [])) },
     { name: 'operations', parts: operationParts(), needs: [needs.prometheus] },
     single('archive', 120, ['store/backup/archive/on-nodes.js'], uvuAlone),
     single('bench', 180, ['bench/long-suites.js'], uvuAlone, { uses: [etcd, h2load] }),

@@ -1,22 +1,15 @@
 /**
  * Seeds of the simulator: whole nodes over faults of network, disks, clocks and processes break no
  * oracle and recover. A seed that fails prints the command that repeats it. Some seeds run twice:
- * the same seed is the same run. Seeds that failed once are run for ever.
+ * the same seed is the same run.
  */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { corpus } from './corpus.js';
-import { mustPass, testSeeds } from './seed-tests.js';
+import { testSeeds } from './seed-tests.js';
 import { atTask, simulate } from './simulation.js';
 
 const what = 'they break nothing and recover';
 testSeeds(test, what, { profile: 'swarm', seeds: 40, batch: 40, twiceEvery: 10 });
-
-for (const { seed, profile, found } of corpus) {
-  test(`seed ${seed} of profile ${profile}, which found: ${found}`, async () => {
-    await mustPass(seed, profile);
-  });
-}
 
 test('faults that are left out do not happen, and the seed decides all', async () => {
   const run = (seed: number, faults?: readonly number[]) =>

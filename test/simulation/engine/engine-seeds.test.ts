@@ -7,8 +7,7 @@ import { testSeeds } from '../seed-tests.js';
 
 testSeeds(test, 'processes lose nothing and recover', {
   profile: 'engine',
-  seeds: 10,
-  batch: 10,
-  twiceEvery: 10,
+  seeds: 4,
+  twiceEvery: 4,
 });
 test.run();

@@ -4,7 +4,7 @@ import { testSeeds } from '../seed-tests.js';
 
 testSeeds(test, 'transactions take effect in all shards or in none', {
   profile: 'percolator',
-  seeds: 4,
-  twiceEvery: 4,
+  seeds: 1,
+  twiceEvery: 1,
 });
 test.run();

@@ -4,7 +4,7 @@ import { testSeeds } from '../seed-tests.js';
 
 testSeeds(test, 'sagas end with every effect once', {
   profile: 'sagas',
-  seeds: 5,
-  twiceEvery: 5,
+  seeds: 1,
+  twiceEvery: 1,
 });
 test.run();

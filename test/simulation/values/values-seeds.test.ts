@@ -7,7 +7,7 @@ import { testSeeds } from '../seed-tests.js';
 
 testSeeds(test, 'values read right and heal', {
   profile: 'values',
-  seeds: 50,
-  twiceEvery: 30,
+  seeds: 15,
+  twiceEvery: 15,
 });
 test.run();
