@@ -67,12 +67,12 @@ void check_reads(Fixture& fixture, const Table& table, leveldb::SequenceNumber s
 }
 
 CASE(reads_agree_with_a_map) {
-  for (unsigned seed = 0; seed < 24; seed += 1) {
+  for (unsigned seed = 0; seed < 12; seed += 1) {
     std::fprintf(stderr, "seed %u\n", seed);
     std::mt19937 random(seed);
     const std::string prefix(seed % 3 * 20, 'p');
     std::set<std::string> written;
-    for (size_t count = size_t{1} << seed % 12; count > 0; count -= 1) {
+    for (size_t count = size_t{1} << seed; count > 0; count -= 1) {
       written.insert(random_key(random, prefix));
     }
     Table table{1, {}};

@@ -1,4 +1,5 @@
 // Tests of our LevelDB. Each patch names the case that fails without it (patches.mjs).
+#include <fstream>
 #include <future>
 #include <set>
 
@@ -31,24 +32,30 @@ const Status kFault = Status::IOError("planted");
 
 // Damage
 
-// `offset_in` gives the byte to damage from the size of the table.
-void check_repair(uint64_t (*offset_in)(uint64_t)) {
+// `offset_in` gives the byte to damage from the size and the footer of the table.
+void check_repair(uint64_t (*offset_in)(uint64_t, const leveldb::Footer&)) {
   Fixture fixture;
   const uint64_t bytes = fixture.lay_out({table_of(1, 40, 1, 'v')})[0];
-  flip_byte(fixture.table_path(2), offset_in(bytes));
+  char end[leveldb::Footer::kEncodedLength];
+  std::ifstream(fixture.table_path(2)).seekg(bytes - sizeof end).read(end, sizeof end);
+  Slice encoded(end, sizeof end);
+  leveldb::Footer footer;
+  CHECK(footer.DecodeFrom(&encoded).ok());
+  flip_byte(fixture.table_path(2), offset_in(bytes, footer));
   fixture.open();
   for (int i = 0; i < 40; i += 1) CHECK(fixture.get(key_of(i)) == std::string(KiB, 'v'));
   CHECK(fixture.own->repairs == 1);
 }
 
 CASE(repairs_a_block) {
-  check_repair([](uint64_t bytes) { return bytes / 2; });
-  // The metaindex, which ends some 280 bytes of index before the footer.
-  check_repair([](uint64_t bytes) { return bytes - leveldb::Footer::kEncodedLength - 300; });
+  check_repair([](uint64_t bytes, const leveldb::Footer&) { return bytes / 2; });
+  check_repair([](uint64_t, const leveldb::Footer& footer) {
+    return footer.metaindex_handle().offset();
+  });
 }
 
 CASE(repairs_a_footer) {
-  check_repair([](uint64_t bytes) { return bytes - 1; });
+  check_repair([](uint64_t bytes, const leveldb::Footer&) { return bytes - 1; });
 }
 
 CASE(scan_ends_at_a_failure) {
