@@ -1,4 +1,5 @@
 /** A process whose working directory is removed, as by a deploy that prunes old releases. */
+// own process: idle threads of other tests would spare the open its new ones
 import { mkdirSync, rmdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
