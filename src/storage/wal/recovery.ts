@@ -12,6 +12,7 @@
  * damaged records. It must not use the log unless that is proved.
  */
 import { defect, ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
 import { type FileHandle, systemFailure } from '../../runtime/io/index.js';
 import { type Damage, DamageLedger, type StreamRange } from './damage.js';
 import type { LogRecord } from './log-record.js';
@@ -53,6 +54,8 @@ export interface RecoverLogDeps extends SegmentStoreDeps, FindSegmentsDeps {
   readonly keptDamages?: number;
   /** Ends the log before its first record and moves all records aside. Default false. */
   readonly dropsAll?: boolean;
+  /** The file system drops all changes, so a new log is reported but not made. Default false. */
+  readonly isExamined?: boolean;
   /** Advice appended to the error for a log without segments: alternatives to restoring them. */
   readonly adviceWithoutFiles?: string;
   /** From the superblock: a log that ends before this position lost its end. Default 0. */
@@ -131,7 +134,7 @@ function recoverFrom(store: SegmentStore, deps: RecoverLogDeps): RecoveredLog {
   deps.fileSystem.syncDirectory(logDirectory(deps.directory));
   const givenUp = givenUpSegments(deps.fileSystem, deps.directory);
   const segments = findSegments(store, deps, givenUp);
-  if (segments.length === 0) return newLog(store, deps);
+  if (segments.length === 0) return deps.isExamined ? emptyLog(deps) : newLog(store, deps);
   const scan = new RecoveryScan({
     kernel: deps.kernel,
     segmentBytes: store.segmentBytes,
@@ -176,16 +179,21 @@ function gapsIn(
   return gapsOf(present, { first: firstSequence || (present[0] ?? 1), last });
 }
 
+const firstPlace = { sequence: 1, chain: 0, batchNumber: 1 };
+
 function newLog(store: SegmentStore, deps: RecoverLogDeps): RecoveredLog {
-  const { identity } = deps;
   const { segmentBytes } = store;
-  const isLost = isShort(0, deps);
-  const sequence = 1;
-  const place = { chain: 0, batchNumber: 1 };
   // A new log reuses the history's sequences.
   store.dropHistory();
-  store.take({ identity, sequence, syncedPosition: 0, segmentBytes, ...place });
-  const tail = { ...startOf(sequence, segmentBytes, identity), ...place, sealed: [] };
+  store.take({ identity: deps.identity, syncedPosition: 0, segmentBytes, ...firstPlace });
+  return emptyLog(deps);
+}
+
+function emptyLog(deps: RecoverLogDeps): RecoveredLog {
+  const { identity, segmentBytes = limits.segmentBytes } = deps;
+  const isLost = isShort(0, deps);
+  const start = startOf(firstPlace.sequence, segmentBytes, identity);
+  const tail = { ...start, ...firstPlace, sealed: [] };
   const ledger = new DamageLedger();
   if (isLost) ledger.add(lostPart(logDirectory(deps.directory), 0, endMissing));
   const damages = ledger.finish();

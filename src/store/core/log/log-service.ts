@@ -61,6 +61,8 @@ export interface LogStart {
   readonly acceptLoss: boolean;
   /** Reads segments without their superblock, as `acceptLoss` does. Default false. */
   readonly acceptsLostSuperblock?: boolean;
+  /** Set by `examineLog`. */
+  readonly isExamined?: boolean;
   /** Records after this index go into the backlog. */
   readonly appliedIndex: number;
   /**
@@ -175,7 +177,7 @@ export function startLog(start: LogStart, deps: LogDeps): StartedLog {
 
 /** Reads a log without writing to it: its file system drops the changes of recovery. */
 export function examineLog(start: LogStart, deps: LogFiles): LogReport {
-  const { before, reportOf } = readUsable(start, deps);
+  const { before, reportOf } = readUsable({ ...start, isExamined: true }, deps);
   const batchBytesMax = limits.commandBytesMax;
   return reportOf({ ...promisesOf(before, before), mode: start.syncMode, batchBytesMax });
 }
@@ -229,6 +231,7 @@ function readLog(start: LogStart, deps: LogFiles, cut: LogCut) {
     ...spaceKeeping(start, segmentBytes),
     ...positionKeeping(start, deps),
     acceptLoss: start.acceptLoss,
+    isExamined: start.isExamined === true,
     ...cut,
     adviceWithoutFiles: adviceWithoutFiles[start.journals === undefined ? 'store' : 'node'],
     reachedPosition: before.logPosition,
