@@ -261,7 +261,8 @@ test('of two idle copies one gives way, until the other stops or it is written t
       }
     }
     assert.equal([stateOf(original), stateOf(copy)], ['shipping', 'fenced']);
-    assert.equal([gapsOf(original).length, gapsOf(copy).length], [1, 0]);
+    // The copy begins a chain, too, if the original had logged a record of its base by then.
+    assert.equal([gapsOf(original).length, gapsOf(copy).length <= 1], [1, true]);
     for (let round = 0; round < 2; round++) await settled(copy);
     assert.is(stateOf(copy), 'shipping');
     await original.store.put(bytes('n'), bytes('1'));

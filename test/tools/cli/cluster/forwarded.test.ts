@@ -54,6 +54,7 @@ async function outputOf(line: string, address: string): Promise<string> {
 const questions: [line: string, answer: RegExp][] = [
   ['cluster status', /^(?!.*silent).*\n +1 +node \d/s],
   ['shard list', /\n +1 +node \d/],
+  ['shard compare 1', /\n +1 +equal/],
   ['cluster events', /^Time +Level/],
   ['cluster events --since 2020-02-29T00:00+01:00', /^Time +Level/],
   ['cluster events --since 2020-02-30T00:00Z', /USAGE: --since is/],
