@@ -28,7 +28,9 @@ onLinux('clients leave a node the descriptors for its files, and it says so once
   for (const output of [node.stdout, node.stderr]) output.resume();
   try {
     const db = await connect(address, { insecure: true });
-    await db.put('a', 'b');
+    // Each of these calls has its own connection, which a full node would refuse.
+    await db.put('a', 'x'.repeat(300_000));
+    await db.takeSnapshot();
     await db.events();
     await Promise.allSettled(leaked.map((channel) => checkHealth(channel, 10_000)));
     assert.ok(readdirSync(`/proc/${node.pid}/fd`).length < limit * 0.75);

@@ -77,12 +77,12 @@ test('a silent leader is replaced within a second, or after electionTimeoutMs', 
 
 test('leaders that freeze and return do not slow the next failover', () =>
   DirectedCluster.with(1, (cluster) => {
-    const outages = [800, 800, 800, 1_500, 1_500, 1_500, 3_500, 3_500, 3_500].map((pauseMs) => {
+    const outages = [800, 1_500, 1_500, 1_500, 3_500, 3_500, 3_500].map((pauseMs) => {
       const tookMs = outageMs(cluster, (leader) => cluster.pause(leader, pauseMs));
       cluster.pass(pauseMs + 2_000);
       return tookMs;
     });
-    assert.ok(Math.max(...outages) < 2_500, `${outages}`);
+    assert.ok(Math.max(...outages) < 2_000, `${outages}`);
   }));
 
 test('a lost leader has its cause, and frequent losses are a finding for a minute', () =>

@@ -118,7 +118,7 @@ test('writes of other keys do not wake the reader of the watches', async () => {
 });
 
 test('a watch catches up from the log on disk, also at a leader that got a snapshot', async () => {
-  const options = clusterOptions({ segmentBytes: MiB, snapshotLogBytes: 16 * MiB });
+  const options = clusterOptions({ segmentBytes: MiB, snapshotLogBytes: 64 * MiB });
   const [disk, range] = [newDisk(), { gte: bytes('k'), lte: bytes('k') }];
   let store = await openOnDisk(disk, options);
   await store.whenServed();
@@ -126,7 +126,8 @@ test('a watch catches up from the log on disk, also at a leader that got a snaps
   const away = (leaderNode(store) % 3) + 1;
   await store.cluster.stopNode(away);
   for (let i = 0; i < 30; i++) {
-    await store.put(bytes('filler'), Buffer.alloc(100_000));
+    // So much that a copy of the state is cheaper than the log.
+    for (let part = 0; part < 7; part++) await store.put(bytes('filler'), Buffer.alloc(100_000));
     await store.put(bytes('k'), bytes(`${i}`));
     if (i % 10 === 9) await store.takeSnapshot();
   }
@@ -139,7 +140,7 @@ test('a watch catches up from the log on disk, also at a leader that got a snaps
   }
   await store.put(bytes('k'), bytes('30'));
   const own = (await cluster.whenServed(1)).store.feed.read({ after: 5, position: null }, {});
-  assert.is(await own.catch(codeOf), 'THEMIS_REVISION_COMPACTED');
+  assert.is(await own.then(() => 'a page', codeOf), 'THEMIS_REVISION_COMPACTED');
   const watch = store.watches.open(range, { position });
   for (let i = 0; i <= 30; i++) assert.is(await nextValue(watch), `${i}`);
   await store.close();

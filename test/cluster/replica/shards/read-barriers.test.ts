@@ -10,8 +10,11 @@ import { notLeader } from '../../../../src/store/contract/index.js';
 test('a commit that no caller awaits is no unhandled rejection', async () => {
   const deps: unknown[] = [
     { proposedIndex: 2, committedIndex: 1 },
-    { whenCommitted: () => Promise.reject(notLeader(null)), locks: { isEmpty: true } },
-    { transactionShard: { participant: { settle: () => true } }, horizon: { version: 2 } },
+    {
+      committer: { whenCommitted: () => Promise.reject(notLeader(null)), locks: { isEmpty: true } },
+      transactionShard: { participant: { settle: () => true } },
+      horizon: { version: 2 },
+    },
   ];
   const barriers: ReadBarriers = Reflect.construct(ReadBarriers, deps);
   const unhandled: unknown[] = [];
