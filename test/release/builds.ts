@@ -14,8 +14,18 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { childEnvironment } from '../runner/execute.js';
 
-/** `coordinator`: nodes commit for their clients, and finish those commits before they stop. */
-type Feature = 'archive' | 'coordinator' | 'drain' | 'leases' | 'sagas in backups';
+/**
+ * `coordinator`: nodes commit for their clients, and finish those commits before they stop.
+ * `current folders`: it opens a folder that this checkout has written.
+ */
+type Feature =
+  | 'archive'
+  | 'coordinator'
+  | 'current folders'
+  | 'drain'
+  | 'leases'
+  | 'sagas in backups'
+  | 'versioned writes';
 
 export interface Release {
   /** As in docs/run/UPGRADES.md. */
@@ -24,13 +34,15 @@ export interface Release {
   readonly lacks: readonly Feature[];
 }
 
+const since020: readonly Feature[] = ['current folders', 'versioned writes'];
+
 export const releases: readonly Release[] = [
   {
     name: '0.1.0b',
     commit: '01a06ffdcb74c6408a3355f14ed076d401b8eda3',
-    lacks: ['archive', 'coordinator', 'drain', 'leases', 'sagas in backups'],
+    lacks: ['archive', 'coordinator', 'drain', 'leases', 'sagas in backups', ...since020],
   },
-  { name: '0.1.0c', commit: 'dcc745e3c666522e1b40ddc54b69f1b5893da2e2', lacks: [] },
+  { name: '0.1.0c', commit: 'dcc745e3c666522e1b40ddc54b69f1b5893da2e2', lacks: since020 },
   { name: '0.2.0', commit: '1ca27a3d47d49cd73764bbfe1d3ac3cc102d5f7f', lacks: [] },
 ];
 

@@ -29,6 +29,7 @@ export function nodeScenarios(release: Release): Scenarios {
   return {
     ...everyRelease,
     ...(!has(release, 'coordinator') && withoutCoordinator),
+    ...(!has(release, 'versioned writes') && withoutVersions),
     ...(has(release, 'drain') && withDrain),
   };
 }
@@ -47,12 +48,6 @@ const everyRelease: Scenarios = {
   'client: current, at nodes of the release, insecure': async ({ release, current }, root) => {
     await useCluster(await found(release, root, 'insecure'), current);
   },
-  'client: current, asks nodes of the release for a version': async (
-    { release, current },
-    root,
-  ) => {
-    await (await (await found(release, root, 'insecure')).connect(current)).run('refuseVersions');
-  },
   'upgrade: node by node under load': upgradeNodeByNode,
 };
 
@@ -60,6 +55,15 @@ const withoutCoordinator: Scenarios = {
   'client: current, at nodes of the release with small segments': async (builds, root) => {
     const cluster = await found(builds.release, root, 'insecure', ['--segment-bytes', '1048576']);
     await (await cluster.connect(builds.current)).run('exceedSegment');
+  },
+};
+
+const withoutVersions: Scenarios = {
+  'client: current, asks nodes of the release for a version': async (
+    { release, current },
+    root,
+  ) => {
+    await (await (await found(release, root, 'insecure')).connect(current)).run('refuseVersions');
   },
 };
 
@@ -122,7 +126,8 @@ async function upgradeFolders({ release, current }: Builds, root: string): Promi
 
   await Promise.all(cluster.nodes.map((node) => node.restart(current)));
   const client = await cluster.connect(current);
-  await client.run('verify', versions, { ...ledger, ...(await write(client, 'current')) });
+  const written = { ...ledger, ...(await write(client, 'current')) };
+  await client.run('verify', versions, written);
   await client.run('finishSagas');
   await client.run('settle', shards + 1);
 
@@ -131,6 +136,12 @@ async function upgradeFolders({ release, current }: Builds, root: string): Promi
   await verifyCopy(restorer, join(root, 'restored'), backupLedger);
   if (has(release, 'sagas in backups')) await restorer.run('finishSagas');
 
+  if (has(release, 'current folders')) {
+    await Promise.all(cluster.nodes.map((node) => node.kill()));
+    await Promise.all(cluster.nodes.map((node) => node.restart(release)));
+    await (await cluster.connect(release)).run('verify', versions, written);
+    return;
+  }
   // One node is away at a time, since a node of 0.1.0b waits for a peer before it opens its files.
   for (const node of cluster.nodes) {
     await node.kill();

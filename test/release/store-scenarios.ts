@@ -139,6 +139,12 @@ async function upgradeStore({ release, current }: Builds, root: string, store: S
   await upgraded.run('open', folder, {});
   await upgraded.run('verify', versions, { ...ledger, ...written });
   await upgraded.run('close');
+  // Only a large store has tables of this checkout.
+  if (store.isLarge !== true || !has(release, 'current folders')) return;
+  const returned = new Application(release);
+  await returned.run('open', folder, {});
+  await returned.run('verify', versions, { ...ledger, ...written });
+  await returned.run('close');
 }
 
 export async function write(application: Application, name: string): Promise<Ledger> {
@@ -278,7 +284,9 @@ async function readWithoutMigration(
   assert.equal(await command(current, 'get', 'greeting', '--dir', restored), 'hello');
   assert.equal(await command(release, 'get', 'greeting', '--dir', folder), 'hello');
   await command(current, 'put', 'greeting', 'hello again', '--dir', folder);
-  await assert.rejects(command(release, 'get', 'greeting', '--dir', folder), /THEMIS_FORMAT_NEWER/);
+  const read = command(release, 'get', 'greeting', '--dir', folder);
+  if (has(release, 'current folders')) assert.equal(await read, 'hello again');
+  else await assert.rejects(read, /THEMIS_FORMAT_NEWER/);
 }
 
 async function useOpenStore(owner: Build, caller: Build, folder: string): Promise<void> {
