@@ -85,14 +85,16 @@ async function moveShard(stage: Stage): Promise<void> {
 }
 
 async function replaceNode(stage: Stage): Promise<void> {
-  const { cluster } = stage;
+  const { cluster, site } = stage;
   const { host } = stage.node();
   await join(stage);
   await stage.act(`take ${host} out`, [host], async () => {
     await stage.operate('cluster', 'leave', numberOfNode(host));
-    await cluster.until(`${host} has no replicas`, (groups) =>
-      groups.every(({ group }) => !holders(groups, group).includes(numberOfNode(host))),
-    );
+    const db = await cluster.operator();
+    await site.until(`${host} is no longer listed`, async () => {
+      const { nodes = [] } = await db.health();
+      return nodes.length > 0 && nodes.every(({ node }) => node !== numberOfNode(host));
+    });
     await cluster.healthy();
     await cluster.end([host], 'SIGTERM');
   });
