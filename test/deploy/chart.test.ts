@@ -19,8 +19,10 @@ function objectsOf(values: object): string[] {
 }
 
 const hasHelm = spawnSync('helm', ['version']).error === undefined;
-if (!hasHelm) console.log('skip: the rendering of the chart: needs helm');
-const withHelm = hasHelm ? test : test.skip;
+
+function withHelm(title: string, run: () => void): void {
+  test(title, hasHelm ? run : () => console.log(`skip: ${title}: needs helm`));
+}
 
 withHelm('every object and pod gets the labels, and every pod the priority class', () => {
   const more = { certificates: { issuer: { name: 'ca' } }, serviceAccount: { create: true } };
