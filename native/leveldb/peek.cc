@@ -127,6 +127,7 @@ class Page {
     return copy;
   }
   void end() { add_header(kNone, kNone); }
+  void cut(size_t length) { length_ = length; }
   size_t length() const { return length_; }
 
  private:
@@ -143,6 +144,70 @@ class Page {
   const size_t capacity_;
   size_t length_ = 0;
 };
+
+// kFull: the range goes on with the key `next`.
+enum class Stop { kEnd, kFull, kFar };
+
+// The versions of a key follow each other, the newest first.
+Stop fill_forwards(leveldb::Iterator& all, leveldb::SequenceNumber sequence, const Range& range,
+                   size_t count, Page& page, std::string& next) {
+  Slice last;
+  std::string deleted;
+  bool has_last = false;
+  all.Seek(leveldb::LookupKey(range.from, sequence).internal_key());
+  for (size_t steps = steps_for(count); all.Valid(); all.Next()) {
+    leveldb::ParsedInternalKey key;
+    if (steps-- == 0 || !leveldb::ParseInternalKey(all.key(), &key)) return Stop::kFar;
+    if (range.has_end && key.user_key.compare(range.to) >= 0) break;
+    if (key.sequence > sequence || (has_last && key.user_key == last)) continue;
+    const Slice value = all.value();
+    if (count == 0 || !page.fits(key.user_key, value)) {
+      next.assign(key.user_key.data(), key.user_key.size());
+      return Stop::kFull;
+    }
+    has_last = true;
+    if (key.type == leveldb::kTypeDeletion) {
+      last = deleted.assign(key.user_key.data(), key.user_key.size());
+    } else {
+      last = page.add(key.user_key, value);
+      count -= 1;
+    }
+  }
+  return Stop::kEnd;
+}
+
+void seek_below(leveldb::Iterator& all, const Range& range) {
+  if (range.has_end) {
+    all.Seek(leveldb::LookupKey(range.to, leveldb::kMaxSequenceNumber).internal_key());
+  }
+  range.has_end && all.Valid() ? all.Prev() : all.SeekToLast();
+}
+
+// Backwards the oldest version of a key comes first, so each later one replaces it in the page.
+Stop fill_backwards(leveldb::Iterator& all, leveldb::SequenceNumber sequence, const Range& range,
+                    size_t count, Page& page, std::string& next) {
+  size_t start = 0, entries = 0;  // of the page without the key `next`
+  bool has_next = false;
+  seek_below(all, range);
+  for (size_t steps = steps_for(count); all.Valid(); all.Prev()) {
+    leveldb::ParsedInternalKey key;
+    if (steps-- == 0 || !leveldb::ParseInternalKey(all.key(), &key)) return Stop::kFar;
+    if (key.user_key.compare(range.from) < 0) break;
+    if (key.sequence > sequence) continue;
+    if (!has_next || key.user_key != Slice(next)) {
+      if (page.length() > start) entries += 1;
+      start = page.length();
+      next.assign(key.user_key.data(), key.user_key.size());
+      has_next = true;
+    }
+    page.cut(start);
+    if (entries == count) return Stop::kFull;
+    if (key.type == leveldb::kTypeDeletion) continue;
+    if (!page.fits(key.user_key, all.value())) return Stop::kFull;
+    page.add(key.user_key, all.value());
+  }
+  return Stop::kEnd;
+}
 
 }  // namespace
 
@@ -181,34 +246,18 @@ size_t peek_entries(const Snapshot& snapshot, Range& range, size_t count, char* 
   const auto sequence = static_cast<const leveldb::SnapshotImpl*>(snapshot.at())->number_;
   const leveldb::InternalKeyComparator order(leveldb::BytewiseComparator());
   const std::unique_ptr<leveldb::Iterator> all = iterator_of(held.parts, order);
-  all->Seek(leveldb::LookupKey(range.from, sequence).internal_key());
-  const auto is_whole = [&all] { return !WithoutWaiting::has_given_up() && all->status().ok(); };
   Page page(memory, capacity);
-  // The versions of a key follow each other, the newest first.
-  Slice last;
-  std::string deleted;
-  bool has_last = false;
-  for (size_t steps = steps_for(count); all->Valid(); all->Next()) {
-    leveldb::ParsedInternalKey key;
-    if (steps-- == 0 || !leveldb::ParseInternalKey(all->key(), &key)) return 0;
-    if (range.has_end && key.user_key.compare(range.to) >= 0) break;
-    if (key.sequence > sequence || (has_last && key.user_key == last)) continue;
-    const Slice value = all->value();
-    if (count == 0 || !page.fits(key.user_key, value)) {
-      if (page.length() == 0 || !is_whole()) return 0;
-      range.from.assign(key.user_key.data(), key.user_key.size());
-      return page.length();
-    }
-    has_last = true;
-    if (key.type == leveldb::kTypeDeletion) {
-      last = deleted.assign(key.user_key.data(), key.user_key.size());
-    } else {
-      last = page.add(key.user_key, value);
-      count -= 1;
-    }
+  std::string next;
+  const Stop stop = (range.is_reverse ? fill_backwards : fill_forwards)(*all, sequence, range,
+                                                                        count, page, next);
+  const bool is_whole = !WithoutWaiting::has_given_up() && all->status().ok();
+  if (stop == Stop::kFar || !is_whole) return 0;
+  if (stop == Stop::kEnd) {
+    page.end();
+  } else if (page.length() > 0) {
+    range.continue_at(next);
   }
-  page.end();
-  return is_whole() ? page.length() : 0;
+  return page.length();
 }
 
 }  // namespace themis::store

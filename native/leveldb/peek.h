@@ -15,9 +15,9 @@ enum class Peeked { kFound, kAbsent, kFar };
 // the key before the call, and that of the value after it.
 Peeked peek_value(const Store& store, char* memory, size_t capacity, size_t& length);
 
-// Writes entries of a forward range to `memory`, as many as fit, in the form of Scan::next, and
-// moves the range's start behind them. Returns their bytes; 0 if a thread must read them, and the
-// range is unchanged then.
+// Writes entries of a range to `memory`, as many as fit, in the form of Scan::next, and
+// narrows the range to the rest. Returns their bytes; 0 if a thread must read them, and the range
+// is unchanged then.
 size_t peek_entries(const Snapshot& snapshot, Range& range, size_t count, char* memory,
                     size_t capacity);
 

@@ -327,6 +327,14 @@ Snapshot::~Snapshot() {
 
 const leveldb::Snapshot* Snapshot::at() const { return view_->at; }
 
+void Range::continue_at(leveldb::Slice key) {
+  std::string& bound = is_reverse ? to : from;
+  bound.assign(key.data(), key.size());
+  if (!is_reverse) return;
+  bound.push_back('\0');
+  has_end = true;
+}
+
 Scan::~Scan() {
   if (iterator_ != nullptr) snapshot_->store().leave(std::move(iterator_));
 }
@@ -339,7 +347,7 @@ leveldb::Status Scan::next(size_t count, size_t bytes, bool has_values, std::str
       // After a failed read, the other levels go on with older values: check the status.
       const leveldb::Status status = iterator_->status();
       if (status.ok() && !has_left) {
-        continue_at(iterator_->key());
+        range_.continue_at(iterator_->key());
         return status;
       }
       iterator_.reset();
@@ -355,7 +363,7 @@ leveldb::Status Scan::next(size_t count, size_t bytes, bool has_values, std::str
 }
 
 size_t Scan::peek(size_t count, char* memory, size_t capacity) {
-  if (range_.is_reverse || has_ended_ || iterator_ != nullptr) return 0;
+  if (has_ended_ || iterator_ != nullptr) return 0;
   return peek_entries(*snapshot_, range_, count, memory, capacity);
 }
 
@@ -372,15 +380,6 @@ void Scan::seek(bool fills_cache) {
     iterator_->Seek(range_.to);
     iterator_->Valid() ? iterator_->Prev() : iterator_->SeekToLast();
   }
-}
-
-// Narrows the range to the keys that were not returned yet, of which `key` is the next.
-void Scan::continue_at(leveldb::Slice key) {
-  std::string& bound = range_.is_reverse ? range_.to : range_.from;
-  bound.assign(key.data(), key.size());
-  if (!range_.is_reverse) return;
-  bound.push_back('\0');
-  range_.has_end = true;
 }
 
 bool Scan::is_inside() const {

@@ -95,6 +95,9 @@ struct Range {
   std::string to;  // not in the range
   bool has_end;
   bool is_reverse;
+
+  // Narrows the range to the keys that were not returned yet, of which `key` is the next.
+  void continue_at(leveldb::Slice key);
 };
 
 // Reads a range piece by piece, one call at a time.
@@ -114,7 +117,6 @@ class Scan {
 
  private:
   void seek(bool fills_cache);
-  void continue_at(leveldb::Slice key);
   bool is_inside() const;
 
   const std::shared_ptr<Snapshot> snapshot_;

@@ -97,6 +97,11 @@ export class RecordCache {
     return this.#used;
   }
 
+  /** True while writes bypass the pending index. */
+  get isPaused(): boolean {
+    return this.#isPaused;
+  }
+
   /** Drops all records, unless they fit the new size and the buffer has not wrapped around. */
   resize(bytesMax: number): void {
     this.#bytesMax = bytesMax - (bytesMax % bucketBytes);

@@ -149,11 +149,19 @@ export class VersionedReader {
     version: number,
     hasExpired: HasExpired = this.#atOneTime(),
   ): Promise<(StoredValue | undefined)[]> {
-    // Several keys are not peeked at: the state could change between two of them.
     if (keys.length === 1) return [await this.get(keys[0] as Uint8Array, version, hasExpired)];
     try {
-      if (this.#live.holds(version)) return await this.#getManyHeld(keys, version, hasExpired);
-      return await this.#getManyLatest(keys, version, hasExpired);
+      const values = keys.map((key) => this.#oneOfMany(key, version, hasExpired));
+      const missing = keys.filter((_, at) => values[at] === far);
+      if (missing.length === 0) {
+        if (this.#budget.turn !== null) await this.#budget.turn;
+        return values as (StoredValue | undefined)[];
+      }
+      const others = await (this.#live.holds(version)
+        ? this.#getManyHeld(missing, version, hasExpired)
+        : this.#getManyLatest(missing, hasExpired));
+      let next = 0;
+      return values.map((value) => (value === far ? others[next++] : value));
     } catch (error) {
       this.#failed(error);
       throw error;
@@ -329,44 +337,33 @@ export class VersionedReader {
     return this.#historySync(key, version);
   }
 
+  /**
+   * Peeks at several keys see one state as long as all writes pass the pending index: the store
+   * then changes only in keys that are answered from there.
+   */
+  #oneOfMany(key: Uint8Array, version: number, hasExpired: HasExpired) {
+    const hash = hashBytes(key, 0, key.length);
+    const near =
+      this.#cache?.isPaused === false
+        ? this.#nearOrPeeked(key, hash, version, hasExpired)
+        : this.#near(key, hash, version, hasExpired);
+    if (near !== far) this.#budget.charge(costs.cachedValue + costOfValue(near));
+    return near;
+  }
+
   async #getManyLatest(
     keys: readonly Uint8Array[],
-    version: number,
-    hasExpired?: HasExpired,
+    hasExpired: HasExpired,
   ): Promise<(StoredValue | undefined)[]> {
-    const values = new Array<StoredValue | undefined>(keys.length).fill(undefined);
-    const places: number[] = [];
-    const hashes: number[] = [];
-    const stored: Uint8Array[] = [];
-    for (let i = 0; i < keys.length; i++) {
-      const key = keys[i] as Uint8Array;
-      const hash = hashBytes(key, 0, key.length);
-      const near = this.#near(key, hash, version, hasExpired);
-      if (near !== far) {
-        values[i] = near;
-      } else {
-        places.push(i);
-        hashes.push(hash);
-        stored.push(toStoredKey(key));
-      }
-    }
-    if (places.length === 0) {
-      for (const value of values) this.#budget.charge(costs.cachedValue + costOfValue(value));
-      if (this.#budget.turn !== null) await this.#budget.turn;
-      return values;
-    }
     const begun = this.#cache?.begin() ?? 0;
-    const records = await this.#batch.getMany(stored);
-    for (let i = 0; i < places.length; i++) {
-      const record = records[i];
-      if (record === undefined) continue;
-      const place = places[i] as number;
-      const key = keys[place] as Uint8Array;
+    const records = await this.#batch.getMany(keys.map(toStoredKey));
+    return keys.map((key, at) => {
+      const record = records[at];
+      if (record === undefined) return undefined;
       checkCurrent(this.#kernel, key, record);
-      this.#cache?.add(key, hashes[i] as number, record, begun);
-      values[place] = this.#valueOf(key, record, hasExpired);
-    }
-    return values;
+      this.#cache?.add(key, hashBytes(key, 0, key.length), record, begun);
+      return this.#valueOf(key, record, hasExpired);
+    });
   }
 
   /** Reads at a snapshot; it stays held until the read ends, even if its owner releases it. */

@@ -77,14 +77,16 @@ testAddon('peeks equal the reads of a thread, in memtables, tables and snapshots
     from: number,
     to: number,
     count: fc.integer({ min: 1, max: 9 }),
+    reverse: fc.boolean(),
   });
   let answered = 0;
-  const property = fc.asyncProperty(step, async ({ from, to, count, peeks, ...one }) => {
+  const property = fc.asyncProperty(step, async ({ from, to, count, peeks, reverse, ...one }) => {
     await write(store, one.before);
     const snapshot = store.snapshot();
     await write(store, one.after);
     if (one.compacts && from % 4 === 0) await store.compact(...whole);
-    const range = from < to ? { gte: keyOf(from), lt: keyOf(to) } : { gt: keyOf(to) };
+    const bounds = from < to ? { gte: keyOf(from), lt: keyOf(to) } : { gt: keyOf(to) };
+    const range = { ...bounds, reverse };
     const expected = await drain(snapshot.iterate(range), count, 0);
     const found = await drain(snapshot.iterate(range), count, peeks);
     assert.equal(found.all, expected.all);
