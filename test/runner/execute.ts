@@ -41,11 +41,14 @@ export const repository = fileURLToPath(new URL('../../../', import.meta.url));
 
 /** What a test may see of the environment; everything else would make it depend on the caller. */
 const inherited =
-  /^(PATH|HOME|TMPDIR|TEMP|TMP|SystemRoot|LANG|LC_\w+|TZ|CI|(HTTPS?|NO)_PROXY|NODE_EXTRA_CA_CERTS|npm_config_(registry|cache|userconfig|globalconfig))$/i;
+  /^(PATH|HOME|TMPDIR|TEMP|TMP|SystemRoot|LANG|LC_\w+|TZ|CI|(HTTPS?|NO)_PROXY|npm_config_(cafile|registry|cache|userconfig|globalconfig))$/i;
 
 export function childEnvironment(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   const kept = Object.entries(env).filter(([name]) => inherited.test(name));
-  return { ...Object.fromEntries(kept), ...withoutCloud, NO_COLOR: '1' };
+  // Only npm needs further CAs, and parsing them triples the start of every Node.js process.
+  const { NODE_EXTRA_CA_CERTS: cafile } = env;
+  const forNpm = cafile === undefined ? {} : { npm_config_cafile: cafile };
+  return { ...forNpm, ...Object.fromEntries(kept), ...withoutCloud, NO_COLOR: '1' };
 }
 
 /** With `othersDone`, the part has the lowest priority, and its time limit counts from then. */
