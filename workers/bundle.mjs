@@ -17,6 +17,7 @@ import {
 } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
 import { build, transform } from 'esbuild';
+import { importsOf, loadedBy, sourceOf } from './direct-imports.mjs';
 
 const target = 'node20.19';
 const folder = 'dist/bundle';
@@ -51,6 +52,41 @@ const usedImportsOnly = {
     });
   },
 };
+const [library, command] = ['dist/src/index.js', 'dist/src/tools/cli/main.js'];
+const core = loadedBy(library);
+const base = new Set([...loadedBy(command)].filter((file) => core.has(file)));
+/**
+ * Keeps the code that `import()` loads out of the parts that every program loads. esbuild makes a
+ * part for each combination of entries; `base` and `core` stay one part each, because a file that
+ * imports from one of them imports all of it.
+ */
+const fewParts = {
+  name: 'few-parts',
+  setup: ({ onLoad }) => {
+    onLoad({ filter: /\.js$/ }, ({ path }) => {
+      if (!path.startsWith(resolve('dist'))) return null;
+      const uses = (files) => !files.has(path) && importsOf(path).some((to) => files.has(to));
+      const usesCore =
+        !core.has(path) && importsOf(path).some((to) => core.has(to) && !base.has(to));
+      const whole = usesCore ? [resolve(library)] : uses(base) ? [...base] : [];
+      const contents = `${sourceOf(path)}\n${whole.map((file) => `import '${file}';`).join('')}`;
+      return { contents };
+    });
+  },
+};
+/** string-width compiles large patterns when it is loaded, and most output is ASCII. */
+const lateStringWidth = {
+  name: 'late-string-width',
+  setup: ({ onResolve, onLoad }) => {
+    onResolve({ filter: /^string-width$/ }, ({ path, namespace }) => {
+      return namespace === 'late' ? null : { path, namespace: 'late' };
+    });
+    onLoad({ filter: /./, namespace: 'late' }, () => ({
+      contents: "export default (text) => require('string-width').default(text);",
+      resolveDir: '.',
+    }));
+  },
+};
 const strict = "'use strict';";
 const moduleUrl = `${strict} const moduleUrl = require('node:url').pathToFileURL(__filename).href;`;
 
@@ -64,6 +100,7 @@ async function writeSplit(entryPoints) {
     entryPoints,
     format: 'esm',
     splitting: true,
+    plugins: [fewParts, lateStringWidth],
     // The unused parts of the AWS SDK can be dropped from its ES modules only.
     mainFields: ['module', 'main'],
     // The SDK warns that later versions need a newer Node.js, but users cannot replace this one.
@@ -202,10 +239,12 @@ await build({
 });
 await build({ ...forThreads, format: 'esm', entryPoints: ['dist/workers/faults.js'] });
 const names = await writeSplit({
-  index: 'dist/src/index.js',
-  'admin/cli/main': 'dist/src/tools/cli/main.js',
+  index: library,
+  'admin/cli/main': command,
   ...Object.fromEntries(benchmarks.map((name) => [`bench/${name}`, `dist/bench/${name}.js`])),
 });
 await writeImportEntry(names);
 appendFileSync(join(folder, 'index.cjs'), namesForTracers());
-writeFileSync(join(folder, 'admin/cli/main.js'), "#!/usr/bin/env node\nimport './main.cjs';\n");
+// CommonJS, so that the command starts without Node's loader of ES modules.
+writeFileSync(join(folder, 'admin/cli/package.json'), '{ "type": "commonjs" }\n');
+writeFileSync(join(folder, 'admin/cli/main.js'), "#!/usr/bin/env node\nrequire('./main.cjs');\n");

@@ -5,7 +5,7 @@
 import path from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { setTimeout as pause } from 'node:timers/promises';
-import { clusterBackendsFor } from '../../src/api/database/open-any-store.js';
+import { clusterBackendsFor } from '../../src/api/database/open-replicas.js';
 import type { GroupListener } from '../../src/cluster/replica/shards/hosted-replica.js';
 import { ReplicaNode } from '../../src/cluster/replica/shards/replica-node.js';
 import { ThemisError } from '../../src/runtime/base/index.js';

@@ -1,6 +1,6 @@
 /** The store under measurement: one voter, or three replicas in this process, healthy or not. */
 
-import { clusterBackendsFor } from '../../src/api/database/open-any-store.js';
+import { clusterBackendsFor } from '../../src/api/database/open-replicas.js';
 import type { ClusterStore } from '../../src/cluster/member/embedded/cluster-store.js';
 import { openClusterOn } from '../../src/cluster/member/embedded/open-cluster.js';
 import { must } from '../../src/runtime/base/index.js';

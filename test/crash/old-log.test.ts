@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import { isThemisError, KiB, must } from '../../src/runtime/base/index.js';
 import { seededRandom } from '../../src/runtime/io/index.js';
 import { readChanges } from '../../src/store/core/log/log-changes.js';
-import { commandStream } from '../../src/store/core/log/log-service.js';
+import { commandStream } from '../../src/store/core/log/log-terms.js';
 import { kernel } from '../storage/wal/log-fixture.js';
 import {
   bytesOf,

@@ -1,79 +1,38 @@
 /**
  * Opens what the options ask for, or what the folder holds: one log, or a cluster in this process.
  */
-import { openClusterOn, openScratchCluster, readCluster } from '../../cluster/member/index.js';
+
 import { isThemisError, ThemisError } from '../../runtime/base/index.js';
 import {
-  planMemory,
+  archiveOptionNames,
   refuseInlineCommit,
   type ValidatedOptions,
 } from '../../runtime/config/index.js';
-import { type EventRecorder, isAtLeast } from '../../runtime/events/index.js';
-import { nodeFileSystem, nodeRuntime, systemFailure } from '../../runtime/io/index.js';
-import { loadKernel } from '../../runtime/kernel/index.js';
-import { Archiver, recordRestore } from '../../store/backup/index.js';
-import type {
-  ArchiveBinding,
-  OpenStore,
-  PublicStore,
-  StoreUse,
-} from '../../store/contract/index.js';
+import { nodeFileSystem, systemFailure } from '../../runtime/io/index.js';
+import type { OpenStore, StoreUse } from '../../store/contract/index.js';
 import {
-  type ClusterBackends,
   checkFolderAt,
   clusterName,
-  createClusterBackends,
   openStore,
   pinnedOptions,
   requireWritable,
   unchangingStore,
 } from '../../store/core/index.js';
-import { restoreIfMissing } from './restore-missing.js';
+import type { EmbeddedStore } from './open-archived.js';
 import { serveFolder } from './served-folder.js';
 
 export const openAnyStore: OpenStore = async (given, use = {}) => {
   const options = pinnedOptions(given);
-  const { location, readOnly, archive } = options;
+  const { readOnly, archive } = options;
   if (readOnly && archive !== undefined) {
     const message = 'archive is given with readOnly; only a store that is written has an archive.';
     throw new ThemisError('THEMIS_CONFIG_INVALID', message);
   }
-  const deps = nodeRuntime();
-  const archiver = await Archiver.of(location, options, deps);
-  let store: EmbeddedStore | null = null;
-  try {
-    const ports = { ...deps, openStore: openAnyStore, fileSystem: nodeFileSystem() };
-    const restored = archiver && (await restoreIfMissing(ports, options, archiver));
-    const flags = restored === null ? {} : { errorIfExists: false };
-    const opened = await openEmbedded({ ...options, ...flags }, use);
-    store = opened;
-    if (opened.archive === undefined) await archiver?.abort();
-    if (archiver === null || opened.archive === undefined) return opened;
-    opened.archive.running = archiver;
-    const { events } = opened.archive;
-    const recorder = options.onEvent === undefined ? warning(events) : events;
-    if (restored !== null) recordRestore(recorder, restored);
-    await archiver.startFor(opened, recorder);
-    return opened;
-  } catch (error) {
-    await archiver?.abort();
-    await store?.close();
-    throw error;
-  }
+  const isArchived = archiveOptionNames.some((name) => options[name] !== undefined);
+  if (!isArchived && options.restore === 'never') return openEmbedded(options, use);
+  const { openArchived } = await import('./open-archived.js');
+  return openArchived(options, openAnyStore, (own) => openEmbedded(own, use));
 };
-
-/** A program that listens to no events must still learn that its writes are not archived. */
-function warning(events: EventRecorder): EventRecorder {
-  return {
-    record(level, event, message, details) {
-      events.record(level, event, message, details);
-      if (isAtLeast(level, 'warn')) process.emitWarning(message, { type: 'ThemisWarning' });
-    },
-  };
-}
-
-/** A read-only store has no archive. */
-type EmbeddedStore = PublicStore & { readonly archive?: ArchiveBinding };
 
 async function openEmbedded(options: ValidatedOptions, use: StoreUse): Promise<EmbeddedStore> {
   const { location, readOnly, shared } = options;
@@ -99,17 +58,9 @@ async function openEmbedded(options: ValidatedOptions, use: StoreUse): Promise<E
     const message = `shared is only for a store without replicas. ${advice}`;
     throw new ThemisError('THEMIS_CONFIG_INVALID', message);
   }
-  const createBackends = () => clusterBackendsFor(options, use);
-  if (readOnly) return openScratchCluster(createBackends, options);
-  return served(await openClusterOn(createBackends(), options));
-}
-
-/** The production backends of a cluster with these options. */
-export function clusterBackendsFor(options: ValidatedOptions, use: StoreUse = {}): ClusterBackends {
-  const { kernel, coder, compression, computeThreads, deviceThreads } = options;
-  const threads = { computeThreads, deviceThreads };
-  const memory = planMemory(options, nodesOf(options));
-  return createClusterBackends({ kernel, coder, compression, ...threads, memory, ...use });
+  const { openReplicas } = await import('./open-replicas.js');
+  const store = await openReplicas(options, use);
+  return readOnly ? store : served(store);
 }
 
 /** Returns the form that the options or the folder call for; throws if the folder is refused. */
@@ -137,11 +88,4 @@ export function refuseClusterOptions(options: ValidatedOptions): void {
   const what = isForced ? 'recovery is "unsafe-recover"' : `${name} is given`;
   const message = `${what} without replicas; only a cluster has that.`;
   throw new ThemisError('THEMIS_CONFIG_INVALID', message);
-}
-
-/** The number of nodes that share `memoryBytes`. */
-function nodesOf({ location, kernel, replicas }: ValidatedOptions): number {
-  if (replicas !== undefined) return replicas;
-  const ports = { fileSystem: nodeFileSystem(), kernel: loadKernel({ force: kernel }).kernel };
-  return readCluster(ports, location)?.nodes ?? 1;
 }

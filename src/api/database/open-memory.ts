@@ -5,11 +5,12 @@ import {
   limits,
   optionTable,
   type ThemisOptions,
+  type ValidatedOptions,
   validateOptions,
 } from '../../runtime/config/index.js';
 import { globalTiming } from '../../runtime/io/index.js';
 import type { OpenStore, PublicStore } from '../../store/contract/index.js';
-import { openStoreOn, volatileBackends } from '../../store/core/index.js';
+import { type Backend, loadVolatileBackends, openStoreOn } from '../../store/core/index.js';
 import type { Decoded, Encodings } from './encodings.js';
 import { opened } from './open.js';
 import { diskBytesOf, entryBytes, Themis } from './themis.js';
@@ -78,9 +79,10 @@ let created = 0;
 export class MemoryThemis<K = string, V = string> extends Themis<K, V> {
   constructor(options?: MemoryOptions) {
     const timing = globalTiming();
-    const backendFor = volatileBackends(timing);
+    let backendFor: ((options: ValidatedOptions) => Backend) | undefined;
     const hasLogBytes = options?.snapshotLogBytes !== undefined;
-    const open: OpenStore = (validated) => {
+    const open: OpenStore = async (validated) => {
+      backendFor ??= await loadVolatileBackends(timing);
       const snapshotLogBytes = hasLogBytes ? validated.snapshotLogBytes : limits.volatileLogBytes;
       const own = { ...validated, snapshotLogBytes };
       return openStoreOn(backendFor(own), own);

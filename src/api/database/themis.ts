@@ -100,7 +100,6 @@ import {
 import { type ProgressOptions, type RepairOptions, runRepair } from './repair-options.js';
 import { readEntry, timedTransaction } from './run-transaction.js';
 import { sagaDatabase, sagasOf, warnOfSagaFields } from './saga-records.js';
-import { openShared } from './shared-folder.js';
 import {
   checkSublevel,
   type SublevelOf,
@@ -125,6 +124,11 @@ export function entryBytes({ space }: PublicStore): Promise<number> {
   return space.approximateSize(Buffer.alloc(0), Buffer.alloc(limits.keyBytesMax, 0xff));
 }
 
+const openFolder: OpenStore = async (options) => {
+  if (!options.shared) return openAnyStore(options);
+  return (await import('./shared-folder.js')).openShared(options);
+};
+
 /**
  * A database. Create it with `open`, or with `new Themis(location, options)` for abstract-level's
  * deferred open. Errors carry a stable `code`: abstract-level's `LEVEL_*` or `THEMIS_*`.
@@ -146,7 +150,7 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
   constructor(
     location: string,
     options: ThemisOptions = {},
-    openWith: OpenStore = (own) => (own.shared ? openShared(own) : openAnyStore(own)),
+    openWith: OpenStore = openFolder,
     clock: Clock = nodeClock(),
     timers: Timers = nodeTimers(),
   ) {

@@ -2,6 +2,7 @@
  * Repair in a plain store: ShardRepair over its devices, with a scrub in catalog order, hot spares
  * and the states of devices. A device is healthy only after a full survey finds nothing missing.
  */
+
 import { harmless, ThemisError } from '../../runtime/base/index.js';
 import type { BlobEntry } from '../state/index.js';
 import { catalogPages } from './catalog-lookup.js';
@@ -9,7 +10,7 @@ import { DeviceFragmentHosts, type DeviceFragmentHostsDeps } from './device-frag
 import { HotSpares } from './hot-spare.js';
 import type { FragmentDamage } from './read-triage.js';
 import { type JobProgress, type RepairJob, RepairJobs, type RepairRequest } from './repair-jobs.js';
-import { showRedundancy } from './repair-metrics.js';
+import { shardId, showRedundancy } from './repair-metrics.js';
 import type { BlobListing, RepairDeviceView } from './repair-ports.js';
 import { allBlobs, type RepairOutcomes } from './repair-watch.js';
 import { Scrub, type ScrubStep } from './scrub.js';
@@ -17,9 +18,6 @@ import type { ScrubNote } from './scrub-note.js';
 import type { ShardHealthReport } from './shard-health-report.js';
 import { ShardRepair, type ShardRepairDeps } from './shard-repair.js';
 import { stripeCount } from './stripe-layout.js';
-
-/** The one shard of a plain store. */
-export const shardId = '0';
 
 export interface DeviceRepairDeps
   extends DeviceFragmentHostsDeps,

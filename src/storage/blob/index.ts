@@ -37,7 +37,7 @@ export type { BlobWriteStream } from './blob-write-stream.js';
 export type { BlobDraft } from './blob-writer.js';
 export { BlobWrites } from './blob-writes.js';
 export { ByteRate } from './byte-rate.js';
-export { DeviceRepair, shardId } from './device-repair.js';
+export { DeviceRepair } from './device-repair.js';
 export type {
   CatalogValue,
   FragmentCopy,
@@ -69,6 +69,7 @@ export {
   type RepairCounts,
   type RepairMetrics,
   repairCountsOf,
+  shardId,
   showRedundancy,
 } from './repair-metrics.js';
 export { Scrub, type ScrubStep } from './scrub.js';

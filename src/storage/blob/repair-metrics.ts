@@ -8,6 +8,9 @@ import { type ShardStatus, statusCodes } from './shard-health-report.js';
 export const spareLabels = ['lost', '0', '1', '2', '3', 'more'] as const;
 export type SpareLabel = (typeof spareLabels)[number];
 
+/** The one shard of a plain store. */
+export const shardId = '0';
+
 export type RepairMetrics = Readonly<ReturnType<typeof defineRepairMetrics>>;
 
 export function spareLabel(spare: number): SpareLabel {

@@ -9,7 +9,7 @@
  * - The versions of a copy are above those of its source.
  */
 
-export { type ArchiveObjects, descriptorName } from './archive/archive-objects.js';
+export type { ArchiveObjects } from './archive/archive-objects.js';
 export {
   openArchive,
   type RestorePoint,
@@ -17,6 +17,7 @@ export {
   restorePointAt,
 } from './archive/archive-reader.js';
 export { Archiver } from './archive/archiver.js';
+export { descriptorName } from './archive/descriptor-name.js';
 export { readsBlank } from './archive/histories.js';
 export { wholeTimes } from './archive/holes.js';
 export { keysText, lackingKeys } from './archive/lacking-values.js';

@@ -13,10 +13,10 @@ import { limits, type ValidatedOptions } from '../../runtime/config/index.js';
 import {
   asThemisError,
   type BlobDraft,
-  BlobStore,
+  type BlobStore,
   type BlobWriteStream,
   type ByteRange,
-  DeviceRepair,
+  type DeviceRepair,
   decodeManifest,
   type RedundancyRules,
   type RepairJob,
@@ -24,10 +24,10 @@ import {
   type ShardHealthReport,
   stripeCount,
 } from '../../storage/blob/index.js';
-import { DeviceSet, type DeviceView, tableName } from '../../storage/device/index.js';
+import { type DeviceSet, type DeviceView, tableName } from '../../storage/device/index.js';
 import type { BlobEntry, BlobReference } from '../../storage/state/index.js';
 import type { BlobSource, DeviceStatus, RepairRequest, ValueStat } from '../contract/index.js';
-import type { Backend } from './backend/backend.js';
+import type { Backend, BlobClasses } from './backend/backend.js';
 import type { OpenState } from './backend/open-state.js';
 import { BlobCatalog } from './blob-catalog.js';
 import type { StoreBlobs } from './store.js';
@@ -225,10 +225,11 @@ export class BlobLayer implements BlobSource, StoreBlobs {
     const { backend, options } = this.#deps;
     const redundancy = storeRedundancy(backend, options);
     const rules = rulesOf(redundancy);
-    const devices = await this.#openDevices(rules.width, JSON.stringify(redundancy));
+    const classes = await backend.blobClasses();
+    const devices = await this.#openDevices(classes, rules.width, JSON.stringify(redundancy));
     try {
-      const blobs = this.#createBlobs(devices, rules);
-      const repair = this.#createRepair(devices, blobs);
+      const blobs = this.#createBlobs(classes, devices, rules);
+      const repair = this.#createRepair(classes, devices, blobs);
       const opened = { devices, blobs, repair };
       this.#opened = opened;
       if (!options.readOnly) this.#collecting = this.#inBackground(() => this.#collect(opened));
@@ -239,10 +240,10 @@ export class BlobLayer implements BlobSource, StoreBlobs {
     }
   }
 
-  #openDevices(width: number, redundancy: string): Promise<DeviceSet> {
+  #openDevices(classes: BlobClasses, width: number, redundancy: string): Promise<DeviceSet> {
     const { backend, options, state } = this.#deps;
     const { fileSystem, clock, timers, random } = backend;
-    return DeviceSet.open({
+    return classes.DeviceSet.open({
       ...state.setting.identity,
       fileSystem,
       clock,
@@ -262,10 +263,10 @@ export class BlobLayer implements BlobSource, StoreBlobs {
     });
   }
 
-  #createBlobs(devices: DeviceSet, rules: RedundancyRules): BlobStore {
+  #createBlobs(classes: BlobClasses, devices: DeviceSet, rules: RedundancyRules): BlobStore {
     const { backend, options, state } = this.#deps;
     const { fileSystem, clock, timers, random } = backend;
-    return new BlobStore({
+    return new classes.BlobStore({
       devices,
       fileSystem,
       clock,
@@ -293,10 +294,10 @@ export class BlobLayer implements BlobSource, StoreBlobs {
     return Array.from({ length }, (_, i) => `${location}/device-${i}`);
   }
 
-  #createRepair(devices: DeviceSet, blobs: BlobStore): DeviceRepair {
+  #createRepair(classes: BlobClasses, devices: DeviceSet, blobs: BlobStore): DeviceRepair {
     const { backend, options, state, find, metrics } = this.#deps;
     const { location: directory } = options;
-    const repair = new DeviceRepair({
+    const repair = new classes.DeviceRepair({
       catalog: { list: (after, count) => this.#catalog.list(after, count), find },
       devices,
       blobs,

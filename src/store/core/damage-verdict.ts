@@ -10,7 +10,8 @@
  */
 import { ThemisError } from '../../runtime/base/index.js';
 import { type Damage, missingText } from '../../storage/wal/index.js';
-import { commandStream, isNeeded, type LogReport } from './log/log-service.js';
+import type { LogReport } from './log/log-service.js';
+import { commandStream, isNeeded } from './log/log-terms.js';
 
 /** Number of the first batch of a new log. */
 const firstBatchNumber = 1;

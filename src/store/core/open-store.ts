@@ -16,7 +16,7 @@ import {
   limits,
   type ValidatedOptions,
 } from '../../runtime/config/index.js';
-import { alignedBytes, systemFailure } from '../../runtime/io/index.js';
+import { alignedBytes, systemFailure, type Timing } from '../../runtime/io/index.js';
 import { CallMeter, historyName } from '../../runtime/slo/index.js';
 import { MetricsArena } from '../../runtime/telemetry/index.js';
 import { tableName } from '../../storage/device/index.js';
@@ -43,20 +43,22 @@ import type { Backend, RenewState, SharedDeps, StartedLogClient } from './backen
 import { createNodeBackend, type NodeBackendOptions } from './backend/backend-node.js';
 import type { ComputeTarget } from './backend/compute-tasks.js';
 import type { OpenState } from './backend/open-state.js';
-import { createReadOnlyBackend, readOnlyError } from './backend/read-only-backend.js';
+import { readOnlyError } from './backend/read-only-error.js';
 import { StateOpener } from './backend/state-opener.js';
 import { BlobLayer } from './blob-layer.js';
 import { judgeLog, type LogVerdict } from './damage-verdict.js';
 import { openFolder, prepareFolder } from './folder/folder.js';
-import { commandStream, type LogLocation, type LogStart, stagingBytes } from './log/log-service.js';
+import type { LogLocation, LogStart } from './log/log-service.js';
+import { commandStream, stagingBytes } from './log/log-terms.js';
 import { defineMetrics, type EngineMetrics } from './metrics/metric-catalog.js';
 import { PlainStore } from './plain-store.js';
 import { findInLog, type LogBacklog } from './state/backlog-reader.js';
 import { LogSearch } from './state/log-search.js';
 import { readLossNote, removeLossNote } from './state/loss-note.js';
 import type { SnapshotSurvey } from './state/snapshot-tasks.js';
+import { stateDirectory } from './state/state-copy.js';
 import type { LoneStore, PreparedState } from './state/state-prepare.js';
-import { type StateServe, stateDirectory } from './state/state-service.js';
+import type { StateServe } from './state/state-service.js';
 import type { ReadChanges } from './store-changes.js';
 import { AuditPace } from './upkeep/audit-loop.js';
 import { Checkpoint } from './upkeep/checkpoint.js';
@@ -101,16 +103,23 @@ interface ServedFolder extends Recovered {
 }
 
 /** Opens the store of a folder that holds one log. */
-export const openStore = (
+export const openStore = async (
   options: ValidatedOptions,
   use: Pick<NodeBackendOptions, 'keepsExpired'> = {},
 ): Promise<PlainStore> => {
   const { readOnly, location, kernel, coder, computeThreads, deviceThreads } = options;
   const { cacheBytes = limits.plainCacheBytes, compression } = options;
   const given = { kernel, coder, computeThreads, deviceThreads, cacheBytes, compression, ...use };
-  const backend = readOnly ? createReadOnlyBackend(location, given) : createNodeBackend(given);
-  return openStoreOn(backend, readOnly ? { ...options, createIfMissing: false } : options);
+  if (!readOnly) return openStoreOn(createNodeBackend(given), options);
+  const { createReadOnlyBackend } = await import('./backend/read-only-backend.js');
+  const backend = createReadOnlyBackend(location, given);
+  return openStoreOn(backend, { ...options, createIfMissing: false });
 };
+
+/** Loaded on demand: with these backends the code of all threads runs in this one. */
+export async function loadVolatileBackends(callTiming: Timing) {
+  return (await import('./backend/volatile-backend.js')).volatileBackends(callTiming);
+}
 
 /** Upper bound of a command's bytes beyond its key and value. */
 const commandOverheadBytes = 64;

@@ -45,7 +45,7 @@ import type {
 } from '../writes/index.js';
 import type { BlobLayer } from './blob-layer.js';
 import { clearEntries, recordedClear } from './clear-entries.js';
-import { commandStream } from './log/log-service.js';
+import { commandStream } from './log/log-terms.js';
 import type { EngineMetrics } from './metrics/metric-catalog.js';
 import { Metrics } from './metrics/metrics.js';
 import { Store, type StoreDeps } from './store.js';

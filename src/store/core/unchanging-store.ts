@@ -7,7 +7,7 @@ import { type Attempt, unfinishedOver } from '../../protocols/transaction/index.
 import { nodeTimers } from '../../runtime/io/index.js';
 import type { BlobSource, PublicStore } from '../contract/index.js';
 import { OrderedWrites } from '../writes/index.js';
-import { readOnlyError } from './backend/read-only-backend.js';
+import { readOnlyError } from './backend/read-only-error.js';
 
 async function refuse(): Promise<never> {
   throw readOnlyError();

@@ -186,7 +186,8 @@ function buildParser(input: ProgramInput, onCall: (call: Invocation) => void): P
     for (const { name: word, isOptional } of command.arguments) {
       parser.argument(isOptional ? `[${word}]` : `<${word}>`);
     }
-    addFlags(parser, [...command.flags, ...globalFlags]);
+    // The flags of all commands together would take a tenth of the start.
+    if (input.words.includes(name)) addFlags(parser, [...command.flags, ...globalFlags]);
     parser.action(() => onCall(callOf(command, parser, program)));
     parent.addCommand(parser, { hidden: command.isHidden === true });
     // `node` is both a command and the parent of verbs such as `node drain`.

@@ -4,7 +4,8 @@ import * as assert from 'uvu/assert';
 import { ThemisError } from '../../../src/runtime/base/index.js';
 import type { Damage } from '../../../src/storage/wal/index.js';
 import { judgeLog, type LogVerdict } from '../../../src/store/core/damage-verdict.js';
-import { commandStream, type LogReport } from '../../../src/store/core/log/log-service.js';
+import type { LogReport } from '../../../src/store/core/log/log-service.js';
+import { commandStream } from '../../../src/store/core/log/log-terms.js';
 
 const applied = 100;
 const file = '/data/log/0000000000000001.wal';

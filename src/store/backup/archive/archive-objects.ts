@@ -10,6 +10,7 @@
  * Format 2 has envelopes of version 2. Format 1 is that of 0.1.0c, which refuses those: it gets one
  * only for an object that 0.1.0c would misread.
  */
+
 import { createHash, hkdfSync, randomBytes } from 'node:crypto';
 import { isThemisError, messageOf, ThemisError } from '../../../runtime/base/index.js';
 import type { ArchiveLocation } from '../../../runtime/config/index.js';
@@ -22,10 +23,10 @@ import {
   type Runtime,
   WatchedObjects,
 } from '../../../runtime/io/index.js';
+import { descriptorName } from './descriptor-name.js';
 import { fingerprintOf, ObjectEnvelope } from './envelope.js';
 import type { ReusedBytes } from './reused-bytes.js';
 
-export const descriptorName = 'themis-archive.json';
 export const replacedText = 'another archive is in its place; restart the store to go on in that';
 const newestFormat = 2;
 const [secretBytesMin, secretBytesMax] = [32, 4_096];

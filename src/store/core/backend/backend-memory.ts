@@ -33,10 +33,12 @@ import {
 import type { BlobReference, KeyValueStores } from '../../../storage/state/index.js';
 import type { CheckedState } from '../../../storage/tables/index.js';
 import { Log, LogInlineDriver, logControlWords } from '../../../storage/wal/index.js';
-import { logMeter, startLog } from '../log/log-service.js';
+import { startLog } from '../log/log-service.js';
+import { logMeter } from '../log/log-terms.js';
 import { StateInlineDriver } from '../state/state-inline-driver.js';
 import { type StateServe, serveState } from '../state/state-service.js';
 import type { Backend, RenewState, StateMemory } from './backend.js';
+import * as blobClasses from './blob-classes.js';
 import { type ComputeTaskDeps, type ComputeTasks, runTask } from './compute-tasks.js';
 import { EventLoopDelay, punctualLoop } from './event-loop-delay.js';
 import { startState } from './start-state.js';
@@ -104,6 +106,8 @@ export function createMemoryBackend(options: MemoryBackendOptions): MemoryBacken
     random,
     kernel: options.kernel,
     ...blobDepsOf(options),
+    // Without `import()`, whose duration a seed does not decide.
+    blobClasses: async () => blobClasses,
     repairsTables: false,
     computeQueued: 0,
     defer,

@@ -118,6 +118,7 @@ export function createNodeBackend(options: NodeBackendOptions): Backend {
     random: systemRandom(),
     kernel: loadKernel({ force: kernel }),
     ...blobDepsOf(options, compute, devices),
+    blobClasses: () => import('./blob-classes.js'),
     defer: setImmediate,
     endOfTurn: atEndOfTick,
     hold: holdProcess,

@@ -23,6 +23,8 @@ import type { StateServe } from '../state/state-service.js';
 import type { ComputeTasks } from './compute-tasks.js';
 import type { EventLoopDelay } from './event-loop-delay.js';
 
+export type BlobClasses = typeof import('./blob-classes.js');
+
 export interface Backend extends Runtime {
   readonly fileSystem: FileSystem;
   /** Values expire by the wall time of this clock. */
@@ -39,6 +41,7 @@ export interface Backend extends Runtime {
   readonly kernel: LoadedKernel;
   /** Loaded at the first call: only large values need it. */
   coding(): LoadedCodingKernel;
+  blobClasses(): Promise<BlobClasses>;
   /** Direct reads of fragments; null where the addon does not offer them. */
   fragmentReads(): FragmentReads | null;
   /** Threads that write to devices; started when they are needed. */

@@ -39,7 +39,8 @@ import {
 } from '../log/journal-changes.js';
 import type { JournalFound } from '../log/journal-recovery.js';
 import { type ChangeQuery, readChanges } from '../log/log-changes.js';
-import { examineLog, type LogStart, stagingBytes } from '../log/log-service.js';
+import { examineLog, type LogStart } from '../log/log-service.js';
+import { stagingBytes } from '../log/log-terms.js';
 import { type AuditedStep, type AuditStep, auditStep } from '../state/audit-step.js';
 import { findInLog, type LogQuery } from '../state/backlog-reader.js';
 import {
@@ -60,10 +61,9 @@ import {
   takeDigest,
   takeSnapshot,
 } from '../state/snapshot-tasks.js';
-import { adoptMovedState, copyState, type StateCopy } from '../state/state-copy.js';
+import { adoptMovedState, copyState, type StateCopy, stateDirectory } from '../state/state-copy.js';
 import { type PreparedState, prepareState, type StatePrepare } from '../state/state-prepare.js';
 import { type RebuiltState, rebuildState, type StateRebuild } from '../state/state-rebuild.js';
-import { stateDirectory } from '../state/state-service.js';
 import { asideSnapshotPaths } from '../state/state-sources.js';
 import {
   copyPath,

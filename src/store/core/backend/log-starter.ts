@@ -18,7 +18,7 @@ import {
   TailLoan,
 } from '../../../storage/wal/index.js';
 import type { LogReport, LogStart } from '../log/log-service.js';
-import { logMeter } from '../log/log-service.js';
+import { logMeter } from '../log/log-terms.js';
 import type { LogThreadArgument } from '../log/log-thread-start.js';
 import type { SharedDeps } from './backend.js';
 

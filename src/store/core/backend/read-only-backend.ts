@@ -25,10 +25,12 @@ import {
   segmentSequence,
 } from '../../../storage/wal/index.js';
 import { acquireReadLock } from '../folder/folder-lock.js';
-import { examineLog, type LogReport, stagingBytes } from '../log/log-service.js';
+import { examineLog, type LogReport } from '../log/log-service.js';
+import { stagingBytes } from '../log/log-terms.js';
 import type { Backend } from './backend.js';
 import { createMemoryBackend } from './backend-memory.js';
 import { createNodeBackend, type NodeBackendOptions } from './backend-node.js';
+import { readOnlyError } from './read-only-error.js';
 import { ScratchState } from './scratch-state.js';
 
 const readingTasks: ReadonlySet<keyof DeviceTasks> = new Set([
@@ -113,11 +115,4 @@ class ReadOnlyLog extends Log {
   override reserve(): never {
     throw readOnlyError();
   }
-}
-
-export function readOnlyError(): ThemisError {
-  const message =
-    'This store is only read: readOnly was given, its folder cannot be written, ' +
-    'or health() names damaged keys.';
-  return new ThemisError('THEMIS_READ_ONLY', message);
 }

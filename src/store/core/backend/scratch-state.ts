@@ -21,8 +21,7 @@ import {
   tableDeps,
   verifyTables,
 } from '../../../storage/tables/index.js';
-import { findState } from '../state/state-copy.js';
-import { stateDirectory } from '../state/state-service.js';
+import { findState, stateDirectory } from '../state/state-copy.js';
 import type { RepairableStores } from './backend-memory.js';
 
 export class ScratchState {

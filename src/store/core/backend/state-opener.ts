@@ -11,8 +11,8 @@ import type { CheckedState } from '../../../storage/tables/index.js';
 import { missingText } from '../../../storage/wal/index.js';
 import type { LogReport } from '../log/log-service.js';
 import type { SnapshotSurvey } from '../state/snapshot-tasks.js';
+import { stateDirectory } from '../state/state-copy.js';
 import type { LoneStore, PreparedState } from '../state/state-prepare.js';
-import { stateDirectory } from '../state/state-service.js';
 import type { Backend } from './backend.js';
 import type { ComputeTarget } from './compute-tasks.js';
 

@@ -21,7 +21,7 @@ import {
   StateControl,
   writePace,
 } from '../../../storage/state/index.js';
-import { stagingBytes } from '../log/log-service.js';
+import { stagingBytes } from '../log/log-terms.js';
 import { type ServingState, type StateServe, serveState } from '../state/state-service.js';
 import { type ComputeMessage, runTaskOnDisk } from './compute-tasks.js';
 

@@ -9,7 +9,6 @@ import { limits } from '../../../runtime/config/index.js';
 import { type Clock, type FileSystem, systemFailure } from '../../../runtime/io/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
 import { outcomeOf } from '../../../runtime/pool/index.js';
-import type { MetricsLane } from '../../../runtime/telemetry/index.js';
 import { BacklogBuilder, type BacklogData } from '../../../storage/state/index.js';
 import {
   type Damage,
@@ -28,15 +27,12 @@ import {
   type Superblock,
   type SyncMode,
   segmentBytesOf,
-  segmentSequence,
   superblockPath,
   type TailLoan,
   writeSuperblock,
 } from '../../../storage/wal/index.js';
 import { type JournalFound, type JournalOptions, JournalRecovery } from './journal-recovery.js';
-
-/** The stream of the engine's own commands. */
-export const commandStream = 0;
+import { type BatchLocation, commandStream, isNeeded } from './log-terms.js';
 
 /** Plain data, sent to the log thread. */
 export interface LogStart {
@@ -150,9 +146,6 @@ export interface StartedLog {
   readonly loop: LogLoop;
   readonly writer: LogWriter;
 }
-
-/** Bytes of staging memory that any batch fits in. */
-export const stagingBytes = limits.commandBytesMax + limits.batchBytesMax + 64 * 1024;
 
 /** Recovers the log and makes it ready to write. Errors are those of recoverLog and superblock. */
 export function startLog(start: LogStart, deps: LogDeps): StartedLog {
@@ -495,42 +488,5 @@ function firstSuperblock(identity: Identity): Superblock {
     ballotCeiling: 0,
     logPosition: 0,
     firstSequence: 1,
-  };
-}
-
-export interface BatchLocation {
-  /** Sequence number of the segment, and offset of the batch in it. */
-  readonly sequence: number;
-  readonly offset: number;
-}
-
-/**
- * Decides whether a damage of the log touches records that the state lacks.
- * `replayFrom`: the batch with the first record that the state lacks.
- */
-export function isNeeded(
-  damage: Damage,
-  appliedIndex: number,
-  replayFrom: BatchLocation | null,
-): boolean {
-  const { file, offset, lost, blind } = damage;
-  const sequence = segmentSequence(file.slice(file.lastIndexOf('/') + 1));
-  if (sequence === replayFrom?.sequence && offset === replayFrom.offset) return true;
-  const own = lost.filter((range) => range.stream === commandStream);
-  if (own.length === 0) return blind;
-  return own.some(({ lastIndex }) => lastIndex === null || lastIndex > appliedIndex);
-}
-
-/** The metrics that the log thread updates, in its own lane. */
-export function logMeter(lane: MetricsLane): LogMeter {
-  const seconds = lane.histogram('themis_log_sync_seconds');
-  const bytes = lane.histogram('themis_log_batch_bytes');
-  const records = lane.histogram('themis_log_batch_records');
-  return {
-    batch: (batchRecords, batchBytes, writeMs) => {
-      seconds.observe(writeMs / 1000);
-      bytes.observe(batchBytes);
-      records.observe(batchRecords);
-    },
   };
 }

@@ -21,7 +21,8 @@ import {
 } from '../../../runtime/pool/index.js';
 import { type ArenaLayout, attachLane } from '../../../runtime/telemetry/index.js';
 import { LogThread, type LogWriter, serveLogs, TailLoan } from '../../../storage/wal/index.js';
-import { type LogReport, type LogStart, logMeter, stagingBytes, startLog } from './log-service.js';
+import { type LogReport, type LogStart, startLog } from './log-service.js';
+import { logMeter, stagingBytes } from './log-terms.js';
 
 /** A new segment is opened, and its folder synced, before the last one is closed. */
 const descriptorsKept = 2;

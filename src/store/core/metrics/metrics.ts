@@ -4,19 +4,12 @@
  */
 
 import type { ValidatedOptions } from '../../../runtime/config/index.js';
-import {
-  type HttpServer,
-  type ProcessUse,
-  packageVersion,
-  serveHttpPages,
-} from '../../../runtime/io/index.js';
+import { type ProcessUse, packageVersion } from '../../../runtime/io/index.js';
 import {
   monitorFamilies,
   type SloMonitor,
   type SloOptions,
-  type SloReport,
   sloOf,
-  sloPage,
 } from '../../../runtime/slo/index.js';
 import {
   type Collected,
@@ -98,6 +91,7 @@ export class Metrics {
     if (port === undefined) return;
     const slo = (options: SloOptions) => sloOf(this.monitor, options);
     const pages = { metricsText: () => this.metricsText(), slo };
+    const { startMetricsServer } = await import('./metrics-server.js');
     const server = await startMetricsServer({ port, host, ...pages, notReadyBecause });
     this.#closeServer = () => server.close();
   }
@@ -136,33 +130,4 @@ function collectedDelay(delay: DelaySample): Collected {
     { metricName: `${name}_count`, labels: {}, value: delay.count },
   ];
   return { name, help, type: 'summary', values };
-}
-
-const metricsType = 'text/plain; version=0.0.4; charset=utf-8';
-
-interface MetricsServerOptions {
-  /** 0 lets the system choose; see `port` of the result. */
-  readonly port: number;
-  readonly host: string;
-  readonly metricsText: () => Promise<string>;
-  readonly slo: (options: SloOptions) => Promise<SloReport>;
-  /** Returns the reason why requests cannot be served, or null. */
-  readonly notReadyBecause: () => string | null;
-}
-
-/**
- * The optional port of a store for Prometheus and probes: GET /metrics, /slo, /livez, /readyz.
- * Rejects with THEMIS_PORT_UNAVAILABLE if the port is taken or forbidden, or the host is not local.
- */
-function startMetricsServer(options: MetricsServerOptions): Promise<HttpServer> {
-  const { host, port, metricsText, slo, notReadyBecause } = options;
-  return serveHttpPages(host, port, {
-    '/metrics': async () => ({ status: 200, type: metricsType, body: await metricsText() }),
-    '/slo': (query) => sloPage(slo, query),
-    '/livez': async () => ({ status: 200, body: 'ok\n' }),
-    '/readyz': async () => {
-      const reason = notReadyBecause();
-      return reason === null ? { status: 200, body: 'ok\n' } : { status: 503, body: `${reason}\n` };
-    },
-  });
 }

@@ -35,7 +35,7 @@ import {
   writeStateNote,
 } from '../../../storage/tables/index.js';
 import { checkSegment, verifySnapshot } from '../../../storage/wal/index.js';
-import { stagingBytes } from '../log/log-service.js';
+import { stagingBytes } from '../log/log-terms.js';
 import {
   type AuditPlan,
   type AuditTarget,

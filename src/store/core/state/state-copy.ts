@@ -6,7 +6,6 @@ import { codeOf } from '../../../runtime/base/index.js';
 import { copyFolder, type FileSystem, removeFolder } from '../../../runtime/io/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
 import { removeUnusedTables } from '../../../storage/tables/index.js';
-import { stateDirectory } from './state-service.js';
 
 const movedName = /^state\.(\d+)$/;
 
@@ -83,4 +82,9 @@ export async function copyState(
 function manifestsOf(fileSystem: FileSystem, path: string): string {
   const names = fileSystem.list(path).filter((name) => name.startsWith('MANIFEST'));
   return names.map((name) => `${name} ${fileSystem.stat(`${path}/${name}`)?.bytes}`).join();
+}
+
+/** The folder of the applied state in a data folder. */
+export function stateDirectory(directory: string): string {
+  return `${directory}/state`;
 }

@@ -24,12 +24,7 @@ import {
   type StateMeta,
 } from '../../../storage/state/index.js';
 import { LogReader, type LogTail, positionOf, RingReader } from '../../../storage/wal/index.js';
-import type { BatchLocation } from '../log/log-service.js';
-
-/** The folder of the applied state in a data folder. */
-export function stateDirectory(directory: string): string {
-  return `${directory}/state`;
-}
+import type { BatchLocation } from '../log/log-terms.js';
 
 export interface StateDeps {
   readonly fileSystem: FileSystem;

@@ -3,13 +3,8 @@ import { codeOf, isThemisError, type ThemisError } from '../../../runtime/base/i
 import { alignedBytes, systemFailure, unchangedFiles } from '../../../runtime/io/index.js';
 import { type FileCondition, isDeviceError, readLinked } from '../../../storage/tables/index.js';
 import { missingText, openSnapshot } from '../../../storage/wal/index.js';
-import {
-  commandStream,
-  examineLog,
-  isNeeded,
-  type LogStart,
-  stagingBytes,
-} from '../log/log-service.js';
+import { examineLog, type LogStart } from '../log/log-service.js';
+import { commandStream, isNeeded, stagingBytes } from '../log/log-terms.js';
 import type { SnapshotFolderDeps, SnapshotOwner, StoredSnapshot } from './snapshot-tasks.js';
 
 /** The last record that a source contains. */

@@ -31,7 +31,7 @@ import {
   writeDescription,
 } from '../../../storage/tables/index.js';
 import type { SnapshotOwner, StateReadDeps } from './snapshot-tasks.js';
-import { stateDirectory } from './state-service.js';
+import { stateDirectory } from './state-copy.js';
 
 /** Number 0 is the MANIFEST. A file is longer than its table by the parity. */
 type CopiedFile = NamedTable & { readonly fileBytes: number };

@@ -21,7 +21,7 @@ import type { StateRebuildReport } from '../../contract/index.js';
 import type { Backend, RenewedState } from '../backend/backend.js';
 import type { ComputeTarget } from '../backend/compute-tasks.js';
 import type { LogLocation } from '../log/log-service.js';
-import { stateDirectory } from '../state/state-service.js';
+import { stateDirectory } from '../state/state-copy.js';
 
 /** Delay before the second attempt; it doubles up to the maximum. */
 const retryMs = 50;

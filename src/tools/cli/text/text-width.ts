@@ -2,7 +2,8 @@
 import { stripVTControlCharacters } from 'node:util';
 import stringWidth from 'string-width';
 
-const graphemes = new Intl.Segmenter();
+/** Created on first use, like the pattern below. */
+let segmenter: Intl.Segmenter | undefined;
 /** TypeScript refuses the literal for this target; Node 20 has the flag. */
 const unicodeSets: string = 'v';
 /** Compiled on first use: it takes milliseconds, and most commands never need it. */
@@ -10,7 +11,14 @@ let emojiOrHidden: RegExp | undefined;
 
 /** Columns taken on a terminal. */
 export function textWidth(text: string): number {
-  return stringWidth(text);
+  // The bundle loads string-width at its first call, which takes longer than most commands.
+  const plain = stripVTControlCharacters(text);
+  return /^[ -~]*$/.test(plain) ? plain.length : stringWidth(text);
+}
+
+function graphemesOf(text: string): Intl.Segments {
+  segmenter ??= new Intl.Segmenter();
+  return segmenter.segment(text);
 }
 
 /**
@@ -27,7 +35,7 @@ export function fit(text: string, width: number): string {
   const start = stripVTControlCharacters(text).slice(0, charactersMax * (width + 1));
   let cut = '';
   let left = width - 1;
-  for (const { segment } of graphemes.segment(start)) {
+  for (const { segment } of graphemesOf(start)) {
     left -= textWidth(segment);
     if (left < 0) break;
     cut += segment;

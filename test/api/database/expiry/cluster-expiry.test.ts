@@ -7,7 +7,7 @@ import { shardFolder } from '../../../../src/cluster/replica/index.js';
 import { must } from '../../../../src/runtime/base/index.js';
 import { holdProcess, nodeClock } from '../../../../src/runtime/io/index.js';
 import { groupKey } from '../../../../src/storage/state/records/state-key.js';
-import { stateDirectory } from '../../../../src/store/core/state/state-service.js';
+import { stateDirectory } from '../../../../src/store/core/state/state-copy.js';
 import { transferLeader } from '../../../cluster/member/embedded/transfer-leader.js';
 import { bytes, type ClusterDisk, clusterOptions, newDisk, openOnDisk } from '../cluster-world.js';
 

@@ -8,7 +8,7 @@ import { LiveSnapshots, StateControl } from '../../../../src/storage/state/index
 import type { SharedDeps } from '../../../../src/store/core/backend/backend.js';
 import { createNodeBackend } from '../../../../src/store/core/backend/backend-node.js';
 import { defineMetrics } from '../../../../src/store/core/metrics/metric-catalog.js';
-import { stateDirectory } from '../../../../src/store/core/state/state-service.js';
+import { stateDirectory } from '../../../../src/store/core/state/state-copy.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
 
 const identity = {

@@ -11,7 +11,7 @@ import {
   runComputeTask,
   runTask,
 } from '../../../../src/store/core/backend/compute-tasks.js';
-import { stateDirectory } from '../../../../src/store/core/state/state-service.js';
+import { stateDirectory } from '../../../../src/store/core/state/state-copy.js';
 import { MemoryFileSystem, MemoryStores } from '../../../doubles/index.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
 import { entriesOf, identity, writeSnapshot } from '../../../storage/wal/snapshot-fixture.js';

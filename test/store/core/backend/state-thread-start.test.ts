@@ -16,8 +16,8 @@ import {
 import type { StateThreadArgument } from '../../../../src/store/core/backend/state-thread-start.js';
 import { defineMetrics } from '../../../../src/store/core/metrics/metric-catalog.js';
 import { StateClient } from '../../../../src/store/core/state/state-client.js';
+import { stateDirectory } from '../../../../src/store/core/state/state-copy.js';
 import { prepareState } from '../../../../src/store/core/state/state-prepare.js';
-import { stateDirectory } from '../../../../src/store/core/state/state-service.js';
 import { StateThreadDriver } from '../../../../src/store/core/state/state-thread-driver.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
 import { recordLength, writeCommandRecord } from '../../../storage/state/commands.js';

@@ -13,12 +13,12 @@ import {
 } from '../../../../src/storage/wal/index.js';
 import { segmentName } from '../../../../src/storage/wal/segment.js';
 import {
-  commandStream,
   type LogDeps,
   type LogStart,
   type StartedLog,
   startLog,
 } from '../../../../src/store/core/log/log-service.js';
+import { commandStream } from '../../../../src/store/core/log/log-terms.js';
 import { FaultyFileSystem, ManualClock, MemoryFileSystem } from '../../../doubles/index.js';
 import { codeThrown } from '../../../fixtures/failures.js';
 import { commandOf } from '../../../storage/state/commands.js';

@@ -5,8 +5,8 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { bufferOf, codeOf } from '../../../../src/runtime/base/index.js';
 import { snapshotPath } from '../../../../src/storage/wal/index.js';
+import { stateDirectory } from '../../../../src/store/core/state/state-copy.js';
 import { prepareState, type StatePrepare } from '../../../../src/store/core/state/state-prepare.js';
-import { stateDirectory } from '../../../../src/store/core/state/state-service.js';
 import { FaultyFileSystem, type MemoryFileSystem, MemoryStores } from '../../../doubles/index.js';
 import {
   dir,

@@ -1,0 +1,28 @@
+/** Opens a cluster in this process. Loaded on demand: a plain store needs none of its code. */
+import { openClusterOn, openScratchCluster, readCluster } from '../../cluster/member/index.js';
+import { planMemory, type ValidatedOptions } from '../../runtime/config/index.js';
+import { nodeFileSystem } from '../../runtime/io/index.js';
+import { loadKernel } from '../../runtime/kernel/index.js';
+import type { PublicStore, StoreUse } from '../../store/contract/index.js';
+import { type ClusterBackends, createClusterBackends } from '../../store/core/index.js';
+
+export function openReplicas(options: ValidatedOptions, use: StoreUse): Promise<PublicStore> {
+  const createBackends = () => clusterBackendsFor(options, use);
+  if (options.readOnly) return openScratchCluster(createBackends, options);
+  return openClusterOn(createBackends(), options);
+}
+
+/** The production backends of a cluster with these options. */
+export function clusterBackendsFor(options: ValidatedOptions, use: StoreUse = {}): ClusterBackends {
+  const { kernel, coder, compression, computeThreads, deviceThreads } = options;
+  const threads = { computeThreads, deviceThreads };
+  const memory = planMemory(options, nodesOf(options));
+  return createClusterBackends({ kernel, coder, compression, ...threads, memory, ...use });
+}
+
+/** The number of nodes that share `memoryBytes`. */
+function nodesOf({ location, kernel, replicas }: ValidatedOptions): number {
+  if (replicas !== undefined) return replicas;
+  const ports = { fileSystem: nodeFileSystem(), kernel: loadKernel({ force: kernel }).kernel };
+  return readCluster(ports, location)?.nodes ?? 1;
+}
