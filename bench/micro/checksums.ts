@@ -6,7 +6,8 @@ import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { assert, KiB, MiB } from '../../src/runtime/base/index.js';
 import { packageFolder } from '../../src/runtime/io/index.js';
-import { loadKernel, naiveKernel } from '../../src/runtime/kernel/index.js';
+import { loadKernel } from '../../src/runtime/kernel/index.js';
+import { naiveKernel } from '../../src/runtime/kernel/naive.js';
 import { createRandomSource, type Row, rowsOf, runInTurns, sampleOf } from '../harness/index.js';
 import { consume } from './micro-suite.js';
 

@@ -5,7 +5,7 @@
  */
 import { MiB, ThemisError } from '../../src/runtime/base/index.js';
 import { limits } from '../../src/runtime/config/index.js';
-import { ResidentThread } from '../../src/runtime/pool/index.js';
+import { ResidentThread } from '../../src/runtime/pool/resident-thread.js';
 import {
   createPreparationPool,
   Log,

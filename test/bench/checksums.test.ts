@@ -3,7 +3,8 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type ChecksumPeer, measureChecksums } from '../../bench/micro/index.js';
 import { isThemisError } from '../../src/runtime/base/index.js';
-import { loadKernel, naiveKernel } from '../../src/runtime/kernel/index.js';
+import { loadKernel } from '../../src/runtime/kernel/index.js';
+import { naiveKernel } from '../../src/runtime/kernel/naive.js';
 
 const quick = { durationMs: 1, rounds: 1 };
 

@@ -5,13 +5,9 @@
 import { createHash } from 'node:crypto';
 import * as assert from 'uvu/assert';
 import { seededRandom } from '../../src/runtime/io/index.js';
-import {
-  Coder,
-  type CodingKernel,
-  naiveCoding,
-  naiveKernel,
-  Slab,
-} from '../../src/runtime/kernel/index.js';
+import { Coder, type CodingKernel, Slab } from '../../src/runtime/kernel/index.js';
+import { naiveKernel } from '../../src/runtime/kernel/naive.js';
+import { naiveCoding } from '../../src/runtime/kernel/naive-coding.js';
 import { fillVector, reedSolomonVectors } from '../fixtures/reed-solomon-vectors.js';
 import { testRefusals } from './coding-refusals.js';
 import {

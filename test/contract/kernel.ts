@@ -3,7 +3,8 @@
 import * as fc from 'fast-check';
 import * as assert from 'uvu/assert';
 import { codeOf } from '../../src/runtime/base/index.js';
-import { type Kernel, naiveKernel } from '../../src/runtime/kernel/index.js';
+import type { Kernel } from '../../src/runtime/kernel/index.js';
+import { naiveKernel } from '../../src/runtime/kernel/naive.js';
 import type { Register } from './register.js';
 
 const lengthsMax = 600;

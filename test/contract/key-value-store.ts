@@ -6,11 +6,8 @@ import type { KeyRange } from '../../src/runtime/base/index.js';
 import { codeOf, isThemisError } from '../../src/runtime/base/index.js';
 import { limits } from '../../src/runtime/config/index.js';
 import { type RandomStream, seededRandom } from '../../src/runtime/io/index.js';
-import type {
-  KeyValueIterator,
-  KeyValueStore,
-  KeyValueStores,
-} from '../../src/storage/state/index.js';
+import type { KeyValueStore, KeyValueStores } from '../../src/storage/state/index.js';
+import type { KeyValueIterator } from '../../src/storage/state/kv/key-value-store.js';
 import type { Register } from './register.js';
 
 export interface StoresHarness {

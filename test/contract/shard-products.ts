@@ -2,7 +2,8 @@
 import * as fc from 'fast-check';
 import * as assert from 'uvu/assert';
 import type { ShardProduct } from '../../src/runtime/kernel/coding-kernel.js';
-import { type CodingKernel, naiveCoding, Slab } from '../../src/runtime/kernel/index.js';
+import { type CodingKernel, Slab } from '../../src/runtime/kernel/index.js';
+import { naiveCoding } from '../../src/runtime/kernel/naive-coding.js';
 
 interface ProductCase {
   readonly product: ShardProduct;

@@ -10,13 +10,15 @@ import { open, type ThemisOptions } from '../../src/index.js';
 import type { RandomStream } from '../../src/runtime/io/index.js';
 import {
   checkLinearizability,
-  type History,
   HistoryRecorder,
   type KeyValueInput,
   type KeyValueOutput,
   keyValueModel,
-  type RecordedOperation,
 } from '../../src/tools/checker/index.js';
+import type {
+  History,
+  RecordedOperation,
+} from '../../src/tools/checker/linearizability/history.js';
 import type { ClientJob } from '../fixtures/client-child.js';
 import { historyFromLines, keyValueCodec } from '../tools/checker/linearizability/history-file.js';
 

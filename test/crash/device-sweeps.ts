@@ -4,7 +4,8 @@
  * needed to repeat it, and returns how much it tried.
  */
 import { assert } from '../../src/runtime/base/index.js';
-import { type SystemErrorCode, seededRandom } from '../../src/runtime/io/index.js';
+import { seededRandom } from '../../src/runtime/io/index.js';
+import type { SystemErrorCode } from '../../src/runtime/io/system-error.js';
 import {
   crashPointOperations,
   FaultyFileSystem,

@@ -7,7 +7,8 @@
  * What must hold each time is in store-model.ts; the only other outcome is a typed error.
  */
 import { assert, messageOf } from '../../src/runtime/base/index.js';
-import { type SystemErrorCode, seededRandom } from '../../src/runtime/io/index.js';
+import { seededRandom } from '../../src/runtime/io/index.js';
+import type { SystemErrorCode } from '../../src/runtime/io/system-error.js';
 import {
   type CrashChoice,
   crashPointOperations,

@@ -9,7 +9,6 @@ import { loadCodingKernel } from '../../src/runtime/kernel/index.js';
 import { MetricsArena } from '../../src/runtime/telemetry/index.js';
 import {
   BlobStore,
-  type Code,
   DeviceRepair,
   decodeManifest,
   defineRepairMetrics,
@@ -20,6 +19,7 @@ import {
   stripeCount,
   TaskContext,
 } from '../../src/storage/blob/index.js';
+import type { Code } from '../../src/storage/blob/redundancy.js';
 import { DeviceSet, FragmentReader } from '../../src/storage/device/index.js';
 import type { BlobEntry } from '../../src/storage/state/index.js';
 import { ManualClock, type MemoryFileSystem, memoryTimers } from '../doubles/index.js';

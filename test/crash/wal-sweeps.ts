@@ -4,7 +4,8 @@
  * violation with what is needed to repeat it, and returns how much it tried.
  */
 import { assert, messageOf } from '../../src/runtime/base/index.js';
-import { type SystemErrorCode, seededRandom } from '../../src/runtime/io/index.js';
+import { seededRandom } from '../../src/runtime/io/index.js';
+import type { SystemErrorCode } from '../../src/runtime/io/system-error.js';
 import type { SyncMode } from '../../src/storage/wal/index.js';
 import { segmentDataOffset, segmentName } from '../../src/storage/wal/segment.js';
 import {

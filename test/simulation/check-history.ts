@@ -5,8 +5,8 @@ import {
   type KeyValueInput,
   type KeyValueOutput,
   keyValueModel,
-  operationsOf,
 } from '../../src/tools/checker/index.js';
+import { operationsOf } from '../../src/tools/checker/linearizability/history.js';
 
 const checkSteps = 300_000;
 

@@ -1,5 +1,5 @@
 /** The common parts of simulations: a scheduler, a trace, a plan of faults, the first failure. */
-import { failedAssertions } from '../../src/runtime/base/index.js';
+import { failedAssertions } from '../../src/runtime/base/assert.js';
 import { type Random, seededRandom } from '../../src/runtime/io/index.js';
 import { FaultPlan } from './fault-plan.js';
 import { Scheduler } from './scheduler.js';

@@ -5,7 +5,7 @@
  * io, telemetry, kernel.
  */
 export { AdaptiveTimeout } from './adaptive-timeout.js';
-export { type Ballot, ballotAbove, ballotOf, ceilingFor, epochOf, nodeOf } from './ballot.js';
+export { type Ballot, ballotAbove, ceilingFor, nodeOf } from './ballot.js';
 export type { ClusterView } from './cluster-view.js';
 export { type ConnectivityTiming, connectivityTiming } from './connectivity.js';
 export { ConsensusMeter } from './consensus-meter.js';
@@ -43,14 +43,7 @@ export {
   votersOf,
 } from './membership.js';
 export { decodeMembership, encodeMembership } from './membership-codec.js';
-export type {
-  Envelope,
-  GroupMessage,
-  Heartbeat,
-  Message,
-  SnapshotPart,
-  SnapshotProgress,
-} from './message.js';
+export type { Envelope, GroupMessage, SnapshotPart, SnapshotProgress } from './message.js';
 export { decodePacket, encodePacket } from './message-codec.js';
 export type { NodeEffect, NodeEvent, NodeGroupEffect } from './node-event.js';
 export { PaxosGroup } from './paxos-group.js';

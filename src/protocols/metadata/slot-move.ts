@@ -7,8 +7,7 @@
  *   done
  */
 import { invalid, ThemisError } from '../../runtime/base/index.js';
-import type { SlotMap } from './slot-map.js';
-import { groupOf } from './slot-map.js';
+import { groupOf, type SlotMap } from './slot-map.js';
 
 export const movePhases = ['copying', 'clearing', 'done'] as const;
 

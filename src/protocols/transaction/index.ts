@@ -70,11 +70,7 @@ export {
   rangeOf,
   spanOf,
 } from './common/key-span.js';
-export {
-  defineConflicts,
-  defineTransactionMetrics,
-  type TransactionMeter,
-} from './common/metrics.js';
+export { defineConflicts, defineTransactionMetrics } from './common/metrics.js';
 export { isInOrderedSublevel } from './common/ordered-keys.js';
 export { type Reader, type Reads, RecentWrites } from './common/recent-writes.js';
 export { receiptKey, recordKeys } from './common/record.js';
@@ -120,7 +116,6 @@ export {
 } from './remote-transactions.js';
 export { ResultGroups } from './result-groups.js';
 export { TransactionAttempt } from './transaction-attempt.js';
-export { TransactionCursor } from './transaction-cursor.js';
 export { TransactionRunner } from './transaction-runner.js';
 export type { TransactionShard, TransactionShards } from './transaction-shard.js';
 export {
@@ -131,4 +126,4 @@ export {
   type Transactions,
   type TransactionWork,
 } from './transactions.js';
-export { type TransactionOperation, WriteSet } from './write-set.js';
+export type { TransactionOperation } from './write-set.js';

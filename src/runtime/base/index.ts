@@ -2,8 +2,8 @@
  * base: vocabulary without I/O. Errors, assertions, bytes, units.
  * Imports nothing of Themis.
  */
-export { type HostPort, hostPortOf, isLoopback, isWildcard } from './address.js';
-export { assert, defect, failedAssertions, must, unreachable, warnOnce } from './assert.js';
+export { hostPortOf, isLoopback, isWildcard } from './address.js';
+export { assert, defect, must, unreachable, warnOnce } from './assert.js';
 export { ByteReader, invalidMessage, tryRead } from './byte-reader.js';
 export {
   alignUp,

@@ -26,7 +26,7 @@ export { nodeBackgroundFiles } from './files/background-files-node.js';
 export { hasDescriptors, withDescriptors } from './files/descriptors.js';
 export { type FileLinks, hardLinks, symbolicLinks } from './files/file-links.js';
 export { type FileLockCall, isLockedHere, lockFile } from './files/file-lock.js';
-export type { FileHandle, FileSystem, OpenOptions, Space } from './files/file-system.js';
+export type { FileHandle, FileSystem, Space } from './files/file-system.js';
 export { nodeFileSystem } from './files/file-system-node.js';
 export { volatileFileSystem } from './files/file-system-volatile.js';
 export {
@@ -93,13 +93,13 @@ export {
   serveHttpPages,
 } from './sockets/http-pages.js';
 export { readJsonBody } from './sockets/json-body.js';
-export { type JsonAccess, type JsonCalls, nodeJsonCalls } from './sockets/json-calls.js';
+export { type JsonCalls, nodeJsonCalls } from './sockets/json-calls.js';
 export { type NameLookup, systemNames } from './sockets/name-lookup.js';
 export { acceptsConnections } from './sockets/port-probe.js';
 export { peerOf, SilentSockets } from './sockets/silent-sockets.js';
 export type { Network, Transport } from './sockets/transport.js';
 export { MemoryNetwork } from './sockets/transport-memory.js';
-export { SystemError, type SystemErrorCode } from './system-error.js';
+export { SystemError } from './system-error.js';
 export {
   isTransient,
   systemFailure,

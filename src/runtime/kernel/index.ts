@@ -21,8 +21,6 @@ export { Coder } from './coder.js';
 export type { CodingKernel } from './coding-kernel.js';
 export {
   type FragmentReads,
-  type FragmentRow,
-  fragmentReads,
   fragmentRowNumbers,
   LostShards,
   loadFragmentReads,
@@ -39,10 +37,7 @@ export {
   loadLevelCalls,
 } from './load-calls.js';
 export { type LoadedCodingKernel, loadCodingKernel } from './load-coding.js';
-export { naiveKernel } from './naive.js';
-export { naiveCoding } from './naive-coding.js';
 export { portableKernel } from './portable.js';
-export { portableCoding } from './portable-coding.js';
 export { type BlockFormat, type BlockSeal, checkSeal, sealBlock } from './sealed-block.js';
-export { howToBuild, type LoadOptions } from './selection.js';
+export { howToBuild } from './selection.js';
 export { Slab, type SlabMemory } from './slab.js';

@@ -5,7 +5,7 @@
  */
 export { failure, type Outcome, outcomeOf, outcomeValue } from './outcome.js';
 export { PoolShare } from './pool-share.js';
-export { ResidentThread, type ThreadPart } from './resident-thread.js';
+export type { ThreadPart } from './resident-thread.js';
 export { SharedThread, type ThreadUser } from './shared-thread.js';
 export { createThreadPool, type ThreadPool } from './thread-pool.js';
 export {

@@ -17,7 +17,7 @@ export {
   unmeasured,
   untimed,
 } from './call-meter.js';
-export type { CallPhases, CallSubject, SampledKeys, SlowCall } from './call-sampler.js';
+export type { CallPhases, SampledKeys, SlowCall } from './call-sampler.js';
 export type {
   CapacityLimit,
   CapacityPlan,

@@ -24,14 +24,13 @@ export { type BlobExtent, BlobPins } from './blob-pins.js';
 export type { BlobDevices, WriteDevices } from './blob-ports.js';
 export { readInChunks } from './blob-read-stream.js';
 export { isInterruption } from './blob-repair.js';
-export { BlobStore, type BlobStoreDeps, type ByteRange } from './blob-store.js';
+export { BlobStore, type ByteRange } from './blob-store.js';
 export {
   type BlobCompute,
   type BlobMessage,
   inlineCompute,
   isBlobMessage,
   runBlobTask,
-  runBlobTaskOn,
 } from './blob-tasks.js';
 export type { BlobWriteStream } from './blob-write-stream.js';
 export type { BlobDraft } from './blob-writer.js';
@@ -47,22 +46,9 @@ export type {
   ValueCode,
 } from './fragment-hosts.js';
 export { chunksOfKey, namingKey, valueOfKey } from './lost-value.js';
-export {
-  decodeManifest,
-  digestOf,
-  encodeManifest,
-  lengthOf,
-  type Manifest,
-  nonceBytes,
-} from './manifest.js';
-export { type FragmentDamage, isSamePlace } from './read-triage.js';
-export {
-  type Code,
-  codeOfRedundancy,
-  type DurableCode,
-  durableCode,
-  RedundancyRules,
-} from './redundancy.js';
+export { decodeManifest, digestOf, lengthOf, type Manifest, nonceBytes } from './manifest.js';
+export { isSamePlace } from './read-triage.js';
+export { codeOfRedundancy, type DurableCode, durableCode, RedundancyRules } from './redundancy.js';
 export { type JobProgress, type RepairJob, RepairJobs, type RepairRequest } from './repair-jobs.js';
 export {
   defineRepairMetrics,

@@ -23,10 +23,8 @@ export {
   type FragmentLocation,
   type FragmentMemory,
 } from './device-set.js';
-export type { DeviceSetDeps } from './device-set-deps.js';
 export { type DeviceRole, readTable, tableName } from './device-table.js';
 export {
-  type DeviceMessage,
   type DeviceTasks,
   type DeviceThreads,
   deviceTaskDeps,
@@ -37,8 +35,6 @@ export { SharedDeviceThreads } from './device-threads.js';
 export {
   type FragmentHeader,
   type FragmentName,
-  fragmentFootprint,
-  fragmentHeaderBytes,
   placeFragment,
   sealedFragment,
   sealFragment,

@@ -39,12 +39,7 @@ export {
   rangeDamaged,
   rangesText,
 } from './kv/damaged-ranges.js';
-export type {
-  KeyValueIterator,
-  KeyValueStore,
-  KeyValueStores,
-  StoreTables,
-} from './kv/key-value-store.js';
+export type { KeyValueStore, KeyValueStores } from './kv/key-value-store.js';
 /** @internal The declarations of classic-level do not compile under strict options. */
 export { classicLevel } from './kv/key-value-store-classic.js';
 export { levelStores, openLevelStore } from './kv/key-value-store-leveldb.js';
@@ -61,7 +56,6 @@ export {
   type VersionedReaderDeps,
 } from './read/versioned-reader.js';
 export {
-  checkCommand,
   commandHeaderBytes,
   commandOperations,
   isExpiryCommand,
@@ -73,7 +67,6 @@ export {
   operationKind,
   operationKinds,
   operationValue,
-  operationValueBytes,
   writeCommandHeader,
   writeExpiringOperation,
   writeOperation,
@@ -153,7 +146,6 @@ export {
   asidePath,
   buildState,
   examineState,
-  type OpenedState,
   type RebuildSource,
   readStateMeta,
   type StateFolderDeps,

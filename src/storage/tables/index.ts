@@ -4,7 +4,7 @@
  */
 
 export { watchBorders } from './classic-order.js';
-export { type AuditResult, auditLevelDb, repairLevelDb } from './leveldb-audit.js';
+export { auditLevelDb } from './leveldb-audit.js';
 export {
   closedError,
   isDeviceError,

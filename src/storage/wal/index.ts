@@ -16,20 +16,10 @@ export type { LogRecord } from './log-record.js';
 export type { LogTail } from './log-tail.js';
 export { LogThread } from './log-thread.js';
 export { LogThreadDriver } from './log-thread-driver.js';
-export {
-  LogWriter,
-  type LogWriterDeps,
-  type LogWriterStatus,
-} from './log-writer.js';
+export { LogWriter, type LogWriterStatus } from './log-writer.js';
 export { giveUpSegments, missingText } from './missing-segments.js';
 export { createPreparationPool, makeBallast, type PreparationPool } from './preparation.js';
-export {
-  readRecordHeader,
-  recordBytes,
-  recordHeaderBytes,
-  recordKinds,
-  writeRecordHeader,
-} from './record.js';
+export { readRecordHeader, recordHeaderBytes, recordKinds, writeRecordHeader } from './record.js';
 export { type RecoveredLog, recoverLog } from './recovery.js';
 export {
   isShortOfSpace,

@@ -84,7 +84,7 @@ export {
 export { arenaText, register, scrapeOf, scrapeText } from './metrics/metric-export.js';
 export { Metrics } from './metrics/metrics.js';
 export { loadVolatileBackends, openStore, openStoreOn } from './open-store.js';
-export { findSnapshots, type SnapshotKind, type SnapshotSurvey } from './state/snapshot-tasks.js';
+export { findSnapshots, type SnapshotSurvey } from './state/snapshot-tasks.js';
 export { StateClient } from './state/state-client.js';
 export { findState, stateDirectory } from './state/state-copy.js';
 export type { PreparedState } from './state/state-prepare.js';

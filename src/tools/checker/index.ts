@@ -24,13 +24,7 @@ export {
 export type { ListStep, ListSteps, RecordedTransaction } from './isolation/transactions.js';
 export { findWatchAnomalies, type WatchedChange } from './isolation/watch-anomalies.js';
 export { checkLinearizability } from './linearizability/check.js';
-export {
-  type History,
-  type HistoryEvent,
-  mergedOperationsOf,
-  operationsOf,
-  type RecordedOperation,
-} from './linearizability/history.js';
+export { type HistoryEvent, mergedOperationsOf } from './linearizability/history.js';
 export { HistoryRecorder } from './linearizability/history-recorder.js';
 export {
   type KeyValueInput,

@@ -4,13 +4,13 @@
  */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { ballotOf } from '../../../src/protocols/consensus/ballot.js';
 import {
-  ballotOf,
   type Envelope,
   encodePacket,
   type GroupMessage,
-  type Message,
 } from '../../../src/protocols/consensus/index.js';
+import type { Message } from '../../../src/protocols/consensus/message.js';
 import { viewOf } from '../../../src/runtime/base/index.js';
 import { portableKernel as kernel } from '../../../src/runtime/kernel/index.js';
 import { clusterId, command, World, type WorldNode } from './replica-world.js';

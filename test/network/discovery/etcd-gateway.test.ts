@@ -5,7 +5,8 @@ import * as assert from 'uvu/assert';
 import { Discovery, resolverOf } from '../../../src/network/discovery/index.js';
 import { codeOf, ThemisError } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
-import { type JsonAccess, seededRandom } from '../../../src/runtime/io/index.js';
+import { seededRandom } from '../../../src/runtime/io/index.js';
+import type { JsonAccess } from '../../../src/runtime/io/sockets/json-calls.js';
 import { VirtualTime } from '../resilience/virtual-time.js';
 
 type MemberState = 'serves' | 'hangs' | 'is down' | 'is no etcd';

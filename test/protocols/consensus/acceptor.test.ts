@@ -2,8 +2,8 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { Acceptor } from '../../../src/protocols/consensus/acceptor.js';
+import { ballotOf } from '../../../src/protocols/consensus/ballot.js';
 import {
-  ballotOf,
   type EntryBlock,
   type EntryName,
   type GroupEffect,

@@ -1,9 +1,9 @@
 /** A candidate: asks behind its own promise, counts members, takes the best log, then leads. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { ballotOf } from '../../../src/protocols/consensus/ballot.js';
 import { Candidacy } from '../../../src/protocols/consensus/candidacy.js';
 import {
-  ballotOf,
   type EntryBlock,
   type GroupEffect,
   type GroupMessage,

@@ -2,7 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { Connectivity, connectivityTiming } from '../../../src/protocols/consensus/connectivity.js';
-import type { Heartbeat } from '../../../src/protocols/consensus/index.js';
+import type { Heartbeat } from '../../../src/protocols/consensus/message.js';
 import { limits } from '../../../src/runtime/config/index.js';
 
 const timing = { heartbeatMs: 10, heartbeatTimeoutMs: 35 };

@@ -1,10 +1,10 @@
 /** What steps of a replica count as. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { ballotOf } from '../../../src/protocols/consensus/ballot.js';
 import { ConsensusMeter } from '../../../src/protocols/consensus/consensus-meter.js';
 import { defineConsensusMetrics } from '../../../src/protocols/consensus/consensus-metrics.js';
 import {
-  ballotOf,
   blockOf,
   entryKinds,
   type GroupEffect,

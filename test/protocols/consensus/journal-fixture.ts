@@ -3,9 +3,10 @@
  * that hold all that is committed; an acceptor takes parts of them, promises, shortens its log,
  * installs snapshots, fills holes. Only what a real acceptor could meet is generated.
  */
+
+import { ballotOf } from '../../../src/protocols/consensus/ballot.js';
 import {
   type BaseRecord,
-  ballotOf,
   blockOf,
   EntryBlock,
   type EntryName,

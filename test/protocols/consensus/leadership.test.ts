@@ -1,9 +1,9 @@
 /** A leader: its no-op, windows, commits by counting what is durable, reads, and when it ends. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { ballotOf } from '../../../src/protocols/consensus/ballot.js';
 import type { GroupDeps } from '../../../src/protocols/consensus/group-state.js';
 import {
-  ballotOf,
   blockOf,
   type ClusterView,
   type EntryBlock,

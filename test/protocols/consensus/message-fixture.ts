@@ -7,8 +7,8 @@ import {
   type Envelope,
   entryKinds,
   type Membership,
-  type Message,
 } from '../../../src/protocols/consensus/index.js';
+import type { Message } from '../../../src/protocols/consensus/message.js';
 import type { RandomStream } from '../../../src/runtime/io/index.js';
 import { portableKernel } from '../../../src/runtime/kernel/index.js';
 

@@ -11,10 +11,10 @@ import type {
   GroupReplica,
   GroupRole,
   Membership,
-  Message,
   NodeEffect,
   NodeEvent,
 } from '../../../src/protocols/consensus/index.js';
+import type { Message } from '../../../src/protocols/consensus/message.js';
 import { PaxosNode } from '../../../src/protocols/consensus/paxos-node.js';
 import { hasCode } from '../../fixtures/failures.js';
 

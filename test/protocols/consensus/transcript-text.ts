@@ -1,9 +1,10 @@
 /** What replicas want and say, as lines of a transcript. */
+
+import { epochOf } from '../../../src/protocols/consensus/ballot.js';
 import {
   type Ballot,
   type EntryBlock,
   entryKinds,
-  epochOf,
   type GroupEffect,
   type GroupMessage,
   type GroupRole,

@@ -1,7 +1,8 @@
 /** The reads that a transaction's cursor makes of the store. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { TransactionCursor, WriteSet } from '../../../src/protocols/transaction/index.js';
+import { TransactionCursor } from '../../../src/protocols/transaction/transaction-cursor.js';
+import { WriteSet } from '../../../src/protocols/transaction/write-set.js';
 import type { StoreEntry } from '../../../src/storage/state/index.js';
 
 test('keys that the transaction has deleted are passed in few reads', async () => {

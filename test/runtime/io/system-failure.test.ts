@@ -2,12 +2,8 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type ErrorCode, isThemisError, ThemisError } from '../../../src/runtime/base/index.js';
-import {
-  isTransient,
-  SystemError,
-  type SystemErrorCode,
-  systemFailure,
-} from '../../../src/runtime/io/index.js';
+import { isTransient, SystemError, systemFailure } from '../../../src/runtime/io/index.js';
+import type { SystemErrorCode } from '../../../src/runtime/io/system-error.js';
 
 test('no space, no descriptors or memory, and a broken disk are told apart', () => {
   const expected: readonly (readonly [SystemErrorCode, ErrorCode, RegExp])[] = [

@@ -10,7 +10,9 @@ import * as assert from 'uvu/assert';
 import { codeOf } from '../../../src/runtime/base/index.js';
 import type { AddonCoder } from '../../../src/runtime/kernel/addon.js';
 import type { ShardProduct } from '../../../src/runtime/kernel/coding-kernel.js';
-import { naiveCoding, naiveKernel, type Slab } from '../../../src/runtime/kernel/index.js';
+import type { Slab } from '../../../src/runtime/kernel/index.js';
+import { naiveKernel } from '../../../src/runtime/kernel/naive.js';
+import { naiveCoding } from '../../../src/runtime/kernel/naive-coding.js';
 import { nativeAddon } from './addon-coders.js';
 
 const slabBytes = 1_500;

@@ -8,7 +8,8 @@ import { Worker } from 'node:worker_threads';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { addonBytesMin, addonKernel, isAddon } from '../../../src/runtime/kernel/addon.js';
-import { loadKernel, naiveKernel, portableKernel } from '../../../src/runtime/kernel/index.js';
+import { loadKernel, portableKernel } from '../../../src/runtime/kernel/index.js';
+import { naiveKernel } from '../../../src/runtime/kernel/naive.js';
 import { kernelContract, sampleBytes } from '../../contract/kernel.js';
 import { nativeAddon } from './addon-coders.js';
 

@@ -5,7 +5,8 @@ import { Worker } from 'node:worker_threads';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { seededRandom } from '../../../src/runtime/io/index.js';
-import { Coder, loadCodingKernel, naiveCoding, Slab } from '../../../src/runtime/kernel/index.js';
+import { Coder, loadCodingKernel, Slab } from '../../../src/runtime/kernel/index.js';
+import { naiveCoding } from '../../../src/runtime/kernel/naive-coding.js';
 import { codingContract } from '../../contract/coding.js';
 
 const tiers = [...new Set([...loadCodingKernel().tiers, 'wasm'])];

@@ -4,11 +4,9 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { PreparedProduct } from '../../../src/runtime/kernel/coding-kernel.js';
 import { codingSelfTest } from '../../../src/runtime/kernel/coding-self-test.js';
-import {
-  type CodingKernel,
-  naiveCoding,
-  portableCoding,
-} from '../../../src/runtime/kernel/index.js';
+import type { CodingKernel } from '../../../src/runtime/kernel/index.js';
+import { naiveCoding } from '../../../src/runtime/kernel/naive-coding.js';
+import { portableCoding } from '../../../src/runtime/kernel/portable-coding.js';
 
 /** A kernel that is right except where `spoil` says otherwise. */
 function spoiled(spoil: (right: PreparedProduct) => Partial<PreparedProduct>): CodingKernel {

@@ -11,19 +11,18 @@ import * as assert from 'uvu/assert';
 import { codeOf, must } from '../../../src/runtime/base/index.js';
 import { nodeFileSystem } from '../../../src/runtime/io/index.js';
 import { findAddon } from '../../../src/runtime/kernel/find-addon.js';
+import { type FragmentRow, fragmentReads } from '../../../src/runtime/kernel/fragment-reads.js';
 import {
   Coder,
   type FragmentReads,
-  type FragmentRow,
-  fragmentReads,
   fragmentRowNumbers,
   portableKernel as kernel,
   LostShards,
-  portableCoding,
   Slab,
   writeFragmentRow,
   writeRebuild,
 } from '../../../src/runtime/kernel/index.js';
+import { portableCoding } from '../../../src/runtime/kernel/portable-coding.js';
 import {
   type FragmentFields,
   fragmentFootprint,

@@ -8,11 +8,8 @@ import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isThemisError, messageOf } from '../../../src/runtime/base/index.js';
-import {
-  type LoadOptions,
-  loadCodingKernel,
-  loadKernel,
-} from '../../../src/runtime/kernel/index.js';
+import { loadCodingKernel, loadKernel } from '../../../src/runtime/kernel/index.js';
+import type { LoadOptions } from '../../../src/runtime/kernel/selection.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 import { fakeAddon } from './fake-addon.js';
 

@@ -11,10 +11,10 @@ import * as assert from 'uvu/assert';
 import { isThemisError, messageOf } from '../../../src/runtime/base/index.js';
 import {
   type LoadedKernel,
-  type LoadOptions,
   loadCodingKernel,
   loadKernel,
 } from '../../../src/runtime/kernel/index.js';
+import type { LoadOptions } from '../../../src/runtime/kernel/selection.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 import { addonFile } from './addon-file.js';
 import { fakeAddon } from './fake-addon.js';

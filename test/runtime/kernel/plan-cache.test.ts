@@ -3,7 +3,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { PreparedProduct, ShardProduct } from '../../../src/runtime/kernel/coding-kernel.js';
-import { naiveCoding } from '../../../src/runtime/kernel/index.js';
+import { naiveCoding } from '../../../src/runtime/kernel/naive-coding.js';
 import { PlanCache } from '../../../src/runtime/kernel/plan-cache.js';
 
 /** A product with so many coefficients. */

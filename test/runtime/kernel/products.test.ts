@@ -1,7 +1,8 @@
 /** Portable and WebAssembly coding over any product. The contract is in coder.test.ts. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { portableCoding, Slab } from '../../../src/runtime/kernel/index.js';
+import { Slab } from '../../../src/runtime/kernel/index.js';
+import { portableCoding } from '../../../src/runtime/kernel/portable-coding.js';
 import { wasmCoding } from '../../../src/runtime/kernel/wasm-coding.js';
 import { assertProducts } from '../../contract/shard-products.js';
 

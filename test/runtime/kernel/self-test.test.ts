@@ -2,7 +2,8 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type Kernel, naiveKernel, portableKernel } from '../../../src/runtime/kernel/index.js';
+import { type Kernel, portableKernel } from '../../../src/runtime/kernel/index.js';
+import { naiveKernel } from '../../../src/runtime/kernel/naive.js';
 import { selfTest } from '../../../src/runtime/kernel/self-test.js';
 
 /** A kernel that is right except where `spoil` says otherwise. */

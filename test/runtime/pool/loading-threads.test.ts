@@ -3,8 +3,9 @@ import { EventEmitter } from 'node:events';
 import type { Worker } from 'node:worker_threads';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ResidentThread, workerUrls } from '../../../src/runtime/pool/index.js';
+import { workerUrls } from '../../../src/runtime/pool/index.js';
 import { LoadingThreads } from '../../../src/runtime/pool/loading-threads.js';
+import { ResidentThread } from '../../../src/runtime/pool/resident-thread.js';
 
 /** A thread, played by the test. */
 class ThreadPlayed extends EventEmitter {

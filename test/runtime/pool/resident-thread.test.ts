@@ -1,7 +1,7 @@
 /** A resident thread: starts, answers rare requests, and its death is an error, never a hang. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ResidentThread } from '../../../src/runtime/pool/index.js';
+import { ResidentThread } from '../../../src/runtime/pool/resident-thread.js';
 import { codeOfFailure } from '../../fixtures/failures.js';
 
 const url = new URL('../../fixtures/resident-worker.js', import.meta.url);

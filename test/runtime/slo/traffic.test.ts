@@ -4,8 +4,8 @@ import * as assert from 'uvu/assert';
 import { timedCommit } from '../../../src/cluster/router/coordinated-commit.js';
 import { ThemisError } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
+import type { CallSubject } from '../../../src/runtime/slo/call-sampler.js';
 import {
-  type CallSubject,
   checkedQuestion,
   type KindNumber,
   kinds,

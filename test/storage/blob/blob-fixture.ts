@@ -2,19 +2,20 @@
 import { MiB } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import { seededRandom } from '../../../src/runtime/io/index.js';
-import { portableKernel as kernel, portableCoding } from '../../../src/runtime/kernel/index.js';
+import { portableKernel as kernel } from '../../../src/runtime/kernel/index.js';
+import { portableCoding } from '../../../src/runtime/kernel/portable-coding.js';
+import type { BlobStoreDeps } from '../../../src/storage/blob/blob-store.js';
 import {
   type BlobCompute,
   BlobStore,
-  type BlobStoreDeps,
-  type Code,
   decodeManifest,
   durableCode,
-  type FragmentDamage,
   inlineCompute,
   type Manifest,
   TaskContext,
 } from '../../../src/storage/blob/index.js';
+import type { FragmentDamage } from '../../../src/storage/blob/read-triage.js';
+import type { Code } from '../../../src/storage/blob/redundancy.js';
 import { ManualClock, memoryTimers } from '../../doubles/index.js';
 import { TwinDevices } from './twin-devices.js';
 

@@ -2,7 +2,8 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { outcomeValue } from '../../../src/runtime/pool/index.js';
-import { inlineCompute, runBlobTask, runBlobTaskOn } from '../../../src/storage/blob/index.js';
+import { runBlobTaskOn } from '../../../src/storage/blob/blob-tasks.js';
+import { inlineCompute, runBlobTask } from '../../../src/storage/blob/index.js';
 import { randomValue, small } from './blob-fixture.js';
 import { planRange, storedValue } from './piece-fixture.js';
 

@@ -2,13 +2,9 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { limits } from '../../../src/runtime/config/index.js';
-import {
-  Coder,
-  portableKernel as kernel,
-  naiveCoding,
-  portableCoding,
-  Slab,
-} from '../../../src/runtime/kernel/index.js';
+import { Coder, portableKernel as kernel, Slab } from '../../../src/runtime/kernel/index.js';
+import { naiveCoding } from '../../../src/runtime/kernel/naive-coding.js';
+import { portableCoding } from '../../../src/runtime/kernel/portable-coding.js';
 import { encodeStripes } from '../../../src/storage/blob/encode-stripes.js';
 import { fragmentLength, slotBytes, strideOf } from '../../../src/storage/blob/stripe-layout.js';
 import { TaskContext } from '../../../src/storage/blob/task-context.js';

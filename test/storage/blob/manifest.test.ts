@@ -5,8 +5,12 @@ import * as assert from 'uvu/assert';
 import { GiB, KiB, MiB } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import { portableKernel as kernel } from '../../../src/runtime/kernel/index.js';
-import { decodeManifest, encodeManifest, type Manifest } from '../../../src/storage/blob/index.js';
-import { checkBlobLength, manifestBytes } from '../../../src/storage/blob/manifest.js';
+import { decodeManifest, type Manifest } from '../../../src/storage/blob/index.js';
+import {
+  checkBlobLength,
+  encodeManifest,
+  manifestBytes,
+} from '../../../src/storage/blob/manifest.js';
 import { layoutOf, stripeCount } from '../../../src/storage/blob/stripe-layout.js';
 import { codeThrown } from '../../fixtures/failures.js';
 

@@ -1,11 +1,8 @@
 /** Pieces of a stored value, planned into a slab of their own, and read. */
 import { must } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
-import {
-  portableKernel as kernel,
-  portableCoding,
-  Slab,
-} from '../../../src/runtime/kernel/index.js';
+import { portableKernel as kernel, Slab } from '../../../src/runtime/kernel/index.js';
+import { portableCoding } from '../../../src/runtime/kernel/portable-coding.js';
 import { type Manifest, TaskContext } from '../../../src/storage/blob/index.js';
 import { PathTable, type PiecePlan, planPiece } from '../../../src/storage/blob/piece-plan.js';
 import {

@@ -3,11 +3,8 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { must } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
-import {
-  portableKernel as kernel,
-  portableCoding,
-  Slab,
-} from '../../../src/runtime/kernel/index.js';
+import { portableKernel as kernel, Slab } from '../../../src/runtime/kernel/index.js';
+import { portableCoding } from '../../../src/runtime/kernel/portable-coding.js';
 import { stripeToCheck } from '../../../src/storage/blob/device-fragment-hosts.js';
 import type { Manifest } from '../../../src/storage/blob/index.js';
 import {
@@ -19,7 +16,7 @@ import {
 } from '../../../src/storage/blob/rebuild-stripes.js';
 import { slotBytes } from '../../../src/storage/blob/stripe-layout.js';
 import { TaskContext } from '../../../src/storage/blob/task-context.js';
-import { fragmentHeaderBytes } from '../../../src/storage/device/index.js';
+import { fragmentHeaderBytes } from '../../../src/storage/device/fragment.js';
 import { FaultyFileSystem } from '../../doubles/index.js';
 import { clusterId, fixture, manifestOf, put, randomValue } from './blob-fixture.js';
 

@@ -1,7 +1,8 @@
 /** The scrub's note: what is written is read, and anything else means that a pass begins anew. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { portableKernel as kernel, portableCoding } from '../../../src/runtime/kernel/index.js';
+import { portableKernel as kernel } from '../../../src/runtime/kernel/index.js';
+import { portableCoding } from '../../../src/runtime/kernel/portable-coding.js';
 import {
   decodeScrubNote,
   encodeScrubNote,

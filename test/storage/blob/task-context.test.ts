@@ -1,11 +1,8 @@
 /** What a task's thread keeps: one slab under its id, coders by code, scratch that grows. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import {
-  portableKernel as kernel,
-  portableCoding,
-  Slab,
-} from '../../../src/runtime/kernel/index.js';
+import { portableKernel as kernel, Slab } from '../../../src/runtime/kernel/index.js';
+import { portableCoding } from '../../../src/runtime/kernel/portable-coding.js';
 import { TaskContext } from '../../../src/storage/blob/task-context.js';
 import { MemoryFileSystem } from '../../doubles/index.js';
 import { clusterId } from './blob-fixture.js';

@@ -9,16 +9,15 @@ import {
 import { loadKernel } from '../../../src/runtime/kernel/index.js';
 import { outcomeValue } from '../../../src/runtime/pool/index.js';
 import type { LockFolder } from '../../../src/storage/device/device-locks.js';
+import type { DeviceSetDeps } from '../../../src/storage/device/device-set-deps.js';
+import type { DeviceMessage } from '../../../src/storage/device/device-tasks.js';
+import { fragmentFootprint, fragmentHeaderBytes } from '../../../src/storage/device/fragment.js';
 import {
-  type DeviceMessage,
   DeviceSet,
-  type DeviceSetDeps,
   type DeviceThreads,
   deviceTaskDeps,
   type FragmentName,
   FragmentReader,
-  fragmentFootprint,
-  fragmentHeaderBytes,
   runDeviceTaskOn,
   sealFragment,
 } from '../../../src/storage/device/index.js';

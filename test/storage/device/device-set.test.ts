@@ -2,7 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { limits } from '../../../src/runtime/config/index.js';
-import type { DeviceSetDeps } from '../../../src/storage/device/index.js';
+import type { DeviceSetDeps } from '../../../src/storage/device/device-set-deps.js';
 import { FaultyFileSystem, type MemoryFileSystem } from '../../doubles/index.js';
 import { codeOfFailure } from '../../fixtures/failures.js';
 import { append, disk, FolderLocks, openSet, readBack } from './device-fixture.js';

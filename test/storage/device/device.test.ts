@@ -1,7 +1,7 @@
 /** One device: what its faults do to its state and its callers, and what a load finds. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { SystemErrorCode } from '../../../src/runtime/io/index.js';
+import type { SystemErrorCode } from '../../../src/runtime/io/system-error.js';
 import { volumePath } from '../../../src/storage/device/volume.js';
 import { FaultyFileSystem, type MemoryFileSystem } from '../../doubles/index.js';
 import { append, disk, openSet, readBack, volumeBytes, withoutDirect } from './device-fixture.js';

@@ -12,11 +12,11 @@ import {
 import { writeExpiringOperation } from '../../../src/storage/state/records/command.js';
 import { expiryBytes, manifestBytesMin } from '../../../src/storage/state/records/stored-value.js';
 import {
-  recordBytes,
   recordHeaderBytes,
   recordKinds,
   writeRecordHeader,
 } from '../../../src/storage/wal/index.js';
+import { recordBytes } from '../../../src/storage/wal/record.js';
 
 export interface Change {
   readonly key: Uint8Array;

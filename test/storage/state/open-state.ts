@@ -2,9 +2,9 @@
 import {
   buildState,
   examineState,
-  type OpenedState,
   type StateFolderDeps,
 } from '../../../src/storage/state/index.js';
+import type { OpenedState } from '../../../src/storage/state/state-folder.js';
 
 export async function openState(folder: Omit<StateFolderDeps, 'logStart'>): Promise<OpenedState> {
   const deps = { ...folder, logStart: 0 };

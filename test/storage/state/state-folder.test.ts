@@ -8,7 +8,6 @@ import {
   buildState,
   examineState,
   type KeyValueStore,
-  type OpenedState,
   type RebuildSource,
   type StateFolderDeps,
 } from '../../../src/storage/state/index.js';
@@ -19,6 +18,7 @@ import {
   expiringStateFormat,
   stateFormat,
 } from '../../../src/storage/state/records/state-record.js';
+import type { OpenedState } from '../../../src/storage/state/state-folder.js';
 import type { SnapshotEntry } from '../../../src/storage/wal/index.js';
 import { MemoryStores } from '../../doubles/index.js';
 import { codeOfFailure } from '../../fixtures/failures.js';

@@ -15,12 +15,12 @@ import {
   type KeyValueStore,
   type KeyValueStores,
   LiveSnapshots,
-  type OpenedState,
   PendingIndex,
   ReadCache,
   VersionedReader,
 } from '../../../src/storage/state/index.js';
 import { operationKind, operationKinds } from '../../../src/storage/state/records/command.js';
+import type { OpenedState } from '../../../src/storage/state/state-folder.js';
 import { type Change, recordLength, writeCommandRecord } from './commands.js';
 import { openState } from './open-state.js';
 

@@ -6,14 +6,14 @@ import type { BatchLinkage, BatchSealer } from '../../../src/storage/wal/batch.j
 import { StreamIndexes } from '../../../src/storage/wal/batch.js';
 import {
   LogWriter,
-  type LogWriterDeps,
   type RecoveredLog,
-  recordBytes,
   recordHeaderBytes,
   recordKinds,
   recoverLog,
   writeRecordHeader,
 } from '../../../src/storage/wal/index.js';
+import type { LogWriterDeps } from '../../../src/storage/wal/log-writer.js';
+import { recordBytes } from '../../../src/storage/wal/record.js';
 import type { AppliedRecord } from '../../../src/storage/wal/recovery-start.js';
 import { MemoryFileSystem } from '../../doubles/index.js';
 

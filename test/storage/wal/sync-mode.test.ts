@@ -1,7 +1,7 @@
 /** Sync modes open files as they promise, and fall back to one that promises the same. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { OpenOptions } from '../../../src/runtime/io/index.js';
+import type { OpenOptions } from '../../../src/runtime/io/files/file-system.js';
 import { openSynced, type SyncMode } from '../../../src/storage/wal/sync-mode.js';
 import { FaultyFileSystem, type MemoryFileSystem } from '../../doubles/index.js';
 import { dir, folder } from './log-fixture.js';

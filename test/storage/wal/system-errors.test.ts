@@ -5,7 +5,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf } from '../../../src/runtime/base/index.js';
-import type { SystemErrorCode } from '../../../src/runtime/io/index.js';
+import type { SystemErrorCode } from '../../../src/runtime/io/system-error.js';
 import { LogInlineDriver } from '../../../src/storage/wal/log-inline-driver.js';
 import { logPhases } from '../../../src/storage/wal/ring.js';
 import type { SyncMode } from '../../../src/storage/wal/sync-mode.js';

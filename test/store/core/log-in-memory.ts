@@ -10,8 +10,8 @@ import {
   operationKeyBytes,
   operationKind,
   operationKinds,
-  operationValueBytes,
 } from '../../../src/storage/state/index.js';
+import { operationValueBytes } from '../../../src/storage/state/records/command.js';
 
 export const memoryBytes = 1 << 20;
 

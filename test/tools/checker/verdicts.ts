@@ -5,13 +5,15 @@ import {
   type CheckedIsolation,
   checkLinearizability,
   forbiddenOf,
-  type History,
   keyValueModel,
   type ListSteps,
-  type RecordedOperation,
   type RecordedTransaction,
 } from '../../../src/tools/checker/index.js';
 import type { CheckLimit } from '../../../src/tools/checker/linearizability/check.js';
+import type {
+  History,
+  RecordedOperation,
+} from '../../../src/tools/checker/linearizability/history.js';
 import type { KeyValueModel } from '../../../src/tools/checker/linearizability/key-value-model.js';
 import type { Model } from '../../../src/tools/checker/linearizability/model.js';
 

@@ -1,7 +1,6 @@
 /** A node's health checks, as a pure function of its state. */
 
-import type { NodeRecord } from '../../../protocols/metadata/index.js';
-import { isPresent } from '../../../protocols/metadata/index.js';
+import { isPresent, type NodeRecord } from '../../../protocols/metadata/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { Health } from '../../../store/contract/index.js';
 import type { ReplicaSummary } from '../../replica/index.js';

@@ -4,8 +4,7 @@
  */
 
 import type { GroupReplica } from '../../../protocols/consensus/index.js';
-import type { KeyRange } from '../../../runtime/base/index.js';
-import { ThemisError } from '../../../runtime/base/index.js';
+import { type KeyRange, ThemisError } from '../../../runtime/base/index.js';
 import { addEntries, type JournalQuery } from '../../../store/core/index.js';
 import { type ChangePage, ChangePageBuilder, changesGone } from '../../../store/watch/index.js';
 

@@ -5,8 +5,7 @@
  */
 
 import { nameOf } from '../../../protocols/transaction/index.js';
-import type { KeyRange } from '../../../runtime/base/index.js';
-import { harmless, ThemisError } from '../../../runtime/base/index.js';
+import { harmless, type KeyRange, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { RunDeadline, type Timers } from '../../../runtime/io/index.js';
 import { notLeader } from '../../../store/contract/index.js';

@@ -6,8 +6,7 @@
  * a synced write syncs all logs, and errors say what to do.
  */
 
-import type { KeyRange } from '../../../runtime/base/index.js';
-import { codeOf, MiB, type ThemisError } from '../../../runtime/base/index.js';
+import { codeOf, type KeyRange, MiB, type ThemisError } from '../../../runtime/base/index.js';
 import { injectedTableSizes, limits, type MemoryPlan } from '../../../runtime/config/index.js';
 import {
   type FileSystem,

@@ -2,11 +2,8 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { JournalQueue } from '../../../../src/cluster/replica/shards/journal-queue.js';
-import {
-  ballotOf,
-  type JournalRecord,
-  recordBytes,
-} from '../../../../src/protocols/consensus/index.js';
+import { ballotOf } from '../../../../src/protocols/consensus/ballot.js';
+import { type JournalRecord, recordBytes } from '../../../../src/protocols/consensus/index.js';
 import { ThemisError } from '../../../../src/runtime/base/index.js';
 import { portableKernel } from '../../../../src/runtime/kernel/index.js';
 import type { Log } from '../../../../src/storage/wal/index.js';

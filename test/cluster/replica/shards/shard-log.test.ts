@@ -14,7 +14,7 @@ import {
 import { KiB, ThemisError } from '../../../../src/runtime/base/index.js';
 import { limits } from '../../../../src/runtime/config/index.js';
 import { portableKernel } from '../../../../src/runtime/kernel/index.js';
-import { checkCommand } from '../../../../src/storage/state/index.js';
+import { checkCommand } from '../../../../src/storage/state/records/command.js';
 import {
   RingReader,
   readRecordHeader,

@@ -14,7 +14,7 @@ import { codeOf, isThemisError, KiB, MiB } from '../../../../src/runtime/base/in
 import { nodeFileSystem, packageFolder } from '../../../../src/runtime/io/index.js';
 import { loadLevelCalls, portableKernel } from '../../../../src/runtime/kernel/index.js';
 import { type KeyValueStore, levelStores } from '../../../../src/storage/state/index.js';
-import { repairLevelDb } from '../../../../src/storage/tables/index.js';
+import { repairLevelDb } from '../../../../src/storage/tables/leveldb-audit.js';
 import { keyValueStoreContract, powerCutContract } from '../../../contract/key-value-store.js';
 import { FaultyFileSystem } from '../../../doubles/index.js';
 import { tablesOf, wreckTable } from '../../../fixtures/table-damage.js';

@@ -3,7 +3,6 @@ import fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import {
-  checkCommand,
   commandHeaderBytes,
   commandOperations,
   nextOperation,
@@ -11,9 +10,13 @@ import {
   operationKeyBytes,
   operationKind,
   operationKinds,
-  operationValueBytes,
 } from '../../../../src/storage/state/index.js';
-import { operationExpiry, operationValue } from '../../../../src/storage/state/records/command.js';
+import {
+  checkCommand,
+  operationExpiry,
+  operationValue,
+  operationValueBytes,
+} from '../../../../src/storage/state/records/command.js';
 import { blobPut, type Change, commandOf, writeCommand } from '../commands.js';
 
 const plain = { noNullPrototype: true } as const;

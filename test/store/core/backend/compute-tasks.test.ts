@@ -3,7 +3,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { portableKernel as kernel } from '../../../../src/runtime/kernel/index.js';
 import { outcomeValue } from '../../../../src/runtime/pool/index.js';
-import type { AuditResult } from '../../../../src/storage/tables/index.js';
+import type { AuditResult } from '../../../../src/storage/tables/leveldb-audit.js';
 import { snapshotPath } from '../../../../src/storage/wal/index.js';
 import {
   type ComputeTaskDeps,

@@ -5,7 +5,8 @@ import * as assert from 'uvu/assert';
 import { codeOf, KiB } from '../../../../src/runtime/base/index.js';
 import { nodeFileSystem, nodeTimers } from '../../../../src/runtime/io/index.js';
 import { portableKernel } from '../../../../src/runtime/kernel/index.js';
-import { ResidentThread, workerUrls } from '../../../../src/runtime/pool/index.js';
+import { workerUrls } from '../../../../src/runtime/pool/index.js';
+import { ResidentThread } from '../../../../src/runtime/pool/resident-thread.js';
 import { MetricsArena } from '../../../../src/runtime/telemetry/index.js';
 import {
   LiveSnapshots,
