@@ -19,7 +19,7 @@
 import { isPlacedFounding, type NodeMembership, SlotMap } from '../../protocols/metadata/index.js';
 import { isThemisError, messageOf, ThemisError, viewOf } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { readDamaged, stateSpaceOf, systemFailure } from '../../runtime/io/index.js';
+import { readSmallFile, stateSpaceOf, systemFailure } from '../../runtime/io/index.js';
 import { type BlockFormat, checkSeal, type Kernel, sealBlock } from '../../runtime/kernel/index.js';
 import { removeUnusedTables } from '../../storage/tables/index.js';
 import {
@@ -64,16 +64,12 @@ export function readNodeFile(ports: ClusterPorts, directory: string): NodeMember
   const path = `${directory}/${nodeFileName}`;
   const found = ports.fileSystem.stat(path);
   if (found?.kind !== 'file' || found.bytes > limits.nodeFileBytesMax) return null;
-  const file = ports.fileSystem.open(path, { access: 'read' });
+  const block = readSmallFile(ports.fileSystem, path);
   try {
-    const block = new Uint8Array(found.bytes);
-    if (!readDamaged(file, block, block.length, 0)) return null;
-    return decodeMembership(path, block, ports.kernel).membership;
+    return block && decodeMembership(path, block, ports.kernel).membership;
   } catch (error) {
     if (isThemisError(error, 'THEMIS_FOLDER_INVALID')) return null;
     throw error;
-  } finally {
-    file.close();
   }
 }
 

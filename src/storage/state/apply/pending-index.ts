@@ -91,6 +91,18 @@ export class PendingIndex {
 
   /** Offset of the newest operation on the key with a version up to maxVersion, or -1. */
   find(key: Uint8Array, maxVersion: number, hash = hashBytes(key, 0, key.length)): number {
+    const slot = this.#slotOf(key, maxVersion, hash);
+    return slot === none ? none : (this.#offsets[slot] as number);
+  }
+
+  /** Version of the newest pending operation on the key, or -1. */
+  newestVersion(key: Uint8Array): number {
+    if (this.#size === 0) return none;
+    const slot = this.#slotOf(key, Number.POSITIVE_INFINITY, hashBytes(key, 0, key.length));
+    return slot === none ? none : (this.#versions[slot] as number);
+  }
+
+  #slotOf(key: Uint8Array, maxVersion: number, hash: number): number {
     if (this.#size === 0) return none;
     const mask = this.#mask;
     let slot = this.#heads[hash & mask] as number;
@@ -104,25 +116,7 @@ export class PendingIndex {
         (this.#versions[slot] as number) <= maxVersion &&
         this.#hasKey(this.#offsets[slot] as number, key)
       ) {
-        return this.#offsets[slot] as number;
-      }
-      slot = this.#older[slot] as number;
-    }
-    return none;
-  }
-
-  /** Version of the newest pending operation on the key, or -1. */
-  newestVersion(key: Uint8Array): number {
-    if (this.#size === 0) return none;
-    const hash = hashBytes(key, 0, key.length);
-    let slot = this.#heads[hash & this.#mask] as number;
-    let youngest = this.#size;
-    while (slot !== none) {
-      const age = (slot - this.#oldest) & this.#mask;
-      if (age >= youngest) return none;
-      youngest = age;
-      if (this.#hashes[slot] === hash && this.#hasKey(this.#offsets[slot] as number, key)) {
-        return this.#versions[slot] as number;
+        return slot;
       }
       slot = this.#older[slot] as number;
     }

@@ -13,6 +13,7 @@ import {
   hardLinks,
   nodeFileSystem,
   stateSpaceOf,
+  withFile,
 } from '../../../runtime/io/index.js';
 import { type LevelCalls, loadKernel, loadLevelCalls } from '../../../runtime/kernel/index.js';
 import {
@@ -137,12 +138,7 @@ function syncLogs(fileSystem: FileSystem, path: string): void {
   for (const name of fileSystem.list(path)) {
     if (!/^\d+\.log$/.test(name)) continue;
     try {
-      const file = fileSystem.open(`${path}/${name}`, { access: 'read' });
-      try {
-        file.sync();
-      } finally {
-        file.close();
-      }
+      withFile(fileSystem, `${path}/${name}`, { access: 'read' }, (file) => file.sync());
     } catch (error) {
       if (codeOf(error) !== 'ENOENT') throw error;
     }
