@@ -170,10 +170,6 @@ export class NodeEngine {
     });
   }
 
-  keepFragments(unnamed: (values: readonly number[]) => Promise<readonly number[]>): void {
-    this.node.keepFragments(unnamed);
-  }
-
   /** Redundancy of the large values of the shards that this node leads. */
   get valueReports(): ShardHealthReport[] {
     return this.node.redundancies.map(({ report }) => report);

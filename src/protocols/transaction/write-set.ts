@@ -22,10 +22,6 @@ export class WriteSet {
   /** Null until the first cursor is opened. `unsorted`: keys written since the latest cursor. */
   #order: { readonly sorted: SortedWrites; readonly unsorted: Set<string> } | null = null;
 
-  get size(): number {
-    return this.#operations.size;
-  }
-
   names(): Iterable<string> {
     return this.#operations.keys();
   }

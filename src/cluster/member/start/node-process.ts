@@ -418,7 +418,7 @@ export class NodeProcess implements RunningNode, NodeContext {
       return;
     engine.node.giveUpMissing();
     this.#setPhase('ready');
-    engine.keepFragments((values) => this.store().unnamed(values));
+    engine.node.keepFragments((values) => this.store().unnamed(values));
     this.observer.startArchive();
     void this.gate.run();
     this.#ready.resolve();

@@ -128,10 +128,6 @@ export class Backlog {
     this.#data = data;
   }
 
-  get lastIndex(): number {
-    return this.#data.lastIndex;
-  }
-
   /** True when a record may hold the key. */
   mayHold(key: Uint8Array): boolean {
     return this.places(key).next().done !== true;
