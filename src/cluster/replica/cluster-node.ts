@@ -5,7 +5,6 @@
 
 import {
   ConsensusMeter,
-  type ConsensusMetrics,
   type ConsensusTiming,
   connectivityTiming,
   logStart,
@@ -33,8 +32,6 @@ import {
 import { limits, type ValidatedOptions } from '../../runtime/config/index.js';
 import { type Network, pause, systemFailure, type Transport } from '../../runtime/io/index.js';
 import { outcomeOf } from '../../runtime/pool/index.js';
-import type { CallMeter } from '../../runtime/slo/index.js';
-import type { MetricsArena } from '../../runtime/telemetry/index.js';
 import type { ShardRepair } from '../../storage/blob/index.js';
 import {
   giveUpSegments,
@@ -47,7 +44,6 @@ import { type AuditProgress, sumOfAudits } from '../../store/contract/index.js';
 import {
   type Backend,
   DiskWatch,
-  type EngineMetrics,
   firstGroup,
   type LogReport,
   stateDirectory,
@@ -70,7 +66,7 @@ import { FragmentUpkeep, type FragmentUpkeepDeps } from './values/fragment-upkee
 /** How many heartbeats the freeing of space waits for a state that failed to reopen. */
 const reopenLooksMax = 50;
 
-export interface ClusterNodeOptions {
+export interface ClusterNodeOptions extends NodeTelemetry {
   readonly backend: Backend;
   readonly options: ValidatedOptions;
   readonly self: MemberName;
@@ -94,12 +90,6 @@ export interface ClusterNodeOptions {
   readonly disks?: PeerDisks | undefined;
   /** Election timeouts for this network. Default: consensusTiming. */
   readonly timing: ConsensusTiming | undefined;
-  readonly metrics: EngineMetrics;
-  /** The arena of `metrics`, which includes the counters of the log thread. */
-  readonly arena: MetricsArena;
-  readonly consensus: ConsensusMetrics;
-  readonly calls: CallMeter;
-  readonly timedAt: NodeTelemetry['timedAt'];
   /** The shards of the cluster, for transactions over several. */
   readonly peerOf: (shard: number) => TransactionPeer;
   /** The newest slot map that the node knows. */

@@ -5,6 +5,7 @@ import { MetricsArena } from '../../runtime/telemetry/index.js';
 import { defineMetrics, type EngineMetrics } from '../../store/core/index.js';
 
 export interface NodeTelemetry {
+  /** The arena of `metrics`, which includes the counters of the log thread. */
   readonly arena: MetricsArena;
   readonly metrics: EngineMetrics;
   readonly consensus: ConsensusMetrics;

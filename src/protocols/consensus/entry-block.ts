@@ -74,12 +74,7 @@ export interface EntryDraft {
   readonly clientSequence: number;
 }
 
-export interface Entry extends EntryDraft {
-  readonly index: number;
-  readonly ballot: Ballot;
-  /** Chain value up to and including this entry. */
-  readonly chain: number;
-}
+export interface Entry extends EntryDraft, EntryName {}
 
 /** The fields of an entry that the session table needs. */
 export type WriteSessionEntry = Pick<Entry, 'index' | 'kind' | 'client' | 'clientSequence'>;
@@ -88,6 +83,7 @@ export type WriteSessionEntry = Pick<Entry, 'index' | 'kind' | 'client' | 'clien
 export interface EntryName {
   readonly index: number;
   readonly ballot: Ballot;
+  /** Chain value up to and including this entry. */
   readonly chain: number;
 }
 

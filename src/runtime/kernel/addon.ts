@@ -7,13 +7,6 @@ import { codeOf, messageOf, ThemisError } from '../base/index.js';
 import type { Kernel } from './kernel.js';
 import { crc32cPortable } from './portable.js';
 
-/** One tier that this CPU can run. */
-export interface AddonTier {
-  readonly name: string;
-  crc32c(bytes: Uint8Array, offset: number, length: number, seed: number): number;
-  crc32cRanges(bytes: Uint8Array, ranges: Uint32Array, count: number, results: Uint32Array): void;
-}
-
 /**
  * One tier of coding that this CPU can run. Plans (matrices with their tables) and slabs are
  * numbers: a call with an array of views would take as long as coding some KiB.
@@ -123,7 +116,7 @@ export interface LevelCalls {
 /** The addon's exports. */
 export interface Addon {
   /** Best first; never empty, since the scalar tier needs nothing. */
-  readonly kernels: readonly AddonTier[];
+  readonly kernels: readonly Kernel[];
   readonly refused: readonly RefusedTier[];
   /** Best first; never empty either. */
   readonly coders: readonly AddonCoder[];
@@ -247,7 +240,7 @@ export function guarded<A extends readonly unknown[], R>(
 }
 
 /** A tier of the addon as a Kernel. */
-export function addonKernel(tier: AddonTier): Kernel {
+export function addonKernel(tier: Kernel): Kernel {
   const { crc32c, crc32cRanges } = tier;
   return Object.freeze({
     name: `addon/${tier.name}`,

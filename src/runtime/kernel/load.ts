@@ -9,7 +9,7 @@
  * The result says which kernel is active and why it is not a better one. A tier that fails its
  * self-test is refused.
  */
-import { type Addon, type AddonTier, addonKernel } from './addon.js';
+import { type Addon, addonKernel } from './addon.js';
 import { findAddon } from './find-addon.js';
 import type { Kernel } from './kernel.js';
 import { naiveKernel } from './naive.js';
@@ -32,7 +32,7 @@ const results = new WeakMap<Addon, Candidates<Kernel>>();
 /** The addon's kernels that passed their self-test. */
 function testedOnce(addon: Addon): Candidates<Kernel> {
   // The tier itself is tested: as a Kernel it leaves short ranges to TypeScript.
-  const failureOf = (_: Kernel, at: number) => selfTest(addon.kernels[at] as AddonTier);
+  const failureOf = (_: Kernel, at: number) => selfTest(addon.kernels[at] as Kernel);
   const result = results.get(addon) ?? tested(addon.kernels.map(addonKernel), failureOf);
   results.set(addon, result);
   return { ...result, obstacles: [...lacking(addon.refused), ...result.obstacles] };

@@ -25,6 +25,7 @@ import {
   type CopyStep,
   type FoundDamage,
   VolumeWriter,
+  type VolumeWriterDeps,
   type WriteGroup,
 } from './volume-writer.js';
 
@@ -91,14 +92,8 @@ export interface DeviceThreads {
   ): Promise<DeviceTasks[T]['result']>;
 }
 
-export interface DeviceTaskDeps {
-  readonly fileSystem: FileSystem;
-  readonly kernel: Kernel;
-  readonly volumes: OpenVolumes;
+export interface DeviceTaskDeps extends Omit<VolumeWriterDeps, 'setting'> {
   readonly space: FreeSpace;
-  /** Memory for the copies of a compaction's step, and for checks and scans. */
-  readonly copies: Scratch;
-  readonly checked: Scratch;
 }
 
 type DeviceTaskTable = {

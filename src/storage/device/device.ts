@@ -11,6 +11,7 @@ import { Compaction } from './compaction.js';
 import { DeviceCall } from './device-call.js';
 import { type DeviceFault, faultError, faultOf } from './device-fault.js';
 import type { DeviceIdentity } from './device-identity.js';
+import type { RecognizedDevice } from './device-recognition.js';
 import {
   type DeviceEvent,
   type DeviceState,
@@ -34,15 +35,8 @@ export interface DeviceListener {
   readonly damaged: (device: Device, name: FragmentName, why: string) => void;
 }
 
-export interface DeviceDeps {
+export interface DeviceDeps extends RecognizedDevice {
   readonly number: number;
-  readonly path: string;
-  readonly role: DeviceRole;
-  readonly state: DeviceState;
-  /** Null until the folder is made a device. */
-  readonly identity: DeviceIdentity | null;
-  /** Its id in the table, used while its folder cannot be read. */
-  readonly knownId: Uint8Array | null;
   readonly clusterId: Uint8Array;
   readonly kernel: string | undefined;
   readonly threads: DeviceThreads;
@@ -153,10 +147,6 @@ export class Device {
   /** Null while the folder was never a device. */
   get deviceId(): Uint8Array | null {
     return this.#identity?.deviceId ?? this.#deps.knownId;
-  }
-
-  get book(): VolumeBook {
-    return this.#book;
   }
 
   get call(): DeviceCall {

@@ -58,7 +58,7 @@ export interface VolumeWriterDeps {
   readonly setting: DeviceLocation;
   /** Buffer for the copies of one step. */
   readonly copies: Scratch;
-  /** Buffer for the fragment that is being verified. */
+  /** Buffer for the fragment that is being verified or scanned. */
   readonly checked: Scratch;
 }
 

@@ -5,8 +5,8 @@
 
 import {
   decodeMembership,
+  type GroupEvent,
   type MemberName,
-  type Membership,
   type SnapshotPart,
 } from '../../../protocols/consensus/index.js';
 import { bufferOf, isThemisError, must, SerialQueue } from '../../../runtime/base/index.js';
@@ -36,14 +36,7 @@ export interface SnapshotReceiverOptions {
   readonly failed: (error: unknown) => void;
 }
 
-export interface InstalledSnapshot {
-  readonly index: number;
-  readonly entryBallot: number;
-  readonly chain: number;
-  readonly membership: Membership;
-  /** The encoded session table. */
-  readonly sessions: Uint8Array;
-}
+export type InstalledSnapshot = Omit<Extract<GroupEvent, { type: 'snapshotInstalled' }>, 'type'>;
 
 type ReceivedPart = SnapshotPart & { readonly ballot: number };
 

@@ -13,7 +13,7 @@ export interface MemoryNetworkOptions {
 
 export class MemoryNetwork implements Network {
   readonly #options: Required<MemoryNetworkOptions>;
-  readonly #nodes = new Map<number, MemoryTransport>();
+  readonly #nodes: Transports = new Map();
 
   constructor(options: MemoryNetworkOptions) {
     this.#options = {
@@ -25,45 +25,39 @@ export class MemoryNetwork implements Network {
 
   connect(node: number): Transport {
     assert(!this.#nodes.has(node), 'a node has one transport');
-    const transport = new MemoryTransport(node, this.#options, {
-      peer: (to) => this.#nodes.get(to),
-      left: () => this.#nodes.delete(node),
-    });
+    const transport = new MemoryTransport(node, this.#options, this.#nodes);
     this.#nodes.set(node, transport);
     return transport;
   }
 }
 
-interface TransportDeps {
-  peer(node: number): MemoryTransport | undefined;
-  left(): void;
-}
+type Transports = Map<number, MemoryTransport>;
 
 class MemoryTransport implements Transport {
   readonly #node: number;
   readonly #options: Required<MemoryNetworkOptions>;
-  readonly #deps: TransportDeps;
+  readonly #all: Transports;
   receiver: Transport['receiver'] = () => undefined;
   #waiting: Uint8Array[] = [];
   #waitingBytes = 0;
   #isClosed = false;
 
-  constructor(node: number, options: Required<MemoryNetworkOptions>, deps: TransportDeps) {
+  constructor(node: number, options: Required<MemoryNetworkOptions>, all: Transports) {
     this.#node = node;
     this.#options = options;
-    this.#deps = deps;
+    this.#all = all;
   }
 
   send(to: number, packet: Uint8Array): void {
     assert(to !== this.#node, 'a node sends nothing to itself');
-    if (!this.#isClosed) this.#deps.peer(to)?.deliver(packet);
+    if (!this.#isClosed) this.#all.get(to)?.deliver(packet);
   }
 
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#waiting = [];
-    this.#deps.left();
+    this.#all.delete(this.#node);
   }
 
   deliver(packet: Uint8Array): void {

@@ -7,7 +7,7 @@
 
 import type { Themis } from '../../../api/database/index.js';
 import { untilAborted } from '../../../runtime/base/index.js';
-import type { RepairJob } from '../../../storage/blob/index.js';
+import type { RepairJob, RepairRequest } from '../../../storage/blob/index.js';
 import { escapedLine } from '../text/escapes.js';
 import { startProgress } from '../text/progress.js';
 import { bytesText, countText, durationText, plural, throughputText } from '../text/units-text.js';
@@ -15,11 +15,6 @@ import type { Answer, CommandContext } from './command.js';
 import { exitCodes } from './exit-codes.js';
 import { namedKey, statOf } from './key-argument.js';
 import { withStore } from './with-store.js';
-
-/** `scrub` reads everything; `survey` compares the index with the fragments that must exist. */
-type RepairWork =
-  | { readonly kind: 'scrub' | 'survey' }
-  | { readonly kind: 'key'; readonly key: Uint8Array };
 
 interface RepairResult {
   readonly job: RepairJob;
@@ -30,7 +25,7 @@ interface RepairResult {
 export async function runRepair(
   context: CommandContext,
   store: Themis,
-  work: RepairWork,
+  work: RepairRequest,
 ): Promise<RepairResult> {
   const { clock } = context.environment;
   const label = work.kind === 'scrub' ? 'Verifying' : 'Repairing';
@@ -50,7 +45,7 @@ export async function runRepair(
 
 function begin(
   store: Themis,
-  work: RepairWork,
+  work: RepairRequest,
   onProgress: (job: RepairJob) => void,
 ): Promise<RepairJob> {
   switch (work.kind) {
