@@ -8,6 +8,7 @@
  * incarnation of this node. message-codec.ts drops those of other clusters.
  */
 
+import TinyQueue from 'tinyqueue';
 import { assert } from '../../runtime/base/index.js';
 import { mayEnter } from './admission.js';
 import type { ClusterView } from './cluster-view.js';
@@ -355,13 +356,13 @@ interface WakeEntry<T> {
  * until it is due; then the item is rescheduled.
  */
 export class WakeQueue<T> {
-  readonly #heap: WakeEntry<T>[] = [];
+  readonly #heap = new TinyQueue<WakeEntry<T>>([], byTime);
   /** The earliest entry of an item. */
   readonly #planned = new Map<T, number>();
 
   /** No later than the earliest wake-up; Infinity when there is none. */
   get nextMs(): number {
-    return this.#heap[0]?.atMs ?? Number.POSITIVE_INFINITY;
+    return this.#heap.peek()?.atMs ?? Number.POSITIVE_INFINITY;
   }
 
   get size(): number {
@@ -372,7 +373,7 @@ export class WakeQueue<T> {
   plan(item: T, atMs: number): void {
     if (atMs >= (this.#planned.get(item) ?? Number.POSITIVE_INFINITY)) return;
     this.#planned.set(item, atMs);
-    this.#push({ atMs, item });
+    this.#heap.push({ atMs, item });
   }
 
   forget(item: T): void {
@@ -385,7 +386,7 @@ export class WakeQueue<T> {
     const due: T[] = [];
     const later: WakeEntry<T>[] = [];
     while (this.nextMs <= nowMs) {
-      const { item, atMs } = this.#pop();
+      const { item, atMs } = this.#heap.pop() as WakeEntry<T>;
       if (this.#planned.get(item) !== atMs) continue;
       this.#planned.delete(item);
       const wakeAtMs = wakeAtOf(item);
@@ -395,41 +396,9 @@ export class WakeQueue<T> {
     for (const { item, atMs } of later) this.plan(item, atMs);
     return due;
   }
+}
 
-  #push(entry: WakeEntry<T>): void {
-    const heap = this.#heap;
-    let at = heap.length;
-    while (at > 0) {
-      const up = (at - 1) >> 1;
-      const parent = heap[up] as WakeEntry<T>;
-      if (parent.atMs <= entry.atMs) break;
-      heap[at] = parent;
-      at = up;
-    }
-    heap[at] = entry;
-  }
-
-  #pop(): WakeEntry<T> {
-    const heap = this.#heap;
-    const top = heap[0] as WakeEntry<T>;
-    const last = heap.pop() as WakeEntry<T>;
-    if (heap.length > 0) this.#sink(last);
-    return top;
-  }
-
-  #sink(entry: WakeEntry<T>): void {
-    const heap = this.#heap;
-    let at = 0;
-    for (;;) {
-      let child = 2 * at + 1;
-      if (child >= heap.length) break;
-      const right = heap[child + 1];
-      if (right !== undefined && right.atMs < (heap[child] as WakeEntry<T>).atMs) child++;
-      const below = heap[child] as WakeEntry<T>;
-      if (below.atMs >= entry.atMs) break;
-      heap[at] = below;
-      at = child;
-    }
-    heap[at] = entry;
-  }
+/** The difference of two infinite times would be NaN. */
+function byTime(a: WakeEntry<unknown>, b: WakeEntry<unknown>): number {
+  return a.atMs === b.atMs ? 0 : a.atMs - b.atMs;
 }
