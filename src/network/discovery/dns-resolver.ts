@@ -6,6 +6,7 @@ import {
   type Clock,
   type NameLookup,
   pause,
+  retrying,
   type Timers,
 } from '../../runtime/io/index.js';
 import { addressOf, isReachable, type Resolver } from './endpoint.js';
@@ -85,19 +86,13 @@ export async function waitForHost(
 ): Promise<void> {
   const { names, clock, timers } = deps;
   const endMs = clock.monotonicMs() + limits.hostWaitMs;
-  for (;;) {
-    try {
-      await names.addresses(host);
-      return;
-    } catch (error) {
-      if (clock.monotonicMs() >= endMs) {
-        const advice = 'Correct the name, or listen on 0.0.0.0 and advertise it.';
-        const message = `Cannot listen on ${host}: ${messageOf(error)}. ${advice}`;
-        throw new ThemisError('THEMIS_PORT_UNAVAILABLE', message, error);
-      }
-    }
-    await pause(timers, limits.discoveryMsMin);
-  }
+  const lookUp = () => names.addresses(host);
+  await retrying(lookUp, (error) => {
+    if (clock.monotonicMs() < endMs) return pause(timers, limits.discoveryMsMin);
+    const advice = 'Correct the name, or listen on 0.0.0.0 and advertise it.';
+    const message = `Cannot listen on ${host}: ${messageOf(error)}. ${advice}`;
+    throw new ThemisError('THEMIS_PORT_UNAVAILABLE', message, error);
+  });
 }
 
 /** Callers wait and retry after THEMIS_UNAVAILABLE: a name that is well formed may appear later. */

@@ -1,5 +1,5 @@
 /** Endpoints that nodes announced in etcd (etcd-announcement.ts), watched for changes. */
-import { ThemisError } from '../../runtime/base/index.js';
+import { malformed, type ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { type Endpoint, isReachable, type Resolver } from './endpoint.js';
 import type { EtcdAddress } from './etcd-address.js';
@@ -57,6 +57,5 @@ function entryOf(entry: unknown, prefix: string): Endpoint & { readonly key: Buf
 }
 
 function unexpected(): ThemisError {
-  const message = 'etcd answers in an unexpected form; Themis needs etcd 3.4 or newer.';
-  return new ThemisError('THEMIS_MESSAGE_INVALID', message);
+  return malformed('etcd answers in an unexpected form; Themis needs etcd 3.4 or newer.');
 }

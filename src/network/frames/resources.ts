@@ -1,5 +1,5 @@
 /** A caller's open resources at the answering end, by the numbers that the caller chose. */
-import { ThemisError } from '../../runtime/base/index.js';
+import { malformed, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 
 export interface Resource {
@@ -39,8 +39,7 @@ export class Resources {
   get<T extends Resource>(number: number, kind: Kind<T>): T {
     const resource = this.find(number, kind);
     if (resource !== undefined) return resource;
-    const message = `Nothing of this kind is open under the number ${number}.`;
-    throw new ThemisError('THEMIS_MESSAGE_INVALID', message);
+    throw malformed(`Nothing of this kind is open under the number ${number}.`);
   }
 
   /** Ignores a number that is not open: the resource may have closed itself. */

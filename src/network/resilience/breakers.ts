@@ -1,4 +1,5 @@
 /** The breakers of all peers. Healthy peers take no memory. */
+import { evictOldest } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import {
@@ -47,16 +48,11 @@ export class Breakers {
     const isClean = state.kind === 'closed' && state.failuresMs.length === 0;
     if (isClean) this.#states.delete(peer);
     else this.#states.set(peer, state);
-    if (this.#states.size > limits.breakersMax) this.#forgetOldest();
+    evictOldest(this.#states, limits.breakersMax);
     if (state.kind === before.kind) return;
     if (state.kind === 'open') this.#metrics.breakersOpened.inc();
     this.#metrics.openBreakers.set(this.#count('open'));
     this.#metrics.halfOpenBreakers.set(this.#count('half-open'));
-  }
-
-  #forgetOldest(): void {
-    const [oldest] = this.#states.keys();
-    if (oldest !== undefined) this.#states.delete(oldest);
   }
 
   #count(kind: BreakerState['kind']): number {

@@ -17,7 +17,7 @@ import {
   TLSSocket,
   type TlsOptions,
 } from 'node:tls';
-import { messageOf, must, ThemisError } from '../../runtime/base/index.js';
+import { evictOldest, messageOf, must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { ByteSocket, Timers } from '../../runtime/io/index.js';
 import {
@@ -104,11 +104,9 @@ export class ClientTls {
   }
 
   #keep(address: string, ticket: NodeTicket): void {
-    const tickets = this.#tickets;
-    tickets.delete(address);
-    tickets.set(address, ticket);
-    const [oldest = ''] = tickets.keys();
-    if (tickets.size > limits.resumedPeersMax) tickets.delete(oldest);
+    this.#tickets.delete(address);
+    this.#tickets.set(address, ticket);
+    evictOldest(this.#tickets, limits.resumedPeersMax);
   }
 }
 

@@ -7,7 +7,7 @@
  * A full file becomes `audit.log.1`, and the one that had this name `audit.log.2`. Text that comes
  * from peers cannot end a line or control a terminal.
  */
-import { codeOf, messageOf } from '../../runtime/base/index.js';
+import { codeOf, escapedCharacter, messageOf } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { BackgroundFiles, Clock } from '../../runtime/io/index.js';
 
@@ -57,7 +57,8 @@ export class AuditLog {
     const cut = (_: string, value: unknown): unknown => {
       return typeof value === 'string' ? value.slice(0, limits.auditTextMax) : value;
     };
-    this.#waiting.push(`${escaped(JSON.stringify({ time, ...entry }, cut))}\n`);
+    const json = JSON.stringify({ time, ...entry }, cut);
+    this.#waiting.push(`${json.replace(unsafe, escapedCharacter)}\n`);
     this.#writing ??= this.#write();
   }
 
@@ -139,10 +140,4 @@ export class AuditLog {
       throw error;
     }
   }
-}
-
-function escaped(json: string): string {
-  return json.replace(unsafe, (character) => {
-    return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
-  });
 }

@@ -1,6 +1,6 @@
 /** The certificates of a node's connected clients, for warnings before they expire. */
 import type { X509Certificate } from 'node:crypto';
-import { assert } from '../../runtime/base/index.js';
+import { assert, evictOldest } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { startOf } from './authorities.js';
 import { expiryText, isExpiring } from './expiry-findings.js';
@@ -49,8 +49,7 @@ export class ClientCertificates {
   #checkOne(name: string, { certificate }: ConnectedClient, nowMs: number): void {
     if (!isExpiring(certificate, nowMs) || this.#warned.has(certificate.fingerprint256)) return;
     this.#warned.add(certificate.fingerprint256);
-    const [oldest = ''] = this.#warned;
-    if (this.#warned.size > limits.warnedCertificatesMax) this.#warned.delete(oldest);
+    evictOldest(this.#warned, limits.warnedCertificatesMax);
     const when = expiryText(certificate, nowMs);
     this.#warn(`Certificate ${certificate.serialNumber} of ${name} ${when}; issue it again.`);
   }

@@ -22,7 +22,7 @@
  *                  12  4  zero
  *                  16  8  index     of that command's entry
  */
-import { assert, ByteReader, viewOf } from '../../runtime/base/index.js';
+import { assert, ByteReader, evictOldest, viewOf } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import { type EntryBlock, entryKinds, type WriteSessionEntry } from './entry-block.js';
@@ -107,12 +107,7 @@ export class WriteSessionTable {
 
   #open(client: number): void {
     if (this.#sessions.has(client)) return;
-    if (this.#sessions.size >= this.#max) {
-      for (const oldest of this.#sessions.keys()) {
-        this.#sessions.delete(oldest);
-        if (this.#sessions.size < this.#max) break;
-      }
-    }
+    evictOldest(this.#sessions, this.#max - 1);
     this.#sessions.set(client, { sequence: 0, index: client });
   }
 

@@ -5,7 +5,7 @@
  * - The directory is entries in the state of shard 0; every update is based on the newest version.
  * - A key belongs to exactly one slot, and a slot to exactly one shard.
  *
- * May import: base, config, io, telemetry, kernel, pool, wal, consensus, state.
+ * May import: base, config, io, telemetry, codec, kernel, pool, wal, consensus, state.
  */
 export {
   ClusterDirectory,

@@ -11,6 +11,7 @@
  */
 
 import { assert, invalid, must, ThemisError, tryRead } from '../../runtime/base/index.js';
+import { type BodyWriter, bodyOf } from '../../runtime/codec/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import { logIndexesMax } from '../../storage/state/index.js';
@@ -111,24 +112,22 @@ export class SlotMap {
 
   /** The bytes are shared, and must not be changed. */
   encode(): Uint8Array {
-    this.#encoded ??= this.#encode();
+    this.#encoded ??= Uint8Array.from(bodyOf((body) => this.#write(body)));
     return this.#encoded;
   }
 
-  #encode(): Uint8Array {
-    const bytes: number[] = [];
-    writeVarint(bytes, formatVersion);
-    writeVarint(bytes, this.version);
+  #write(body: BodyWriter): void {
+    body.varint(formatVersion);
+    body.varint(this.version);
     for (let from = 0; from < limits.slots; ) {
       const { shard, epoch } = this.#at(from);
       let to = from + 1;
       while (to < limits.slots && sameOwner(this.#at(to), this.#at(from))) to++;
-      writeVarint(bytes, to - from);
-      writeVarint(bytes, shard);
-      writeVarint(bytes, epoch);
+      body.varint(to - from);
+      body.varint(shard);
+      body.varint(epoch);
       from = to;
     }
-    return Uint8Array.from(bytes);
   }
 
   /** Throws THEMIS_STATE_CORRUPT for malformed bytes. */
@@ -166,15 +165,6 @@ export class SlotMap {
 
 function sameOwner(a: SlotOwner, b: SlotOwner): boolean {
   return a.shard === b.shard && a.epoch === b.epoch;
-}
-
-function writeVarint(bytes: number[], value: number): void {
-  let rest = value;
-  while (rest >= 128) {
-    bytes.push((rest % 128) | 128);
-    rest = Math.floor(rest / 128);
-  }
-  bytes.push(rest);
 }
 
 const generationStep = 65_536;

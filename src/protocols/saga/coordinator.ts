@@ -295,8 +295,7 @@ async function callOf<Tx>(
   if (kind === 'running') return run(context);
   if (compensate !== undefined) return compensate(context);
   // An earlier version of the application began to compensate this step.
-  const message = 'the step is registered without `compensate`; register one, and resume the saga';
-  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+  throw invalid('the step is registered without `compensate`; register one, and resume the saga');
 }
 
 /** Whether the stored record still has the fencing token and the runner of `own`. */

@@ -6,7 +6,7 @@
  * shards take over in the order of their positions, so that elections rarely collide.
  */
 
-import { assert, inLanes, isThemisError, must } from '../../../runtime/base/index.js';
+import { assert, evictOldest, inLanes, isThemisError, must } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { pause, type TimerHandle, type Timers } from '../../../runtime/io/index.js';
 import type { CommandOperation } from '../common/command-operations.js';
@@ -468,9 +468,7 @@ class RecentVerdicts {
 
   add(transaction: string, verdict: CommitVerdict): void {
     this.#verdicts.set(transaction, verdict);
-    if (this.#verdicts.size <= limits.recentVerdictsMax) return;
-    const [oldest = ''] = this.#verdicts.keys();
-    this.#verdicts.delete(oldest);
+    evictOldest(this.#verdicts, limits.recentVerdictsMax);
   }
 
   /** Null unless the message is `outcomeQuestion` and the outcome is stored. */
