@@ -111,14 +111,14 @@ class GroupMeter {
   #message(message: GroupMessage): void {
     const { ballot } = message;
     this.#see(message.type === 'nack' ? Math.max(ballot, message.promised) : ballot);
-    const { promisesReceived, promisesRejected, accept } = this.#instruments;
+    const { promises, accept } = this.#instruments;
     const { kind } = this.#role;
     switch (message.type) {
       case 'promise':
-        promisesReceived.inc();
+        promises.received.inc();
         break;
       case 'nack':
-        if (kind === 'candidate') promisesRejected.inc();
+        if (kind === 'candidate') promises.rejected.inc();
         else if (kind === 'leader') accept.failure.inc();
         break;
       case 'accepted':

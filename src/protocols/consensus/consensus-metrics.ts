@@ -5,7 +5,6 @@
  */
 import { limits } from '../../runtime/config/index.js';
 import {
-  type Counter,
   type Gauge,
   type Histogram,
   logLinearBounds,
@@ -16,32 +15,7 @@ import {
 export const roleValues = { LEADER: 3, PROPOSER: 2, ACCEPTOR: 1, LEARNER: 0.5 } as const;
 export type RoleLabel = keyof typeof roleValues;
 
-export interface PaxosGauges {
-  /** The value of the present role; 0 for the others. */
-  readonly role: Readonly<Record<RoleLabel, Gauge>>;
-  readonly round: Gauge;
-  readonly highestProposal: Gauge;
-  readonly committedSlot: Gauge;
-}
-
-interface Results {
-  readonly success: Counter;
-  readonly failure: Counter;
-}
-
-export interface PaxosInstruments {
-  readonly gauges: PaxosGauges | null;
-  readonly prepare: Results;
-  readonly prepareSeconds: Histogram;
-  readonly promisesReceived: Counter;
-  readonly promisesRejected: Counter;
-  readonly accept: Results;
-  readonly acceptSeconds: Histogram;
-  readonly learned: Counter;
-  readonly proposals: Results;
-  readonly proposalSeconds: Histogram;
-  readonly convergenceSeconds: Histogram;
-}
+export type PaxosInstruments = Readonly<ReturnType<typeof defineInstruments>>;
 
 /** Instruments of the shards by number, and of all others. */
 export interface ConsensusMetrics {
@@ -65,13 +39,15 @@ export function defineConsensusMetrics(
 }
 
 type ShardLabels = { readonly shard_id: string };
+type PaxosGauges = ReturnType<typeof defineGauges>;
 
-function defineGauges(arena: MetricsArena, labels: ShardLabels): PaxosGauges {
+function defineGauges(arena: MetricsArena, labels: ShardLabels) {
   const role = (name: RoleLabel): Gauge => {
     const help = 'Role of this replica: leader 3, proposer 2, acceptor 1, learner 0.5.';
     return arena.gauge('themis_paxos_role', help, { ...labels, role: name });
   };
   return {
+    /** The value of the present role; 0 for the others. */
     role: {
       LEADER: role('LEADER'),
       PROPOSER: role('PROPOSER'),
@@ -92,17 +68,10 @@ function defineGauges(arena: MetricsArena, labels: ShardLabels): PaxosGauges {
   };
 }
 
-function defineInstruments(
-  arena: MetricsArena,
-  labels: ShardLabels,
-  gauges: PaxosGauges | null,
-): PaxosInstruments {
-  const counter = (name: string, help: string, result: string): Counter =>
-    arena.counter(`themis_paxos_${name}_total`, help, { ...labels, result });
-  const results = (name: string, help: string): Results => ({
-    success: counter(name, help, 'success'),
-    failure: counter(name, help, 'failure'),
-  });
+function defineInstruments(arena: MetricsArena, labels: ShardLabels, gauges: PaxosGauges | null) {
+  const counters = <Result extends string>(name: string, help: string, results: Result[]) =>
+    arena.counters(`themis_paxos_${name}_total`, help, ['result', results], labels);
+  const results = (name: string, help: string) => counters(name, help, ['success', 'failure']);
   const histogram = (name: string, help: string): Histogram =>
     arena.histogram(`themis_paxos_${name}_seconds`, help, seconds, labels);
   const promised = 'Answers to a candidate: promises, and refusals of its ballot.';
@@ -110,8 +79,7 @@ function defineInstruments(
     gauges,
     prepare: results('prepare', 'Elections that this replica stood in, by how they ended.'),
     prepareSeconds: histogram('prepare_latency', 'Time of phase one of elections that were won.'),
-    promisesReceived: counter('promise', promised, 'received'),
-    promisesRejected: counter('promise', promised, 'rejected'),
+    promises: counters('promise', promised, ['received', 'rejected']),
     accept: results('accept', 'Answers of followers to what a leader sent them.'),
     acceptSeconds: histogram('accept_latency', 'Time from journalling a block to its commit.'),
     learned: arena.counter(

@@ -10,27 +10,17 @@ export interface SagaMeter {
 }
 
 export function defineSagaMetrics(arena: MetricsArena): SagaMeter {
-  const counters = <Result extends string>(
-    name: string,
-    help: string,
-    results: readonly Result[],
-  ) => {
-    const series = results.map(
-      (result) => [result, arena.counter(name, help, { result })] as const,
-    );
-    return new Map(series);
-  };
-  const calls = ['success', 'failure'] as const;
-  const steps = counters('themis_saga_steps_total', 'Calls of steps of sagas.', calls);
-  const compensations = counters(
+  const calls = ['result', ['success', 'failure']] as const;
+  const steps = arena.counters('themis_saga_steps_total', 'Calls of steps of sagas.', calls);
+  const compensations = arena.counters(
     'themis_saga_compensations_total',
     'Calls of compensations of sagas.',
     calls,
   );
-  const sagas = counters(
+  const sagas = arena.counters(
     'themis_saga_transactions_total',
     'Sagas that completed (success), were compensated (failure), or wait for an operator (parked).',
-    ['success', 'failure', 'parked'],
+    ['result', ['success', 'failure', 'parked']],
   );
   const duration = arena.histogram(
     'themis_saga_duration_seconds',
@@ -41,10 +31,10 @@ export function defineSagaMetrics(arena: MetricsArena): SagaMeter {
   return {
     called: (direction, isDone) => {
       const family = direction === 'running' ? steps : compensations;
-      family.get(isDone ? 'success' : 'failure')?.inc();
+      family[isDone ? 'success' : 'failure'].inc();
     },
     stopped: (kind, seconds) => {
-      sagas.get(resultOf[kind])?.inc();
+      sagas[resultOf[kind]].inc();
       if (kind !== 'parked') duration.observe(seconds);
     },
   };

@@ -56,6 +56,18 @@ export class MetricsArena {
     return new Counter(this.#main, at);
   }
 
+  /** Defines a counter for each value of one label, and returns them by that value. */
+  counters<Value extends string>(
+    name: string,
+    help: string,
+    [label, values]: readonly [string, readonly Value[]],
+    labels: Labels = {},
+  ): Readonly<Record<Value, Counter>> {
+    const define = (value: Value) => this.counter(name, help, { ...labels, [label]: value });
+    const counters = Object.fromEntries(values.map((value) => [value, define(value)]));
+    return counters as Record<Value, Counter>;
+  }
+
   gauge(name: string, help: string, labels: Labels = {}): Gauge {
     const at = this.#define({ name, help, kind: 'gauge', labels, at: this.#slotsUsed, bounds: [] });
     return new Gauge(this.#main, at);

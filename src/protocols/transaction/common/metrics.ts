@@ -25,15 +25,15 @@ export interface TransactionMeter {
   readonly oneRound: StagingMeter;
 }
 
+const byResult = ['result', ['success', 'failure']] as const;
+
 export function defineTransactionMetrics(arena: MetricsArena): TransactionMeter {
   const bounds = logLinearBounds(0.0001, 10);
-  const count = (result: 'success' | 'failure') =>
-    arena.counter(
-      'themis_2pc_transactions_total',
-      'Commits over several shards; one that was refused may have run again.',
-      { result },
-    );
-  const [successes, failures] = [count('success'), count('failure')];
+  const { success, failure } = arena.counters(
+    'themis_2pc_transactions_total',
+    'Commits over several shards; one that was refused may have run again.',
+    byResult,
+  );
   const prepareSeconds = arena.histogram(
     'themis_2pc_prepare_phase_duration_seconds',
     'Time until all shards of a transaction have locked its keys.',
@@ -69,11 +69,11 @@ export function defineTransactionMetrics(arena: MetricsArena): TransactionMeter 
     { type: '2pc' },
   );
   const committed = (seconds: number): void => {
-    successes.inc();
+    success.inc();
     prepareSeconds.observe(seconds);
   };
   const aborted = (reason: AbortReason): void => {
-    failures.inc();
+    failure.inc();
     aborts[reason].inc();
     if (reason === 'abandoned') timeouts.inc();
   };
@@ -105,34 +105,27 @@ export interface VotingMeter {
 }
 
 function defineVotingMetrics(arena: MetricsArena, bounds: readonly number[]): VotingMeter {
-  const count = (result: 'success' | 'failure') =>
-    arena.counter(
-      'themis_3pc_transactions_total',
-      'Three-phase commits that all shards had prepared, by result.',
-      { result },
-    );
-  const [successes, failures] = [count('success'), count('failure')];
+  const { success, failure } = arena.counters(
+    'themis_3pc_transactions_total',
+    'Three-phase commits that all shards had prepared, by result.',
+    byResult,
+  );
   const seconds = arena.histogram(
     'themis_3pc_precommit_phase_duration_seconds',
     'Time from when a shard was prepared until a majority had logged the pre-commit.',
     bounds,
   );
-  const timeoutsFor = (phase: 'prepare' | 'pre-commit') =>
-    arena.counter(
-      'themis_3pc_timeouts_total',
-      'Times that a shard took over a transaction that nobody ended, by phase.',
-      { phase },
-    );
-  const timeouts = {
-    prepare: timeoutsFor('prepare'),
-    'pre-commit': timeoutsFor('pre-commit'),
-  };
+  const timeouts = arena.counters(
+    'themis_3pc_timeouts_total',
+    'Times that a shard took over a transaction that nobody ended, by phase.',
+    ['phase', ['prepare', 'pre-commit']],
+  );
   return {
     committed: (duration) => {
-      successes.inc();
+      success.inc();
       seconds.observe(duration);
     },
-    aborted: () => failures.inc(),
+    aborted: () => failure.inc(),
     takenOver: (phase) => timeouts[phase].inc(),
   };
 }
@@ -164,13 +157,11 @@ export function defineConflicts(arena: MetricsArena): () => void {
 }
 
 function definePercolatorMetrics(arena: MetricsArena, bounds: readonly number[]): PercolatorMeter {
-  const count = (result: 'success' | 'failure') =>
-    arena.counter(
-      'themis_percolator_transactions_total',
-      'Percolator commits over several shards whose first shard had logged its part, by result.',
-      { result },
-    );
-  const [successes, failures] = [count('success'), count('failure')];
+  const { success, failure } = arena.counters(
+    'themis_percolator_transactions_total',
+    'Percolator commits over several shards whose first shard had logged its part, by result.',
+    byResult,
+  );
   const seconds = arena.histogram(
     'themis_percolator_lock_acquisition_latency_seconds',
     'Time that a shard took to make the locks of a transaction durable.',
@@ -188,7 +179,7 @@ function definePercolatorMetrics(arena: MetricsArena, bounds: readonly number[])
     intents: (change) => intents.add(change),
     staged: (duration) => seconds.observe(duration),
     released: () => releases.inc(),
-    ended: (isCommitted) => (isCommitted ? successes : failures).inc(),
+    ended: (isCommitted) => (isCommitted ? success : failure).inc(),
     conflicted: defineConflicts(arena),
   };
 }
