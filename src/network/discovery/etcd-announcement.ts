@@ -13,13 +13,14 @@ import { base64, type EtcdDeps, EtcdGateway, member } from './etcd-gateway.js';
 const renewMs = (limits.announcementSeconds * 1000) / 4;
 
 export class EtcdAnnouncement {
+  /** Why the last renewal failed; null if it did not. */
+  failure: string | null = null;
   readonly #gateway: EtcdGateway;
   readonly #prefix: string;
   readonly #endpoint: Endpoint;
   readonly #timers: Timers;
   readonly #renewals: TimerHandle;
   #lease: string | null = null;
-  #failure: string | null = null;
   #renewing: Promise<void>;
 
   constructor(deps: EtcdDeps, etcd: EtcdAddress, endpoint: Endpoint) {
@@ -34,11 +35,6 @@ export class EtcdAnnouncement {
     });
   }
 
-  /** Why the last renewal failed; null if it did not. */
-  get failure(): string | null {
-    return this.#failure;
-  }
-
   /** Deletes the key, if etcd can be reached. */
   async end(): Promise<void> {
     this.#renewals.cancel();
@@ -50,7 +46,7 @@ export class EtcdAnnouncement {
 
   /** The cluster works without etcd: a failure is left to the next renewal. */
   async #tryToRenew(): Promise<void> {
-    this.#failure = await this.#renew().then(() => null, messageOf);
+    this.failure = await this.#renew().then(() => null, messageOf);
   }
 
   async #renew(): Promise<void> {

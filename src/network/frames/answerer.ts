@@ -2,11 +2,11 @@
  * The answering end. It begins calls in their order, and stops reading while too many answers are
  * unsent: a slow caller delays only itself, and takes bounded memory.
  */
-import { ThemisError } from '../../runtime/base/index.js';
+import { malformed, type ThemisError } from '../../runtime/base/index.js';
 import { type BodyReader, bodyReader } from '../../runtime/codec/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { FramePort } from '../../runtime/io/index.js';
-import { Connection, type ConnectionDeps } from './connection.js';
+import { Connection, type ConnectionDeps, type ConnectionListener } from './connection.js';
 import { kinds, writeError } from './message.js';
 import { isLong } from './outbox.js';
 
@@ -63,23 +63,17 @@ export class Answerer {
 
   constructor(port: FramePort, deps: AnswererDeps) {
     this.#deps = deps;
-    const isBusy = (): boolean => this.#connection.out.waitingBytes > limits.answersWaitingBytesMax;
-    this.#connection = new Connection(
-      port,
-      {
-        get isBusy() {
-          return isBusy();
-        },
-        received: (kind, number, body) => this.#received(kind, number, body),
-        ended: () => {
-          if (this.#isEnded) return;
-          this.#isEnded = true;
-          deps.ended();
-          this.#connection.out.dropLong();
-        },
+    const listener: ConnectionListener = {
+      isBusy: () => this.#connection.out.waitingBytes > limits.answersWaitingBytesMax,
+      received: (kind, number, body) => this.#received(kind, number, body),
+      ended: () => {
+        if (this.#isEnded) return;
+        this.#isEnded = true;
+        deps.ended();
+        this.#connection.out.dropLong();
       },
-      deps,
-    );
+    };
+    this.#connection = new Connection(port, listener, deps);
   }
 
   /** Calls without an answer. */
@@ -105,8 +99,7 @@ export class Answerer {
 
   #received(kind: number, number: number, body: BodyReader): void {
     if (kind !== kinds.call) {
-      const message = `A message of kind ${kind} came, and only calls are answered.`;
-      throw new ThemisError('THEMIS_MESSAGE_INVALID', message);
+      throw malformed(`A message of kind ${kind} came, and only calls are answered.`);
     }
     const end = this.#deps.announce?.(body) ?? null;
     if (end !== null && this.#held === null) {

@@ -69,7 +69,6 @@ export class Caller {
     this.#keep = deps.keep;
     this.#timers = deps.timers;
     const listener = {
-      isBusy: false,
       greeted: (greeting: BodyReader | null) => {
         this.#peer = deps.releaseIn?.(greeting) ?? null;
       },

@@ -2,7 +2,7 @@
  * One end of a connection: parses frames, and sends the hello and heartbeats. Caller and Answerer
  * are built on it.
  */
-import { assert, isThemisError, ThemisError } from '../../runtime/base/index.js';
+import { assert, isThemisError, malformed, ThemisError } from '../../runtime/base/index.js';
 import { type BodyReader, bodyReader } from '../../runtime/codec/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { FramePort, TimerHandle, Timers } from '../../runtime/io/index.js';
@@ -11,8 +11,6 @@ import { FrameOutbox } from './outbox.js';
 
 export interface ConnectionDeps {
   readonly timers: Timers;
-  /** How long the other end may be silent, in milliseconds. Default limits.callerIdleMs. */
-  readonly idleMs?: number;
   /** Bounds the messages that are not whole yet. Default limits.messageInPartsBytesMax. */
   readonly partBytesMax?: number;
   /** Sent in the hello; the other end reads it with `greetingOf`, or ignores it. */
@@ -25,7 +23,7 @@ export interface ConnectionListener {
   /** A call, or the result of a call. `body` is valid until this returns. */
   received(kind: number, number: number, body: BodyReader): void;
   /** Whether to stop reading until the other end has read the pending output. */
-  readonly isBusy: boolean;
+  isBusy?(): boolean;
   /** The last callback. Open calls fail with `error`. */
   ended(error: ThemisError): void;
 }
@@ -68,7 +66,7 @@ export class Connection {
   #error: ThemisError | null = null;
 
   constructor(port: FramePort, listener: ConnectionListener, deps: ConnectionDeps) {
-    const { timers, idleMs = limits.callerIdleMs } = deps;
+    const { timers } = deps;
     this.#partBytesMax = deps.partBytesMax ?? limits.messageInPartsBytesMax;
     this.#port = port;
     this.#timers = timers;
@@ -86,9 +84,7 @@ export class Connection {
         this.#end(this.#error ?? lost(error));
       },
     };
-    this.#idleTimer = timers.every(Math.max(1, Math.floor(idleMs / idleChecks)), () =>
-      this.#checkIdle(idleMs),
-    );
+    this.#idleTimer = timers.every(limits.callerIdleMs / idleChecks, () => this.#checkIdle());
     const hello = this.out.begin(kinds.hello, mark);
     hello.u8(protocols.oldest);
     hello.u8(protocols.newest);
@@ -121,7 +117,7 @@ export class Connection {
   }
 
   #adjustPause(): void {
-    const isPaused = this.#waiting.length > 1 || this.#listener.isBusy;
+    const isPaused = this.#waiting.length > 1 || this.#listener.isBusy?.() === true;
     if (isPaused === this.#isPaused) return;
     this.#isPaused = isPaused;
     if (isPaused) this.#port.pause();
@@ -217,8 +213,7 @@ export class Connection {
     this.#partBytes += part.length;
     this.#parts.set(number, parts);
     if (this.#partBytes <= this.#partBytesMax) return;
-    const message = `Messages of more than ${this.#partBytesMax} bytes came in parts.`;
-    throw new ThemisError('THEMIS_MESSAGE_INVALID', message);
+    throw malformed(`Messages of more than ${this.#partBytesMax} bytes came in parts.`);
   }
 
   #joined(number: number, { chunks, bytes }: Parts, last: Buffer): Buffer {
@@ -228,10 +223,10 @@ export class Connection {
     return Buffer.concat([...chunks, last], bytes + last.length);
   }
 
-  #checkIdle(idleMs: number): void {
+  #checkIdle(): void {
     if (!this.#isPaused) this.#silentChecks++;
     if (this.#silentChecks > idleChecks) {
-      const message = `The other end gave no sign of life for ${idleMs} ms.`;
+      const message = `The other end gave no sign of life for ${limits.callerIdleMs} ms.`;
       this.fail(new ThemisError('THEMIS_CLOSED', message));
       return;
     }
@@ -260,8 +255,7 @@ export function checkForm(frame: Buffer): void {
   let at = 0;
   while (at + headBytes <= frame.length) at += headBytes + frame.readUInt32LE(at);
   if (at === frame.length) return;
-  const message = `A frame of ${frame.length} bytes came that does not consist of messages.`;
-  throw new ThemisError('THEMIS_MESSAGE_INVALID', message);
+  throw malformed(`A frame of ${frame.length} bytes came that does not consist of messages.`);
 }
 
 function lost(cause: Error | null): ThemisError {

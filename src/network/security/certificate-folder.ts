@@ -19,11 +19,11 @@ import { expiryFindings } from './expiry-findings.js';
 import {
   type CertificateSource,
   noIdentities,
+  readAllFiles,
   readCa,
   readIdentities,
   readOwnFiles,
   readRevoked,
-  readTrustFiles,
 } from './folder-files.js';
 import { type CertificateIdentity, identityText } from './identity.js';
 import { IdentityMap } from './identity-map.js';
@@ -79,7 +79,7 @@ export class CertificateFolder {
     const revoked = new RevokedList(options.timers);
     await revoked.update(await readRevoked(options));
     if (revoked.failure !== null) throw revoked.failure;
-    const files = { ...(await readTrustFiles(options)), ...(await readOwnFiles(options)) };
+    const files = await readAllFiles(options);
     const trust = readTrust(files);
     const material = await readMaterial(files, trust, options.kind, options.clock.wallMs());
     const contents = JSON.stringify(files);
@@ -256,8 +256,7 @@ export class CertificateFolder {
   /** Adopts all files, or none. */
   async #replace(): Promise<void> {
     const { kind, clock } = this.#options;
-    const place = this.#options;
-    const files = { ...(await readTrustFiles(place)), ...(await readOwnFiles(place)) };
+    const files = await readAllFiles(this.#options);
     const contents = JSON.stringify(files);
     if (contents === this.#adopted.contents) {
       this.#check(this.material);

@@ -21,10 +21,9 @@ const stems: Readonly<Record<HolderKind, readonly [string, ...string[]]>> = {
   any: ['client', 'node', 'tls'],
 };
 
-export async function readTrustFiles(
-  place: CertificateSource,
-): Promise<Pick<MaterialFiles, 'ca' | 'identities'>> {
-  return { ca: await readCa(place), identities: await readIdentities(place) };
+export async function readAllFiles(place: CertificateSource): Promise<MaterialFiles> {
+  const trusted = { ca: await readCa(place), identities: await readIdentities(place) };
+  return { ...trusted, ...(await readOwnFiles(place)) };
 }
 
 export function readCa(place: CertificateSource): Promise<TextFile> {

@@ -12,9 +12,8 @@ import type { GroupMessage } from './message.js';
 
 /** Records with entries that the log still has. */
 interface Written {
-  /** The sequences of the oldest and of the newest record. */
+  /** The sequence of the oldest record. */
   readonly sequence: number;
-  newest: number;
   readonly firstIndex: number;
   lastIndex: number;
   bytes: number;
@@ -50,13 +49,7 @@ export class GroupJournal {
     this.#lastIndex = lastIndex;
     // After a restart the entries of each record are unknown, so all form one run.
     if (lastIndex >= firstIndex) {
-      this.#settled.push({
-        sequence: 1,
-        newest: sequence,
-        firstIndex,
-        lastIndex,
-        bytes: runBytesMax,
-      });
+      this.#settled.push({ sequence: 1, firstIndex, lastIndex, bytes: runBytesMax });
     }
   }
 
@@ -122,7 +115,7 @@ export class GroupJournal {
     if (replaces && firstIndex <= this.#lastIndex) this.#cutFrom(firstIndex);
     this.#lastIndex = replaces ? lastIndex : Math.max(this.#lastIndex, lastIndex);
     const sequence = this.#sequence;
-    this.#pending.push({ sequence, newest: sequence, firstIndex, lastIndex, bytes });
+    this.#pending.push({ sequence, firstIndex, lastIndex, bytes });
   }
 
   #cutFrom(index: number): void {
@@ -146,7 +139,6 @@ export class GroupJournal {
         this.#settled.push(written);
       } else {
         before.lastIndex = written.lastIndex;
-        before.newest = written.newest;
         before.bytes += written.bytes;
       }
     }

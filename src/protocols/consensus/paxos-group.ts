@@ -45,14 +45,12 @@ export class PaxosGroup implements GroupReplica {
   }
 
   get role(): GroupRole {
-    const { leader, membership, self } = this.#state;
-    const ballot = this.#leadership?.ballot;
-    if (this.#leadership !== null && ballot !== undefined) {
-      return { kind: 'leader', ballot, ready: this.#leadership.isReady };
+    const { membership, self } = this.#state;
+    if (this.#leadership !== null) {
+      return { kind: 'leader', ballot: this.#leadership.ballot, ready: this.#leadership.isReady };
     }
     if (this.#candidacy !== null) return { kind: 'candidate', ballot: this.#candidacy.ballot };
-    const node = this.#isLost ? null : (leader?.node ?? null);
-    return { kind: isVoter(membership, self) ? 'follower' : 'learner', leader: node };
+    return { kind: isVoter(membership, self) ? 'follower' : 'learner', leader: this.leader };
   }
 
   get membership(): Membership {

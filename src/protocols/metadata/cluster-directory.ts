@@ -23,10 +23,7 @@ import {
   decodePowerOffs,
   decodeReplicas,
   decodeShard,
-  encodeMove,
-  encodeNode,
-  encodePowerOffs,
-  encodeReplicas,
+  encodeJson,
   encodeShard,
   type NodeRecord,
   type PowerOffRecord,
@@ -141,33 +138,30 @@ export async function readSlots(
 function topologyOf(records: ReadonlyMap<string, DirectoryRecord>): Topology {
   const nodes: NodeRecord[] = [];
   const shards: ShardRecord[] = [];
-  let slots: SlotMap | null = null;
-  let move: SlotMove | undefined;
-  let powerOffs: PowerOffRecord[] | undefined;
-  let replicasWanted: number | undefined;
+  const others: { -readonly [Name in keyof Topology]?: Topology[Name] } = {};
   for (const [name, { value }] of records) {
     if (name.startsWith('node/')) nodes.push(decodeNode(value));
     else if (name.startsWith('shard/')) shards.push(decodeShard(value));
-    else if (name === 'slots') slots = SlotMap.decode(value);
-    else if (name === 'move') move = decodeMove(value);
-    else if (name === 'power-offs') powerOffs = decodePowerOffs(value);
-    else if (name === 'replicas') replicasWanted = decodeReplicas(value);
+    else if (name === 'slots') others.slots = SlotMap.decode(value);
+    else if (name === 'move') others.move = decodeMove(value);
+    else if (name === 'power-offs') others.powerOffs = decodePowerOffs(value);
+    else if (name === 'replicas') others.replicasWanted = decodeReplicas(value);
   }
   nodes.sort((a, b) => a.node - b.node);
   shards.sort((a, b) => a.shard - b.shard);
-  const optional = { ...(move && { move }), ...(powerOffs && { powerOffs }) };
-  return { nodes, shards, slots, ...optional, ...(replicasWanted && { replicasWanted }) };
+  return { nodes, shards, slots: null, ...others };
 }
 
 function valuesOf(update: TopologyUpdate) {
-  const { nodes = [], shards = [], slots = null, move, powerOffs, replicasWanted: wanted } = update;
+  const { nodes = [], shards = [], slots = null, move } = update;
+  const { powerOffs: attempts, replicasWanted: replicas } = update;
   return [
-    ...nodes.map((node) => [`node/${node.node}`, encodeNode(node)] as const),
+    ...nodes.map((node) => [`node/${node.node}`, encodeJson(node)] as const),
     ...shards.map((shard) => [`shard/${shard.shard}`, encodeShard(shard)] as const),
     ...(slots === null ? [] : [['slots', slots.encode()] as const]),
-    ...(move === undefined ? [] : [['move', encodeMove(move)] as const]),
-    ...(powerOffs === undefined ? [] : [['power-offs', encodePowerOffs(powerOffs)] as const]),
-    ...(wanted === undefined ? [] : [['replicas', encodeReplicas(wanted)] as const]),
+    ...(move === undefined ? [] : [['move', encodeJson(move)] as const]),
+    ...(attempts === undefined ? [] : [['power-offs', encodeJson({ attempts })] as const]),
+    ...(replicas === undefined ? [] : [['replicas', encodeJson({ replicas })] as const]),
   ];
 }
 

@@ -71,17 +71,9 @@ export interface ShardRecord {
   readonly founders?: readonly MemberName[];
 }
 
-export function encodeNode(node: NodeRecord): Uint8Array {
-  return encoded(node);
-}
-
 /** The format has a `leader` field, which only 0.1.0a used. */
 export function encodeShard(shard: ShardRecord): Uint8Array {
-  return encoded({ ...shard, leader: null });
-}
-
-export function encodeMove(move: SlotMove): Uint8Array {
-  return encoded(move);
+  return encodeJson({ ...shard, leader: null });
 }
 
 /** Throws THEMIS_STATE_CORRUPT. */
@@ -92,10 +84,6 @@ export function decodeNode(bytes: Uint8Array): NodeRecord {
     throw malformed('a node', bytes);
   }
   return { node, incarnation, address, zone, state, ...nodeMarks(isSpare, isFenced) };
-}
-
-export function encodePowerOffs(attempts: readonly PowerOffRecord[]): Uint8Array {
-  return encoded({ attempts });
 }
 
 /** Throws THEMIS_STATE_CORRUPT. */
@@ -114,10 +102,6 @@ export function decodePowerOffs(bytes: Uint8Array): PowerOffRecord[] {
 /** Whether the shards of a cluster of nodes may have this many replicas. */
 export function isReplicaCount(value: unknown): value is number {
   return value === limits.replicasDefault || value === limits.replicasMax;
-}
-
-export function encodeReplicas(replicas: number): Uint8Array {
-  return encoded({ replicas });
 }
 
 /** Throws THEMIS_STATE_CORRUPT. */
@@ -159,7 +143,7 @@ function isMemberName(value: unknown): value is MemberName {
   return isCount(node) && isCount(incarnation);
 }
 
-function encoded(value: object): Uint8Array {
+export function encodeJson(value: object): Uint8Array {
   return Buffer.from(JSON.stringify(value));
 }
 

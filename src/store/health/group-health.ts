@@ -16,12 +16,11 @@ interface AnsweredReplica extends ReplicaReport {
 }
 
 export function judgeGroups(cluster: ClusterReport): GroupHealth[] {
-  const answered = cluster.nodes.flatMap(({ node, report }) => {
-    return report?.groups.map((replica) => ({ ...replica, node, report })) ?? [];
-  });
-  const outgoing = cluster.nodes.flatMap(({ node, report }) => {
-    return report?.outgoing?.map((replica) => ({ ...replica, node, report })) ?? [];
-  });
+  const replicasIn = (list: 'groups' | 'outgoing') =>
+    cluster.nodes.flatMap(({ node, report }) => {
+      return report?.[list]?.map((replica) => ({ ...replica, node, report })) ?? [];
+    });
+  const [answered, outgoing] = [replicasIn('groups'), replicasIn('outgoing')];
   const numbers = [
     ...cluster.shards.map(({ shard }) => shard),
     ...answered.map((one) => one.group),

@@ -188,19 +188,12 @@ export class SnapshotPin {
   }
 }
 
-const names: Readonly<Record<LeaseKind, string>> = {
-  snapshot: 'snapshot',
-  iterator: 'iterator',
-  stream: 'stream',
-  transaction: 'iterator of a transaction',
-  backup: 'backup',
-};
-
 function expiredError(kind: LeaseKind, ageMs: number, secondsMax: number): ThemisError {
+  const name = kind === 'transaction' ? 'iterator of a transaction' : kind;
   const seconds = Math.floor(ageMs / 1_000);
   const limit = `snapshotSecondsMax is ${secondsMax}`;
   const advice = 'Start again, read in shorter parts and close what you open, or raise the limit.';
-  const message = `This ${names[kind]} was open for ${seconds} seconds, and ${limit}. ${advice}`;
+  const message = `This ${name} was open for ${seconds} seconds, and ${limit}. ${advice}`;
   return new ThemisError('THEMIS_SNAPSHOT_EXPIRED', message);
 }
 

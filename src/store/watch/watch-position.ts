@@ -128,8 +128,6 @@ export function versionAmbiguous({ text }: GivenPosition): ThemisError {
 }
 
 export function shardSplit(cause?: unknown): ThemisError {
-  const message =
-    'A shard of the watched range was split since. Read the entries at a snapshot, and watch ' +
-    'since that snapshot.';
+  const message = `A shard of the watched range was split since. ${advice}`;
   return new ThemisError('THEMIS_REVISION_COMPACTED', message, cause);
 }

@@ -6,8 +6,7 @@ import {
   decodeMove,
   decodeNode,
   decodeShard,
-  encodeMove,
-  encodeNode,
+  encodeJson,
   encodeShard,
   type NodeRecord,
   type ShardRecord,
@@ -26,10 +25,10 @@ const move: SlotMove = { from: 1, to: 2, attempt: 0, phase: 'copying' };
 const shard: ShardRecord = { shard: 1, members: [1, 3], epoch: 4 };
 
 test('what is written is read back', () => {
-  assert.equal(decodeNode(encodeNode(node)), node);
+  assert.equal(decodeNode(encodeJson(node)), node);
   assert.equal(decodeShard(encodeShard(shard)), shard);
   assert.is(JSON.parse(String(encodeShard(shard))).leader, null, 'for earlier releases');
-  assert.equal(decodeMove(encodeMove(move)), move);
+  assert.equal(decodeMove(encodeJson(move)), move);
 });
 
 test('a record with a wrong field is refused', async () => {

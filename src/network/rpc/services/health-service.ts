@@ -11,7 +11,8 @@ const { SERVING, NOT_SERVING, SERVICE_UNKNOWN } = HealthCheckResponse_ServingSta
 
 export class ServingStatus {
   #isServing = false;
-  readonly #changes = new Waiters();
+  /** Woken at every change of `isServing`. */
+  readonly changes = new Waiters();
 
   get isServing(): boolean {
     return this.#isServing;
@@ -20,20 +21,7 @@ export class ServingStatus {
   set isServing(isServing: boolean) {
     if (isServing === this.#isServing) return;
     this.#isServing = isServing;
-    this.#changes.wake();
-  }
-
-  /** Yields at once, and at every change until the signal is aborted. */
-  async *values(signal: AbortSignal): AsyncIterable<boolean> {
-    signal.addEventListener('abort', () => this.#changes.wake(), { once: true });
-    let told: boolean | null = null;
-    while (!signal.aborted) {
-      if (told === this.#isServing) await this.#changes.wait();
-      else {
-        told = this.#isServing;
-        yield told;
-      }
-    }
+    this.changes.wake();
   }
 }
 
@@ -51,10 +39,12 @@ export function healthService(health: ServingStatus, served: readonly Method[]):
       throw new ThemisError('THEMIS_KEY_NOT_FOUND', `This node has no service ${service}.`);
     }),
     feed(HealthDefinition, methods.watch, async function* ({ service }, { signal }) {
+      signal.addEventListener('abort', () => health.changes.wake(), { once: true });
       let sent: HealthCheckResponse | null = null;
-      for await (const _ of health.values(signal)) {
+      while (!signal.aborted) {
         const next = statusOf(service);
-        if (next.status !== sent?.status) yield next;
+        if (next.status === sent?.status) await health.changes.wait();
+        else yield next;
         sent = next;
       }
     }),

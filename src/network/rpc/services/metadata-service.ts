@@ -2,6 +2,7 @@
  * MetadataService: nodes gossip and join, and clients watch the nodes and shards of the cluster.
  */
 import type {
+  ClusterChange,
   MetadataHandlers,
   VersionedTopology,
   Welcome,
@@ -20,8 +21,10 @@ import { membershipMessage, nodeMessage } from './membership-messages.js';
 
 const service = MetadataServiceDefinition;
 const { methods } = service;
+const done = (): object => ({});
 
 export function metadataService(handlers: MetadataHandlers): Method[] {
+  const change = (wanted: ClusterChange) => handlers.change(wanted).then(done);
   return [
     feed(service, methods.watchCluster, async function* (request, { signal, peer }) {
       const welcomes = request.wantsWelcome === true && mayRead(peer);
@@ -35,34 +38,17 @@ export function metadataService(handlers: MetadataHandlers): Method[] {
     unary(service, methods.join, async ({ former = null, ...request }) => {
       return { membership: membershipMessage(await handlers.join({ ...request, former })) };
     }),
-    unary(service, methods.removeNode, async ({ node }) => {
-      await handlers.change({ kind: 'remove', node });
-      return {};
+    unary(service, methods.removeNode, ({ node }) => change({ kind: 'remove', node })),
+    unary(service, methods.keepNode, ({ node }) => change({ kind: 'keep', node })),
+    unary(service, methods.moveReplica, ({ shard, fromNode, toNode }) => {
+      return change({ kind: 'move', shard, from: fromNode, to: toNode });
     }),
-    unary(service, methods.keepNode, async ({ node }) => {
-      await handlers.change({ kind: 'keep', node });
-      return {};
+    unary(service, methods.splitShard, ({ shard }) => change({ kind: 'split', shard })),
+    unary(service, methods.setReplicas, ({ replicas }) => change({ kind: 'replicas', replicas })),
+    unary(service, methods.fenceNode, ({ node, incarnation, dryRun }) => {
+      return change({ kind: 'fence', node, incarnation, isDryRun: dryRun });
     }),
-    unary(service, methods.moveReplica, async ({ shard, fromNode, toNode }) => {
-      await handlers.change({ kind: 'move', shard, from: fromNode, to: toNode });
-      return {};
-    }),
-    unary(service, methods.splitShard, async ({ shard }) => {
-      await handlers.change({ kind: 'split', shard });
-      return {};
-    }),
-    unary(service, methods.setReplicas, async ({ replicas }) => {
-      await handlers.change({ kind: 'replicas', replicas });
-      return {};
-    }),
-    unary(service, methods.fenceNode, async ({ node, incarnation, dryRun }) => {
-      await handlers.change({ kind: 'fence', node, incarnation, isDryRun: dryRun });
-      return {};
-    }),
-    unary(service, methods.drainNode, async () => {
-      await handlers.drain();
-      return {};
-    }),
+    unary(service, methods.drainNode, () => handlers.drain().then(done)),
   ];
 }
 

@@ -21,29 +21,15 @@ export interface OrphansDeps {
 
 export class Orphans {
   readonly #deps: OrphansDeps;
-  readonly #queue: OrphanQueue;
+  /** The transactions that wait for recovery. */
+  readonly queue: OrphanQueue;
 
   constructor(deps: OrphansDeps) {
     this.#deps = deps;
-    this.#queue = new OrphanQueue({
+    this.queue = new OrphanQueue({
       partOf: deps.partOf,
       end: (transactions, part) => this.#advanceAll(transactions, part),
     });
-  }
-
-  /** Queues a transaction for recovery. */
-  add(transaction: string, part: Part): void {
-    this.#queue.add(transaction, part);
-  }
-
-  /** Retries the transactions whose shards did not answer. */
-  retry(): void {
-    this.#queue.retry();
-  }
-
-  /** Called when this replica loses leadership. */
-  clear(): void {
-    this.#queue.clear();
   }
 
   /** Runs recovery steps for one transaction until its part is gone or stops changing. */

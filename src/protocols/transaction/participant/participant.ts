@@ -176,7 +176,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
     this.#reach = (shard) => reach(shard);
     this.#restored.clear();
     this.#voting.start((shard, transaction, message) => reach(shard).ask(transaction, message));
-    for (const [transaction, part] of this.#parts) this.#orphans.add(transaction, part);
+    for (const [transaction, part] of this.#parts) this.#orphans.queue.add(transaction, part);
     if (this.#parts.size > 0) this.#keepSweeping();
   }
 
@@ -190,7 +190,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
     }
     this.#parts.clear();
     this.#restored.clear();
-    this.#orphans.clear();
+    this.#orphans.queue.clear();
     this.#voting.stop();
     this.#forgotten.clear();
     this.#sweeps?.cancel();
@@ -500,8 +500,8 @@ export class Participant implements TransactionPeer, PartsOfShard {
       this.#sweeps = null;
     }
     for (const [transaction, part] of this.#parts) {
-      if (++part.sweeps > sweepsMax) this.#orphans.add(transaction, part);
+      if (++part.sweeps > sweepsMax) this.#orphans.queue.add(transaction, part);
     }
-    this.#orphans.retry();
+    this.#orphans.queue.retry();
   }
 }
