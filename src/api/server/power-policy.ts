@@ -1,7 +1,7 @@
 /** Builds the fence agent, which powers silent nodes off, from a node's options. */
 import { basename, resolve } from 'node:path';
 import { FenceAgent, type NodeOptions, type PowerPolicy } from '../../cluster/member/index.js';
-import { ThemisError } from '../../runtime/base/index.js';
+import { invalid } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import {
   type BackgroundFiles,
@@ -20,7 +20,7 @@ export async function powerPolicyOf(
   const path = findProgram(fenceAgent);
   if (path === null) {
     const message = `The fence agent ${fenceAgent} is no executable file. Install it (Debian: fence-agents), or give its path.`;
-    throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+    throw invalid(message);
   }
   const agent = new FenceAgent({
     ...deps,

@@ -1,5 +1,5 @@
 /** The errors of scans and snapshots. They advise a retry, and do not name leaders. */
-import { messageOf, ThemisError } from '../../runtime/base/index.js';
+import { invalid, messageOf, ThemisError } from '../../runtime/base/index.js';
 
 export function cutUnavailable(cause?: unknown): ThemisError {
   const why = cause === undefined ? '' : ` ${messageOf(cause)}`;
@@ -20,6 +20,5 @@ export function scanLost(cause: unknown): ThemisError {
 }
 
 export function snapshotClosed(): ThemisError {
-  const message = 'The snapshot is closed; close it after the call that it is given to.';
-  return new ThemisError('THEMIS_CONFIG_INVALID', message);
+  return invalid('The snapshot is closed; close it after the call that it is given to.');
 }

@@ -2,7 +2,7 @@
 
 import type { IncomingMessage } from 'node:http';
 import { isIP } from 'node:net';
-import { hostPortOf, ThemisError } from '../../../runtime/base/index.js';
+import { hostPortOf, invalid, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { readJsonBody } from '../../../runtime/io/index.js';
 import type { AdminRoute } from './routes.js';
@@ -51,7 +51,7 @@ function checkNames(given: readonly string[], known: readonly string[], where: s
   const unknown = given.find((name) => !known.includes(name));
   if (unknown === undefined) return;
   const message = `${JSON.stringify(unknown)} in the ${where} is unknown; this call takes ${known.join(', ') || 'nothing'} there.`;
-  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+  throw invalid(message);
 }
 
 function denied(message: string): ThemisError {

@@ -1,7 +1,7 @@
 /** The calls of the admin API, as data: the server and the OpenAPI document are made from them. */
 
 import { nodeStateText } from '../../../protocols/metadata/index.js';
-import { ThemisError } from '../../../runtime/base/index.js';
+import { invalid } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { checkEventQuery, type EventLevel, eventLevels } from '../../../runtime/events/index.js';
 import { sumOfReports } from '../../../storage/blob/index.js';
@@ -165,14 +165,12 @@ function shardIn({ body, node }: AdminCall): number | undefined {
   const shards = node.shards();
   const shard = shards.find((one) => given === one || given === `${one}`);
   if (shard !== undefined) return shard;
-  const message = `shard_id is ${JSON.stringify(given)}; the shards are ${shards.join(', ')}.`;
-  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+  throw invalid(`shard_id is ${JSON.stringify(given)}; the shards are ${shards.join(', ')}.`);
 }
 
 function wholeIn(query: URLSearchParams, name: string): number | undefined {
   const text = query.get(name);
   if (text === null) return undefined;
   if (/^\d{1,15}$/.test(text)) return Number(text);
-  const message = `${name} is ${JSON.stringify(text)}; it must be a whole number.`;
-  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+  throw invalid(`${name} is ${JSON.stringify(text)}; it must be a whole number.`);
 }

@@ -171,10 +171,7 @@ export class DirectoryLeader {
       const node = former?.node ?? Math.max(...nodes.map((record) => record.node)) + 1;
       if (node <= limits.nodeNumberMax)
         return { node, incarnation: 1, address, zone, state: 'JOINING' };
-      throw new ThemisError(
-        'THEMIS_CONFIG_INVALID',
-        `A cluster has ${limits.nodeNumberMax} node numbers.`,
-      );
+      throw invalid(`A cluster has ${limits.nodeNumberMax} node numbers.`);
     }
     if (this.#isTaken(known.node, topology, address)) {
       const message = `Node ${known.node} still runs as incarnation ${known.incarnation}.`;

@@ -34,7 +34,7 @@ import {
   type NodeStart,
   replicasWantedIn,
 } from '../../../protocols/metadata/index.js';
-import { must, ThemisError } from '../../../runtime/base/index.js';
+import { invalid, must, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { foundedReplicas } from './founding.js';
 import { nodesAt } from './known-nodes.js';
@@ -179,13 +179,12 @@ function joinStep({ address, plan }: HandshakeState, cluster: NodeMembership): H
   const same = cluster.nodes.find((node) => plainAddress(node.address) === plainAddress(address));
   if (same !== undefined) {
     const message = `${address} is the address of node ${same.node}; write it as ${same.address}.`;
-    return { kind: 'refuse', error: new ThemisError('THEMIS_CONFIG_INVALID', message) };
+    return { kind: 'refuse', error: invalid(message) };
   }
   if (plan === null || !plan.peers.includes(address)) return { kind: 'join', why: 'it is new' };
   const present = cluster.nodes.filter(({ state }) => state !== 'LEFT');
   const nodes = [...new Set(present.map((node) => node.address))].join(', ');
-  const error = new ThemisError(
-    'THEMIS_CONFIG_INVALID',
+  const error = invalid(
     `A cluster of ${nodes} exists already, and this node would found one of ` +
       `${plan.peers.join(', ')}. To join it, leave ${address} out of the peers.`,
   );
@@ -309,8 +308,7 @@ function differentPlan(state: HandshakeState, plan: FoundingPlan): ThemisError |
     if (other.plan === null) continue;
     for (const [needed, its] of settingsOf(other.plan)) {
       if ((own.get(needed) ?? its) === its) continue;
-      return new ThemisError(
-        'THEMIS_CONFIG_INVALID',
+      return invalid(
         `${other.address} was started with ${its}, and ${state.address} with ${own.get(needed)}. ` +
           `Nodes that create a cluster need the same ${needed}.`,
       );
@@ -336,7 +334,7 @@ function earlierRelease(state: HandshakeState, founders: readonly string[]): Han
   const message =
     `${earlier.address} runs a release before 0.2.0, which cannot create a cluster with five ` +
     'replicas or by zones. Upgrade it.';
-  return { kind: 'refuse', error: new ThemisError('THEMIS_CONFIG_INVALID', message) };
+  return { kind: 'refuse', error: invalid(message) };
 }
 
 /** All nodes need the same segment size: a leader accepts every command that fits its own log. */
@@ -351,8 +349,7 @@ function differentSegments(
   if (sizes.some((bytes) => limitOf(bytes) === limitOf(given))) return null;
   const isFounded = members.some(({ phase }) => phase !== 'founding');
   const other = isFounded ? '' : '; if no node has ever served, you may empty all folders instead';
-  const error = new ThemisError(
-    'THEMIS_CONFIG_INVALID',
+  const error = invalid(
     `The cluster has segmentBytes ${known}, and this node was started with ${given}: a write ` +
       `could fit one log and not the other. Start it with ${known}${other}.`,
   );

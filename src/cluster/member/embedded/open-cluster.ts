@@ -1,7 +1,7 @@
 /** Opens an embedded cluster: locks its folder, starts its nodes and creates their router. */
 
 import { SlotMap, shardTitle } from '../../../protocols/metadata/index.js';
-import { ThemisError, Undo } from '../../../runtime/base/index.js';
+import { invalid, Undo } from '../../../runtime/base/index.js';
 import {
   checkReplicasObjective,
   limits,
@@ -59,7 +59,7 @@ function checkOptions({ durability, devices, spares }: ValidatedOptions): void {
       ? 'devices are given; each replica keeps large values in its own folder.'
       : 'durability is "buffered"; replicas need "sync", or a power cut breaks promises.';
   if (durability === 'sync' && devices === undefined && spares === undefined) return;
-  throw new ThemisError('THEMIS_CONFIG_INVALID', wrong);
+  throw invalid(wrong);
 }
 
 async function openAll(
@@ -146,8 +146,7 @@ function findOrCreate(backend: Backend, options: ValidatedOptions): FoundCluster
   }
   const { nodes, groups } = found.manifest;
   if ((replicas ?? nodes) === nodes && (shards ?? groups - 1) === groups - 1) return found;
-  const message = `${location} is a cluster of ${nodes} replicas and ${groups - 1} shards.`;
-  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+  throw invalid(`${location} is a cluster of ${nodes} replicas and ${groups - 1} shards.`);
 }
 
 /** Waits for the transactions that a crash left open, since `getSync` and `snapshot` cannot. */

@@ -4,7 +4,7 @@
  */
 
 import type { NodeRecord } from '../../../protocols/metadata/index.js';
-import { decodeFileText, messageOf, ThemisError } from '../../../runtime/base/index.js';
+import { decodeFileText, invalid, messageOf } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { BackgroundFiles, ProgramEnd, RunProgram, Timers } from '../../../runtime/io/index.js';
 import {
@@ -49,8 +49,7 @@ export class FenceAgent {
     const { optionsPath: path, files } = this.#deps;
     if (path === null) return defaultFenceOptions;
     const unreadable = (why: string): never => {
-      const message = `The fence options in ${path} cannot be read: ${why}.`;
-      throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+      throw invalid(`The fence options in ${path} cannot be read: ${why}.`);
     };
     const text = await files
       .read(path, limits.fenceOptionsBytesMax)

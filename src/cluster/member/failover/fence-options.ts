@@ -9,7 +9,7 @@
  */
 
 import type { NodeRecord } from '../../../protocols/metadata/index.js';
-import { hostPortOf, ThemisError } from '../../../runtime/base/index.js';
+import { hostPortOf, invalid } from '../../../runtime/base/index.js';
 
 interface FenceOption {
   /** Null: for every node. */
@@ -41,15 +41,14 @@ export function parseFenceOptions(path: string, text: string): FenceOptions {
     else {
       const problem =
         name === undefined ? 'is neither name=value nor [node]' : 'sets the action; leave it out';
-      throw new ThemisError('THEMIS_CONFIG_INVALID', `Line ${at + 1} of ${path} ${problem}.`);
+      throw invalid(`Line ${at + 1} of ${path} ${problem}.`);
     }
   }
   if (options.some(({ section, value }) => section !== null || value.search(placeholder) >= 0)) {
     return options;
   }
   const advice = 'use {host} or {node} in a value, or a section such as [3] for each node';
-  const message = `${path} would name the same machine for every node; ${advice}.`;
-  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+  throw invalid(`${path} would name the same machine for every node; ${advice}.`);
 }
 
 /**
@@ -62,15 +61,13 @@ export function agentInput(
   nodes: readonly NodeRecord[],
 ): string {
   const { input, isOwn } = inputOf(options, target);
-  if (!isOwn)
-    throw new ThemisError('THEMIS_CONFIG_INVALID', 'the fence options have no section for it');
+  if (!isOwn) throw invalid('the fence options have no section for it');
   const twin = nodes.find((other) => {
     const isOther = other.node !== target.node && other.state !== 'LEFT';
     return isOther && inputOf(options, other).input === input;
   });
   if (twin === undefined) return input;
-  const message = `the fence options name the same machine for node ${twin.node}`;
-  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+  throw invalid(`the fence options name the same machine for node ${twin.node}`);
 }
 
 function inputOf(options: FenceOptions, { node, address, zone }: NodeRecord) {

@@ -12,7 +12,7 @@ import {
   type Topology,
   type TopologyUpdate,
 } from '../../../protocols/metadata/index.js';
-import { ThemisError } from '../../../runtime/base/index.js';
+import { invalid, ThemisError } from '../../../runtime/base/index.js';
 import { groupName, withoutNode } from '../../../store/health/index.js';
 import { withSpareFor } from './spares.js';
 
@@ -82,11 +82,11 @@ export function requireNoNeed(node: number, need: NodeNeed | null): void {
 export function hasEnded({ node, incarnation }: MemberName, { nodes }: Topology): boolean {
   const record = nodes.find((one) => one.node === node && one.state !== 'LEFT');
   if (record === undefined) {
-    throw new ThemisError('THEMIS_CONFIG_INVALID', `The cluster has no node ${node}.`);
+    throw invalid(`The cluster has no node ${node}.`);
   }
   if (incarnation < 1 || incarnation > record.incarnation) {
     const message = `Node ${node} has no incarnation ${incarnation}; its newest is ${record.incarnation}.`;
-    throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+    throw invalid(message);
   }
   return incarnation < record.incarnation || record.isFenced === true;
 }

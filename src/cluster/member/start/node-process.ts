@@ -21,6 +21,7 @@ import {
   assert,
   Deferred,
   harmless,
+  invalid,
   isThemisError,
   messageOf,
   ThemisError,
@@ -221,7 +222,7 @@ export class NodeProcess implements RunningNode, NodeContext {
 
   async drain({ readersMs = 0 }: Parameters<RunningNode['drain']>[0] = {}): Promise<void> {
     if (!Number.isSafeInteger(readersMs) || readersMs < 0) {
-      throw new ThemisError('THEMIS_CONFIG_INVALID', 'readersMs must be a whole number from 0.');
+      throw invalid('readersMs must be a whole number from 0.');
     }
     if (this.#phase !== 'ready' && this.#phase !== 'draining') return;
     this.#setPhase('draining');

@@ -9,7 +9,7 @@
  */
 
 import { resolve } from 'node:path';
-import { hostPortOf, isWildcard, ThemisError } from '../../../runtime/base/index.js';
+import { hostPortOf, invalid, isWildcard, ThemisError } from '../../../runtime/base/index.js';
 import { EventFile } from '../../../runtime/events/index.js';
 import { NodeFolder } from '../../replica/index.js';
 import type { NodeOptions } from '../node.js';
@@ -36,8 +36,7 @@ export async function startNodeOn(
     const known = membership?.nodes.find(({ node }) => node === membership.self.node);
     const listen = options.listen ?? known?.address;
     if (listen === undefined) {
-      const message = `${directory} is empty: a first start needs the option listen.`;
-      throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+      throw invalid(`${directory} is empty: a first start needs the option listen.`);
     }
     const advertised = options.advertise ?? addressBehind(listen, known?.address);
     if (membership === null) checkSpare(options, advertised ?? listen);
@@ -69,8 +68,7 @@ export async function startNodeOn(
 
 function checkSpare({ spare, peers = [] }: NodeOptions, address: string): void {
   if (spare !== true || (peers.length > 0 && !peers.includes(address))) return;
-  const message = 'A spare founds no cluster: give peers that name other nodes, and not this one.';
-  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+  throw invalid('A spare founds no cluster: give peers that name other nodes, and not this one.');
 }
 
 /** The address to advertise for a wildcard `listen`: that of the last start. Otherwise null. */
@@ -79,6 +77,5 @@ function addressBehind(listen: string, last: string | undefined): string | null 
   if (own === null || !isWildcard(own.host)) return null;
   if (last !== undefined && hostPortOf(last)?.port === own.port) return last;
   const advice = 'give advertise (--advertise), the host:port at which others reach this node';
-  const message = `listen is ${listen}, which other machines cannot call; ${advice}.`;
-  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+  throw invalid(`listen is ${listen}, which other machines cannot call; ${advice}.`);
 }

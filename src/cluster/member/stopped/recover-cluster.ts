@@ -4,7 +4,7 @@
  */
 
 import { inState, type NodeRecord, type Topology } from '../../../protocols/metadata/index.js';
-import { isThemisError, ThemisError, Undo } from '../../../runtime/base/index.js';
+import { invalid, isThemisError, ThemisError, Undo } from '../../../runtime/base/index.js';
 import { systemFailure } from '../../../runtime/io/index.js';
 import { floorAbove, versionFloorKey } from '../../../storage/state/index.js';
 import { countEntries, sourceOfStore } from '../../../store/backup/index.js';
@@ -187,5 +187,5 @@ function checkNeeded({ folders, needsRecovery }: SurvivorsPlan): void {
   const message =
     'These nodes have a majority of every shard, and need no recovery; nothing was changed. ' +
     'Start them.';
-  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+  throw invalid(message);
 }
