@@ -14,20 +14,19 @@ import { type HeldShard, HeldVersion } from './held-shard.js';
 import { needsEarlierCut } from './legacy.js';
 import { type HeldShards, pauseShards } from './paused-shards.js';
 import { isLeaderLost, type ShardLeader } from './shard-leader.js';
+import type { RoutedShards } from './shard-route.js';
 import { ShardsCut } from './shards-cut.js';
 import { UnchangedRange, type UnchangedRangeDeps } from './unchanged-range.js';
 
 /** Where a router runs: in one process with all nodes, inside one node, or in a client. */
 export type RouterForm = 'embedded' | 'node' | 'client';
 
-export interface CutTakerDeps {
+export interface CutTakerDeps extends RoutedShards {
   readonly form: RouterForm;
   readonly clock: Clock;
   readonly memory: ScanMemory;
   /** How long the attempts may take, in milliseconds. */
   readonly waitMs: number;
-  readonly places: () => KeyShards;
-  readonly leaderOf: (shard: number) => ShardLeader;
   /** Resolves when there is a later slot map than this one. */
   readonly moved: (places: KeyShards) => Promise<void>;
   /** Picks a client's coordinator among the leaders, so that clients use different ones. */

@@ -223,6 +223,12 @@ export class KeyShards {
     const slot = slotOfRange(range, this.#kernel);
     return slot === null ? null : this.slots.ownerOf(slot);
   }
+
+  /** The shards that may have keys of a range. */
+  shardsOf(range: KeyRange): readonly number[] {
+    const only = this.shardOfRange(range);
+    return only === null ? this.slots.shards : [only];
+  }
 }
 
 /**

@@ -7,8 +7,7 @@ import { WaitingCursor } from '../../store/scans/index.js';
 import type { LaterWrites } from './later-writes.js';
 
 export interface HeldShard {
-  readonly group: number;
-  readonly node: number;
+  readonly service: ShardService;
   /** The version, or a promise of it. */
   readonly held: number | Promise<number>;
   /** Committed writes that the version lacks. Set when the cut is taken. */
@@ -21,25 +20,17 @@ export interface HeldShard {
 
 export class HeldVersion implements HeldShard {
   readonly later = null;
-  readonly #service: ShardService;
+  readonly service: ShardService;
   #held: number | PendingVersion;
 
   /** `held` is the result of the service's `hold`. */
   constructor(service: ShardService, held: number | PendingVersion) {
-    this.#service = service;
+    this.service = service;
     this.#held = held;
     if (typeof held === 'number') return;
     held.then((version) => {
       this.#held = version;
     }, harmless('readers get the error'));
-  }
-
-  get group(): number {
-    return this.#service.group;
-  }
-
-  get node(): number {
-    return this.#service.node;
   }
 
   get held(): number | Promise<number> {
@@ -48,23 +39,23 @@ export class HeldVersion implements HeldShard {
 
   getSync(key: Uint8Array): Buffer | undefined {
     const held = this.#held;
-    return this.#service.getSync(key, typeof held === 'number' ? held : (held.proposed ?? null));
+    return this.service.getSync(key, typeof held === 'number' ? held : (held.proposed ?? null));
   }
 
   async getMany(keys: readonly Uint8Array[], keysOnly?: boolean): Promise<(Buffer | undefined)[]> {
-    return this.#service.getMany(keys, pointAt(await this.#held), keysOnly);
+    return this.service.getMany(keys, pointAt(await this.#held), keysOnly);
   }
 
   /** `wallMs`: see ReadPoint. */
   iterate(range: KeyRange, wallMs?: number): StoreCursor {
-    const at = (version: number) => this.#service.iterate(range, { kind: 'held', version, wallMs });
+    const at = (version: number) => this.service.iterate(range, { kind: 'held', version, wallMs });
     return typeof this.#held === 'number' ? at(this.#held) : new WaitingCursor(this.#held.then(at));
   }
 
   release(): void {
-    if (typeof this.#held === 'number') this.#service.release(this.#held);
+    if (typeof this.#held === 'number') this.service.release(this.#held);
     else {
-      this.#held.then((version) => this.#service.release(version), harmless('nothing is held'));
+      this.#held.then((version) => this.service.release(version), harmless('nothing is held'));
     }
   }
 }

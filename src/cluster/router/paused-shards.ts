@@ -62,33 +62,27 @@ export function pauseShards(
 }
 
 async function overlay(shards: readonly PausedVersion[], clock: Clock): Promise<void> {
-  const records = shards.map(async (shard) => [shard.group, await shard.records()] as const);
+  const records = shards.map(
+    async (shard) => [shard.service.group, await shard.records()] as const,
+  );
   const writes = committedWrites(new Map(await Promise.all(records)));
   for (const shard of shards) {
-    const own = writes.get(shard.group);
+    const own = writes.get(shard.service.group);
     if (own !== undefined) shard.later = LaterWrites.of(own, clock);
   }
 }
 
 class PausedVersion implements HeldShard {
   later: LaterWrites | null = null;
-  readonly #service: ShardService;
+  readonly service: ShardService;
   readonly #paused: Promise<PausedShard>;
   /** Resolves when `later` is known. */
   readonly #overlaid: Promise<void>;
 
   constructor(service: ShardService, paused: Promise<PausedShard>, overlaid: Promise<void>) {
-    this.#service = service;
+    this.service = service;
     this.#paused = paused;
     this.#overlaid = overlaid;
-  }
-
-  get group(): number {
-    return this.#service.group;
-  }
-
-  get node(): number {
-    return this.#service.node;
   }
 
   get held(): Promise<number> {
@@ -96,18 +90,18 @@ class PausedVersion implements HeldShard {
   }
 
   getSync(key: Uint8Array): Buffer | undefined {
-    return this.#service.getSync(key, null);
+    return this.service.getSync(key, null);
   }
 
   async getMany(keys: readonly Uint8Array[], keysOnly?: boolean): Promise<(Buffer | undefined)[]> {
     await this.#overlaid;
-    const values = await this.#service.getMany(keys, pointAt(await this.held), keysOnly);
+    const values = await this.service.getMany(keys, pointAt(await this.held), keysOnly);
     return this.later?.over(keys, values, keysOnly) ?? values;
   }
 
   iterate(range: KeyRange): StoreCursor {
     const opened = this.#overlaid.then(async () => {
-      const cursor = this.#service.iterate(range, pointAt(await this.held));
+      const cursor = this.service.iterate(range, pointAt(await this.held));
       return this.later?.overCursor(cursor, range) ?? cursor;
     });
     return new WaitingCursor(opened);
@@ -118,7 +112,7 @@ class PausedVersion implements HeldShard {
     const { hasTransactions, version } = await this.#paused;
     if (!hasTransactions) return [];
     const records: StoreEntry[] = [];
-    const cursor = this.#service.iterate(recordKeys, pointAt(version));
+    const cursor = this.service.iterate(recordKeys, pointAt(version));
     for await (const entries of pagesOf(cursor, recordsAtOnce)) {
       for (const entry of entries) records.push(entry);
     }

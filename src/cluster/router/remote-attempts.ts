@@ -18,12 +18,11 @@ import {
 import { unlessDone } from './coordinated-commit.js';
 import { HeldVersion } from './held-shard.js';
 import { commitFromClient, orWithoutBallot } from './legacy.js';
-import type { Route } from './shard-route.js';
+import type { Route, RoutedShards } from './shard-route.js';
 import { type RemoteShards, VersionedAttempt } from './versioned-attempt.js';
 
-export interface RemoteAttemptsDeps extends Pick<RemoteShards, 'shardOf' | 'shardsOf'> {
+export interface RemoteAttemptsDeps extends RoutedShards {
   readonly clock: Clock;
-  readonly routeTo: (shard: number) => Route;
   /** This node's coordinator, for transactions whose first shard it leads; null in a client. */
   readonly own: NodeCoordinator | null;
 }
@@ -35,11 +34,11 @@ interface CommitDeps extends RemoteAttemptsDeps {
 type CommitAnswer = Promise<ThemisError | null>;
 
 export function remoteAttempts(deps: RemoteAttemptsDeps): Attempts<VersionedAttempt> {
-  const { routeTo, shardOf, shardsOf } = deps;
+  const { routeTo, shardOf, places } = deps;
   const commitDeps = { ...deps, points: new RecentPoints(deps.clock) };
   const shards: RemoteShards = {
     shardOf,
-    shardsOf,
+    shardsOf: (range) => places().shardsOf(range),
     commitsOf: (shard) => routeTo(shard).calls,
     hold: (shard) => {
       return routeTo(shard).leader.call(

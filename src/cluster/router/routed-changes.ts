@@ -17,22 +17,19 @@ import type {
   WatchStart,
 } from '../../store/watch/index.js';
 import type { Latches } from '../../store/writes/index.js';
-import { type FollowedSlots, slotOfRange } from './followed-slots.js';
+import type { FollowedSlots } from './followed-slots.js';
 import { withoutOrigin } from './legacy.js';
 import type { RoutedCuts } from './routed-cuts.js';
-import type { SessionWriter } from './session-writer.js';
-import type { ShardLeader } from './shard-leader.js';
+import type { RoutedShards } from './shard-route.js';
 import { WatchStarts } from './watch-starts.js';
 
-export interface RoutedChangesDeps extends Pick<Runtime, 'timers' | 'hold'> {
+export interface RoutedChangesDeps extends RoutedShards, Pick<Runtime, 'timers' | 'hold'> {
   readonly clusterId: string;
   readonly kernel: Kernel;
   readonly latches: Latches;
   readonly leaderWaitMs?: number;
   readonly followed: Pick<FollowedSlots, 'current' | 'follow'>;
   readonly cuts: Pick<RoutedCuts, 'of'>;
-  readonly leaderOf: (shard: number) => ShardLeader;
-  readonly writerOf: (shard: number) => Pick<SessionWriter, 'write'>;
   /** Nodes are remote, so their versions must be requested. */
   readonly isRemote: boolean;
 }
@@ -65,9 +62,7 @@ export class RoutedChanges implements WatchedLogs {
   }
 
   shardsOf(range: KeyRange): readonly number[] {
-    const map = this.#deps.followed.current;
-    const slot = map.only === null ? slotOfRange(range, this.#deps.kernel) : null;
-    return slot === null ? map.shards : [map.ownerOf(slot)];
+    return this.#deps.places().shardsOf(range);
   }
 
   /**
@@ -97,7 +92,7 @@ export class RoutedChanges implements WatchedLogs {
 
   async writeRecord(shard: number, key: Uint8Array, value: Uint8Array): Promise<void> {
     const number = this.#numberOf(shard);
-    await this.#deps.writerOf(number).write([{ type: 'put', key, value }]);
+    await this.#deps.routeTo(number).writer.write([{ type: 'put', key, value }]);
     // After a split, the write may have gone to the other shard: repeat it.
     if (this.#numberOf(shard) !== number) await this.writeRecord(shard, key, value);
   }

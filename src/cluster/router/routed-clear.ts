@@ -10,12 +10,9 @@ import { groupBy, isThemisError, type KeyRange, ThemisError } from '../../runtim
 import { asInternal, type StoreCursor } from '../../storage/state/index.js';
 import type { ShardService } from '../../store/contract/index.js';
 import type { ShardLeader } from './shard-leader.js';
-import type { Route } from './shard-route.js';
+import type { RoutedShards } from './shard-route.js';
 
-export interface ClearedShards {
-  readonly all: () => readonly Route[];
-  readonly routeTo: (shard: number) => Route;
-  readonly shardOf: (key: Uint8Array) => number;
+export interface ClearedShards extends RoutedShards {
   readonly iterate: (range: KeyRange) => StoreCursor;
   /** Called when later writes can no longer change which keys are deleted. */
   readonly marked: () => void;
@@ -78,8 +75,9 @@ function throwUnfinished(error: unknown): never {
   throw new ThemisError('THEMIS_OUTCOME_UNKNOWN', message, error);
 }
 
-async function markAll(shards: ClearedShards): Promise<Marks> {
-  const marked = shards.all().map(async ({ leader, writer }) => {
+async function markAll({ places, routeTo }: RoutedShards): Promise<Marks> {
+  const routes = places().slots.shards.map(routeTo);
+  const marked = routes.map(async ({ leader, writer }) => {
     await writer.whenEnded();
     // Nodes of earlier releases mark without waiting for decided commits; `confirm` waits.
     const mark = (service: ShardService) => service.confirm().then(() => service.mark());
@@ -98,7 +96,7 @@ async function clearAt(
   if (version === undefined) {
     throw new ThemisError('THEMIS_SLOT_MOVED', 'A shard was split after the marks of a clear.');
   }
-  await repeated(shards.routeTo(shard).leader, (service) => service.clear(version, what));
+  await repeated(shards.leaderOf(shard), (service) => service.clear(version, what));
 }
 
 /** Marks and deletes up to a mark are idempotent, so an unknown outcome is repeated, too. */

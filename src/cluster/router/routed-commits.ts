@@ -33,17 +33,18 @@ function shownParts(leader: ShardLeader): Pick<ShardCommits, 'parts' | 'resolve'
   };
 }
 
+type CommitStep = (service: ShardService) => Promise<void>;
+
 export function routedCommits(
   leader: Pick<ShardLeader, 'call' | 'callToEnd' | 'unlessDeposed' | 'read' | 'isLost'>,
 ): ShardCommits {
   /**
-   * Makes a call without retries, and resolves to its error or null. A retry would be refused where
-   * the first call succeeded, and a late one would lock keys for an aborted transaction.
+   * Makes a call without retries, and throws the result of `failed` for its error. A retry would be
+   * refused where the first call succeeded, and a late one would lock keys for an aborted
+   * transaction.
    */
-  const once = (
-    work: (service: ShardService) => Promise<void>,
-  ): Promise<{ readonly error: unknown } | null> => {
-    return leader.callToEnd(async (service) => {
+  const once = async (work: CommitStep, failed = (error: unknown) => error): Promise<void> => {
+    const failure = await leader.callToEnd(async (service) => {
       try {
         await work(service);
         return null;
@@ -53,6 +54,10 @@ export function routedCommits(
         return { error };
       }
     });
+    if (failure !== null) throw failed(failure.error);
+  };
+  const preparing = (work: CommitStep): Promise<void> => {
+    return once((service) => leader.unlessDeposed(service, work(service)), notPrepared);
   };
   return {
     track: (request) => leader.read(({ commits }) => commits.track(request)),
@@ -60,26 +65,10 @@ export function routedCommits(
     leaveTurn: (ticket) => leader.call(({ commits }) => commits.leaveTurn(ticket)),
     read: (keys) => leader.call(({ commits }) => commits.read(keys)),
     checkReads: (reads) => leader.read(({ commits }) => commits.checkReads(reads)),
-    prepare: async (transaction, request) => {
-      const failure = await once((service) => {
-        return leader.unlessDeposed(service, service.commits.prepare(transaction, request));
-      });
-      if (failure !== null) throw notPrepared(failure.error);
-    },
-    outlast: async (held) => {
-      const failure = await once((service) => {
-        return leader.unlessDeposed(service, service.commits.outlast(held));
-      });
-      if (failure !== null) throw notPrepared(failure.error);
-    },
-    decide: async (transaction, others) => {
-      const failure = await once(({ commits }) => commits.decide(transaction, others));
-      if (failure !== null) throw failure.error;
-    },
-    stage: async (transaction, home, others) => {
-      const failure = await once(({ commits }) => commits.stage(transaction, home, others));
-      if (failure !== null) throw failure.error;
-    },
+    prepare: (name, request) => preparing(({ commits }) => commits.prepare(name, request)),
+    outlast: (held) => preparing(({ commits }) => commits.outlast(held)),
+    decide: (name, others) => once(({ commits }) => commits.decide(name, others)),
+    stage: (name, home, others) => once(({ commits }) => commits.stage(name, home, others)),
     forget: (transaction) => leader.call(({ commits }) => commits.forget(transaction)),
     areCommitted: (transactions) => {
       return leader.call(({ commits }) => commits.areCommitted(transactions));

@@ -16,14 +16,12 @@ import { versionFloorKey } from '../../storage/state/index.js';
 import { notLeader, type ShardService } from '../../store/contract/index.js';
 import type { RouterForm } from './cut-taker.js';
 import type { FollowedSlots } from './followed-slots.js';
-import type { ShardLeader } from './shard-leader.js';
+import type { RoutedShards } from './shard-route.js';
 
-interface RoutedLeasesDeps extends Timing {
+interface RoutedLeasesDeps extends RoutedShards, Timing {
   readonly form: RouterForm;
   readonly transactions: Transactions;
   readonly followed: FollowedSlots;
-  readonly shardOf: (key: Uint8Array) => number;
-  readonly leaderOf: (shard: number) => ShardLeader;
 }
 
 export class RoutedLeases implements LeaseArbitration {

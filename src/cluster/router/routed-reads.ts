@@ -6,12 +6,13 @@ import { limits } from '../../runtime/config/index.js';
 import { valueOfKey } from '../../storage/blob/index.js';
 import { BlobReference } from '../../storage/state/index.js';
 import type { Cut } from '../../store/contract/index.js';
-import type { FollowedSlots, KeyShards } from './followed-slots.js';
+import type { FollowedSlots } from './followed-slots.js';
 import { readInParts } from './read-in-parts.js';
 import type { ReadOrder } from './read-order.js';
 import type { RoutedCuts } from './routed-cuts.js';
 import { readTogether } from './routed-transactions.js';
 import type { ShardLeader } from './shard-leader.js';
+import type { RoutedShards } from './shard-route.js';
 import { readByShard } from './shards-cut.js';
 
 type Values = (Buffer | undefined)[];
@@ -22,13 +23,11 @@ export type ReadNear = (
   keysOnly: boolean,
 ) => Promise<Values>;
 
-export interface RoutedReadsDeps {
+export interface RoutedReadsDeps extends RoutedShards {
   readonly cuts: RoutedCuts;
   readonly order: ReadOrder;
   readonly followed: FollowedSlots;
   readonly transactions: Transactions;
-  readonly places: () => KeyShards;
-  readonly leaderOf: (shard: number) => ShardLeader;
   readonly whole: (reference: BlobReference) => Promise<Buffer>;
   /** See RoutedStoreDeps. */
   readonly readNear: ReadNear | null;

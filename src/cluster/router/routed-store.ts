@@ -46,7 +46,7 @@ import { FollowedSlots, KeyShards, type SlotSource } from './followed-slots.js';
 import { ReadOrder } from './read-order.js';
 import { RecentCommits } from './recent-commits.js';
 import { RoutedChanges } from './routed-changes.js';
-import { type ClearedShards, clearRange, clearScanned } from './routed-clear.js';
+import { clearRange, clearScanned } from './routed-clear.js';
 import { unfinishedAt } from './routed-commits.js';
 import { RoutedCuts } from './routed-cuts.js';
 import { RoutedLeases } from './routed-leases.js';
@@ -55,7 +55,7 @@ import { RoutedRepair } from './routed-repair.js';
 import { routedTransactions, writeBlind } from './routed-transactions.js';
 import { RoutedValues, unnamedAt, wholeOf } from './routed-values.js';
 import type { ShardLeader } from './shard-leader.js';
-import { type Route, type RouteDeps, routeOf } from './shard-route.js';
+import { type Route, type RouteDeps, type RoutedShards, routeOf } from './shard-route.js';
 import { SilentShards } from './silent-shards.js';
 import { WaitingBatches } from './waiting-batches.js';
 
@@ -90,6 +90,12 @@ export class RoutedStore implements DataStore {
   readonly order: OrderedWrites;
   readonly #deps: RoutedStoreDeps;
   readonly #routes = new Map<number, Route>();
+  readonly #shards: RoutedShards = {
+    places: () => this.#places,
+    shardOf: (key) => this.shardOf(key),
+    routeTo: (shard) => this.routeTo(shard),
+    leaderOf: (shard) => this.routeTo(shard).leader,
+  };
   readonly #values: RoutedValues;
   readonly #repair: RoutedRepair;
   readonly #writer: ValueWriter;
@@ -111,8 +117,7 @@ export class RoutedStore implements DataStore {
     cut: (range) => this.#cuts.take(range),
     commit: async (transaction) => {
       const { isEarlier = () => false } = this.#deps;
-      const routeTo = (shard: number) => this.routeTo(shard);
-      const commit = () => coordinate(transaction, { routeTo, isEarlier });
+      const commit = () => coordinate(transaction, { routeTo: this.#shards.routeTo, isEarlier });
       const timed = () => timedCommit(this.#deps.commitCalls, transaction, commit);
       return this.#recentCommits.once(transaction.name, timed);
     },
@@ -127,31 +132,25 @@ export class RoutedStore implements DataStore {
     this.#deps = deps;
     this.pins = deps.pins ?? new SnapshotPins({ ...deps, secondsMax: 0 });
     this.sagaMeter = deps.sagaMeter ?? silentSagaMeter;
-    const { form, clock, timers, source } = deps;
+    const { form, clock, timers } = deps;
+    const common = { ...deps, ...this.#shards };
     this.unfinished = unfinishedAt(async () => {
       return (await this.#followed.newestShards()).map((shard) => this.routeTo(shard).leader);
     }, timers);
     this.#recentCommits = new RecentCommits(clock);
-    const shards = {
-      places: () => this.#places,
-      leaderOf: (shard: number) => this.routeTo(shard).leader,
-    };
     const leaderOf = (key: Uint8Array) => this.routeTo(this.shardOf(key)).leader;
     this.#values = new RoutedValues(leaderOf, (manifest) => this.#cuts.mover?.copyOf(manifest));
     this.#writer = this.#createWriter();
     this.order = this.#writer.order;
     this.#readOrder = new ReadOrder({
       timers,
-      silent: new SilentShards(shards, timers),
+      silent: new SilentShards(this.#shards, timers),
       order: this.order,
       latchesReads: form !== 'node',
     });
     this.#cuts = new RoutedCuts({
-      ...shards,
+      ...common,
       order: this.#readOrder,
-      form,
-      clock,
-      timers,
       expiryClock: deps.expiryClock ?? { wallMs: () => clock.wallMs(), whenSet: () => null },
       readValue: (reference) => this.#readValue(reference, {}),
       memory: this.pins.memory,
@@ -159,29 +158,27 @@ export class RoutedStore implements DataStore {
       waitMs: deps.leaderWaitMs ?? limits.leaderWaitMs,
       pick: Math.floor(clock.monotonicMs()),
     });
-    this.#runner = this.#createRunner();
+    this.#runner = routedTransactions({
+      ...common,
+      own: form === 'node' ? this.coordinator : null,
+    });
     this.transactions = this.#createTransactions();
     this.#followed = new FollowedSlots({
-      source,
-      timers,
-      hold: deps.hold,
-      policy: deps.policy,
+      ...deps,
       found: (shard) => this.routeTo(shard).leader.whenFound(),
       writerOf: (shard) => this.#routes.get(shard)?.writer,
       write: (operations) => this.#writeMoved(operations),
     });
     this.#changes = new RoutedChanges({
-      ...deps,
+      ...common,
       followed: this.#followed,
       latches: this.order.latches,
       cuts: this.#cuts,
-      leaderOf: (shard) => this.routeTo(shard).leader,
-      writerOf: (shard) => this.routeTo(shard).writer,
       isRemote: form !== 'embedded',
     });
     this.watches = new Watches(this.#changes);
     this.#reads = new RoutedReads({
-      ...shards,
+      ...this.#shards,
       order: this.#readOrder,
       cuts: this.#cuts,
       followed: this.#followed,
@@ -190,7 +187,8 @@ export class RoutedStore implements DataStore {
       readNear: deps.readNear ?? null,
     });
     this.#repair = new RoutedRepair({ clock: deps.clock, leaders: () => this.leaders, leaderOf });
-    this.arbitration = this.#createArbitration();
+    const { transactions } = this;
+    this.arbitration = new RoutedLeases({ ...common, transactions, followed: this.#followed });
   }
 
   /** Resolves when every shard has a leader. */
@@ -229,13 +227,8 @@ export class RoutedStore implements DataStore {
         isMarked = true;
         release();
       };
-      const shards: ClearedShards = {
-        all: () => this.#allRoutes(),
-        routeTo: (shard) => this.routeTo(shard),
-        shardOf: (key) => this.shardOf(key),
-        iterate: (scanned) => this.iterate(scanned, snapshot),
-        marked,
-      };
+      const iterate = (scanned: KeyRange) => this.iterate(scanned, snapshot);
+      const shards = { ...this.#shards, iterate, marked };
       const isWholeRange = limit === Number.POSITIVE_INFINITY && snapshot === undefined;
       const clear = () => (isWholeRange ? clearRange : clearScanned)(shards, range, limit);
       return this.#followed.call(clear, () => !isMarked);
@@ -300,7 +293,7 @@ export class RoutedStore implements DataStore {
   }
 
   get leaders(): ShardLeader[] {
-    return this.#allRoutes().map(({ leader }) => leader);
+    return this.#slots.shards.map(this.#shards.leaderOf);
   }
 
   get blobs(): BlobSource {
@@ -400,16 +393,6 @@ export class RoutedStore implements DataStore {
     });
   }
 
-  #createArbitration(): RoutedLeases {
-    return new RoutedLeases({
-      ...this.#deps,
-      transactions: this.transactions,
-      followed: this.#followed,
-      shardOf: (key) => this.shardOf(key),
-      leaderOf: (shard) => this.routeTo(shard).leader,
-    });
-  }
-
   #createTransactions(): Transactions {
     return {
       run: (work, budget) => {
@@ -419,22 +402,6 @@ export class RoutedStore implements DataStore {
       },
       close: () => this.#runner.close(),
     };
-  }
-
-  #createRunner(): Transactions {
-    const { form, clock, timers, hold, conflicted } = this.#deps;
-    return routedTransactions({
-      clock,
-      timers,
-      hold,
-      isLocal: form === 'embedded',
-      own: form === 'node' ? this.coordinator : null,
-      conflicted,
-      shardOf: (key) => this.shardOf(key),
-      shardOfRange: (range) => this.#places.shardOfRange(range),
-      all: () => this.#slots.shards,
-      routeTo: (shard) => this.routeTo(shard),
-    });
   }
 
   #shardsOf(operations: readonly WriteOperation[]): ReadonlySet<number> {
@@ -503,11 +470,6 @@ export class RoutedStore implements DataStore {
       this.#routes.set(shard, route);
     }
     return route;
-  }
-
-  /** Routes to all shards that own keys. */
-  #allRoutes(): Route[] {
-    return this.#slots.shards.map((shard) => this.routeTo(shard));
   }
 
   get #slots(): SlotMap {

@@ -11,41 +11,26 @@ import {
   type Transactions,
   type WriteCheck,
 } from '../../protocols/transaction/index.js';
-import type { KeyRange } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import type { Clock, Timers } from '../../runtime/io/index.js';
-import type { NodeCoordinator } from '../../store/contract/index.js';
+import type { Runtime } from '../../runtime/io/index.js';
 import type { WriteOperation } from '../../store/writes/index.js';
-import { remoteAttempts } from './remote-attempts.js';
-import type { Route } from './shard-route.js';
+import type { RouterForm } from './cut-taker.js';
+import { type RemoteAttemptsDeps, remoteAttempts } from './remote-attempts.js';
 
-interface RoutedTransactionsDeps extends Pick<TransactionShards, 'shardOf' | 'shardOfRange'> {
-  readonly clock: Clock;
-  readonly timers: Timers;
-  /** Keeps the process alive until the returned function is called. */
-  readonly hold: () => () => void;
-  readonly conflicted: (() => void) | undefined;
-  readonly all: () => readonly number[];
-  readonly routeTo: (shard: number) => Route;
-  /** Whether all nodes are in this process. */
-  readonly isLocal: boolean;
-  /** See RemoteAttemptsDeps. */
-  readonly own: NodeCoordinator | null;
+interface RoutedTransactionsDeps extends RemoteAttemptsDeps, Pick<Runtime, 'timers' | 'hold'> {
+  readonly form: RouterForm;
+  readonly conflicted?: () => void;
 }
 
 export function routedTransactions(deps: RoutedTransactionsDeps): Transactions {
-  const { timers, hold, conflicted, all, routeTo, shardOf, shardOfRange } = deps;
+  const { form, timers, hold, conflicted, places, routeTo, shardOf } = deps;
   const runner = { timers, hold, conflicted };
-  if (!deps.isLocal) {
-    const shardsOf = (range: KeyRange) => {
-      const only = shardOfRange(range);
-      return only === null ? all() : [only];
-    };
-    return new TransactionRunner({ ...runner, attempts: remoteAttempts({ ...deps, shardsOf }) });
+  if (form !== 'embedded') {
+    return new TransactionRunner({ ...runner, attempts: remoteAttempts(deps) });
   }
   const shards: TransactionShards = {
     shardOf,
-    shardOfRange,
+    shardOfRange: (range) => places().shardOfRange(range),
     open: (shard) => {
       const { leader } = routeTo(shard);
       const opened = leader.served?.transactionShard();
@@ -56,7 +41,7 @@ export function routedTransactions(deps: RoutedTransactionsDeps): Transactions {
       return routeTo(shard).commits.write(leader.ballot, check, write);
     },
     several: {
-      all,
+      all: () => places().slots.shards,
       nameAt: (home, { ballot }) => routeTo(home).commits.newName(ballot),
       peerOf: (shard) => routeTo(shard).calls,
       decide: (home, { ballot }, check, write) => routeTo(home).commits.write(ballot, check, write),

@@ -5,6 +5,7 @@ import type { ShardCommits } from '../../protocols/transaction/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Runtime } from '../../runtime/io/index.js';
 import type { ShardService } from '../../store/contract/index.js';
+import type { KeyShards } from './followed-slots.js';
 import { routedCommits } from './routed-commits.js';
 import { SessionWriter, type SessionWriterDeps } from './session-writer.js';
 import { ShardLeader } from './shard-leader.js';
@@ -18,6 +19,14 @@ export interface Route {
   readonly calls: ShardCommits;
 }
 
+/** The shards of a router, under the slot map that it uses at the time of each call. */
+export interface RoutedShards {
+  readonly places: () => KeyShards;
+  readonly shardOf: (key: Uint8Array) => number;
+  readonly routeTo: (shard: number) => Route;
+  readonly leaderOf: (shard: number) => ShardLeader;
+}
+
 export interface RouteDeps extends Pick<Runtime, 'timers' | 'hold'> {
   /** The shard's replicas at the nodes that can be called. */
   readonly services: (shard: number) => readonly ShardService[];
@@ -28,16 +37,9 @@ export interface RouteDeps extends Pick<Runtime, 'timers' | 'hold'> {
 }
 
 export function routeOf(shard: number, deps: RouteDeps, writes: SessionWriterDeps): Route {
-  const {
-    services,
-    timers,
-    hold,
-    leaderMissing,
-    policy,
-    leaderWaitMs = limits.leaderWaitMs,
-  } = deps;
-  const ofShard = { group: shard, services: () => services(shard), policy };
-  const leader = new ShardLeader({ ...ofShard, timers, hold, leaderWaitMs, leaderMissing });
+  const { leaderWaitMs = limits.leaderWaitMs } = deps;
+  const services = () => deps.services(shard);
+  const leader = new ShardLeader({ ...deps, group: shard, services, leaderWaitMs });
   const writer = new SessionWriter(leader, { ...writes, load: leader.writes });
   return { leader, writer, commits: new TransactionWrites(leader), calls: routedCommits(leader) };
 }

@@ -20,7 +20,7 @@ export class ShardsCut implements Cut {
   constructor({ shards, taken }: HeldShards, places: KeyShards, memory: ScanMemory) {
     this.#memory = memory;
     this.taken = taken;
-    this.#shards = new Map(shards.map((shard) => [shard.group, shard]));
+    this.#shards = new Map(shards.map((shard) => [shard.service.group, shard]));
     this.#places = places;
   }
 
@@ -44,7 +44,7 @@ export class ShardsCut implements Cut {
   places(): readonly ShardCut[] | Promise<readonly ShardCut[]> {
     const shards = [...this.#shards.values()];
     const placesAt = (versions: readonly number[]): ShardCut[] => {
-      return shards.map(({ group: shard, node, later }, at) => {
+      return shards.map(({ service: { group: shard, node }, later }, at) => {
         const version = versions[at] as number;
         const [laterKeys, laterEntries] = [later?.keys ?? [], later?.entries ?? []];
         return { shard, version, laterKeys, laterEntries, node };

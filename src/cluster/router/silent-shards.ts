@@ -3,13 +3,9 @@
 import { harmless, type KeyRange } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { runTimers, type Timers, within } from '../../runtime/io/index.js';
-import type { KeyShards } from './followed-slots.js';
-import type { ShardLeader } from './shard-leader.js';
+import type { RoutedShards } from './shard-route.js';
 
-export interface SilentShardsDeps {
-  readonly places: () => KeyShards;
-  readonly leaderOf: (shard: number) => ShardLeader;
-}
+type SilentShardsDeps = Pick<RoutedShards, 'places' | 'leaderOf'>;
 
 /**
  * A shard counts as silent after the time of an election, plus this many times its usual latency.
