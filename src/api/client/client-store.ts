@@ -46,7 +46,7 @@ import { type BoundedKind, CallTimeout } from './call-timeout.js';
 import { ClusterAccess, type ClusterAccessDeps } from './cluster-access.js';
 import { reportOf, statusOf } from './cluster-report.js';
 import type { ClusterTracker } from './cluster-tracker.js';
-import { NearReads, type NearReadsDeps } from './near-reads.js';
+import { type NearReadsDeps, nearReads } from './near-reads.js';
 import { NodeClock } from './node-clock.js';
 import type { NodeFinder } from './node-finder.js';
 
@@ -149,8 +149,7 @@ export class ClientStore extends RoutedStore {
       newest: () => view.newest,
       replicasOf: (group: number) => access.replicas(group),
     };
-    const near = deps.near === null ? null : new NearReads(deps.near, replicas);
-    const readNear = near === null ? null : near.getMany.bind(near);
+    const readNear = deps.near && nearReads(deps.near, replicas);
     const sagaMeter = new ReportedSagas(defineSagaMetrics(arena), timers, async (events) => {
       const all = access.nodes();
       const node = all.find(({ state }) => state !== 'closed') ?? all[0];

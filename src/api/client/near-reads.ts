@@ -28,29 +28,17 @@ export interface ReplicaSource {
   readonly replicasOf: (group: number) => readonly NearReplica[];
 }
 
-export class NearReads {
-  readonly #deps: NearReadsDeps;
-  readonly #replicas: ReplicaSource;
-  readonly #shards = new Map<number, NearShard>();
-
-  constructor(deps: NearReadsDeps, replicas: ReplicaSource) {
-    this.#deps = deps;
-    this.#replicas = replicas;
-  }
-
-  /** The answer includes every write that was acknowledged `maxStalenessMs` before the call. */
-  getMany(
-    leader: ShardLeader,
-    keys: readonly Uint8Array[],
-    keysOnly?: boolean,
-  ): Promise<(Buffer | undefined)[]> {
-    let shard = this.#shards.get(leader.group);
+/** An answer includes every write that was acknowledged `maxStalenessMs` before the call. */
+export function nearReads(deps: NearReadsDeps, replicas: ReplicaSource) {
+  const shards = new Map<number, NearShard>();
+  return (leader: ShardLeader, keys: readonly Uint8Array[], keysOnly?: boolean) => {
+    let shard = shards.get(leader.group);
     if (shard === undefined) {
-      shard = new NearShard(this.#deps, this.#replicas, leader);
-      this.#shards.set(leader.group, shard);
+      shard = new NearShard(deps, replicas, leader);
+      shards.set(leader.group, shard);
     }
     return shard.getMany(keys, keysOnly);
-  }
+  };
 }
 
 /** Invariant: `#services` has every replica that the balancer can choose. */
@@ -82,11 +70,8 @@ class NearShard {
         deadline: Deadline.after(clock, limits.nearReadMs),
         peers: this.#balancer,
         send: async ({ peer }) => {
-          return must(this.#services.get(peer), 'it was chosen among them').getMany(
-            keys,
-            at,
-            keysOnly,
-          );
+          const service = must(this.#services.get(peer), 'it was chosen among them');
+          return service.getMany(keys, at, keysOnly);
         },
       });
     } catch (error) {

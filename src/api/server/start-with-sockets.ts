@@ -29,7 +29,7 @@ import {
 } from '../../runtime/io/index.js';
 import { Archiver } from '../../store/backup/index.js';
 import { auditFileName, pinnedIn } from '../../store/core/index.js';
-import { AnnouncedNode } from './announce-node.js';
+import { announcedNode } from './announce-node.js';
 import { GrpcLinks } from './grpc-links.js';
 import { nodeAdmin } from './node-admin.js';
 import { powerPolicyOf } from './power-policy.js';
@@ -78,7 +78,7 @@ export async function startWithSockets(
     // Keeps the process alive until the stop has ended: the sockets close before that.
     void node.whenStopped().finally(holdProcess());
     const deps = { calls: nodeJsonCalls(), files, timers, hold: holdProcess };
-    const running = etcd === null ? node : new AnnouncedNode(node, options.zone, etcd, deps);
+    const running = etcd === null ? node : announcedNode(node, options.zone, etcd, deps);
     const admin = { ...links.forAdmin, node, events, clock, timers };
     return { running, adminApi: (httpHost) => nodeAdmin(admin, httpHost) };
   } catch (error) {

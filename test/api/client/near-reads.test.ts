@@ -3,7 +3,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ClientStore } from '../../../src/api/client/client-store.js';
-import { NearReads } from '../../../src/api/client/near-reads.js';
+import { nearReads } from '../../../src/api/client/near-reads.js';
 import type { RunningNode } from '../../../src/cluster/member/index.js';
 import { ShardLeader, VersionProofs } from '../../../src/cluster/router/index.js';
 import { CallPolicy, PeerCalls } from '../../../src/network/resilience/index.js';
@@ -111,7 +111,7 @@ test('without a leader, a read waits for one once', async () => {
   const [clock, random] = [nodeClock(), systemRandom()];
   const policy = new CallPolicy({ clock, timers, random, arena: new MetricsArena() });
   const calls = new PeerCalls(policy, holdProcess);
-  const reads = new NearReads(
+  const readNear = nearReads(
     { maxStalenessMs: 1_000, balancer: 'power-of-two', zone: null, clock, random, calls },
     { newest: () => assert.unreachable('no replica is asked') as never, replicasOf: () => [] },
   );
@@ -126,10 +126,7 @@ test('without a leader, a read waits for one once', async () => {
   });
   const read = leader.read.bind(leader);
   leader.read = (work) => read(work).finally(() => waits++);
-  assert.equal(
-    [await reads.getMany(leader, [key]).catch(codeOf), waits],
-    ['THEMIS_UNAVAILABLE', 1],
-  );
+  assert.equal([await readNear(leader, [key]).catch(codeOf), waits], ['THEMIS_UNAVAILABLE', 1]);
   leader.close();
 });
 

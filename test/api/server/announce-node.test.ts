@@ -1,7 +1,7 @@
 /** What etcd is told about a node, and when. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { AnnouncedNode } from '../../../src/api/server/announce-node.js';
+import { announcedNode } from '../../../src/api/server/announce-node.js';
 import type { NodeStatus } from '../../../src/cluster/member/index.js';
 import { etcdAddressOf } from '../../../src/network/discovery/index.js';
 import { must, ThemisError } from '../../../src/runtime/base/index.js';
@@ -29,7 +29,7 @@ function announced() {
   const address = must(etcdAddressOf('etcd:127.0.0.1:2379/shop'), 'an address');
   const files = backgroundFilesOver(new MemoryFileSystem());
   const deps = { calls: { post }, files, timers: time.timers, hold: () => () => undefined };
-  return { time, etcd, played, node: new AnnouncedNode(played, 'rack-1', address, deps) };
+  return { time, etcd, played, node: announcedNode(played, 'rack-1', address, deps) };
 }
 
 const listed = ['/v3/lease/grant', '/v3/kv/put /shop/127.0.0.1:7101 rack-1'];

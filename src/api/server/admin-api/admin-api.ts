@@ -93,15 +93,9 @@ export class AdminApi {
       checkQuery(parameters, route);
       const body = await this.#inTime(readBody(request, route));
       if (Object.keys(body).length > 0) what += ` ${JSON.stringify(body)}`;
-      const given = {
-        id: idIn(path, route) ?? '',
-        query: parameters,
-        body,
-        caller: caller?.name ?? '',
-      };
-      const answer = await this.#inTime(
-        route.run({ ...given, node: this.#deps.node, jobs: this.#jobs }),
-      );
+      const given = { id: idIn(path, route) ?? '', query: parameters, body };
+      const context = { caller: caller?.name ?? '', node: this.#deps.node, jobs: this.#jobs };
+      const answer = await this.#inTime(route.run({ ...given, ...context }));
       return jsonReply(route.method === 'POST' ? 202 : 200, shaped(route.answer, answer));
     } catch (error) {
       outcome = isThemisError(error) ? errorCodes[error.code].status : 'INTERNAL';

@@ -5,22 +5,7 @@ import type { RepairJob } from '../../../storage/blob/index.js';
 import type { AdminNode } from './admin-node.js';
 
 export interface AdminJob
-  extends Pick<
-    RepairJob,
-    | 'jobId'
-    | 'shardId'
-    | 'isFullScan'
-    | 'submittedAt'
-    | 'completedAt'
-    | 'documentsTotal'
-    | 'documentsScanned'
-    | 'documentsRepaired'
-    | 'documentsFailed'
-    | 'etaSeconds'
-    | 'completed'
-    | 'success'
-    | 'errorMessage'
-  > {
+  extends Omit<RepairJob, 'documentId' | 'documentsLeft' | 'bytes' | 'bytesTotal'> {
   readonly status: 'queued' | 'running' | 'completed' | 'failed';
 }
 
@@ -43,12 +28,10 @@ export class AdminJobs {
     this.#count += 1;
     const jobId = `repair-${submittedAt}-${this.#node.identity().node}-${this.#count}`;
     assert(!this.#jobs.has(jobId), 'a job has an id of its own');
+    const request = { jobId, shardId: `${shard ?? ''}`, isFullScan: kind === 'scrub', submittedAt };
     const queued: AdminJob = {
-      jobId,
+      ...request,
       status: 'queued',
-      shardId: `${shard ?? ''}`,
-      isFullScan: kind === 'scrub',
-      submittedAt,
       completedAt: null,
       etaSeconds: null,
       errorMessage: null,
@@ -60,7 +43,8 @@ export class AdminJobs {
       success: false,
     };
     const update = (job: RepairJob): void => {
-      this.#jobs.set(jobId, { ...queued, ...progressOf(job) });
+      const end = job.success ? 'completed' : 'failed';
+      this.#jobs.set(jobId, { ...job, ...request, status: job.completed ? end : 'running' });
     };
     const running = this.#node.repair({ kind, shard }, update);
     this.#jobs.set(jobId, queued);
@@ -107,24 +91,4 @@ export class AdminJobs {
     }
     for (const { jobId } of ended.slice(0, -limits.adminJobsKeptMax)) this.#jobs.delete(jobId);
   }
-}
-
-function progressOf(
-  job: RepairJob,
-): Omit<AdminJob, 'jobId' | 'shardId' | 'isFullScan' | 'submittedAt'> {
-  const { documentsTotal, documentsScanned, documentsRepaired, documentsFailed } = job;
-  const { completed, completedAt, success, errorMessage, etaSeconds } = job;
-  const end = success ? 'completed' : 'failed';
-  return {
-    status: completed ? end : 'running',
-    documentsTotal,
-    documentsScanned,
-    documentsRepaired,
-    documentsFailed,
-    completed,
-    completedAt,
-    success,
-    errorMessage,
-    etaSeconds,
-  };
 }
