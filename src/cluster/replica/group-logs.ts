@@ -9,7 +9,6 @@
  */
 
 import {
-  GroupLog,
   type MemberName,
   quorumsOf,
   type RecoveredGroup,
@@ -27,6 +26,7 @@ import {
   forceGroup,
   isSame,
   logAfterState,
+  logOf,
   newestMembership,
   type RepairedLog,
   repairedLog,
@@ -212,8 +212,4 @@ function disagree(a: RecoveredGroup, b: RecoveredGroup): boolean {
     if (mine === null || theirs === null || mine.chain === theirs.chain) return false;
     return index === committed || mine.ballot === theirs.ballot;
   });
-}
-
-function logOf({ baseIndex, baseBallot, baseChain, blocks }: RecoveredGroup): GroupLog {
-  return new GroupLog({ index: baseIndex, ballot: baseBallot, chain: baseChain }, blocks);
 }

@@ -21,7 +21,7 @@ import type { Kernel } from '../../runtime/kernel/index.js';
 import type { SloMonitor } from '../../runtime/slo/index.js';
 import type { ShardHealthReport } from '../../storage/blob/index.js';
 import { type SpaceLevel, spaceLevels } from '../../storage/wal/index.js';
-import type { Health, ShardService } from '../../store/contract/index.js';
+import type { Health } from '../../store/contract/index.js';
 import {
   type Backend,
   damageText,
@@ -39,10 +39,9 @@ import { type NodeTelemetry, nodeTelemetry } from './node-telemetry.js';
 import { observeNodes } from './observe-nodes.js';
 import { openClusterNode } from './open-cluster-node.js';
 import type { LogState } from './shards/fitness.js';
-import type { LeaderLosses } from './shards/leader-losses.js';
 import type { ReplicaHost } from './shards/replica-host.js';
 import type { ReplicaNode } from './shards/replica-node.js';
-import type { ForcedGroup } from './unsafe-recover.js';
+import { type ForcedGroup, isSame } from './unsafe-recover.js';
 import type { LargeValues } from './values/cluster-values.js';
 
 /** The options that the engine passes on to its storage. */
@@ -181,7 +180,7 @@ export class NodeEngine {
   }
 
   get logState(): LogState {
-    return this.#running?.fitness.logState(this.#machine.own.clock.monotonicMs()) ?? 'ok';
+    return this.running?.fitness.logState(this.#machine.own.clock.monotonicMs()) ?? 'ok';
   }
 
   get largeValues(): LargeValues {
@@ -207,7 +206,7 @@ export class NodeEngine {
   }
 
   get #spaceLevel(): SpaceLevel {
-    return this.#running?.room?.disk.level ?? spaceLevels.ok;
+    return this.running?.room?.disk.level ?? spaceLevels.ok;
   }
 
   /** A part of the log is damaged. */
@@ -243,10 +242,6 @@ export class NodeEngine {
     return this.#machine.options.readOnly;
   }
 
-  get isRunning(): boolean {
-    return this.node.isRunning;
-  }
-
   /** Like `ClusterNode.start`. Resolves when every group has its journal. */
   async start(forced?: ReadonlyMap<number, ForcedGroup>): Promise<void> {
     assert(!this.#isHosted, 'an engine is started once');
@@ -257,23 +252,7 @@ export class NodeEngine {
 
   /** Whether a node's heartbeats arrive. True for this node once it participates. */
   hears(node: number): boolean {
-    return this.#running?.hears(node) === true;
-  }
-
-  /**
-   * Whether heartbeats pass both ways. Each node sends them over connections that it has opened.
-   */
-  isLinked(node: number): boolean {
-    return this.#running?.isLinked(node) === true;
-  }
-
-  /** Whether `relay` is linked to this node, and reports that it receives heartbeats of `node`. */
-  hearsThrough(relay: number, node: number): boolean {
-    return this.#running?.hearsThrough(relay, node) === true;
-  }
-
-  committed(group: number): number {
-    return this.#running?.replica(group)?.commitIndex ?? 0;
+    return this.running?.hears(node) === true;
   }
 
   groups(): ReplicaSummary[] {
@@ -288,7 +267,7 @@ export class NodeEngine {
 
   #summaryOf(host: ReplicaHost): ReplicaSummary {
     const { group } = host;
-    const replica = this.#running?.replica(group);
+    const replica = this.running?.replica(group);
     const members = replica?.membership.members ?? [];
     const isMember = members.some(({ node }) => node === this.node.self.node);
     return {
@@ -302,11 +281,6 @@ export class NodeEngine {
       applied: host.appliedIndex,
       isServing: host.isServing,
     };
-  }
-
-  /** The service through which routers call a shard; undefined if the node lacks the shard. */
-  serviceOf(group: number): ShardService | undefined {
-    return this.node.serviceOf(group);
   }
 
   /** Takes a snapshot of every local state. */
@@ -334,11 +308,6 @@ export class NodeEngine {
       return [...voters, ...learners].every(({ node }) => node !== self.node);
     });
     await Promise.all(gone.map(({ group, epoch }) => this.node.hosts[group]?.retire(epoch)));
-  }
-
-  /** Null before the start and after the stop. */
-  get losses(): LeaderLosses | null {
-    return this.#running?.losses ?? null;
   }
 
   /** Problems of unhealthy replicas, as sentences. */
@@ -381,12 +350,12 @@ export class NodeEngine {
 
   /** Transfers the leadership of a group; false when the voter does not accept. */
   async handOver(group: number, to: number): Promise<boolean> {
-    return (await this.#running?.transfer(group, to)) === true;
+    return (await this.running?.transfer(group, to)) === true;
   }
 
   /** Hands its groups to other voters, and stops running for leader while others can lead all. */
   async resign(): Promise<void> {
-    const running = this.#running;
+    const running = this.running;
     if (running === null) return;
     const led = this.groups().filter((one) => one.isServing && this.#hasSuccessor(one));
     await Promise.all(led.map(({ group }) => handOver(running, group)));
@@ -396,14 +365,14 @@ export class NodeEngine {
 
   /** Undoes `resign` when a group has no other voter that can lead. */
   leadIfNeeded(): void {
-    if (this.#running?.fitness.hasResigned !== true) return;
+    if (this.running?.fitness.hasResigned !== true) return;
     const { self } = this.node;
     const voting = this.groups().filter(({ voters }) => voters.some((v) => v.node === self.node));
-    this.#running.fitness.hasResigned = voting.every((one) => this.#hasSuccessor(one));
+    this.running.fitness.hasResigned = voting.every((one) => this.#hasSuccessor(one));
   }
 
   #hasSuccessor({ voters }: ReplicaSummary): boolean {
-    return voters.some(({ node }) => node !== this.node.self.node && this.#running?.canLead(node));
+    return voters.some(({ node }) => node !== this.node.self.node && this.running?.canLead(node));
   }
 
   get monitor(): SloMonitor {
@@ -424,7 +393,8 @@ export class NodeEngine {
     }
   }
 
-  get #running(): ReplicaNode | null {
+  /** The driver; null before the start and after the stop. */
+  get running(): ReplicaNode | null {
     return this.node.isRunning ? this.node.replicaNode : null;
   }
 
@@ -444,10 +414,7 @@ export class NodeEngine {
 
 /** The last start in which the node may have voted. A refused open counts a boot, but no start. */
 function storedStart({ self, starts }: NodeMembership): NodeBoot {
-  const isOwn = ({ node, incarnation }: MemberName) => {
-    return node === self.node && incarnation === self.incarnation;
-  };
-  return starts.find(isOwn) ?? self;
+  return starts.find((start) => isSame(start, self)) ?? self;
 }
 
 function nameOf({ node, incarnation }: MemberName): MemberName {

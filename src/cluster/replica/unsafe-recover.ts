@@ -46,13 +46,16 @@ export interface RepairedLog {
   readonly repairs: readonly JournalRecord[];
 }
 
+export function logOf({ baseIndex, baseBallot, baseChain, blocks }: RecoveredGroup): GroupLog {
+  return new GroupLog({ index: baseIndex, ballot: baseBallot, chain: baseChain }, blocks);
+}
+
 /** Fills the holes of a log from other logs: the entry after a hole identifies its contents. */
 export function repairedLog(
   recovered: RecoveredGroup,
   others: readonly RecoveredGroup[],
 ): RepairedLog {
-  const { baseIndex: index, baseBallot: ballot, baseChain: chain } = recovered;
-  const log = new GroupLog({ index, ballot, chain }, recovered.blocks);
+  const log = logOf(recovered);
   const repairs: JournalRecord[] = [];
   // Backwards, over all logs at once: each restored block identifies the one before it.
   const blocks = others.flatMap((other) => other.blocks);

@@ -90,7 +90,9 @@ test('a lost leader has its cause, and frequent losses are a finding for a minut
     const { machines, land } = cluster;
     const findings = () =>
       cluster.wait(must(machines[0]?.node, 'it runs').health()).findings.join(' ');
-    const losses = ({ node }: SimMachine) => ({ ...(node as NodeProcess).engine?.losses?.counts });
+    const losses = ({ node }: SimMachine) => ({
+      ...(node as NodeProcess).engine?.running?.losses.counts,
+    });
     const isolated = cluster.leaderOf(1);
     const others = machines.filter((one) => one !== isolated);
     const causes = [isolated, ...others].map(nextCause);

@@ -90,7 +90,7 @@ export function nextStep(state: HandshakeState): HandshakeStep {
   const isNew = own.phase === 'joining' || own.phase === 'entering';
   const misfit = isNew ? null : differentSegments(state, [own]);
   if (misfit !== null) return misfit;
-  const peers = membersOf(own.clusterId, state);
+  const peers = membersOf(own.clusterId, state.answers);
   const twin = twinOf(own.self, state, peers);
   if (twin !== null) return twin;
   const refusal = own.nodes.length === 1 ? loneRefusal(own, state) : null;
@@ -124,11 +124,13 @@ function loneRefusal(own: NodeMembership, state: HandshakeState): ThemisError | 
   );
 }
 
+function membershipsIn(answers: HandshakeState['answers']): NodeMembership[] {
+  return [...answers.values()].flatMap(({ membership }) => membership ?? []);
+}
+
 /** The memberships of the nodes that are past founding, and so may have voted. */
 function running(state: HandshakeState): NodeMembership[] {
-  return [...state.answers.values()].flatMap(({ membership }) =>
-    membership === null || membership.phase === 'founding' ? [] : [membership],
-  );
+  return membershipsIn(state.answers).filter(({ phase }) => phase !== 'founding');
 }
 
 function firstStep(state: HandshakeState): HandshakeStep {
@@ -148,7 +150,7 @@ function firstStep(state: HandshakeState): HandshakeStep {
   if (refusal !== null) return { kind: 'refuse', error: refusal };
   const missing = missingOf(plan.peers, state);
   if (missing.length > 0) return waitFor(missing, hint);
-  const founded = [...answers.values()].flatMap(({ membership }) => membership ?? []);
+  const founded = membershipsIn(answers);
   const ids = new Set(founded.map(({ clusterId }) => clusterId));
   if (ids.size > 1) return { kind: 'refuse', error: severalClusters(state) };
   const [from] = founded;
@@ -212,8 +214,7 @@ function foundingStep(
       'Those of this node are from its folder, which has no data yet: you may empty it.';
     return { kind: 'refuse', error: new ThemisError(refusal.code, `${refusal.message} ${advice}`) };
   }
-  const others = [...state.answers.values()].flatMap(({ membership }) => membership ?? []);
-  if (others.some(({ clusterId }) => clusterId !== own.clusterId)) {
+  if (membershipsIn(state.answers).some(({ clusterId }) => clusterId !== own.clusterId)) {
     return { kind: 'refuse', error: severalClusters(state) };
   }
   const earlier = isPlacedFounding(own) ? earlierRelease(state, addresses) : null;
@@ -243,10 +244,8 @@ function witnessesOf({ nodes }: NodeMembership): number[] {
 }
 
 /** The other nodes of this cluster. Ignores answers from other clusters. */
-function membersOf(clusterId: string, { answers }: HandshakeState): NodeMembership[] {
-  return [...answers.values()].flatMap(({ membership }) => {
-    return membership?.clusterId === clusterId ? [membership] : [];
-  });
+function membersOf(clusterId: string, answers: HandshakeState['answers']): NodeMembership[] {
+  return membershipsIn(answers).filter((other) => other.clusterId === clusterId);
 }
 
 export type Staleness =
@@ -461,13 +460,12 @@ export function replaced({ self, starts }: NodeMembership): ThemisError {
 /** Whether enough nodes have stored this node's newest start for it to vote. */
 export function isAnnounced(own: NodeMembership, answers: HandshakeState['answers']): boolean {
   const { node, incarnation, boot } = own.self;
-  const stored = [...answers.values()].flatMap(({ membership }) => {
-    if (membership?.clusterId !== own.clusterId) return [];
-    const hasStored = membership.starts.some((start) => {
-      return start.node === node && start.incarnation === incarnation && start.boot === boot;
-    });
-    return hasStored ? [membership.self.node] : [];
-  });
+  const isOwnStart = (start: NodeStart): boolean => {
+    return start.node === node && start.incarnation === incarnation && start.boot === boot;
+  };
+  const stored = membersOf(own.clusterId, answers)
+    .filter(({ starts }) => starts.some(isOwnStart))
+    .map(({ self }) => self.node);
   const numbers = witnessesOf(own);
   const witnesses = numbers.filter((number) => number === node || stored.includes(number));
   return 2 * witnesses.length > numbers.length;

@@ -231,7 +231,7 @@ export class NodeObserver {
     const { environment, record, phase, waitsFor, engine } = this.#node;
     const { links, clock, owner, archiver } = environment;
     const archive = archiver?.status();
-    if (owner !== undefined) this.#sampleLags((group) => owner.committed(group));
+    this.#sampleLags();
     // The nodes of an embedded store serve already before they have read the directory.
     const isStarting = phase === 'starting' && owner === undefined;
     const numbers = record.current?.nodes.map(({ node }) => node) ?? [];
@@ -309,12 +309,11 @@ export class NodeObserver {
   /** `only`: the one group that has changed. */
   groupsChanged(only?: number): void {
     if (this.#node.phase === 'stopped') return;
-    const { engine, environment } = this.#node;
-    const { owner } = environment;
+    const { engine } = this.#node;
     const groups = this.#openGroups(only);
     this.#noteLeaders(groups);
-    this.#events.leaders(groups, (group) => engine?.losses?.causeOf(group) ?? 'silent');
-    if (owner !== undefined) this.#sampleLags((group) => owner.committed(group));
+    this.#events.leaders(groups, (group) => engine?.running?.losses.causeOf(group) ?? 'silent');
+    this.#sampleLags();
   }
 
   /** Call it once per gossip round. */
@@ -392,10 +391,12 @@ export class NodeObserver {
     return why;
   }
 
-  /** Samples the lag of each replica. `leaderIndex` returns the leader's commit index, if known. */
-  #sampleLags(leaderIndex: (group: number) => number | null): void {
+  /** In an embedded cluster, samples the lag of each replica behind its leader. */
+  #sampleLags(): void {
+    const { owner } = this.#node.environment;
+    if (owner === undefined) return;
     for (const { group } of this.#node.engine?.node.hosts ?? []) {
-      const index = leaderIndex(group);
+      const index = owner.committed(group);
       if (index !== null) this.#sample(group, index);
     }
   }
@@ -405,7 +406,8 @@ export class NodeObserver {
     if (engine === null) return;
     const catchUp = this.#catchUps.get(group) ?? new CatchUp();
     this.#catchUps.set(group, catchUp);
-    catchUp.sample(leaderIndex, engine.committed(group), this.#watchedMs);
+    const committed = engine.running?.replica(group)?.commitIndex ?? 0;
+    catchUp.sample(leaderIndex, committed, this.#watchedMs);
   }
 
   #openGroups(only?: number): ReplicaSummary[] {
@@ -451,7 +453,7 @@ export class NodeObserver {
     const { environment, engine, comparisons } = this.#node;
     const own = [...(engine?.findings() ?? []), ...this.#slots.findings(), ...comparisons.findings];
     if (this.#isRestoring) own.push('A restore is unfinished; wait, or run it again.');
-    const elections = engine?.losses?.finding(environment.clock.monotonicMs());
+    const elections = engine?.running?.losses.finding(environment.clock.monotonicMs());
     const shared = [...this.#security(), elections, ofArchive, whyNoThreads()].flatMap((problem) =>
       problem ? ({ kind: 'shared', nodes: [this.#self], problem } as const) : [],
     );

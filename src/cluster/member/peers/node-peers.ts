@@ -40,7 +40,7 @@ export class NodePeers {
       clusterId: () => record.membership.clusterId,
       openSession: (address) => environment.links.openSession(address, record.membership.self),
       mesh: {
-        isLinked: (peer) => node.engine?.isLinked(peer) === true,
+        isLinked: (peer) => node.engine?.running?.isLinked(peer) === true,
         neighbours: (peer) => this.#neighbours(peer),
       },
     });
@@ -113,6 +113,6 @@ export class NodePeers {
     if (engine?.hears(node) === true) return true;
     if (!sharesShard(record.membership, node)) return gossip.answers.has(address);
     // Heartbeats show the exit of a node within a fraction of a second; gossip would lag.
-    return this.#others.some((relay) => engine?.hearsThrough(relay.node, node) === true);
+    return this.#others.some((relay) => engine?.running?.hearsThrough(relay.node, node) === true);
   }
 }

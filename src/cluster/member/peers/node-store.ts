@@ -31,7 +31,7 @@ export class NodeStore extends RoutedStore {
     const membership = () => node.record.membership;
     const serviceAt = (record: NodeRecord, group: number): ShardService | undefined => {
       const isOwn = record.node === membership().self.node;
-      return isOwn ? engine.serviceOf(group) : peers.shard(record, group);
+      return isOwn ? engine.node.serviceOf(group) : peers.shard(record, group);
     };
     super({
       kernel: engine.kernel,
@@ -69,7 +69,7 @@ export class NodeStore extends RoutedStore {
     const { node, engine } = this.#deps;
     const { clock } = node.environment;
     const shard = node.record.membership.slots?.ownerOf(slotOf(key, engine.kernel));
-    const own = shard === undefined ? undefined : engine.serviceOf(shard);
+    const own = shard === undefined ? undefined : engine.node.serviceOf(shard);
     if (shard === undefined || own === undefined) return this.get(key);
     const proofs = this.#proofs.get(shard) ?? new VersionProofs(this.routeTo(shard).leader, clock);
     this.#proofs.set(shard, proofs);

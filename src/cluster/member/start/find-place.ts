@@ -4,15 +4,13 @@ import { featureLevel } from '../../../network/session/index.js';
 import type {
   FoundingPlan,
   Introduction,
-  MetadataCalls,
   NodeMembership,
 } from '../../../protocols/metadata/index.js';
 import { isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import { pause, type Runtime } from '../../../runtime/io/index.js';
+import { pause } from '../../../runtime/io/index.js';
 import { isDamage, type NodeEngine, type NodeFolder } from '../../replica/index.js';
 import { foundedTopology } from '../directory/founding.js';
-import type { Gossip } from '../directory/gossip.js';
 import {
   type HandshakeStep,
   isAnnounced,
@@ -23,30 +21,19 @@ import {
 } from '../directory/handshake.js';
 import type { KnownJournals } from '../directory/known-journals.js';
 import { foundingPlanOf } from '../directory/known-nodes.js';
-import type { MembershipRecord } from '../directory/membership-record.js';
-import type { NodeOptions } from '../node.js';
+import type { NodeContext } from '../directory/node-context.js';
 import { recoveryAdvice, whyEndLost } from './leaderless.js';
 
 const clusterIdBytes = 16;
 
-export interface PlaceDeps extends Omit<Runtime, 'hold'> {
-  readonly address: string;
-  readonly zone: string;
-  readonly options: NodeOptions;
+export interface PlaceDeps {
   readonly folder: NodeFolder;
-  readonly record: MembershipRecord;
-  readonly gossip: Gossip;
   readonly journals: KnownJournals;
-  readonly callsOf: (address: string) => MetadataCalls;
   /** The node number in this node's certificate, or null. */
   readonly numberNamed: number | null;
   readonly openEngine: (membership: NodeMembership) => Promise<NodeEngine>;
-  /** The node is part of an embedded cluster, which checks itself that elections are possible. */
-  readonly isOwned: boolean;
   /** Called with the reason why the node cannot start yet. */
   readonly waits: (why: string) => void;
-  /** Called with the reason why the node requests a new incarnation. */
-  readonly rejoins: (why: string) => void;
   readonly isStopped: () => boolean;
 }
 
@@ -55,6 +42,7 @@ export interface PlaceDeps extends Omit<Runtime, 'hold'> {
  * start; each durable step is written before the next one is chosen.
  */
 export class PlaceFinder {
+  readonly #node: NodeContext;
   readonly #deps: PlaceDeps;
   readonly #plan: FoundingPlan | null;
   /** Why the folder's data cannot be used, or null. */
@@ -65,21 +53,22 @@ export class PlaceFinder {
   /** Why the node waits for a leader among the others, or null. */
   #lostEnd: string | null = null;
 
-  constructor(deps: PlaceDeps) {
+  constructor(node: NodeContext, deps: PlaceDeps) {
+    this.#node = node;
     this.#deps = deps;
-    this.#plan = foundingPlanOf(deps.options, deps.address);
+    this.#plan = foundingPlanOf(node.options, node.address);
   }
 
   /** Resolves with an engine whose start the others have stored; it sends nothing yet. */
   async find(): Promise<NodeEngine> {
-    const { gossip, record, isStopped } = this.#deps;
+    const { gossip, record, environment } = this.#node;
     // Most rounds ask only the awaited nodes: full rounds would slow a large cluster's bootstrap.
     const isAwaited = (answer: Introduction | undefined): boolean =>
       answer === undefined || (answer.membership === null && record.current !== null);
     let asksAll = true;
     for (;;) {
       await (asksAll ? gossip.round() : gossip.round(limits.peersOfRoundMax, isAwaited));
-      if (isStopped()) throw stopped();
+      if (this.#deps.isStopped()) throw stopped();
       const step = nextStep(this.#state());
       const mayHaveTwin = step.kind === 'taken' || step.kind === 'join';
       if (!mayHaveTwin) this.#takenSinceMs = null;
@@ -90,19 +79,20 @@ export class PlaceFinder {
         const engine = await this.#open();
         if (engine !== null) return engine;
       } else if (await this.#perform(step)) continue;
-      await pause(this.#deps.timers, limits.startGossipMs);
+      await pause(environment.timers, limits.startGossipMs);
     }
   }
 
   get #isAnyLeader(): boolean {
-    const { gossip, record } = this.#deps;
+    const { gossip, record } = this.#node;
     return [...gossip.answers.values()].some(({ membership, led }) => {
       return membership?.clusterId === record.current?.clusterId && led.length > 0;
     });
   }
 
   #state() {
-    const { address, options, record, folder, gossip } = this.#deps;
+    const { address, options, record, gossip } = this.#node;
+    const { folder } = this.#deps;
     const { current } = record;
     const state = {
       address,
@@ -122,7 +112,8 @@ export class PlaceFinder {
 
   /** Resolves with false when the node must wait before the next step. */
   async #perform(step: Exclude<HandshakeStep, { kind: 'start' }>): Promise<boolean> {
-    const { record, folder, waits } = this.#deps;
+    const { record, environment } = this.#node;
+    const { folder, waits } = this.#deps;
     switch (step.kind) {
       case 'wait':
         waits(step.why);
@@ -151,7 +142,7 @@ export class PlaceFinder {
         // Join only once: a drive that damages new files would cause an endless series of rejoins.
         const { damage } = this.#state();
         if (this.#hasJoined && damage !== null) throw damage;
-        this.#deps.rejoins(step.why);
+        environment.owner?.rejoins(step.why);
         if (record.current !== null) folder.requireClearable(step.why);
         return this.#join(step.why);
       }
@@ -159,10 +150,10 @@ export class PlaceFinder {
   }
 
   #founded(): NodeMembership {
-    const { options, random, zone, gossip } = this.#deps;
+    const { options, environment, zone, gossip } = this.#node;
     const plan = must(this.#plan, 'a node that founds a cluster has a plan');
     const id = new Uint8Array(clusterIdBytes);
-    random.stream('cluster id').fill(id);
+    environment.random.stream('cluster id').fill(id);
     const topology = foundedTopology(plan, zone, gossip.answers);
     return {
       ...topology,
@@ -178,7 +169,7 @@ export class PlaceFinder {
   }
 
   #adopted(from: NodeMembership): NodeMembership {
-    const { address } = this.#deps;
+    const { address } = this.#node;
     const own = from.nodes.find((node) => node.address === address);
     const { node } = must(own, 'nodes that found a cluster have the same list');
     return { ...from, phase: 'founding', self: { node, incarnation: 1, boot: 0 }, starts: [] };
@@ -186,13 +177,15 @@ export class PlaceFinder {
 
   /** Asks each node in order until the metadata leader assigns this node a name. */
   async #join(why: string): Promise<boolean> {
-    const { callsOf, address, zone, record, numberNamed, waits } = this.#deps;
+    const { address, zone, record, environment } = this.#node;
+    const { numberNamed, waits } = this.#deps;
     const named = numberNamed === null ? null : { node: numberNamed, incarnation: 0 };
     const former = record.current?.self ?? named;
     let answer = why;
     for (const peer of this.#knownAddresses()) {
       try {
-        const membership = await callsOf(peer).join({ address, zone, former, featureLevel });
+        const calls = environment.links.callsOf(peer);
+        const membership = await calls.join({ address, zone, former, featureLevel });
         await record.update(() => membership);
         this.#damage = null;
         this.#lostEnd = null;
@@ -213,7 +206,7 @@ export class PlaceFinder {
 
   /** Nodes that answered, then the nodes that they list: any may lead the metadata shard. */
   #knownAddresses(): ReadonlySet<string> {
-    const { gossip, address } = this.#deps;
+    const { gossip, address } = this.#node;
     const nodes = [...gossip.answers.values()].flatMap(({ membership }) => membership?.nodes ?? []);
     const others = nodes.filter((node) => node.state !== 'LEFT' && node.address !== address);
     return new Set([...gossip.answers.keys(), ...others.map((node) => node.address)]);
@@ -221,7 +214,8 @@ export class PlaceFinder {
 
   /** Opens the folder and announces this start; null when the answers changed the next step. */
   async #open(): Promise<NodeEngine | null> {
-    const { address, zone, record, gossip, openEngine, waits, isStopped } = this.#deps;
+    const { address, zone, record, gossip, environment } = this.#node;
+    const { openEngine, waits, isStopped } = this.#deps;
     const { own } = this.#state();
     waits('it reads its log');
     let engine: NodeEngine;
@@ -248,7 +242,7 @@ export class PlaceFinder {
         await gossip.round();
         if (!isStopped() && isAnnounced(record.membership, gossip.answers)) return engine;
         waits('too few nodes have stored its start');
-        await pause(this.#deps.timers, limits.startGossipMs);
+        await pause(environment.timers, limits.startGossipMs);
       }
     } catch (error) {
       await engine.stop();
@@ -264,9 +258,11 @@ export class PlaceFinder {
    * and its vote could not help an election.
    */
   #holdsBack(engine: NodeEngine): boolean {
-    const { record, folder, isOwned } = this.#deps;
+    const { record, environment } = this.#node;
+    const { folder } = this.#deps;
     this.#damage = this.#whyCopy(engine);
-    if (this.#damage !== null || isOwned) return this.#damage !== null;
+    // An embedded cluster checks itself that elections are possible.
+    if (this.#damage !== null || environment.owner !== undefined) return this.#damage !== null;
     if (record.membership.nodes.length === 1) this.#damage = engine.whyHelpless(folder.directory);
     const isWaiting = engine.isEndLost && !this.#isAnyLeader;
     this.#lostEnd = isWaiting ? whyEndLost(folder.directory, engine) : null;
@@ -275,8 +271,8 @@ export class PlaceFinder {
 
   /** Why the folder is a stale copy, or null. Called before this start is announced. */
   #whyCopy(engine: NodeEngine): ThemisError | null {
-    const { record, journals, folder } = this.#deps;
-    const { self, groups } = record.membership;
+    const { journals, folder } = this.#deps;
+    const { self, groups } = this.#node.record.membership;
     const known = journals.recordsOf(self);
     const records = engine.journalled(groups);
     // A damaged log also has too few records, and consensus repairs that.
@@ -288,7 +284,7 @@ export class PlaceFinder {
   }
 
   #waitForTwin(why: string): void {
-    const nowMs = this.#deps.clock.monotonicMs();
+    const nowMs = this.#node.environment.clock.monotonicMs();
     this.#takenSinceMs ??= nowMs;
     if (nowMs - this.#takenSinceMs < limits.duplicateNodeWaitMs) return;
     throw new ThemisError(

@@ -2,13 +2,11 @@
 
 import { isPresent } from '../../../protocols/metadata/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import type { Clock } from '../../../runtime/io/index.js';
 import { missingText } from '../../../storage/wal/index.js';
 import { damageText } from '../../../store/core/index.js';
 import type { NodeEngine } from '../../replica/index.js';
-import type { Gossip } from '../directory/gossip.js';
 import { otherNodes } from '../directory/known-nodes.js';
-import type { MembershipRecord } from '../directory/membership-record.js';
+import type { NodeContext } from '../directory/node-context.js';
 
 export const recoveryAdvice =
   'if most nodes have lost data for good, stop all and run themis cluster recover';
@@ -22,19 +20,13 @@ export function whyEndLost(directory: string, { node }: NodeEngine): string {
   );
 }
 
-export interface LeaderlessDeps {
-  readonly engine: NodeEngine;
-  readonly record: MembershipRecord;
-  readonly gossip: Gossip;
-  readonly clock: Clock;
-}
-
 /** The returned function gives the current reason; it names causes only after `leaderWaitMs`. */
-export function whyLeaderless(deps: LeaderlessDeps): () => string {
-  const sinceMs = deps.clock.monotonicMs();
+export function whyLeaderless(node: NodeContext, engine: NodeEngine): () => string {
+  const { clock } = node.environment;
+  const sinceMs = clock.monotonicMs();
   return () => {
-    const isLate = deps.clock.monotonicMs() - sinceMs >= limits.leaderWaitMs;
-    const causes = isLate ? causesOf(deps) : [];
+    const isLate = clock.monotonicMs() - sinceMs >= limits.leaderWaitMs;
+    const causes = isLate ? causesOf(node, engine) : [];
     if (causes.length === 0) return 'its shards have no leaders yet';
     return (
       `its shards find no leaders (${causes.join('; ')}). Each needs a majority of replicas with ` +
@@ -43,7 +35,7 @@ export function whyLeaderless(deps: LeaderlessDeps): () => string {
   };
 }
 
-function causesOf({ engine, record, gossip }: LeaderlessDeps): string[] {
+function causesOf({ record, gossip }: NodeContext, engine: NodeEngine): string[] {
   const others = otherNodes(record.current)
     .filter(isPresent)
     .filter(({ node }) => !engine.hears(node));

@@ -165,7 +165,7 @@ export class NodeProcess implements RunningNode, NodeContext {
       hold: heldByServer,
       policy: this.#policy,
       identity: () => identityOf(this.record.current),
-      serviceOf: (group) => this.#engine?.serviceOf(group),
+      serviceOf: (group) => this.#engine?.node.serviceOf(group),
       engine: () => this.#requireEngine(),
       meter: () => this.#engine?.monitor.calls,
       coordinator: () => this.store().coordinator,
@@ -333,7 +333,7 @@ export class NodeProcess implements RunningNode, NodeContext {
   }
 
   async #run(): Promise<void> {
-    const { record, gossip, environment } = this;
+    const { record, environment } = this;
     this.#opening = this.#handshake().then((opened) => {
       assert(this.#engine === null, 'a node has one engine');
       this.#engine = opened;
@@ -342,7 +342,7 @@ export class NodeProcess implements RunningNode, NodeContext {
     });
     const engine = await this.#opening;
     if (this.#closing !== null) return;
-    this.#startWaitsFor = whyLeaderless({ engine, record, gossip, clock: environment.clock });
+    this.#startWaitsFor = whyLeaderless(this, engine);
     startProbe(this, engine);
     await engine.start();
     await record.update((own) => {
@@ -358,26 +358,14 @@ export class NodeProcess implements RunningNode, NodeContext {
   }
 
   #handshake(): Promise<NodeEngine> {
-    const { links, clock, timers, random, owner } = this.environment;
-    const finder = new PlaceFinder({
-      clock,
-      timers,
-      random,
-      address: this.#address,
-      options: this.options,
-      zone: this.zone,
+    const finder = new PlaceFinder(this, {
       folder: this.#folder,
-      record: this.record,
-      gossip: this.gossip,
       journals: this.#journals,
-      isOwned: owner !== undefined,
-      numberNamed: links.numberNamed,
-      callsOf: (address) => links.callsOf(address),
+      numberNamed: this.environment.links.numberNamed,
       openEngine: (membership) => this.#openEngine(membership),
       waits: (why) => {
         this.#startWaitsFor = () => why;
       },
-      rejoins: (why) => owner?.rejoins(why),
       isStopped: () => this.#closing !== null,
     });
     return finder.find();

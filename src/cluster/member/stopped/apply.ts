@@ -106,7 +106,7 @@ export class StoppedNodes {
       options: {},
       network: this.#links === null ? new MemoryNetwork({ defer: setImmediate }) : this.#network,
       others: () => {
-        const others = this.engines.filter((one) => one !== engine && one.isRunning);
+        const others = this.engines.filter((one) => one !== engine && one.node.isRunning);
         return this.#links === null ? [] : others.map(({ largeValues }) => largeValues.fragments);
       },
       wanted: () => null,

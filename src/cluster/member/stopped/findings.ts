@@ -13,8 +13,15 @@ export interface MissingNode {
   readonly cause: MissingCause;
 }
 
+const causeTexts = {
+  'no folder': 'its folder is missing',
+  'no node file': 'its file node is missing or damaged',
+  'no identity': 'its identity is missing',
+  'interrupted rejoin': 'it was interrupted while it came back',
+} as const;
+
 export type MissingCause =
-  | { readonly kind: 'no folder' | 'no node file' | 'no identity' | 'interrupted rejoin' }
+  | { readonly kind: keyof typeof causeTexts }
   | { readonly kind: 'stale'; readonly staleness: Staleness }
   /** The message of a lower layer. */
   | { readonly kind: 'failure'; readonly message: string };
@@ -50,20 +57,8 @@ export function failedWith(error: unknown): MissingCause {
 }
 
 export function causeText(cause: MissingCause): string {
-  switch (cause.kind) {
-    case 'no folder':
-      return 'its folder is missing';
-    case 'no node file':
-      return 'its file node is missing or damaged';
-    case 'no identity':
-      return 'its identity is missing';
-    case 'interrupted rejoin':
-      return 'it was interrupted while it came back';
-    case 'stale':
-      return stalenessText(cause.staleness);
-    case 'failure':
-      return cause.message;
-  }
+  if (cause.kind === 'stale') return stalenessText(cause.staleness);
+  return cause.kind === 'failure' ? cause.message : causeTexts[cause.kind];
 }
 
 export function findingText(finding: StartFinding): string {

@@ -177,7 +177,7 @@ export class Survivors {
   }
 
   #servicesOf(shard: number): ShardService[] {
-    return this.nodes.engines.flatMap((engine) => engine.serviceOf(shard) ?? []);
+    return this.nodes.engines.flatMap(({ node }) => node.serviceOf(shard) ?? []);
   }
 }
 

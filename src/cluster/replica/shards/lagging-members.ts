@@ -141,8 +141,7 @@ export class LaggingMembers {
   }
 
   get #replica(): PaxosGroup | undefined {
-    const node = this.#deps.node();
-    return node.isRunning ? node.replica(this.#deps.group) : undefined;
+    return this.#deps.node().runningReplica(this.#deps.group);
   }
 
   /** Null if the log no longer has the entry. Other failures are retried: a copy costs far more. */

@@ -289,8 +289,8 @@ export function groupBuffers(
     },
     cache,
     entries: () => {
-      const replica = node.isRunning ? node.replica(group) : undefined;
-      return replica && new ReplicaEntries(node, replica, state.client.appliedIndex);
+      const replica = node.runningReplica(group);
+      return replica && keptEntries(node, replica, state.client.appliedIndex);
     },
     // A failure of LevelDB also fails its next write, which restores the state.
     flush: () => state.store.compact(noKey, noKey).catch(metrics.countFailure),
@@ -316,36 +316,22 @@ export function usingMemory(meter: ReadCacheMeter, memory: () => GroupMemory): R
   return { values: both(meter.values), ranges: both(meter.ranges) };
 }
 
-class ReplicaEntries implements KeptEntries {
-  readonly #node: ReplicaNode;
-  readonly #replica: PaxosGroup;
-  readonly #appliedIndex: number;
-
-  constructor(node: ReplicaNode, replica: PaxosGroup, appliedIndex: number) {
-    this.#node = node;
-    this.#replica = replica;
-    this.#appliedIndex = appliedIndex;
-  }
-
-  get bytes(): number {
-    return this.#replica.memoryBytes;
-  }
-
-  get isSpare(): boolean {
-    const { leader, membership } = this.#replica;
-    if (leader === null || leader === this.#node.self.node) return false;
-    return membership.members.every(({ node }) => this.#node.hears(node));
-  }
-
-  trim(bytesMax: number): void {
-    this.#replica.trim(this.#appliedIndex, bytesMax);
-  }
-
-  trimSettled(bytesMax: number): void {
-    const replica = this.#replica;
-    if (replica.memoryBytes <= bytesMax) return;
-    // `storedBy` is 0 at a follower, so only a leader trims here.
-    const stored = replica.membership.members.map(({ node }) => replica.storedBy(node));
-    if (stored.length > 0) replica.trim(Math.min(this.#appliedIndex, ...stored), bytesMax);
-  }
+function keptEntries(node: ReplicaNode, replica: PaxosGroup, appliedIndex: number): KeptEntries {
+  return {
+    get bytes() {
+      return replica.memoryBytes;
+    },
+    get isSpare() {
+      const { leader, membership } = replica;
+      if (leader === null || leader === node.self.node) return false;
+      return membership.members.every((member) => node.hears(member.node));
+    },
+    trim: (bytesMax) => replica.trim(appliedIndex, bytesMax),
+    trimSettled: (bytesMax) => {
+      if (replica.memoryBytes <= bytesMax) return;
+      // `storedBy` is 0 at a follower, so only a leader trims here.
+      const stored = replica.membership.members.map((member) => replica.storedBy(member.node));
+      if (stored.length > 0) replica.trim(Math.min(appliedIndex, ...stored), bytesMax);
+    },
+  };
 }

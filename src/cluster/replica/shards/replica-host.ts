@@ -149,7 +149,7 @@ export class ReplicaHost implements GroupListener {
 
   /** The last known leader. */
   get leader(): number | null {
-    return this.#node?.isRunning === true ? (this.#node.replica(this.group)?.leader ?? null) : null;
+    return this.#node?.runningReplica(this.group)?.leader ?? null;
   }
 
   get appliedIndex(): number {
@@ -407,7 +407,7 @@ export class ReplicaHost implements GroupListener {
 
   /** Returns undefined once the node has stopped. */
   get #paxos(): PaxosGroup | undefined {
-    return this.node.isRunning ? this.node.replica(this.group) : undefined;
+    return this.node.runningReplica(this.group);
   }
 
   get #kernel(): Kernel {
@@ -600,7 +600,7 @@ export class ReplicaHost implements GroupListener {
     this.#replica = replica;
     this.#dormancy = null;
     if (group === undefined || this.#isClosed) return;
-    if (blocks.length > 0) replica.committed(blocks, committed);
+    if (blocks.length > 0) replica.log.groupCommitted(blocks, committed);
     this.#failure.end();
     this.node.stateUsable(this.group, true);
     this.#options.changed(this);

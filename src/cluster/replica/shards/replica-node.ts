@@ -107,7 +107,6 @@ export class ReplicaNode {
   readonly #options: ReplicaNodeOptions;
   readonly #node: PaxosNode<PaxosGroup>;
   readonly #journal: JournalQueue;
-  readonly #inbox: Inbox;
   readonly #outbox: Outbox;
   readonly #pinnedCheck: TimerHandle;
   readonly fitness: Fitness;
@@ -129,6 +128,8 @@ export class ReplicaNode {
   #longWrites = 0;
   /** Rises whenever records become durable. */
   syncs = 0;
+  /** Packets that were damaged, or of another cluster or version. */
+  rejectedPackets = 0;
 
   constructor(options: ReplicaNodeOptions) {
     this.#options = options;
@@ -153,7 +154,11 @@ export class ReplicaNode {
       durable: (stream, index, position) => this.#durable(stream, index, position),
       failed: (error) => this.#fail(error),
     };
-    this.#inbox = new Inbox(options, (envelope) => this.#receive(envelope));
+    transport.receiver = (packets) => {
+      for (const packet of packets) {
+        for (const envelope of this.#decoded(packet)) this.#receive(envelope);
+      }
+    };
     transport.disconnected = (node) => this.#step({ type: 'disconnected', node });
     this.#pinnedCheck = watchPinnedSegments(options, {
       hosted: (group) => (this.isRunning ? this.#hosted.get(group) : undefined),
@@ -177,10 +182,12 @@ export class ReplicaNode {
     return this.#node.view.hears(node);
   }
 
+  /** Whether heartbeats pass both ways. Each node sends them over its own connections. */
   isLinked(node: number): boolean {
     return areConnected(this.#node.view, this.#options.self.node, node);
   }
 
+  /** Whether `relay` is linked to this node, and reports that it receives heartbeats of `node`. */
   hearsThrough(relay: number, node: number): boolean {
     return this.isLinked(relay) && this.#node.view.heardBy(relay).has(node);
   }
@@ -198,13 +205,13 @@ export class ReplicaNode {
     return this.#node.view.version;
   }
 
-  /** Packets that were damaged, or of another cluster or version. */
-  get rejectedPackets(): number {
-    return this.#inbox.rejectedPackets;
-  }
-
   replica(group: number): PaxosGroup | undefined {
     return this.#node.group(group);
+  }
+
+  /** `replica`, but undefined once the node has stopped. */
+  runningReplica(group: number): PaxosGroup | undefined {
+    return this.isRunning ? this.replica(group) : undefined;
   }
 
   /** Number of durable records in a group's journal; undefined until the group is hosted. */
@@ -421,16 +428,9 @@ export class ReplicaNode {
   }
 
   #perform(effect: NodeEffect): void {
-    switch (effect.type) {
-      case 'send':
-        this.#outbox.add(effect.to, effect.envelopes);
-        break;
-      case 'group':
-        this.#performOf(this.#hostedOf(effect.group), effect.effect);
-        break;
-      case 'memberDiverged': // That member detects the divergence itself.
-        break;
-    }
+    // `memberDiverged` needs no action: that member detects the divergence itself.
+    if (effect.type === 'send') this.#outbox.add(effect.to, effect.envelopes);
+    else if (effect.type === 'group') this.#performOf(this.#hostedOf(effect.group), effect.effect);
   }
 
   #performOf(hosted: HostedReplica, effect: NodeGroupEffect): void {
@@ -504,6 +504,19 @@ export class ReplicaNode {
       if (this.isRunning) this.#journal.flush();
     });
     this.#updateFitness();
+  }
+
+  /** Drops a packet that is invalid. */
+  #decoded(packet: Uint8Array): Envelope[] {
+    if (!this.isRunning) return [];
+    const { clusterId, kernel } = this.#options;
+    try {
+      return decodePacket(packet, clusterId, kernel);
+    } catch (error) {
+      if (!isThemisError(error, 'THEMIS_MESSAGE_INVALID')) throw error;
+      this.rejectedPackets++;
+      return [];
+    }
   }
 
   #receive(envelope: Envelope): void {
@@ -581,7 +594,6 @@ export class ReplicaNode {
     this.#retry?.cancel();
     this.#pinnedCheck.cancel();
     this.#journal.end();
-    this.#inbox.close();
     this.#outbox.close();
     this.rounds.close();
     for (const { requests } of this.#hosted.values()) requests.fail(why);
@@ -647,38 +659,6 @@ export class ProposalRounds {
     this.#timer = null;
     for (const log of logs) log.flush();
     this.#ended.wake();
-  }
-}
-
-/** Decodes the packets that a node receives, and drops those that are invalid. */
-class Inbox {
-  readonly #options: ReplicaNodeOptions;
-  #isClosed = false;
-  rejectedPackets = 0;
-
-  constructor(options: ReplicaNodeOptions, receive: (envelope: Envelope) => void) {
-    this.#options = options;
-    options.transport.receiver = (packets) => {
-      for (const packet of packets) {
-        for (const envelope of this.#decoded(packet)) receive(envelope);
-      }
-    };
-  }
-
-  close(): void {
-    this.#isClosed = true;
-  }
-
-  #decoded(packet: Uint8Array): Envelope[] {
-    if (this.#isClosed) return [];
-    const { clusterId, kernel } = this.#options;
-    try {
-      return decodePacket(packet, clusterId, kernel);
-    } catch (error) {
-      if (!isThemisError(error, 'THEMIS_MESSAGE_INVALID')) throw error;
-      this.rejectedPackets++;
-      return [];
-    }
   }
 }
 

@@ -59,7 +59,7 @@ import {
 import { recordedClear, type Store } from '../../../store/core/index.js';
 import { HoldingCursor } from '../../../store/scans/index.js';
 import { type ChangeFeed, type ChangePage, ChangePageBuilder } from '../../../store/watch/index.js';
-import { ReplicaCommits } from './replica-commits.js';
+import { replicaCommits } from './replica-commits.js';
 import type { ReplicaHost } from './replica-host.js';
 import type { ShardReplica } from './shard-replica.js';
 
@@ -84,7 +84,7 @@ export class ReplicaService implements ShardService {
     this.#host = host;
     this.node = node;
     this.#generation = generation;
-    this.commits = new ReplicaCommits({
+    this.commits = replicaCommits({
       shard: () => this.#serving().store.transactionShard,
       ownShard: () => this.transactionShard(),
       atLeader: (work) => this.#atLeader(({ store }) => work(store.transactionShard)),
@@ -124,12 +124,8 @@ export class ReplicaService implements ShardService {
   ): Promise<(Buffer | undefined)[]> {
     const isRedirected = at.kind === 'newest' && !this.#host.isServing;
     if (isRedirected || !isUserRead(keys)) return this.#getMany(keys, at, keysOnly);
-    return this.#calls.end(
-      kinds.read,
-      this.#calls.begin(kinds.read),
-      this.#getMany(keys, at, keysOnly),
-      keys,
-    );
+    const beganMs = this.#calls.begin(kinds.read);
+    return this.#calls.end(kinds.read, beganMs, this.#getMany(keys, at, keysOnly), keys);
   }
 
   #getMany(keys: readonly Uint8Array[], at: ReadPoint, keysOnly: boolean) {
@@ -199,7 +195,7 @@ export class ReplicaService implements ShardService {
 
   async promised(): Promise<ReplicaPromise> {
     const node = this.#host.replica?.node;
-    const replica = node?.isRunning === true ? node.replica(this.#host.group) : undefined;
+    const replica = node?.runningReplica(this.#host.group);
     if (node === undefined || replica === undefined) throw notLeader(null);
     return { incarnation: node.self.incarnation, ballot: replica.promised };
   }

@@ -143,7 +143,7 @@ export class ReplicaSnapshots implements SnapshotTaker {
    */
   shed(isSound: () => boolean): void {
     const { node, group, log, sessions } = this.#deps;
-    const replica = node.isRunning ? node.replica(group) : undefined;
+    const replica = node.runningReplica(group);
     // Look the entry up now, because it may be evicted while the state syncs.
     const name = replica?.nameAt(Math.min(log.committedIndex, replica.wholeCommit)) ?? null;
     if (name === null || name.index <= this.checkpoint.index) return;
@@ -249,7 +249,7 @@ export class ReplicaSnapshots implements SnapshotTaker {
   /** The snapshot's last entry may have been evicted from memory while it was written. */
   async #compact(index: number): Promise<void> {
     const { node, group, sessions, lagging } = this.#deps;
-    const replica = node.isRunning ? node.replica(group) : undefined;
+    const replica = node.runningReplica(group);
     // After a crash the state may be ahead of the log's commit index.
     if (replica === undefined || index > replica.commitIndex) return;
     const name = replica.nameAt(index) ?? (await lagging.nameAt(index));

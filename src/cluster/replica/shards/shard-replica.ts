@@ -4,7 +4,6 @@
  */
 
 import {
-  type EntryBlock,
   type EntryDraft,
   entryKinds,
   type GroupRole,
@@ -156,7 +155,7 @@ export class ShardReplica implements StoreReplica {
   #createStore(): Store {
     const { backend, group, node, state, metrics, values, commandBytesMax } = this.#deps;
     const changes = new GroupChanges({
-      replica: () => (node.isRunning ? node.replica(group) : undefined),
+      replica: () => node.runningReplica(group),
       readJournalChanges: this.#deps.readJournalChanges,
     });
     return new Store({
@@ -253,9 +252,8 @@ export class ShardReplica implements StoreReplica {
   /** See ShardService. */
   async attachSession(client: number | null): Promise<WriteSessionPosition> {
     const decided = () => this.store.committer.whenCommitted(this.log.proposedIndex);
-    if (client !== null) return { client, newest: await this.#sessions.attach(client, decided) };
-    const opened = await this.#openSession();
-    return { client: opened, newest: await this.#sessions.attach(opened, decided) };
+    const id = client ?? (await this.#openSession());
+    return { client: id, newest: await this.#sessions.attach(id, decided) };
   }
 
   /** Repairs the large values while this replica serves; null while there are none. */
@@ -290,10 +288,6 @@ export class ShardReplica implements StoreReplica {
     const values = operations.flatMap((one) => (one.type === 'blob' ? [blobOf(one.value)] : []));
     const written = this.store.committer.write(operations, write);
     return written.then(() => this.#values.named(values));
-  }
-
-  committed(blocks: readonly EntryBlock[], index: number): void {
-    this.log.groupCommitted(blocks, index);
   }
 
   roleChanged(role: GroupRole): void {
@@ -413,7 +407,7 @@ export class ShardReplica implements StoreReplica {
 
   #leadsUnder(ballot: number): boolean {
     const { node, group } = this.#deps;
-    const role = node.isRunning ? node.replica(group)?.role : undefined;
+    const role = node.runningReplica(group)?.role;
     return role?.kind === 'leader' && role.ballot === ballot && !this.#isClosed;
   }
 
@@ -423,7 +417,7 @@ export class ShardReplica implements StoreReplica {
       memory: state.ring,
       stream: group,
       appliedIndex: state.openedIndex,
-      replica: () => (node.isRunning ? node.replica(group) : undefined),
+      replica: () => node.runningReplica(group),
       propose: (drafts: readonly EntryDraft[]) => node.propose(group, drafts),
       blockBytesMax,
       isOverloaded: () => node.isOverloaded,

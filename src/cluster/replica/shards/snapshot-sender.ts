@@ -160,8 +160,7 @@ export class SnapshotSender {
   }
 
   get #replica(): PaxosGroup | undefined {
-    const node = this.#options.node();
-    return node.isRunning ? node.replica(this.#options.group) : undefined;
+    return this.#options.node().runningReplica(this.#options.group);
   }
 
   #sendNext(sending: Sending): void {

@@ -54,7 +54,7 @@ export class SnapshotTransfers {
   /** Asks the leader for a snapshot, when local snapshots and the log cannot rebuild the state. */
   request(): void {
     const node = this.#host.node();
-    const replica = node.isRunning ? node.replica(this.#host.group) : undefined;
+    const replica = node.runningReplica(this.#host.group);
     const leader = replica?.leader ?? null;
     if (replica === undefined || leader === null || leader === node.self.node) return;
     const { followedBallot: ballot, firstIndex, journalBase } = replica;

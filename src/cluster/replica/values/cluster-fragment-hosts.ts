@@ -10,14 +10,11 @@ import {
   digestOf,
   type FragmentCopy,
   type FragmentHosts,
-  fragmentLength,
   isInterruption,
   type LocatedValue,
   type Manifest,
   type PlaceZones,
   type SharedSlab,
-  strideOf,
-  stripeLength,
   type ValueCode,
 } from '../../../storage/blob/index.js';
 import type { FragmentName } from '../../../storage/device/index.js';
@@ -25,7 +22,7 @@ import type { FragmentNode, RepairFence } from '../../../store/contract/index.js
 import { WithExtraCopies } from './extra-copies.js';
 import type { FragmentSearch } from './fragment-search.js';
 import { sendFragment } from './nodes-as-devices.js';
-import { type GatheringDeps, gather, type Holder } from './stripe-gathering.js';
+import { fragmentStride, type GatheringDeps, gather, type Holder } from './stripe-gathering.js';
 
 export interface ClusterFragmentHostsDeps extends GatheringDeps {
   readonly kernel: Kernel;
@@ -192,7 +189,7 @@ class ValueOnNodes implements LocatedValue {
   async verify(name: FragmentName, { place }: FragmentCopy): Promise<string | null> {
     const { manifest } = this;
     const { slab } = this.#deps;
-    const bytes = strideOf(fragmentLength(manifest, stripeLength(manifest, name.stripe)));
+    const bytes = fragmentStride(manifest, name.stripe);
     const offset = await slab.slot(bytes);
     try {
       const expected = { ...name, digest: digestOf(manifest, name) };

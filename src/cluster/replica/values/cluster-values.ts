@@ -48,7 +48,7 @@ import {
 import { ClusterFragmentHosts } from './cluster-fragment-hosts.js';
 import { countPresent, FragmentSearch } from './fragment-search.js';
 import type { LocalFragments } from './local-fragments.js';
-import { NodesAsDevices } from './nodes-as-devices.js';
+import { nodesAsDevices } from './nodes-as-devices.js';
 import { RecentValues } from './recent-values.js';
 import { type GatheringDeps, gather, type Holder } from './stripe-gathering.js';
 import { readSync } from './sync-values.js';
@@ -91,7 +91,7 @@ export class ClusterValues implements ValueService {
     this.#deps = deps;
     this.#names = new ValueNames(backend.clock, node, nonce);
     this.#kept = new RecentValues(backend.clock);
-    const devices = new NodesAsDevices(nodes, zones, kernel);
+    const devices = nodesAsDevices(nodes, zones, kernel);
     this.#writes = new BlobWrites({
       devices,
       compute: backend.blobCompute,

@@ -4,17 +4,16 @@
  * a copy of fragment 0 on another node. A real parity fragment is impossible, because the manifest
  * is immutable and has no digest for it. Every release reads a fragment from any node that has it.
  */
-import {
-  type FragmentCopy,
-  fragmentLength,
-  type LocatedValue,
-  type Manifest,
-  type PlaceZones,
-  type SharedSlab,
-  strideOf,
-  stripeLength,
+
+import type {
+  FragmentCopy,
+  LocatedValue,
+  Manifest,
+  PlaceZones,
+  SharedSlab,
 } from '../../../storage/blob/index.js';
 import type { FragmentName } from '../../../storage/device/index.js';
+import { fragmentStride } from './stripe-gathering.js';
 
 export class WithExtraCopies implements LocatedValue {
   /** Valid for the layout only: the digests are those of the stored value. */
@@ -54,7 +53,7 @@ export class WithExtraCopies implements LocatedValue {
     const { manifest } = this;
     const numbers = new Set(wanted.map((number) => this.#storedNumber(number)));
     await this.#stored.rebuild(stripe, [...numbers].sort(), offset);
-    const stride = strideOf(fragmentLength(manifest, stripeLength(manifest, stripe)));
+    const stride = fragmentStride(manifest, stripe);
     for (const number of wanted.filter((one) => one !== this.#storedNumber(one))) {
       this.#slab.bytes.copyWithin(offset + number * stride, offset, offset + stride);
     }

@@ -1,7 +1,7 @@
 /** Queries the nodes about their fragments and snapshots, with a timeout for each. */
 import { isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import type { Timers } from '../../../runtime/io/index.js';
+import { type Timers, within } from '../../../runtime/io/index.js';
 import { type Manifest, stripeCount } from '../../../storage/blob/index.js';
 import type { FragmentNode, RepairFence } from '../../../store/contract/index.js';
 import type { Holder } from './stripe-gathering.js';
@@ -75,12 +75,9 @@ export class FragmentSearch {
 
   /** A stalled node must not block the caller, which can use the others. */
   #withTimeout<T>(asked: Promise<T>, ms: number = limits.findFragmentsMs): Promise<T> {
-    return new Promise((resolve, reject) => {
-      const timer = this.#timers.after(ms, () => {
-        const message = 'A node did not answer in time about large values.';
-        reject(new ThemisError('THEMIS_DEADLINE_EXCEEDED', message));
-      });
-      asked.then(resolve, reject).finally(() => timer.cancel());
+    return within(this.#timers, ms, asked, () => {
+      const message = 'A node did not answer in time about large values.';
+      throw new ThemisError('THEMIS_DEADLINE_EXCEEDED', message);
     });
   }
 }

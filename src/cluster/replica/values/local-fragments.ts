@@ -2,6 +2,7 @@
  * The fragments on a node's own devices, in its folder. The devices open with the first fragment,
  * or with the first query if they exist, so a node without large values has none.
  */
+
 import { harmless, must, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { SystemError } from '../../../runtime/io/index.js';
@@ -9,13 +10,10 @@ import {
   type BlobExtent,
   decodeManifest,
   digestOf,
-  fragmentLength,
   isSamePlace,
   type RepairMetrics,
   SharedSlab,
-  strideOf,
   stripeCount,
-  stripeLength,
 } from '../../../storage/blob/index.js';
 import {
   DeviceSet,
@@ -33,6 +31,7 @@ import type {
 } from '../../../store/contract/index.js';
 import type { Backend } from '../../../store/core/index.js';
 import { RecentValues } from './recent-values.js';
+import { fragmentStride } from './stripe-gathering.js';
 
 export interface LocalFragmentsDeps {
   readonly backend: Backend;
@@ -223,7 +222,7 @@ export class LocalFragments implements FragmentNode {
     const { blob, data, parity } = manifest;
     let read = 0;
     for (let stripe = first; stripe < Math.min(end, stripeCount(manifest)); stripe++) {
-      const length = strideOf(fragmentLength(manifest, stripeLength(manifest, stripe)));
+      const length = fragmentStride(manifest, stripe);
       for (let number = 0; number < data + parity; number++) {
         const digest = digestOf(manifest, { stripe, number });
         const expected = { blob, stripe, number, digest };

@@ -2,79 +2,50 @@
 import { harmless, ThemisError } from '../../../runtime/base/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
 import { asThemisError, type WriteDevices } from '../../../storage/blob/index.js';
-import {
-  type FragmentMemory,
-  type FragmentName,
-  placeFragment,
-} from '../../../storage/device/index.js';
+import { type FragmentName, placeFragment } from '../../../storage/device/index.js';
 import type { FragmentNode, SealedBytes } from '../../../store/contract/index.js';
 
-export class NodesAsDevices implements WriteDevices {
-  readonly #nodes: () => readonly FragmentNode[];
-  readonly #zones: () => ReadonlyMap<number, string>;
-  readonly #kernel: Kernel;
-
-  constructor(
-    nodes: () => readonly FragmentNode[],
-    zones: () => ReadonlyMap<number, string>,
-    kernel: Kernel,
-  ) {
-    this.#zones = zones;
-    this.#nodes = nodes;
-    this.#kernel = kernel;
-  }
-
-  get devices(): WriteDevices['devices'] {
-    const zones = this.#zones();
-    return this.#nodes().map(({ node, isReachable, isLeaving }) => ({
-      number: node,
-      path: `node ${node}`,
-      zone: zones.get(node),
-      role: 'active',
-      state: isReachable ? 'healthy' : 'failed',
-      isWritable: !isLeaving,
-      isDoubtful: !isReachable,
-      isFull: false,
-    }));
-  }
-
-  append(
-    device: number,
-    name: FragmentName,
-    memory: FragmentMemory,
-    offset: number,
-    bytes: number,
-    done: Parameters<WriteDevices['append']>[5],
-  ): void {
-    const node = this.#nodes().find((one) => one.node === device);
-    const appended =
-      node === undefined
-        ? Promise.reject(gone(device))
-        : sendFragment(this.#kernel, node, name, { memory, offset, bytes });
-    appended.then(
-      () => done(null),
-      (error: unknown) => done(asThemisError(error, `sending a fragment to node ${device}`)),
-    );
-  }
-
-  /**
-   * Always null. Writers use this only to report missing fragments, which the leader's survey finds
-   * anyway.
-   */
-  locate(): null {
-    return null;
-  }
-
-  forgetBlob(blob: number, stripes: number, width: number): void {
-    for (const node of this.#nodes()) {
-      const removed = node.remove([{ blob, stripes, width }]);
-      removed.catch(harmless('the upkeep of the node deletes them later'));
-    }
-  }
-
-  reportFault(): void {
+export function nodesAsDevices(
+  nodes: () => readonly FragmentNode[],
+  zones: () => ReadonlyMap<number, string>,
+  kernel: Kernel,
+): WriteDevices {
+  return {
+    get devices(): WriteDevices['devices'] {
+      const zoneOf = zones();
+      return nodes().map(({ node, isReachable, isLeaving }) => ({
+        number: node,
+        path: `node ${node}`,
+        zone: zoneOf.get(node),
+        role: 'active',
+        state: isReachable ? 'healthy' : 'failed',
+        isWritable: !isLeaving,
+        isDoubtful: !isReachable,
+        isFull: false,
+      }));
+    },
+    append(device, name, memory, offset, bytes, done) {
+      const node = nodes().find((one) => one.node === device);
+      const appended =
+        node === undefined
+          ? Promise.reject(gone(device))
+          : sendFragment(kernel, node, name, { memory, offset, bytes });
+      appended.then(
+        () => done(null),
+        (error: unknown) => done(asThemisError(error, `sending a fragment to node ${device}`)),
+      );
+    },
+    // Writers use it only to report missing fragments, which the leader's survey finds anyway.
+    locate: () => null,
+    forgetBlob(blob, stripes, width) {
+      for (const node of nodes()) {
+        const removed = node.remove([{ blob, stripes, width }]);
+        removed.catch(harmless('the upkeep of the node deletes them later'));
+      }
+    },
     // Heartbeats detect unreachable nodes.
-  }
+    reportFault: () => undefined,
+  };
 }
 
 /**

@@ -34,6 +34,11 @@ export interface StripeBuffer {
   readonly offset: number;
 }
 
+/** The bytes that each sealed fragment of a stripe takes in a slot. */
+export function fragmentStride(manifest: Manifest, stripe: number): number {
+  return strideOf(fragmentLength(manifest, stripeLength(manifest, stripe)));
+}
+
 /** Puts the wanted fragments at their places in the slot. Throws THEMIS_BLOB_LOST. */
 export function gather(
   deps: GatheringDeps,
@@ -61,7 +66,7 @@ class Gathering {
     this.#manifest = manifest;
     this.#stripe = stripe;
     this.#offset = offset;
-    this.#stride = strideOf(fragmentLength(manifest, stripeLength(manifest, stripe)));
+    this.#stride = fragmentStride(manifest, stripe);
     const first = stripe * (data + parity);
     this.#sources = Array.from({ length: data + parity }, (_, number) => {
       return holders.filter(({ found }) => found[first + number] === 1).map(({ node }) => node);

@@ -69,7 +69,7 @@ function world(to: FileSystem = folder()) {
   } as const;
   const node = {
     isRunning: true,
-    replica: () => replica as Pick<PaxosGroup, keyof typeof replica> as PaxosGroup,
+    runningReplica: () => replica as Pick<PaxosGroup, keyof typeof replica> as PaxosGroup,
     send: (_to: number, message: GroupMessage) => {
       if (message.type === 'snapshot') parts.push(message);
     },
