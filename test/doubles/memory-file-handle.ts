@@ -1,7 +1,7 @@
 /** An open file of the memory file system. */
 
 import type { FileHandle, OpenOptions } from '../../src/runtime/io/files/file-system.js';
-import { checkLength, checkPosition, checkRange } from '../../src/runtime/io/files/transfer.js';
+import { checkPosition, checkRange } from '../../src/runtime/io/files/transfer.js';
 import { SystemError } from '../../src/runtime/io/system-error.js';
 import type { MemoryFile } from './memory-file.js';
 import { pageBytes } from './sparse-image.js';
@@ -82,7 +82,7 @@ export class MemoryFileHandle implements FileHandle {
   }
 
   truncate(length: number): void {
-    checkLength(this.#path, length);
+    checkPosition('ftruncate', this.#path, length);
     this.#checkOpen('ftruncate');
     if (this.#options.access === 'read') throw new SystemError('EINVAL', 'ftruncate', this.#path);
     if (this.#account.fit(this.#file, length) < length) {

@@ -42,6 +42,7 @@ export { deadLink, makeFolder, makeWithParents, parentOf } from './files/make-fo
 export { claimFolder } from './files/name-lock.js';
 export { spaceOf, stateSpaceOf } from './files/state-space.js';
 export {
+  appender,
   readDamaged,
   readSmallFile,
   readVectorWhole,

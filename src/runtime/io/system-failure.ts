@@ -61,3 +61,13 @@ export function unlessRefused<T>(call: () => T, ...codes: readonly string[]): T 
     return null;
   }
 }
+
+/** Null if the work rejects with this code. */
+export async function unlessRejected<T>(work: Promise<T>, code: string): Promise<T | null> {
+  try {
+    return await work;
+  } catch (error) {
+    if (codeOf(error) === code) return null;
+    throw error;
+  }
+}

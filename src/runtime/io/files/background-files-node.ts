@@ -2,8 +2,8 @@
 import { constants, fsync } from 'node:fs';
 import { type FileHandle, open, rename } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { codeOf } from '../../base/index.js';
 import { SystemError } from '../system-error.js';
+import { unlessRejected } from '../system-failure.js';
 import type { BackgroundFiles } from './background-files.js';
 
 /** New files are private to their owner. */
@@ -13,10 +13,25 @@ export function nodeBackgroundFiles(): BackgroundFiles {
   return { read, append, rename, replace };
 }
 
-async function read(path: string, bytesMax: number): Promise<Uint8Array | null> {
-  const handle = await openIfThere(path);
-  if (handle === null) return null;
+/** Runs `work` on a file as soon as it is open, and closes the file. */
+export async function withHandle<T>(
+  opening: Promise<FileHandle> | FileHandle,
+  work: (handle: FileHandle) => Promise<T>,
+): Promise<T> {
+  const handle = await opening;
   try {
+    return await work(handle);
+  } finally {
+    await handle.close();
+  }
+}
+
+async function read(path: string, bytesMax: number): Promise<Uint8Array | null> {
+  // Without O_NONBLOCK a named pipe in the file's place would hold one of libuv's threads.
+  const flags = constants.O_RDONLY | constants.O_NONBLOCK;
+  const opened = await unlessRejected(open(path, flags), 'ENOENT');
+  if (opened === null) return null;
+  return withHandle(opened, async (handle) => {
     const { size } = await handle.stat();
     // One byte more than expected: the file may have grown since the stat.
     let bytes = Buffer.allocUnsafeSlow(Math.min(size, bytesMax) + 1);
@@ -29,44 +44,26 @@ async function read(path: string, bytesMax: number): Promise<Uint8Array | null> 
       length += bytesRead;
     }
     throw new SystemError('EFBIG', 'read', path);
-  } finally {
-    await handle.close();
-  }
+  });
 }
 
-/** Without O_NONBLOCK a named pipe in the file's place would hold one of libuv's threads. */
-async function openIfThere(path: string): Promise<FileHandle | null> {
-  try {
-    return await open(path, constants.O_RDONLY | constants.O_NONBLOCK);
-  } catch (error) {
-    if (codeOf(error) === 'ENOENT') return null;
-    throw error;
-  }
-}
-
-async function append(path: string, bytes: Uint8Array): Promise<number> {
-  const handle = await open(path, 'a', fileMode);
-  try {
+function append(path: string, bytes: Uint8Array): Promise<number> {
+  return withHandle(open(path, 'a', fileMode), async (handle) => {
     await handle.appendFile(bytes);
     await syncHandle(handle);
     const { size } = await handle.stat();
     // The file may be new, so its name needs a sync too.
     if (size === bytes.length) await syncPath(dirname(path));
     return size;
-  } finally {
-    await handle.close();
-  }
+  });
 }
 
 async function replace(path: string, bytes: Uint8Array): Promise<void> {
   const partial = `${path}.partial`;
-  const handle = await open(partial, 'w', fileMode);
-  try {
+  await withHandle(open(partial, 'w', fileMode), async (handle) => {
     await handle.writeFile(bytes);
     await syncHandle(handle);
-  } finally {
-    await handle.close();
-  }
+  });
   await rename(partial, path);
   await syncPath(dirname(path));
 }
@@ -79,11 +76,6 @@ export function syncHandle({ fd }: FileHandle): Promise<void> {
 }
 
 /** Of a folder or a file. */
-export async function syncPath(path: string): Promise<void> {
-  const handle = await open(path, 'r');
-  try {
-    await syncHandle(handle);
-  } finally {
-    await handle.close();
-  }
+export function syncPath(path: string): Promise<void> {
+  return withHandle(open(path, 'r'), syncHandle);
 }

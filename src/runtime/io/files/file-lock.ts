@@ -45,21 +45,6 @@ export function lockFile(
   const { O_CREAT, O_RDONLY, O_RDWR } = fs.constants;
   const flags = use === 'read' ? O_RDONLY : O_RDWR | O_CREAT;
   if (process.platform === 'darwin') return openLocked(path, flags | lockFlags[use]);
-  return lockOpened(path, flags, call);
-}
-
-function openLocked(path: string, lockingFlags: number): FileLock {
-  try {
-    const flags = lockingFlags | fs.constants.O_NONBLOCK;
-    const descriptor = fs.openSync(path, flags, fileMode);
-    return { kind: 'locked', release: () => fs.closeSync(descriptor) };
-  } catch (error) {
-    if (codeOf(error) === 'EAGAIN') return { kind: 'in-use' };
-    throw error;
-  }
-}
-
-function lockOpened(path: string, flags: number, call: FileLockCall | null): FileLock {
   const descriptor = fs.openSync(path, flags, fileMode);
   const status = call?.(descriptor, true);
   if (call !== null && status === 0) {
@@ -78,6 +63,17 @@ function lockOpened(path: string, flags: number, call: FileLockCall | null): Fil
   if (errno === EAGAIN || errno === EACCES) return { kind: 'in-use' };
   const named = Object.entries(constants.errno).find(([, number]) => number === errno);
   return { kind: 'refused', code: named?.[0] ?? `errno ${errno}` };
+}
+
+function openLocked(path: string, lockingFlags: number): FileLock {
+  try {
+    const flags = lockingFlags | fs.constants.O_NONBLOCK;
+    const descriptor = fs.openSync(path, flags, fileMode);
+    return { kind: 'locked', release: () => fs.closeSync(descriptor) };
+  } catch (error) {
+    if (codeOf(error) === 'EAGAIN') return { kind: 'in-use' };
+    throw error;
+  }
 }
 
 /**

@@ -11,7 +11,7 @@ import { SystemError } from '../system-error.js';
 import { unlessRefused } from '../system-failure.js';
 import type { FileHandle, FileStat, FileSystem, OpenOptions, Space } from './file-system.js';
 import { type QuotaCalls, withinQuotas } from './quota.js';
-import { checkLength, checkPosition, checkRange } from './transfer.js';
+import { checkPosition, checkRange } from './transfer.js';
 
 /** New files and folders are private to their owner, because they hold user data. */
 const fileMode = 0o600;
@@ -47,26 +47,15 @@ function open(path: string, options: OpenOptions, allocate: AllocateCall): FileH
   return new NodeFileHandle(fs.openSync(path, openFlags(path, options), fileMode), path, allocate);
 }
 
-function openFlags(path: string, options: OpenOptions): number {
+function openFlags(path: string, { access, create, sync = 'none' }: OpenOptions): number {
   const { O_CREAT, O_DIRECT, O_DSYNC, O_EXCL, O_RDONLY, O_RDWR, O_SYNC } = fs.constants;
-  let flags = options.access === 'read' ? O_RDONLY : O_RDWR;
-  if (options.create === true) flags |= O_CREAT | O_EXCL;
+  const flags = (access === 'read' ? O_RDONLY : O_RDWR) | (create === true ? O_CREAT | O_EXCL : 0);
+  if (sync === 'none') return flags;
+  // Types say that these are always there; platforms without them leave them undefined.
   const durable: number | undefined = O_DSYNC ?? O_SYNC;
-  switch (options.sync ?? 'none') {
-    case 'none':
-      return flags;
-    case 'dsync':
-      if (durable === undefined) throw new SystemError('EINVAL', 'open', path);
-      return flags | durable;
-    case 'direct': {
-      // Types say that these are always there; platforms without them leave them undefined.
-      const direct: number | undefined = O_DIRECT;
-      if (durable === undefined || direct === undefined) {
-        throw new SystemError('EINVAL', 'open', path);
-      }
-      return flags | direct | durable;
-    }
-  }
+  const direct: number | undefined = sync === 'direct' ? O_DIRECT : 0;
+  if (durable === undefined || direct === undefined) throw new SystemError('EINVAL', 'open', path);
+  return flags | direct | durable;
 }
 
 function removeTree(path: string): void {
@@ -165,7 +154,7 @@ class NodeFileHandle implements FileHandle {
   }
 
   truncate(length: number): void {
-    checkLength(this.#path, length);
+    checkPosition('ftruncate', this.#path, length);
     fs.ftruncateSync(this.#descriptor('ftruncate'), length);
   }
 

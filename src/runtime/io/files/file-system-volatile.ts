@@ -5,7 +5,7 @@
 import { posix } from 'node:path';
 import { SystemError, type SystemErrorCode } from '../system-error.js';
 import type { FileHandle, FileSystem, OpenOptions } from './file-system.js';
-import { checkLength, checkPosition, checkRange } from './transfer.js';
+import { checkPosition, checkRange } from './transfer.js';
 
 const pageBytes = 4_096;
 const scratch = new Uint8Array(pageBytes);
@@ -179,7 +179,7 @@ function handleOf(
     writeVector: vector('write'),
     sync: () => void opened('fdatasync'),
     truncate: (length) => {
-      checkLength(path, length);
+      checkPosition('ftruncate', path, length);
       if (isOpen && access === 'read') throw new SystemError('EINVAL', 'ftruncate', path);
       opened('ftruncate').resize(length);
     },

@@ -16,7 +16,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { harmless, KiB, MiB } from '../../base/index.js';
-import { syncPath } from './background-files-node.js';
+import { syncPath, withHandle } from './background-files-node.js';
 
 const readBytes = 1 * MiB;
 const holeBytes = 64 * KiB;
@@ -48,7 +48,8 @@ export async function copyFolder(
     }
     const isOwn = !(await lstat(from)).isSymbolicLink();
     if (!isOwn || !isNeverChanged(name) || !(await isLinked(from, to))) {
-      await shareBlocks(from, to).catch(() => copyData(from, to, gapBytesOf(name)));
+      const sharing = copyFile(from, to, constants.COPYFILE_FICLONE_FORCE);
+      await sharing.catch(() => copyData(from, to, gapBytesOf(name)));
       await syncPath(to);
     }
   }
@@ -86,17 +87,11 @@ async function isLinked(from: string, to: string): Promise<boolean> {
   return (await link(from, to).then(() => true, harmless('the file is copied instead'))) ?? false;
 }
 
-function shareBlocks(from: string, to: string): Promise<void> {
-  return copyFile(from, to, constants.COPYFILE_FICLONE_FORCE);
-}
-
 /** Keeps holes: the volumes of devices are sparse, and far longer than their data. */
-async function copyData(from: string, to: string, gapBytes = Infinity): Promise<void> {
-  const source = await open(from, 'r');
-  try {
+function copyData(from: string, to: string, gapBytes = Infinity): Promise<void> {
+  return withHandle(open(from, 'r'), async (source) => {
     const { mode, size, blocks } = await source.stat();
-    const target = await open(to, 'w', mode);
-    try {
+    await withHandle(open(to, 'w', mode), async (target) => {
       const buffer = Buffer.allocUnsafe(readBytes);
       // Node.js cannot ask where holes are. Allocated bytes are read whatever the gap.
       for (
@@ -110,12 +105,8 @@ async function copyData(from: string, to: string, gapBytes = Infinity): Promise<
         if (hasData) dataEnd = at;
       }
       await target.truncate(size);
-    } finally {
-      await target.close();
-    }
-  } finally {
-    await source.close();
-  }
+    });
+  });
 }
 
 /** False if all bytes are zero. */

@@ -2,6 +2,7 @@
 import { constants } from 'node:fs';
 import { type FileHandle, open, readdir, stat } from 'node:fs/promises';
 import { codeOf } from '../../base/index.js';
+import { withHandle } from './background-files-node.js';
 import { isIgnoredName } from './ignored-names.js';
 
 export interface FileOwner {
@@ -20,13 +21,10 @@ export async function otherOwnerOf(path: string): Promise<FileOwner | null> {
 export async function giveToOwner(folder: string): Promise<void> {
   const owner = await otherOwnerOf(folder);
   if (owner === null) return;
-  const handle = await open(folder, 'r');
-  try {
+  await withHandle(open(folder, 'r'), async (handle) => {
     await giveEntries(handle, folder, owner);
     await handle.sync();
-  } finally {
-    await handle.close();
-  }
+  });
 }
 
 /** Gives one file or folder of root away. */

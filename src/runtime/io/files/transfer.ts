@@ -107,6 +107,15 @@ function noProgress(length: number, position: number): ThemisError {
   );
 }
 
+/** Returns a function that writes bytes after those of its previous call, from offset 0 on. */
+export function appender(file: FileHandle): (bytes: Uint8Array) => void {
+  let position = 0;
+  return (bytes) => {
+    writeWhole(file, bytes, bytes.length, position);
+    position += bytes.length;
+  };
+}
+
 /** Runs `work` on a file, and closes the file. */
 export function withFile<T>(
   fileSystem: FileSystem,
@@ -158,16 +167,9 @@ export function checkRange(
   }
 }
 
-/** Throws EINVAL unless the position is a valid file offset. */
-export function checkPosition(syscall: 'read' | 'write', path: string, position: number): void {
+/** Throws EINVAL unless the position is a valid offset, or length, of a file. */
+export function checkPosition(syscall: string, path: string, position: number): void {
   if (!Number.isSafeInteger(position) || position < 0) {
     throw new SystemError('EINVAL', syscall, path);
-  }
-}
-
-/** Throws EINVAL unless a file can be that long. */
-export function checkLength(path: string, length: number): void {
-  if (!Number.isSafeInteger(length) || length < 0) {
-    throw new SystemError('EINVAL', 'ftruncate', path);
   }
 }

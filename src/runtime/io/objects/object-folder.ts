@@ -8,10 +8,11 @@
 import { randomUUID } from 'node:crypto';
 import { link, mkdir, open, readdir, readFile, rmdir, stat, unlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { codeOf, SerialQueue } from '../../base/index.js';
-import { syncHandle, syncPath } from '../files/background-files-node.js';
+import { SerialQueue } from '../../base/index.js';
+import { syncHandle, syncPath, withHandle } from '../files/background-files-node.js';
 import { type FileOwner, giveEntry, otherOwnerOf } from '../files/folder-owner.js';
 import { isIgnoredName } from '../files/ignored-names.js';
+import { unlessRejected } from '../system-failure.js';
 import type { ObjectStore } from './object-store.js';
 
 /** A crash may leave files here; they can be removed like objects. */
@@ -21,7 +22,7 @@ export const partialFolder = 'partial';
 export function objectFolder(root: string): ObjectStore {
   const queue = new SerialQueue();
   const found = <T>(name: string, work: (path: string) => Promise<T>): Promise<T | null> => {
-    return queue.take(() => unless(['ENOENT'], work(join(root, name))));
+    return queue.take(() => unlessRejected(work(join(root, name)), 'ENOENT'));
   };
   return {
     get: (name) => found(name, (path) => readFile(path)),
@@ -34,7 +35,7 @@ export function objectFolder(root: string): ObjectStore {
     remove: async (name) => {
       await found(name, async (path) => {
         await unlink(path);
-        if (name.split('/').length > 2) await unless(['ENOTEMPTY'], rmdir(dirname(path)));
+        if (name.split('/').length > 2) await unlessRejected(rmdir(dirname(path)), 'ENOTEMPTY');
       });
     },
   };
@@ -50,20 +51,17 @@ async function create(root: string, name: string, bytes: Uint8Array): Promise<bo
   );
   const partial = join(root, partialFolder, randomUUID());
   try {
-    const handle = await open(partial, 'wx', 0o600);
-    try {
+    await withHandle(open(partial, 'wx', 0o600), async (handle) => {
       await handle.writeFile(bytes);
       if (owner !== null) await giveEntry(partial, owner);
       await syncHandle(handle);
-    } finally {
-      await handle.close();
-    }
+    });
     const folder = await makeFolders(root, folders, owner);
-    if ((await unless(['EEXIST'], link(partial, join(root, name)))) === null) return false;
+    if ((await unlessRejected(link(partial, join(root, name)), 'EEXIST')) === null) return false;
     await syncPath(folder);
     return true;
   } finally {
-    await unless(['ENOENT'], unlink(partial));
+    await unlessRejected(unlink(partial), 'ENOENT');
   }
 }
 
@@ -72,21 +70,11 @@ async function makeFolders(top: string, names: readonly string[], owner: FileOwn
   let parent = top;
   for (const name of names) {
     const path = join(parent, name);
-    if ((await unless(['EEXIST'], mkdir(path))) !== null) {
+    if ((await unlessRejected(mkdir(path), 'EEXIST')) !== null) {
       if (owner !== null) await giveEntry(path, owner);
       await syncPath(parent);
     }
     parent = path;
   }
   return parent;
-}
-
-/** Null for an error with one of these codes. */
-async function unless<T>(codes: readonly string[], work: Promise<T>): Promise<T | null> {
-  try {
-    return await work;
-  } catch (error) {
-    if (codes.includes(codeOf(error) ?? '')) return null;
-    throw error;
-  }
 }
