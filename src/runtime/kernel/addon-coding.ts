@@ -13,15 +13,6 @@ interface Registrar {
   attach(slab: Slab): RegisteredSlab;
 }
 
-function registrarOf({ slabOpen, slabClose }: Addon): Registrar {
-  return {
-    attach: (slab) => {
-      const number = guarded(slabOpen)(slab.bytes);
-      return { number, close: () => slabClose(number) };
-    },
-  };
-}
-
 function prepare(
   coder: AddonCoder,
   registrar: Registrar,
@@ -56,15 +47,18 @@ function prepare(
         throw converted(error);
       }
     },
-    close() {
-      coder.planClose(plan);
-    },
+    close: () => coder.planClose(plan),
   };
 }
 
 /** All coders of an addon, best first. */
 export function addonCoding(addon: Addon): readonly CodingKernel[] {
-  const registrar = registrarOf(addon);
+  const registrar: Registrar = {
+    attach: (slab) => {
+      const number = guarded(addon.slabOpen)(slab.bytes);
+      return { number, close: () => addon.slabClose(number) };
+    },
+  };
   return addon.coders.map((coder) =>
     Object.freeze({
       name: `addon/${coder.name}`,

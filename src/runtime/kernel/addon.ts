@@ -252,17 +252,6 @@ export function addonKernel(tier: Kernel): Kernel {
         throw converted(error);
       }
     },
-    crc32cRanges(
-      bytes: Uint8Array,
-      ranges: Uint32Array,
-      count: number,
-      results: Uint32Array,
-    ): void {
-      try {
-        crc32cRanges(bytes, ranges, count, results);
-      } catch (error) {
-        throw converted(error);
-      }
-    },
+    crc32cRanges: guarded(crc32cRanges),
   });
 }

@@ -43,7 +43,6 @@ export interface FoundAddon {
   readonly addon: Addon | null;
   /** Candidates skipped because of a fault, or all candidates if none was found. */
   readonly obstacles: readonly string[];
-  readonly faulty: boolean;
 }
 
 /** The best addon there is. Throws THEMIS_KERNEL_UNAVAILABLE when the one at a given path fails. */
@@ -52,12 +51,11 @@ export function findAddon(addonPath: string | undefined): FoundAddon {
   let faulty = false;
   for (const path of addonPath === undefined ? standardPaths() : [addonPath]) {
     const result = attempt(path);
-    if (result.kind === 'loaded') {
-      return { addon: result.addon, obstacles: faulty ? obstacles : [], faulty };
-    }
+    if (result.kind === 'loaded')
+      return { addon: result.addon, obstacles: faulty ? obstacles : [] };
     obstacles.push(result.why);
     if (result.kind === 'broken') faulty = true;
   }
   if (addonPath !== undefined) throw unavailable(`${obstacles.join('; ')}.`);
-  return { addon: null, obstacles, faulty: true };
+  return { addon: null, obstacles };
 }

@@ -6,7 +6,7 @@
 import { limits } from '../config/index.js';
 import { type Addon, guarded } from './addon.js';
 import type { ShardProduct } from './coding-kernel.js';
-import { type CodingMatrix, parityRows } from './coding-matrix.js';
+import { parityRows } from './coding-matrix.js';
 import { findAddon } from './find-addon.js';
 import { reconstruction } from './reconstruction.js';
 
@@ -81,7 +81,6 @@ export function writeRebuild(
 /** Products that reconstruct lost data shards, with a cache of recent patterns. */
 export class LostShards {
   readonly #products = new Map<string, ShardProduct>();
-  readonly #matrix: CodingMatrix = 'vandermonde';
 
   /** Throws THEMIS_SHARDS_MISSING when fewer than `data` are present. */
   product(data: number, parity: number, present: bigint): ShardProduct {
@@ -89,7 +88,7 @@ export class LostShards {
     let known = this.#products.get(key);
     if (known === undefined) {
       if (this.#products.size >= limits.codingPlansMax) this.#products.clear();
-      const rows = parityRows(this.#matrix, data, parity);
+      const rows = parityRows('vandermonde', data, parity);
       const wanted = ((1n << BigInt(data)) - 1n) & ~present;
       known = reconstruction({ data, parity, rows }, present, wanted);
       this.#products.set(key, known);

@@ -37,33 +37,12 @@ function wasm(): Candidates<CodingKernel> {
   try {
     kernel = wasmCoding();
   } catch (error) {
-    return { kernels: [], obstacles: [`wasm cannot run (${messageOf(error)})`], faulty: true };
+    return { kernels: [], obstacles: [`wasm cannot run (${messageOf(error)})`] };
   }
   return tested([kernel], codingSelfTest);
 }
 
-const scalarName = 'addon/scalar';
-
-/** Merges candidates, ranking the addon's scalar tier after WebAssembly. */
-function joined(origins: readonly Candidates<CodingKernel>[]): Candidates<CodingKernel> {
-  const kernels = origins.flatMap((origin) => origin.kernels);
-  const isLast = ({ name }: CodingKernel): boolean => name === scalarName;
-  return {
-    kernels: [
-      ...kernels.filter((kernel) => !isLast(kernel)),
-      ...kernels.filter(isLast),
-      portableCoding,
-      naiveCoding,
-    ],
-    obstacles: origins.flatMap((origin) => origin.obstacles),
-    faulty: origins.some((origin) => origin.faulty),
-  };
-}
-
-/** A user may force a TypeScript tier because loading the addon crashes, so do not load it. */
-function needsNoAddon(force: string): boolean {
-  return [wasmCodingName, portableCoding.name, naiveCoding.name].includes(force);
-}
+const hasVectors = ({ name }: CodingKernel): boolean => name !== 'addon/scalar';
 
 /**
  * Loads the best coding kernel, or the forced one. Throws THEMIS_KERNEL_UNAVAILABLE when the
@@ -71,17 +50,21 @@ function needsNoAddon(force: string): boolean {
  * unknown way.
  */
 export function loadCodingKernel(options: LoadOptions = {}): LoadedCodingKernel {
-  const { addonPath, force } = options;
-  if (force !== undefined && needsNoAddon(force)) {
-    const origins = force === wasmCodingName ? [wasm()] : [];
-    return select('coding kernel', joined(origins), options);
-  }
-  const { addon, obstacles, faulty } = findAddon(addonPath);
-  const search = { kernels: [], obstacles, faulty };
-  if (addon === null) return select('coding kernel', joined([search, wasm()]), options);
-  const plain = { kernels: [], obstacles: lacking(addon.refusedCoders), faulty: false };
-  const own = tested(addonCoding(addon), codingSelfTest);
-  const hasVectors = own.kernels.some(({ name }) => name !== scalarName);
-  const origins = [search, plain, own, ...(hasVectors ? [] : [wasm()])];
-  return select('coding kernel', joined(origins), options);
+  const origins = originsFor(options);
+  const found = origins.flatMap((origin) => origin.kernels);
+  // The addon's scalar tier ranks after WebAssembly.
+  const ranked = [...found.filter(hasVectors), ...found.filter((one) => !hasVectors(one))];
+  const kernels = [...ranked, portableCoding, naiveCoding];
+  const obstacles = origins.flatMap((origin) => origin.obstacles);
+  return select('coding kernel', { kernels, obstacles }, options.force);
+}
+
+function originsFor({ addonPath, force }: LoadOptions): Candidates<CodingKernel>[] {
+  // A user may force a TypeScript tier because loading the addon crashes, so do not load it.
+  if (force === portableCoding.name || force === naiveCoding.name) return [];
+  if (force === wasmCodingName) return [wasm()];
+  const { addon, obstacles } = findAddon(addonPath);
+  const search = { kernels: [], obstacles: [...obstacles, ...lacking(addon?.refusedCoders ?? [])] };
+  const own = tested(addon === null ? [] : addonCoding(addon), codingSelfTest);
+  return own.kernels.some(hasVectors) ? [search, own] : [search, own, wasm()];
 }

@@ -47,18 +47,16 @@ export function needsNoAddon(force: string): boolean {
  * Loads the best kernel, or the forced one. Throws THEMIS_KERNEL_UNAVAILABLE when the forced tier
  * or the addon at the given path cannot run here, or when an addon fails in an unknown way.
  */
-export function loadKernel(options: LoadOptions = {}): LoadedKernel {
-  const { addonPath, force } = options;
+export function loadKernel({ addonPath, force }: LoadOptions = {}): LoadedKernel {
   const own = [portableKernel, naiveKernel];
   if (force !== undefined && needsNoAddon(force)) {
-    return select('kernel', { kernels: own, obstacles: [], faulty: false }, options);
+    return select('kernel', { kernels: own, obstacles: [] }, force);
   }
-  const { addon, obstacles, faulty } = findAddon(addonPath);
+  const { addon, obstacles } = findAddon(addonPath);
   const found = addon === null ? null : testedOnce(addon);
   const candidates = {
     kernels: [...(found?.kernels ?? []), ...own],
     obstacles: [...obstacles, ...(found?.obstacles ?? [])],
-    faulty: faulty || found?.faulty === true,
   };
-  return select('kernel', candidates, options);
+  return select('kernel', candidates, force);
 }

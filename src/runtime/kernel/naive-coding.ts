@@ -4,7 +4,7 @@
  */
 import type { CodingKernel, PreparedProduct, ShardProduct } from './coding-kernel.js';
 import { naiveKernel } from './naive.js';
-import { shardChecksums } from './shard-checksums.js';
+import { withChecksums } from './shard-checksums.js';
 
 /** a x b modulo x^8 + x^4 + x^3 + x^2 + 1: b's bits, highest first, by Horner's rule. */
 function product(a: number, b: number): number {
@@ -16,7 +16,8 @@ function product(a: number, b: number): number {
   return sum;
 }
 
-function prepare({ coefficients, sources, targets }: ShardProduct): PreparedProduct {
+function prepare(shardProduct: ShardProduct): PreparedProduct {
+  const { coefficients, sources, targets } = shardProduct;
   /** Byte `at` of target i as it should be, where shard j starts at offset + j x stride. */
   function expected(bytes: Uint8Array, i: number, at: number, stride: number): number {
     let sum = 0;
@@ -27,18 +28,13 @@ function prepare({ coefficients, sources, targets }: ShardProduct): PreparedProd
     return sum;
   }
 
-  const prepared: PreparedProduct = {
+  return withChecksums(naiveKernel, shardProduct, {
     multiply({ bytes }, offset, stride, length) {
       for (const [i, target] of targets.entries()) {
         for (let at = offset; at < offset + length; at++) {
           bytes[at + target * stride] = expected(bytes, i, at, stride);
         }
       }
-    },
-    multiplyChecksums(slab, offset, stride, length, streaming, block, results) {
-      prepared.multiply(slab, offset, stride, length, streaming);
-      const shards = [...sources, ...targets];
-      shardChecksums(naiveKernel, slab, shards, { offset, stride, length, block }, results);
     },
     verify({ bytes }, offset, stride, length) {
       for (let at = offset; at < offset + length; at++) {
@@ -51,8 +47,7 @@ function prepare({ coefficients, sources, targets }: ShardProduct): PreparedProd
     close() {
       // Nothing was prepared.
     },
-  };
-  return prepared;
+  });
 }
 
 export const naiveCoding: CodingKernel = Object.freeze({ name: 'naive', prepare });

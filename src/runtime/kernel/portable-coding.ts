@@ -11,7 +11,7 @@ import { must, viewOf } from '../base/index.js';
 import type { CodingKernel, PreparedProduct, ShardProduct } from './coding-kernel.js';
 import { product } from './galois-field.js';
 import { portableKernel } from './portable.js';
-import { shardChecksums } from './shard-checksums.js';
+import { withChecksums } from './shard-checksums.js';
 import type { Slab } from './slab.js';
 
 const blockBytes = 4_096;
@@ -200,9 +200,8 @@ function sumByte(
 }
 
 function prepare(shardProduct: ShardProduct): PreparedProduct {
-  const { sources, targets } = shardProduct;
   const groups: PortableGroup[] = [];
-  for (let first = 0; first < targets.length; first += laneCount) {
+  for (let first = 0; first < shardProduct.targets.length; first += laneCount) {
     groups.push(groupOf(shardProduct, first));
   }
 
@@ -222,13 +221,8 @@ function prepare(shardProduct: ShardProduct): PreparedProduct {
     }
   }
 
-  return {
+  return withChecksums(portableKernel, shardProduct, {
     multiply: writeAll,
-    multiplyChecksums(slab, offset, stride, length, _streaming, block, results) {
-      writeAll(slab, offset, stride, length);
-      const shards = [...sources, ...targets];
-      shardChecksums(portableKernel, slab, shards, { offset, stride, length, block }, results);
-    },
     verify(slab, offset, stride, length) {
       const view = viewOf(slab.bytes);
       for (let done = 0; done < length; done += blockBytes) {
@@ -250,7 +244,7 @@ function prepare(shardProduct: ShardProduct): PreparedProduct {
     close() {
       // The garbage collector frees the tables.
     },
-  };
+  });
 }
 
 export const portableCoding: CodingKernel = Object.freeze({ name: 'portable', prepare });

@@ -7,8 +7,6 @@ export interface Candidates<K> {
   readonly kernels: readonly K[];
   /** Reasons why no better tier than the first is available. */
   readonly obstacles: readonly string[];
-  /** True when an obstacle is a fault, not merely a plain CPU. */
-  readonly faulty: boolean;
 }
 
 /** The kernels that pass their self-test. `failureOf` also gets the position of each. */
@@ -23,10 +21,10 @@ export function tested<K extends { readonly name: string }>(
     if (failure === null) kernels.push(kernel);
     else obstacles.push(`${kernel.name} failed its self-test (${failure})`);
   }
-  return { kernels, obstacles, faulty: obstacles.length > 0 };
+  return { kernels, obstacles };
 }
 
-/** The obstacles of a plain CPU, which are no fault. */
+/** The obstacles of a plain CPU. */
 export function lacking(
   refused: readonly { readonly name: string; readonly missing: string }[],
 ): string[] {
@@ -38,8 +36,6 @@ export interface LoadOptions {
   readonly addonPath?: string | undefined;
   /** The name of the tier to use, or `addon` for its best one. Absent: the best of all. */
   readonly force?: string | undefined;
-  /** Receives one line, before the loader returns, if a tier that should work does not. */
-  readonly report?: ((line: string) => void) | undefined;
 }
 
 export interface Loaded<K> {
@@ -78,7 +74,7 @@ function choose<K extends { readonly name: string }>(
 export function select<K extends { readonly name: string }>(
   what: string,
   candidates: Candidates<K>,
-  { force, report }: LoadOptions,
+  force: string | undefined,
 ): Loaded<K> {
   const { kernels } = candidates;
   const kernel = choose(force, kernels);
@@ -90,7 +86,5 @@ export function select<K extends { readonly name: string }>(
   }
   if (force !== undefined) return { kernel, reason: `${kernel.name}, as forced`, tiers };
   const why = obstacles === '' ? 'the best tier there is' : obstacles;
-  const reason = `${kernel.name}: ${why}`;
-  if (candidates.faulty) report?.(reason);
-  return { kernel, reason, tiers };
+  return { kernel, reason: `${kernel.name}: ${why}`, tiers };
 }

@@ -15,10 +15,10 @@ import type { CodingKernel, PreparedProduct, ShardProduct } from './coding-kerne
 import { product } from './galois-field.js';
 import { portableKernel } from './portable.js';
 import { portableCoding } from './portable-coding.js';
-import { shardChecksums } from './shard-checksums.js';
+import { withChecksums } from './shard-checksums.js';
 import type { Slab } from './slab.js';
 import { codingModule, stepBytes, tiles } from './wasm-module.js';
-import { allocatePages, compile, instantiate, pageBytes } from './web-assembly.js';
+import { allocatePages, instantiate, pageBytes } from './web-assembly.js';
 
 /** Targets at once. */
 const lanes = 4;
@@ -112,100 +112,73 @@ function difference({ bytes, compare }: Instance, lane: number, expected: Uint8A
   return at;
 }
 
-class WasmProduct implements PreparedProduct {
-  readonly #instance: Instance;
-  readonly #product: ShardProduct;
-  readonly #groups: WasmGroup[] = [];
-  #portable: PreparedProduct | undefined;
-
-  constructor(instance: Instance, shardProduct: ShardProduct) {
-    this.#instance = instance;
-    this.#product = shardProduct;
-    for (let first = 0; first < shardProduct.targets.length; first += lanes) {
-      this.#groups.push(groupOf(shardProduct, first));
-    }
+function prepare(instance: Instance, shardProduct: ShardProduct): PreparedProduct {
+  const { bytes } = instance;
+  const groups: WasmGroup[] = [];
+  for (let first = 0; first < shardProduct.targets.length; first += lanes) {
+    groups.push(groupOf(shardProduct, first));
   }
-
-  multiply(slab: Slab, offset: number, stride: number, length: number, streaming: boolean): void {
-    const whole = this.#wholeSteps(slab, offset, stride, length);
-    if (whole === length) return;
-    this.#remainder().multiply(slab, offset + whole, stride, length - whole, streaming);
-  }
-
-  multiplyChecksums(
-    slab: Slab,
-    offset: number,
-    stride: number,
-    length: number,
-    streaming: boolean,
-    block: number,
-    results: Uint32Array,
-  ): void {
-    this.multiply(slab, offset, stride, length, streaming);
-    const shards = [...this.#product.sources, ...this.#product.targets];
-    shardChecksums(portableKernel, slab, shards, { offset, stride, length, block }, results);
-  }
-
-  verify(slab: Slab, offset: number, stride: number, length: number): number {
-    const whole = length - (length % stepBytes);
-    for (let done = 0; done < whole; done += blockBytes) {
-      const block = { at: offset + done, stride, length: Math.min(blockBytes, whole - done) };
-      const different = this.#verifyBlock(slab, block);
-      if (different >= 0) return done + different;
-    }
-    if (whole === length) return -1;
-    const rest = this.#remainder().verify(slab, offset + whole, stride, length - whole);
-    return rest < 0 ? -1 : whole + rest;
-  }
-
-  close(): void {
-    this.#portable?.close();
-  }
+  let portable: PreparedProduct | undefined;
 
   /** Tables for the bytes after the last whole step; most shards have none. */
-  #remainder(): PreparedProduct {
-    this.#portable ??= portableCoding.prepare(this.#product);
-    return this.#portable;
+  function remainder(): PreparedProduct {
+    portable ??= portableCoding.prepare(shardProduct);
+    return portable;
   }
 
-  /** Multiplies all whole steps, and returns their length in bytes. */
-  #wholeSteps(slab: Slab, offset: number, stride: number, length: number): number {
-    const whole = length - (length % stepBytes);
-    const { bytes } = this.#instance;
-    for (let done = 0; done < whole; done += blockBytes) {
-      const block = { at: offset + done, stride, length: Math.min(blockBytes, whole - done) };
-      this.#copySources(slab, block);
-      for (const group of this.#groups) {
-        const targets = group.targets.map((target) => shardOf(slab, target, block));
-        sum(this.#instance, group, block.length);
-        for (const [lane, target] of targets.entries()) {
-          const start = lane * blockBytes;
-          target.set(bytes.subarray(start, start + block.length));
-        }
+  function copySources(slab: Slab, block: Block): void {
+    for (const [i, source] of shardProduct.sources.entries()) {
+      bytes.set(shardOf(slab, source, block), sourcesAt + i * blockBytes);
+    }
+  }
+
+  function multiplyBlock(slab: Slab, block: Block): void {
+    copySources(slab, block);
+    for (const group of groups) {
+      sum(instance, group, block.length);
+      for (const [lane, target] of group.targets.entries()) {
+        const start = lane * blockBytes;
+        shardOf(slab, target, block).set(bytes.subarray(start, start + block.length));
       }
     }
-    return whole;
   }
 
-  #verifyBlock(slab: Slab, block: Block): number {
-    this.#copySources(slab, block);
+  function verifyBlock(slab: Slab, block: Block): number {
+    copySources(slab, block);
     let first = block.length;
-    for (const group of this.#groups) {
-      sum(this.#instance, group, block.length);
+    for (const group of groups) {
+      sum(instance, group, block.length);
       for (const [lane, target] of group.targets.entries()) {
-        const different = difference(this.#instance, lane, shardOf(slab, target, block));
+        const different = difference(instance, lane, shardOf(slab, target, block));
         if (different >= 0) first = Math.min(first, different);
       }
     }
     return first === block.length ? -1 : first;
   }
 
-  #copySources(slab: Slab, block: Block): void {
-    const { bytes } = this.#instance;
-    for (const [i, source] of this.#product.sources.entries()) {
-      bytes.set(shardOf(slab, source, block), sourcesAt + i * blockBytes);
-    }
-  }
+  return withChecksums(portableKernel, shardProduct, {
+    multiply(slab, offset, stride, length, streaming) {
+      const whole = length - (length % stepBytes);
+      for (let done = 0; done < whole; done += blockBytes) {
+        const block = { at: offset + done, stride, length: Math.min(blockBytes, whole - done) };
+        multiplyBlock(slab, block);
+      }
+      if (whole === length) return;
+      remainder().multiply(slab, offset + whole, stride, length - whole, streaming);
+    },
+    verify(slab, offset, stride, length) {
+      const whole = length - (length % stepBytes);
+      for (let done = 0; done < whole; done += blockBytes) {
+        const block = { at: offset + done, stride, length: Math.min(blockBytes, whole - done) };
+        const different = verifyBlock(slab, block);
+        if (different >= 0) return done + different;
+      }
+      if (whole === length) return -1;
+      const rest = remainder().verify(slab, offset + whole, stride, length - whole);
+      return rest < 0 ? -1 : whole + rest;
+    },
+    close: () => portable?.close(),
+  });
 }
 
 function shardOf({ bytes }: Slab, shard: number, { at, stride, length }: Block): Uint8Array {
@@ -216,9 +189,7 @@ function shardOf({ bytes }: Slab, shard: number, { at, stride, length }: Block):
 function newInstance(): Instance {
   const memory = allocatePages(Math.ceil(memoryBytes / pageBytes));
   // The module is our own: what it exports are functions of these names.
-  const exported = instantiate(compile(codingModule()), memory) as Readonly<
-    Record<string, WasmFunction>
-  >;
+  const exported = instantiate(codingModule(), memory) as Readonly<Record<string, WasmFunction>>;
   const functionOf = (name: string): WasmFunction => must(exported[name], name);
   return {
     bytes: new Uint8Array(memory.buffer),
@@ -241,7 +212,7 @@ export function wasmCoding(): CodingKernel {
   const own = instance;
   return Object.freeze({
     name: wasmCodingName,
-    prepare: (shardProduct: ShardProduct) => new WasmProduct(own, shardProduct),
+    prepare: (shardProduct: ShardProduct) => prepare(own, shardProduct),
   });
 }
 

@@ -26,12 +26,10 @@ export function allocatePages(pages: number): Memory {
   return new WebAssembly.Memory({ initial: pages, maximum: pages });
 }
 
-/** Compiles a module. Throws a CompileError when it, or one of its instructions, is not known. */
-export function compile(bytes: Uint8Array): object {
-  return new WebAssembly.Module(bytes);
-}
-
-/** The exports of a module that is instantiated over a memory, imported as `kernel.memory`. */
-export function instantiate(module: object, memory: Memory): Readonly<Record<string, unknown>> {
-  return new WebAssembly.Instance(module, { kernel: { memory } }).exports;
+/**
+ * The exports of a module that is instantiated over a memory, imported as `kernel.memory`. Throws a
+ * CompileError when the module, or one of its instructions, is not known.
+ */
+export function instantiate(bytes: Uint8Array, memory: Memory): Readonly<Record<string, unknown>> {
+  return new WebAssembly.Instance(new WebAssembly.Module(bytes), { kernel: { memory } }).exports;
 }

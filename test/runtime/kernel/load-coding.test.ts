@@ -36,8 +36,6 @@ test('forcing WebAssembly leaves the addon alone, even a fatal one', () => {
 
 test('a coder that computes wrongly is passed over loudly; checksums are as before', () => {
   const folder = temporaryFolder();
-  const lines: string[] = [];
-  const report = (line: string): number => lines.push(line);
   const addonPath = fakeAddon(
     folder,
     [['sums', true]],
@@ -46,24 +44,20 @@ test('a coder that computes wrongly is passed over loudly; checksums are as befo
       ['slow', true],
     ],
   );
-  const { kernel, reason, tiers } = loadCodingKernel({ addonPath, report });
+  const { kernel, reason, tiers } = loadCodingKernel({ addonPath });
   assert.is(kernel.name, 'addon/slow');
   assert.equal(tiers, ['addon/slow', ...own]);
   assert.match(reason, 'addon/future needs GFNI9, which this CPU lacks');
   assert.match(reason, 'addon/fast failed its self-test (3+2: verification is wrong)');
-  assert.equal(lines, [reason]);
   assert.match(refusal({ addonPath, force: 'addon/fast' }), 'failed its self-test');
-  assert.is(loadKernel({ addonPath, report }).kernel.name, 'addon/sums');
-  assert.is(lines.length, 1);
+  assert.is(loadKernel({ addonPath }).kernel.name, 'addon/sums');
 });
 
-test('a plain CPU is named in the reason, but is no fault to report', () => {
+test('a plain CPU is named in the reason', () => {
   const folder = temporaryFolder();
-  const lines: string[] = [];
   const addonPath = fakeAddon(folder, [['sums', true]]);
-  const { reason } = loadCodingKernel({ addonPath, report: (line) => lines.push(line) });
+  const { reason } = loadCodingKernel({ addonPath });
   assert.is(reason, 'addon/fair: addon/future needs GFNI9, which this CPU lacks');
-  assert.equal(lines, []);
 });
 
 test('WebAssembly comes before the scalar tier, and is not tried beside vectors', () => {

@@ -90,36 +90,31 @@ test('a given path must work: corrupt and foreign files are refused', () => {
 
 test('a tier that computes wrongly is passed over loudly, the next one is used', () => {
   const folder = temporaryFolder();
-  const lines: string[] = [];
   const addonPath = fakeAddon(folder, [
     ['fast', false],
     ['slow', true],
   ]);
-  const { kernel, reason, tiers } = loadKernel({ addonPath, report: (line) => lines.push(line) });
+  const { kernel, reason, tiers } = loadKernel({ addonPath });
   assert.is(kernel.name, 'addon/slow');
   assert.equal([...tiers], ['addon/slow', 'portable', 'naive']);
   assert.match(reason, 'addon/fast failed its self-test');
-  assert.equal(lines, [reason]);
   assert.match(refusal({ addonPath, force: 'addon/fast' }), 'failed its self-test');
 });
 
 test('when all tiers compute wrongly the portable kernel is used, loudly', () => {
   const folder = temporaryFolder();
-  const lines: string[] = [];
   const addonPath = fakeAddon(folder, [['only', false]]);
-  const { kernel } = loadKernel({ addonPath, report: (line) => lines.push(line) });
+  const { kernel, reason } = loadKernel({ addonPath });
   assert.is(kernel.name, 'portable');
-  assert.is(lines.length, 1);
+  assert.match(reason, 'addon/only failed its self-test');
 });
 
-test('a plain CPU is named in the reason, but is no fault to report', () => {
+test('a plain CPU is named in the reason', () => {
   const folder = temporaryFolder();
-  const lines: string[] = [];
   const addonPath = fakeAddon(folder, [['good', true]]);
-  const { kernel, reason } = loadKernel({ addonPath, report: (line) => lines.push(line) });
+  const { kernel, reason } = loadKernel({ addonPath });
   assert.is(kernel.name, 'addon/good');
   assert.is(reason, 'addon/good: addon/future needs AVX9, which this CPU lacks');
-  assert.equal(lines, []);
 });
 
 /** Copies the compiled layers up to kernel into an installation of its own; returns its loader. */
@@ -144,13 +139,11 @@ function put(folder: string, place: string, content: string | null): void {
 test('an installation without an addon is portable and says where it looked', async () => {
   const folder = temporaryFolder();
   const load = await install(folder);
-  const lines: string[] = [];
-  const { kernel, reason, tiers } = load({ report: (line) => lines.push(line) });
+  const { kernel, reason, tiers } = load();
   assert.is(kernel.name, 'portable');
   assert.equal([...tiers], ['portable', 'naive']);
   assert.match(reason, join('build', 'Release', 'themis.node'));
   assert.match(reason, join('prebuilds', `${process.platform}-${process.arch}`, 'themis.node'));
-  assert.equal(lines, [reason]);
 });
 
 test('an installation with a corrupt addon falls back to portable and says why', async () => {
@@ -167,15 +160,12 @@ test('the prebuild is used where nothing was built, and past a broken build, lou
   const folder = temporaryFolder();
   put(folder, `prebuilds/${process.platform}-${process.arch}`, null);
   const load = await install(folder);
-  const lines: string[] = [];
-  const report = (line: string): number => lines.push(line);
-  assert.is(load({ report }).kernel.name, best);
-  assert.equal(lines, []);
+  assert.is(load().kernel.name, best);
+  assert.not.match(load().reason, 'does not exist');
   put(folder, 'build/Release', 'not a library');
-  const { kernel, reason } = load({ report });
+  const { kernel, reason } = load();
   assert.is(kernel.name, best);
   assert.match(reason, 'does not load');
-  assert.equal(lines, [reason]);
 });
 
 test.run();

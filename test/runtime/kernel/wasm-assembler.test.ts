@@ -3,12 +3,12 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { assemble, type FunctionSource, op } from '../../../src/runtime/kernel/wasm-assembler.js';
-import { allocatePages, compile, instantiate } from '../../../src/runtime/kernel/web-assembly.js';
+import { allocatePages, instantiate } from '../../../src/runtime/kernel/web-assembly.js';
 
 type Run = (...numbers: number[]) => number;
 
 function functionsOf(functions: readonly FunctionSource[]): Readonly<Record<string, Run>> {
-  const exported = instantiate(compile(assemble(functions)), allocatePages(1));
+  const exported = instantiate(assemble(functions), allocatePages(1));
   return exported as Readonly<Record<string, Run>>;
 }
 
@@ -70,7 +70,7 @@ test('a module of vectors reads and writes the memory that is imported', () => {
     ...op.v128Store,
   ];
   const source = { name: 'flip', parameters: 2, vectors: 3, returns: false, body };
-  const { flip } = instantiate(compile(assemble([source])), memory) as Record<string, Run>;
+  const { flip } = instantiate(assemble([source]), memory) as Record<string, Run>;
   flip?.(1, 33);
   assert.equal(
     [...bytes.subarray(33, 49)],
