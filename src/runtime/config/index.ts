@@ -19,7 +19,7 @@ export { memoryBytes } from './memory.js';
 export { type MemoryPlan, planMemory } from './memory-plan.js';
 export { nearestWord } from './nearest.js';
 export { checkReplicasObjective, defaultObjectives, type Objectives } from './objectives-option.js';
-export { type Option, optionTable, rangeText } from './option-table.js';
+export { type Option, optionTable, rangeText, sizeText } from './option-table.js';
 export {
   type EncodingOption,
   type MetricsRegistry,

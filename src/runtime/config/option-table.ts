@@ -333,12 +333,8 @@ export function rangeText(range: OptionRange): string {
 }
 
 /** Exact: the largest unit that divides the number. */
-function sizeText(bytes: number): string {
-  for (const [unit, name] of [
-    [GiB, 'GiB'],
-    [MiB, 'MiB'],
-    [KiB, 'KiB'],
-  ] as const) {
+export function sizeText(bytes: number): string {
+  for (const [name, unit] of Object.entries({ GiB, MiB, KiB })) {
     if (bytes >= unit && bytes % unit === 0) return `${bytes / unit} ${name}`;
   }
   return `${bytes} bytes`;

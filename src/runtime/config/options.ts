@@ -284,11 +284,9 @@ const units: Readonly<Record<string, number>> = { '': 1, KiB, MiB, GiB };
 
 /** Digits, for bytes with a unit; null for anything else. */
 function numberOf(text: string, bytes: boolean): number | null {
-  const match = /^(\d+) ?(KiB|MiB|GiB|)$/.exec(text.trim());
-  if (match === null) return null;
-  const unit = match[2] ?? '';
-  if (unit !== '' && !bytes) return null;
-  return Number(match[1]) * must(units[unit], 'the unit matched');
+  const [, digits, unit = ''] = /^(\d+) ?(KiB|MiB|GiB|)$/.exec(text.trim()) ?? [];
+  if (digits === undefined || (unit !== '' && !bytes)) return null;
+  return Number(digits) * must(units[unit], 'the unit matched');
 }
 
 /** One to `max` folders, each named once; null for anything else. */

@@ -37,8 +37,9 @@ export function redundancyOf(raw: unknown): RedundancyOption | null {
 export function redundancyByPrefixOf(
   raw: unknown,
 ): Readonly<Record<string, RedundancyOption>> | null {
-  const entries = typeof raw === 'string' ? prefixesOfText(raw) : entriesOf(raw);
-  if (entries === null || entries.length === 0) return null;
+  const entries = isRecord(raw) ? Object.entries(raw) : [];
+  if (typeof raw === 'string') entries.push(...prefixesOfText(raw));
+  if (entries.length === 0) return null;
   const found: Record<string, RedundancyOption> = Object.create(null);
   for (const [prefix, value] of entries) {
     const redundancy = redundancyOf(value);
@@ -76,10 +77,6 @@ function prefixesOfText(text: string): [string, unknown][] {
     const at = part.lastIndexOf('=');
     return [part.slice(0, Math.max(0, at)), part.slice(at + 1)];
   });
-}
-
-function entriesOf(raw: unknown): [string, unknown][] | null {
-  return isRecord(raw) ? Object.entries(raw) : null;
 }
 
 function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {

@@ -63,7 +63,7 @@ export class ResidentThread implements ThreadPart {
   /** Rejects when the thread exits unexpectedly. */
   readonly #exited = new Deferred<never>();
   readonly #loading = new LoadingThreads();
-  readonly #parts = new Map<number, ResidentPart>();
+  readonly #parts = new Map<number, ThreadPart>();
   #nextId = 1;
   #nextPart = 1;
   #references = 0;
@@ -109,7 +109,14 @@ export class ResidentThread implements ThreadPart {
   /** Creates a part. Its requests carry a number that identifies it to the thread. */
   part(): ThreadPart {
     const number = this.#nextPart++;
-    const part = new ResidentPart(this, number, () => this.#parts.delete(number));
+    const part: ThreadPart = {
+      ref: () => this.ref(),
+      unref: () => this.unref(),
+      reported: () => undefined,
+      onExit: () => undefined,
+      request: (task, argument) => this.request(task, argument, number),
+      close: async () => void this.#parts.delete(number),
+    };
     this.#parts.set(number, part);
     return part;
   }
@@ -200,35 +207,5 @@ export class ResidentThread implements ThreadPart {
       request.reject(error);
     }
     this.#requests.clear();
-  }
-}
-
-class ResidentPart implements ThreadPart {
-  readonly #thread: ResidentThread;
-  readonly #number: number;
-  readonly #closed: () => void;
-  reported: (event: unknown) => void = () => undefined;
-  onExit: (error: ThemisError) => void = () => undefined;
-
-  constructor(thread: ResidentThread, number: number, closed: () => void) {
-    this.#thread = thread;
-    this.#number = number;
-    this.#closed = closed;
-  }
-
-  ref(): void {
-    this.#thread.ref();
-  }
-
-  unref(): void {
-    this.#thread.unref();
-  }
-
-  request<T>(task: string, argument: unknown): Promise<T> {
-    return this.#thread.request(task, argument, this.#number);
-  }
-
-  async close(): Promise<void> {
-    this.#closed();
   }
 }

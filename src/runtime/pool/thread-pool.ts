@@ -36,17 +36,13 @@ export function createThreadPool(options: ThreadPoolOptions): ThreadPool {
 }
 
 class PiscinaPool implements ThreadPool {
-  readonly #name: string;
   readonly #options: ThreadPoolOptions;
   /** Created by the first task: many stores never use some of their pools. */
   #piscina: Piscina | null = null;
-  readonly #queueMax: number;
   #closed = false;
   readonly #loading = new LoadingThreads();
 
   constructor(options: ThreadPoolOptions) {
-    this.#name = options.name;
-    this.#queueMax = options.queueMax;
     this.#options = options;
   }
 
@@ -109,16 +105,18 @@ class PiscinaPool implements ThreadPool {
 
   #translate(task: string, error: unknown): ThemisError {
     if (this.#closed) return this.#closedError(task);
+    const { name, queueMax } = this.#options;
     const text = messageOf(error);
     if (/queue is at limit/i.test(text)) {
-      const message = `Pool ${this.#name} has ${this.#queueMax} tasks waiting; retry ${task} later.`;
+      const message = `Pool ${name} has ${queueMax} tasks waiting; retry ${task} later.`;
       return new ThemisError('THEMIS_OVERLOADED', message, error);
     }
-    const message = `The thread of task ${task} of pool ${this.#name} died: ${whyNoThreads() ?? text}`;
+    const message = `The thread of task ${task} of pool ${name} died: ${whyNoThreads() ?? text}`;
     return new ThemisError('THEMIS_TASK_FAILED', message, error);
   }
 
   #closedError(task: string): ThemisError {
-    return new ThemisError('THEMIS_CLOSED', `Pool ${this.#name} is closed; ${task} was not run.`);
+    const { name } = this.#options;
+    return new ThemisError('THEMIS_CLOSED', `Pool ${name} is closed; ${task} was not run.`);
   }
 }

@@ -85,8 +85,9 @@ export function capacityReport(
   const nodes = answers.map((answer) => nodeCapacity(answer, steps));
   const { replicas, copies } = copiesOf(observed);
   const held = sumOf([...copies.values()]);
-  const rates = steps.map(({ ageMs, nodes: all }): TrendPoint => {
-    return [ageMs, readsOf(all.values()) + writesOf(all.values())];
+  const rates = steps.map((step): TrendPoint => {
+    const { reads, writes } = loadOf(step);
+    return [step.ageMs, reads + writes];
   });
   const growth = trendPerDay(sizesOfCopy(steps, copies));
   const historyMs = steps[0]?.ageMs ?? 0;
@@ -145,14 +146,14 @@ function sizesOfCopy(
   });
 }
 
-function readsOf(tallies: Iterable<Tally>): number {
-  const all = [...tallies];
-  return rateOf(all, kinds.read) + rateOf(all, kinds.scan);
-}
-
-function writesOf(tallies: Iterable<Tally>): number {
-  const all = [...tallies];
-  return rateOf(all, kinds.write) + rateOf(all, kinds.transaction);
+/** The calls and the busy milliseconds of all nodes, a second. */
+function loadOf({ nodes }: UsageStep) {
+  const rate = (column: number): number => rateOf(nodes.values(), column);
+  return {
+    reads: rate(kinds.read) + rate(kinds.scan),
+    writes: rate(kinds.write) + rate(kinds.transaction),
+    busy: rate(columns.busyMs),
+  };
 }
 
 function pointsOf(
@@ -226,10 +227,7 @@ function limitsOf(nodes: readonly NodeCapacity[], steps: readonly UsageStep[]): 
  * costs, so both then get the mean.
  */
 function costOf(steps: readonly UsageStep[]): CapacityReport['cost'] {
-  const rows = steps.map(({ nodes }) => {
-    const all = [...nodes.values()];
-    return { reads: readsOf(all), writes: writesOf(all), busy: rateOf(all, columns.busyMs) };
-  });
+  const rows = steps.map(loadOf);
   type Term = keyof (typeof rows)[number];
   const dot = (a: Term, b: Term): number => sumOf(rows.map((row) => row[a] * row[b]));
   const [rr, rw, ww] = [dot('reads', 'reads'), dot('reads', 'writes'), dot('writes', 'writes')];

@@ -93,21 +93,15 @@ export class SloMonitor {
 
   constructor(deps: SloMonitorDeps) {
     const { host, directory, clock, timers } = deps;
+    const objectives = deps.objectives ?? defaultObjectives;
     this.#deps = deps;
-    this.objectives = deps.objectives ?? defaultObjectives;
+    this.objectives = objectives;
     this.calls = deps.store.calls;
     this.disk = host === undefined ? null : new DiskGauge({ host, directory, clock, timers });
     const { node, syncs, rounds } = deps.store;
     const loop = host === undefined ? null : new LoopWatch({ clock, timers });
     this.#loop = loop;
-    this.#sampler = new CallSampler({
-      node,
-      syncs,
-      rounds,
-      clock,
-      loop,
-      objectives: this.objectives,
-    });
+    this.#sampler = new CallSampler({ node, syncs, rounds, clock, loop, objectives });
     this.calls.sampler = this.#sampler;
     const breathe = () => this.#breathe();
     const path = `${directory}/${historyName}`;

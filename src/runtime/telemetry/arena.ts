@@ -45,14 +45,7 @@ export class MetricsArena {
 
   /** Defines a counter and returns it for the main thread. THEMIS_ASSERTION when out of room. */
   counter(name: string, help: string, labels: Labels = {}): Counter {
-    const at = this.#define({
-      name,
-      help,
-      kind: 'counter',
-      labels,
-      at: this.#slotsUsed,
-      bounds: [],
-    });
+    const at = this.#define({ name, help, kind: 'counter', labels, bounds: [] });
     return new Counter(this.#main, at);
   }
 
@@ -69,13 +62,13 @@ export class MetricsArena {
   }
 
   gauge(name: string, help: string, labels: Labels = {}): Gauge {
-    const at = this.#define({ name, help, kind: 'gauge', labels, at: this.#slotsUsed, bounds: [] });
+    const at = this.#define({ name, help, kind: 'gauge', labels, bounds: [] });
     return new Gauge(this.#main, at);
   }
 
   /** `bounds` are inclusive upper bounds in the unit of the name, ascending. */
   histogram(name: string, help: string, bounds: readonly number[], labels: Labels = {}): Histogram {
-    const at = this.#define({ name, help, kind: 'histogram', labels, at: this.#slotsUsed, bounds });
+    const at = this.#define({ name, help, kind: 'histogram', labels, bounds });
     return new Histogram(this.#main, at, bounds);
   }
 
@@ -141,7 +134,8 @@ export class MetricsArena {
     return { labels, value: total(at + bounds.length + 1), bounds, counts };
   }
 
-  #define(series: SeriesLayout): number {
+  #define(declared: Omit<SeriesLayout, 'at'>): number {
+    const series = { ...declared, at: this.#slotsUsed };
     assert(!this.#sealed, `metric ${series.name} is defined before threads attach`);
     assertSeries(series);
     const used = this.#slotsUsed + slotsOf(series);
