@@ -13,7 +13,7 @@ const checkSteps = 300_000;
 /** Throws when there is none; returns the verdict, which may be that it is not known. */
 export function checkHistory(recorder: HistoryRecorder<KeyValueInput, KeyValueOutput>): string {
   const operations = operationsOf(recorder.events());
-  const verdict = checkLinearizability(keyValueModel, operations, { steps: checkSteps });
+  const verdict = checkLinearizability(keyValueModel, operations, checkSteps);
   if (verdict.kind === 'not-linearizable') throw new Error(`linearizability: ${verdict.text}`);
   return verdict.kind;
 }

@@ -9,7 +9,6 @@ import {
   type ListSteps,
   type RecordedTransaction,
 } from '../../../src/tools/checker/index.js';
-import type { CheckLimit } from '../../../src/tools/checker/linearizability/check.js';
 import type {
   History,
   RecordedOperation,
@@ -34,9 +33,9 @@ export function mustBeClean(
 export function mustBeLinearizable<State, Input, Output>(
   model: Model<State, Input, Output>,
   operations: readonly RecordedOperation<Input, Output>[],
-  limit?: CheckLimit,
+  stepsMax?: number,
 ): readonly RecordedOperation<Input, Output>[] {
-  const verdict = checkLinearizability(model, operations, limit);
+  const verdict = checkLinearizability(model, operations, stepsMax);
   if (verdict.kind === 'linearizable') return verdict.order;
   assert(false, verdict.text);
 }

@@ -36,20 +36,14 @@ export function dependenciesOf(
     addUnread(graph, transactions, key, label, observed);
   });
   addProcesses(graph, transactions);
-  moments.addTo(graph);
+  for (const [from, to] of moments.edges) graph.add(from, to, realtime);
   return graph;
 }
 
 /** Transactions whose writes were read: they committed, whatever their client received. */
 function observedWriters(keys: readonly ListHistory[]): Set<number> {
-  const observed = new Set<number>();
-  for (const { order, writers } of keys) {
-    for (const value of order) {
-      const writer = writers.get(value);
-      if (writer !== undefined) observed.add(writer.transaction);
-    }
-  }
-  return observed;
+  const writers = keys.flatMap((key) => key.order.flatMap((value) => key.writers.get(value) ?? []));
+  return new Set(writers.map(({ transaction }) => transaction));
 }
 
 function addVersions(
@@ -111,12 +105,7 @@ function addProcesses(graph: Graph, transactions: readonly RecordedTransaction[]
   });
 }
 
-interface Moments {
-  readonly count: number;
-  addTo(graph: Graph): void;
-}
-
-function momentsOf(transactions: readonly RecordedTransaction[]): Moments {
+function momentsOf(transactions: readonly RecordedTransaction[]) {
   const ends = transactions.flatMap(({ outcome, invokedAt, returnedAt }, at) => {
     if (outcome === 'aborted') return [];
     const invocation = { time: invokedAt, at, isReturn: false };
@@ -143,10 +132,5 @@ function momentsOf(transactions: readonly RecordedTransaction[]): Moments {
     }
     if (count > 0) edges.push([moment(count), at]);
   }
-  return {
-    count,
-    addTo: (graph) => {
-      for (const [from, to] of edges) graph.add(from, to, realtime);
-    },
-  };
+  return { count, edges };
 }

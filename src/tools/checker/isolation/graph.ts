@@ -33,7 +33,46 @@ export class Graph {
 
   /** The component of each node, over edges of these kinds. */
   components(kinds: number): Int32Array {
-    return new ComponentSearch(this.#outgoing, kinds).run();
+    const component = new Int32Array(this.nodes).fill(-1);
+    /** Order of discovery from 1 on; 0 for a node that was not visited. */
+    const found = new Int32Array(this.nodes);
+    /** For each node, the earliest stack node that it reaches (Tarjan's lowlink). */
+    const lowest = new Int32Array(this.nodes);
+    /** For each node, the next edge to follow. */
+    const next = new Int32Array(this.nodes);
+    const stack: number[] = [];
+    /** The path of the depth-first search, in place of recursion. */
+    const trail: number[] = [];
+    let [visited, components] = [0, 0];
+    const enter = (node: number): void => {
+      found[node] = ++visited;
+      lowest[node] = visited;
+      stack.push(node);
+      trail.push(node);
+    };
+    const lower = (node: number, order = 0): void => {
+      lowest[node] = Math.min(lowest[node] ?? 0, order);
+    };
+    const leave = (node: number): void => {
+      trail.pop();
+      const parent = trail.at(-1);
+      if (parent !== undefined) lower(parent, lowest[node]);
+      if (lowest[node] !== found[node]) return;
+      // A node that reaches no earlier node is a root: its component is the stack from it upward.
+      for (const member of stack.splice(stack.lastIndexOf(node))) component[member] = components;
+      components++;
+    };
+    for (let start = 0; start < this.nodes; start++) {
+      if (found[start] === 0) enter(start);
+      for (let node = trail.at(-1); node !== undefined; node = trail.at(-1)) {
+        const edge = this.#outgoing[node]?.[(next[node] as number)++];
+        if (edge === undefined) leave(node);
+        else if ((edge.kind & kinds) === 0) continue;
+        else if (found[edge.to] === 0) enter(edge.to);
+        else if (component[edge.to] === -1) lower(node, found[edge.to]);
+      }
+    }
+    return component;
   }
 
   /** The edges of a shortest path over these kinds, or null. */
@@ -56,82 +95,5 @@ export class Graph {
       node = edge.from;
     }
     return path.reverse();
-  }
-}
-
-class ComponentSearch {
-  readonly #outgoing: readonly (readonly Edge[])[];
-  readonly #kinds: number;
-  readonly #component: Int32Array;
-  /** Order of discovery from 1 on; 0 for a node that was not visited. */
-  readonly #found: Int32Array;
-  /** For each node, the earliest stack node that it reaches (Tarjan's lowlink). */
-  readonly #lowest: Int32Array;
-  /** For each node, the next edge to follow. */
-  readonly #next: Int32Array;
-  readonly #stack: number[] = [];
-  #count = 0;
-  #components = 0;
-
-  constructor(outgoing: readonly (readonly Edge[])[], kinds: number) {
-    const nodes = outgoing.length;
-    this.#kinds = kinds;
-    this.#outgoing = outgoing;
-    this.#component = new Int32Array(nodes).fill(-1);
-    this.#found = new Int32Array(nodes);
-    this.#lowest = new Int32Array(nodes);
-    this.#next = new Int32Array(nodes);
-  }
-
-  run(): Int32Array {
-    for (let node = 0; node < this.#found.length; node++) {
-      if (this.#found[node] === 0) this.#visitFrom(node);
-    }
-    return this.#component;
-  }
-
-  #visitFrom(start: number): void {
-    const trail = [start];
-    this.#enter(start);
-    for (let node = trail.at(-1); node !== undefined; node = trail.at(-1)) {
-      const at = this.#next[node] ?? 0;
-      const edge = this.#outgoing[node]?.[at];
-      if (edge !== undefined) {
-        this.#next[node] = at + 1;
-        const { to, kind } = edge;
-        if ((kind & this.#kinds) === 0) continue;
-        if (this.#found[to] === 0) {
-          this.#enter(to);
-          trail.push(to);
-        } else if (this.#component[to] === -1) {
-          this.#lower(node, this.#found[to] ?? 0);
-        }
-        continue;
-      }
-      trail.pop();
-      const parent = trail.at(-1);
-      if (parent !== undefined) this.#lower(parent, this.#lowest[node] ?? 0);
-      if (this.#lowest[node] === this.#found[node]) this.#close(node);
-    }
-  }
-
-  #enter(node: number): void {
-    this.#count++;
-    this.#found[node] = this.#count;
-    this.#lowest[node] = this.#count;
-    this.#stack.push(node);
-  }
-
-  #lower(node: number, found: number): void {
-    this.#lowest[node] = Math.min(this.#lowest[node] ?? 0, found);
-  }
-
-  /** A node that reaches no earlier node is a root: its component is the stack from it upward. */
-  #close(first: number): void {
-    const component = this.#components++;
-    for (let node = -1; node !== first; ) {
-      node = must(this.#stack.pop(), 'the stack has the first node');
-      this.#component[node] = component;
-    }
   }
 }

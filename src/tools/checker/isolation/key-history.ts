@@ -2,8 +2,8 @@
  * The history of one key: which transaction appended each value, and which lists were read. The
  * longest list is the order of the versions; every other one must be a prefix of it.
  */
-import { assert, groupBy } from '../../../runtime/base/index.js';
-import type { ListStep, ListSteps, RecordedTransaction } from './transactions.js';
+import { assert, groupBy, must } from '../../../runtime/base/index.js';
+import type { ListSteps, RecordedTransaction } from './transactions.js';
 
 export interface ListWriter {
   readonly transaction: number;
@@ -46,26 +46,23 @@ export class ListHistory {
   addReads(steps: ListSteps, transaction: number): boolean {
     const appended: number[] = [];
     const lastAppend = steps.findLastIndex(({ f }) => f === 'append');
+    const isOwn = (value: number) => this.writers.get(value)?.transaction === transaction;
     let known: readonly number[] | null = null;
     for (const [at, step] of steps.entries()) {
       if (step.f === 'append') {
         appended.push(step.value);
         continue;
       }
-      const list = listOf(step);
+      const list = must(step.list, `an answered read of ${step.key} has its list`);
       const version = list.length - appended.length;
       const start: readonly number[] = known ?? list.slice(0, Math.max(0, version));
       if (version !== start.length || !isEqual(list, [...start, ...appended])) return false;
-      if (known === null && start.some((value) => this.#isOf(value, transaction))) return false;
+      if (known === null && start.some(isOwn)) return false;
       known = start;
       this.reads.push({ transaction, list, version, isUpdate: at < lastAppend });
       if (list.length > this.order.length) this.order = list;
     }
     return true;
-  }
-
-  #isOf(value: number, transaction: number): boolean {
-    return this.writers.get(value)?.transaction === transaction;
   }
 
   /** The transaction whose append made this version, unless it is unknown or did not commit. */
@@ -74,11 +71,6 @@ export class ListHistory {
     if (writer === undefined) return undefined;
     return transactions[writer.transaction]?.outcome === 'aborted' ? undefined : writer;
   }
-}
-
-function listOf({ key, list }: Extract<ListStep, { f: 'read' }>): readonly number[] {
-  assert(list !== null, `an answered read of ${key} has its list`);
-  return list;
 }
 
 function isEqual(a: readonly number[], b: readonly number[]): boolean {

@@ -2,16 +2,11 @@
  * Is a history linearizable? Each partition is searched on its own, and the orders that were found
  * are joined into one. A search that reaches a limit is unknown, never a pass.
  */
-import { assert } from '../../../runtime/base/index.js';
+import { assert, groupBy } from '../../../runtime/base/index.js';
 import { explainStuck, stuckAfter } from './explain.js';
 import type { RecordedOperation } from './history.js';
 import type { Model } from './model.js';
 import { search } from './search.js';
-
-export interface CheckLimit {
-  /** Search steps per partition. It counts no time, so the verdict is the same on every machine. */
-  readonly steps: number;
-}
 
 export type LinearizabilityVerdict<Input, Output> =
   | {
@@ -37,25 +32,31 @@ export type LinearizabilityVerdict<Input, Output> =
     };
 
 /** Each step retains a few hundred bytes. */
-const usualLimit: CheckLimit = { steps: 2_000_000 };
+const usualSteps = 2_000_000;
 
+/** `stepsMax` is per partition. It counts no time, so the verdict is the same on every machine. */
 export function checkLinearizability<State, Input, Output>(
   model: Model<State, Input, Output>,
   operations: readonly RecordedOperation<Input, Output>[],
-  limit: CheckLimit = usualLimit,
+  stepsMax = usualSteps,
 ): LinearizabilityVerdict<Input, Output> {
   let steps = 0;
   const orders: (readonly RecordedOperation<Input, Output>[])[] = [];
   let unknown: LinearizabilityVerdict<Input, Output> | null = null;
   for (const [partition, own] of partitionsOf(model, operations)) {
-    const result = search(model, own, limit.steps);
-    steps += result.steps;
-    if (result.kind === 'found') {
-      orders.push(result.longest);
-    } else if (result.kind === 'impossible') {
-      return notLinearizable(model, partition, own, result.longest, steps);
+    const { kind, longest, steps: taken } = search(model, own, stepsMax);
+    steps += taken;
+    if (kind === 'found') {
+      orders.push(longest);
+    } else if (kind === 'impossible') {
+      const stuck = stuckAfter(own, longest);
+      const text = explainStuck(model, partition, own, longest, stuck);
+      return { kind: 'not-linearizable', partition, longest, stuck, text, steps };
     } else {
-      unknown ??= givenUp(partition, own.length, result.longest.length, steps);
+      const text =
+        `unknown whether partition ${JSON.stringify(partition)} is linearizable: out of steps ` +
+        `after ${steps} steps, ${longest.length} of ${own.length} operations placed`;
+      unknown ??= { kind: 'unknown', partition, text, steps };
     }
   }
   return unknown ?? { kind: 'linearizable', order: joined(orders), steps };
@@ -65,42 +66,13 @@ function partitionsOf<State, Input, Output>(
   model: Model<State, Input, Output>,
   operations: readonly RecordedOperation<Input, Output>[],
 ): Map<string, RecordedOperation<Input, Output>[]> {
-  const partitions = new Map<string, RecordedOperation<Input, Output>[]>();
-  for (const operation of [...operations].sort((a, b) => a.invoked - b.invoked)) {
-    const { input, outcome, invoked, returned } = operation;
+  const constraining = operations.filter(({ input, outcome, invoked, returned }) => {
     assert(invoked < returned, 'an operation returns after its invocation');
     // A read whose result never arrived constrains nothing.
-    if (outcome.kind === 'open' && model.isObservation(input, outcome)) continue;
-    const key = model.partition(input);
-    const own = partitions.get(key);
-    if (own === undefined) partitions.set(key, [operation]);
-    else own.push(operation);
-  }
-  return partitions;
-}
-
-function notLinearizable<State, Input, Output>(
-  model: Model<State, Input, Output>,
-  partition: string,
-  operations: readonly RecordedOperation<Input, Output>[],
-  longest: readonly RecordedOperation<Input, Output>[],
-  steps: number,
-): LinearizabilityVerdict<Input, Output> {
-  const stuck = stuckAfter(operations, longest);
-  const text = explainStuck(model, partition, operations, longest, stuck);
-  return { kind: 'not-linearizable', partition, longest, stuck, text, steps };
-}
-
-function givenUp<Input, Output>(
-  partition: string,
-  count: number,
-  placed: number,
-  steps: number,
-): LinearizabilityVerdict<Input, Output> {
-  const text =
-    `unknown whether partition ${JSON.stringify(partition)} is linearizable: out of steps ` +
-    `after ${steps} steps, ${placed} of ${count} operations placed`;
-  return { kind: 'unknown', partition, text, steps };
+    return outcome.kind !== 'open' || !model.isObservation(input, outcome);
+  });
+  constraining.sort((a, b) => a.invoked - b.invoked);
+  return groupBy(constraining, ({ input }) => model.partition(input));
 }
 
 /**

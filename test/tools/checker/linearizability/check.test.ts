@@ -112,18 +112,18 @@ const hard = [
 ];
 
 test('out of steps is unknown, and the same steps at every run', () => {
-  const verdict = checkLinearizability(keyValueModel, hard, { steps: 500 });
+  const verdict = checkLinearizability(keyValueModel, hard, 500);
   assert.is(verdict.kind, 'unknown');
   assert.is(verdict.steps, 500);
   assert.match('text' in verdict ? verdict.text : '', 'out of steps');
-  assert.equal(checkLinearizability(keyValueModel, hard, { steps: 500 }), verdict);
-  assert.throws(() => mustBeLinearizable(keyValueModel, hard, { steps: 500 }), /unknown/);
+  assert.equal(checkLinearizability(keyValueModel, hard, 500), verdict);
+  assert.throws(() => mustBeLinearizable(keyValueModel, hard, 500), /unknown/);
   assert.is(checkLinearizability(keyValueModel, hard).kind, 'not-linearizable');
 });
 
 test('a violation on one key is found when another key ran out of steps', () => {
   const bad = [operation([200, 201], get('z'), 'never written')];
-  const verdict = checkLinearizability(keyValueModel, [...hard, ...bad], { steps: 500 });
+  const verdict = checkLinearizability(keyValueModel, [...hard, ...bad], 500);
   assert.is(verdict.kind, 'not-linearizable');
   assert.is('partition' in verdict ? verdict.partition : '', 'z');
 });
@@ -134,7 +134,7 @@ test('a limit that is not reached changes nothing', () => {
   const operations = operationsOf(new RandomHistory(seededRandom(3).stream('limit'), shape).run());
   const verdict = checkLinearizability(keyValueModel, operations);
   assert.is(verdict.kind, 'linearizable');
-  const same = checkLinearizability(keyValueModel, operations, { steps: verdict.steps });
+  const same = checkLinearizability(keyValueModel, operations, verdict.steps);
   assert.equal(same, verdict);
 });
 
