@@ -1,5 +1,5 @@
 /** The end of a run: every checker judges its history, and the records become a report. */
-import { messageOf } from '../../runtime/base/index.js';
+import { messageOf, untilAborted } from '../../runtime/base/index.js';
 import { evidenceOf } from './evidence.js';
 import type { ChaosResult } from './report/page.js';
 import {
@@ -14,6 +14,7 @@ import { timelineOf } from './report/timeline.js';
 import type { Clients } from './rig/clients.js';
 import type { HostEvent } from './rig/own-cluster.js';
 import type { Site } from './rig/site.js';
+import type { ChaosSettings } from './run-settings.js';
 import type { FaultSpan } from './scenarios/stage.js';
 import { allWorkloads } from './workloads/all-workloads.js';
 import {
@@ -25,25 +26,30 @@ import {
 import { type WorkloadName, workloadNames } from './workloads/workload-names.js';
 
 export interface EndedRun {
-  readonly about: Pick<ChaosReport, 'scenario' | 'summary' | 'seed' | 'seconds' | 'folder'>;
+  /** Null when run against the user's own cluster, whose endpoints are the summary. */
+  readonly name: string | null;
+  readonly summary: string;
+  readonly settings: ChaosSettings;
   readonly site: Site;
   readonly clients: Clients;
   readonly place: WorkloadContext;
-  readonly workloads: readonly WorkloadName[];
   /** The period in which clients made calls, on the machine's monotonic clock. */
   readonly startMs: number;
   readonly endMs: number;
-  readonly spans: readonly FaultSpan[];
-  readonly events: readonly HostEvent[];
-  readonly isSmooth: boolean;
+  readonly spans?: readonly FaultSpan[];
+  readonly events?: readonly HostEvent[];
+  readonly isSmooth?: boolean;
   /** The check of the run itself: the scenario's steps, or whether the cluster settled. */
   readonly course: ChaosCheck;
 }
 
+/** Throws THEMIS_ABORTED. */
 export async function judgeRun(run: EndedRun): Promise<ChaosResult> {
-  const { site, clients, place, startMs } = run;
+  const { site, clients, place, startMs, spans = [] } = run;
+  const { seed, seconds, isKept, workloads } = run.settings;
   site.deps.note('judging the histories');
-  const judged = await Promise.all(run.workloads.map((name) => judgeWorkload(run, name)));
+  const judging = Promise.all(workloads.map((name) => judgeWorkload(run, name)));
+  const judged = await untilAborted(site.deps.signal, judging);
   site.throwIfEnded();
   const since = (ms: number): number => Math.round(10 * (ms - startMs)) / 10;
   const shifted = <T extends { startMs: number; endMs: number }>(one: T): T => {
@@ -61,13 +67,17 @@ export async function judgeRun(run: EndedRun): Promise<ChaosResult> {
     ...[checkOf('errors', errors), checkOf('processes', site.crashes), run.course],
   ];
   const report: ChaosReport = {
-    ...run.about,
+    scenario: run.name,
+    summary: run.summary,
+    seed,
+    seconds,
+    folder: isKept ? site.folder : null,
     protocol: place.protocol,
     verdict: worstOf(checks),
-    ...figuresOf(calls, run.spans.map(shifted), since(run.endMs)),
+    ...figuresOf(calls, spans.map(shifted), since(run.endMs)),
     checks,
   };
-  const events = run.events.map((event) => ({ ...event, atMs: since(event.atMs) }));
+  const events = (run.events ?? []).map((event) => ({ ...event, atMs: since(event.atMs) }));
   return { report, timeline: timelineOf(report, calls, events) };
 }
 

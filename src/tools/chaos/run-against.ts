@@ -39,11 +39,8 @@ export async function runAgainst(
     const access = certificates === null ? { insecure: true } : { certificates };
     const options = { ...access, timeoutMs: chaosWaitMsMax };
     const connectMs = machineMs();
-    const db = await untilAborted(
-      deps.signal,
-      connectWithin<string, string>(endpoints, options, 0),
-    );
-    place = placeIn(db, shared);
+    const connecting = connectWithin<string, string>(endpoints, options, 0);
+    place = placeIn(await untilAborted(deps.signal, connecting), shared);
     // Fails at once for a certificate that may not write.
     const nodesClock = await untilAborted(deps.signal, sampleClock(place, connectMs));
     const job = { ...shared, endpoints, certificates, workloads, seed, nodesClock };
@@ -57,13 +54,8 @@ export async function runAgainst(
     await gather(site, clients, settings);
     const endMs = machineMs();
     const course = await settle(site, clients, place);
-    const folder = settings.isKept ? site.folder : null;
-    const about = { scenario: null, summary: endpoints, seed, seconds, folder };
-    const run = { about, site, clients, place, workloads, startMs, endMs, course };
-    return await untilAborted(
-      deps.signal,
-      judgeRun({ ...run, spans: [], events: [], isSmooth: false }),
-    );
+    const about = { name: null, summary: endpoints, settings };
+    return await judgeRun({ ...about, site, clients, place, startMs, endMs, course });
   } finally {
     // After Ctrl-C, no call may outlast the removal of the keys, and no saga stay unfinished.
     await clients?.dismiss(dismissalMsMax);

@@ -1,7 +1,7 @@
 /** Plays a scenario on a cluster of its own: start, rounds of faults, recovery, verdict. */
 
-import { messageOf, untilAborted } from '../../runtime/base/index.js';
-import { machineMs, nodeClock } from '../../runtime/io/index.js';
+import { messageOf } from '../../runtime/base/index.js';
+import { machineMs } from '../../runtime/io/index.js';
 import { commitsBetweenNodes, evidenceOf, prolong, showViolation } from './evidence.js';
 import { judgeRun } from './judge-run.js';
 import type { ChaosResult } from './report/page.js';
@@ -10,7 +10,7 @@ import type { ThemisProgram } from './rig/child-program.js';
 import { Clients, clientHosts } from './rig/clients.js';
 import { founders, OwnCluster } from './rig/own-cluster.js';
 import type { ChaosDeps } from './rig/site.js';
-import { beginRun, type ChaosSettings } from './run-settings.js';
+import { beginRun, type ChaosSettings, localClock } from './run-settings.js';
 import { runShared } from './run-shared.js';
 import {
   type ChaosScenario,
@@ -22,8 +22,6 @@ import { placeIn } from './workloads/all-workloads.js';
 import { workloadNames } from './workloads/workload-names.js';
 
 const roundSeconds = 5;
-/** The nodes read this machine's wall clock, which has whole milliseconds. */
-const clockErrorMs = 20;
 
 /**
  * `from` starts the release that an upgrade begins with. Throws THEMIS_ABORTED, and
@@ -41,6 +39,7 @@ export async function runScenario(
     const isChosen = settings.workloads.includes(name) && !scenario.without?.includes(name);
     return isChosen || name === scenario.needs;
   });
+  const played = { ...settings, workloads };
   let cluster: OwnCluster | null = null;
   try {
     const first = scenario.isSpread ? [...founders, 'node-4'] : founders;
@@ -50,8 +49,7 @@ export async function runScenario(
     await cluster.start(first, { program, flags: scenario.flags?.(site) ?? [] });
     await cluster.healthy();
     const { addresses: endpoints, certificates, events } = cluster;
-    const nodesClock = { offsetMs: nodeClock().wallMs() - machineMs(), errorMs: clockErrorMs };
-    const job = { ...shared, endpoints, certificates, workloads, seed, nodesClock };
+    const job = { ...shared, endpoints, certificates, workloads, seed, nodesClock: localClock() };
     const clients = new Clients(site, job);
     for (const host of clientHosts) await cluster.route(host);
     await clients.startAll();
@@ -60,16 +58,13 @@ export async function runScenario(
     const records = { spans: [], shots: [], violations: [] };
     const stage: StageDeps = { site, cluster, clients, place, seed, roundMs, ...records };
     const startMs = machineMs();
-    await attempt(stage, () => play(scenario, stage, { ...settings, workloads }));
+    await attempt(stage, () => play(scenario, stage, played));
     const endMs = machineMs();
     site.endsAtCrash = false;
     await attempt(stage, () => settle(stage));
-    const folder = settings.isKept ? site.folder : null;
-    const about = { scenario: scenario.name, summary: scenario.summary, seed, seconds, folder };
     const course = checkOf('scenario', stage.violations, evidenceOfFaults(scenario, stage));
-    const run = { ...stage, about, workloads, startMs, endMs, events, course };
-    const judging = judgeRun({ ...run, isSmooth: scenario.isSmooth === true });
-    return await untilAborted(deps.signal, judging);
+    const run = { ...scenario, ...stage, settings: played, startMs, endMs, events, course };
+    return await judgeRun(run);
   } finally {
     await cluster?.close();
     await site.close();

@@ -1,38 +1,40 @@
 /** The scenario without nodes: clients share one folder, and its owner is killed under their calls. */
 
 import { open, type Themis } from '../../api/database/index.js';
-import { messageOf, must, untilAborted } from '../../runtime/base/index.js';
-import { machineMs, nodeClock, seededRandom } from '../../runtime/io/index.js';
+import { messageOf, must } from '../../runtime/base/index.js';
+import { machineMs, seededRandom } from '../../runtime/io/index.js';
 import { evidenceOf, prolong, showViolation } from './evidence.js';
 import { judgeRun } from './judge-run.js';
 import type { ChaosResult } from './report/page.js';
 import { checkOf, type Evidence } from './report/run-report.js';
 import { Clients, clientHosts } from './rig/clients.js';
 import type { ChaosDeps, Site } from './rig/site.js';
-import { beginRun, type ChaosSettings } from './run-settings.js';
+import { beginRun, type ChaosSettings, localClock } from './run-settings.js';
 import { type ChaosScenario, type FaultSpan, planText } from './scenarios/stage.js';
 import { placeIn } from './workloads/all-workloads.js';
 import type { CallTiming } from './workloads/workload.js';
 
 const roundMs = 3_000;
 const hitsMin = 2;
-/** The owner reads this machine's wall clock, which has whole milliseconds. */
-const clockErrorMs = 20;
 
 /** Throws as `runScenario` does. */
 export async function runShared(
-  { name, summary, isSmooth = false }: Omit<ChaosScenario, 'round'>,
+  scenario: Omit<ChaosScenario, 'round'>,
   settings: ChaosSettings,
   deps: ChaosDeps,
 ): Promise<ChaosResult> {
   const { seed, seconds } = settings;
-  const { site, shared } = beginRun(settings, deps, name);
+  const { site, shared } = beginRun(settings, deps, scenario.name);
   // That workload is about the locks between shards.
   const workloads = settings.workloads.filter((workload) => workload !== 'commits');
   const store = site.path('store');
-  const nodesClock = { offsetMs: nodeClock().wallMs() - machineMs(), errorMs: clockErrorMs };
-  const reach = { endpoints: [], certificates: null, sharedFolder: store };
-  const clients = new Clients(site, { ...shared, ...reach, workloads, seed, nodesClock });
+  const reach = {
+    endpoints: [],
+    certificates: null,
+    sharedFolder: store,
+    nodesClock: localClock(),
+  };
+  const clients = new Clients(site, { ...shared, ...reach, workloads, seed });
   const owners = new Owners(site, clients, seed);
   let db: Themis | null = null;
   try {
@@ -54,17 +56,13 @@ export async function runShared(
     const endMs = machineMs();
     site.endsAtCrash = false;
     db = await open<string, string>(store, { shared: true });
-    const folder = settings.isKept ? site.folder : null;
-    const about = { scenario: name, summary, seed, seconds, folder };
     const course = checkOf('scenario', violations, [owners.hits]);
-    const run = { about, site, clients, workloads, startMs, endMs, course, isSmooth };
-    const judging = judgeRun({
+    const run = { ...scenario, site, clients, startMs, endMs, course, spans: owners.kills };
+    return await judgeRun({
       ...run,
+      settings: { ...settings, workloads },
       place: placeIn(db, shared),
-      spans: owners.kills,
-      events: [],
     });
-    return await untilAborted(deps.signal, judging);
   } finally {
     await db?.close();
     await site.close();

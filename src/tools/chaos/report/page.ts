@@ -83,11 +83,14 @@ function sectionOf({ report, timeline }: ChaosResult): string {
 }
 
 /** `isIndex`: the first cell of a row links to the section of that name. */
-function tableHtml({ columns, rows }: ReportTable, isIndex: boolean): string {
-  const head = columns.map(({ title, align }) => `<th class="${align}">${title}</th>`);
+function tableHtml({ titles, rows }: ReportTable, isIndex: boolean): string {
+  const aligns = titles.map((title) => (title.startsWith('>') ? 'right' : 'left'));
+  const head = titles.map(
+    (title, at) => `<th class="${aligns[at]}">${title.replace('>', '')}</th>`,
+  );
   const body = rows.map((row) => {
     const cells = row.map(escapedHtml).map((text, at) => {
-      const kind = columns[at]?.title === 'verdict' ? text : columns[at]?.align;
+      const kind = titles[at] === 'verdict' ? text : aligns[at];
       return `<td class="${kind}">${isIndex && at === 0 ? `<a href="#${text}">${text}</a>` : text}</td>`;
     });
     return `<tr>${cells.join('')}</tr>`;

@@ -3,7 +3,8 @@ import { planText } from '../scenarios/stage.js';
 import type { ChaosReport } from './run-report.js';
 
 export interface ReportTable {
-  readonly columns: readonly { readonly title: string; readonly align: 'left' | 'right' }[];
+  /** A title that begins with `>` marks a numeric column. */
+  readonly titles: readonly string[];
   readonly rows: readonly (readonly string[])[];
 }
 
@@ -35,40 +36,49 @@ export function headlineOf(report: ChaosReport): (readonly [name: string, text: 
 /** Tables without rows are left out. */
 export function tablesOf({ faults, outages, scenario, workloads, checks, errors }: ChaosReport) {
   const seconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
-  const ofFaults = tableOf(
-    ['>at', '>lasted', '>longest gap', '>calls hit', 'fault'],
-    faults.map((fault) => {
+  const ofFaults = {
+    titles: ['>at', '>lasted', '>longest gap', '>calls hit', 'fault'],
+    rows: faults.map((fault) => {
       const { startMs, endMs, gapMs, callsHit } = fault;
       const times = [seconds(startMs), seconds(endMs - startMs), timeText(gapMs)];
       return [...times, `${callsHit}`, planText(fault)];
     }),
-  );
-  const ofOutages = tableOf(
-    ['>at', '>without writes'],
-    outages.map(({ startMs, endMs }) => [seconds(startMs), timeText(endMs - startMs)]),
-  );
-  const ofChecks = tableOf(
-    ['check', 'verdict', '>answered', '>refused', '>unknown', '>median', '>p99', '>slowest'],
-    checks.map(({ name, verdict }) => {
+  };
+  const ofOutages = {
+    titles: ['>at', '>without writes'],
+    rows: outages.map(({ startMs, endMs }) => [seconds(startMs), timeText(endMs - startMs)]),
+  };
+  const ofChecks = {
+    titles: [
+      'check',
+      'verdict',
+      '>answered',
+      '>refused',
+      '>unknown',
+      '>median',
+      '>p99',
+      '>slowest',
+    ],
+    rows: checks.map(({ name, verdict }) => {
       const own = workloads.find((one) => one.name === name);
       if (own === undefined) return [name, verdict, ...Array<string>(6).fill('')];
       const counts = [own.answered, own.refused, own.unknown].map((n) => n.toLocaleString('en-US'));
       return [name, verdict, ...counts, ...[own.medianMs, own.p99Ms, own.slowestMs].map(timeText)];
     }),
-  );
-  const ofEvidence = tableOf(
-    ['check', '>found', '>needed', 'evidence'],
-    checks.flatMap(({ name, evidence }) =>
+  };
+  const ofEvidence = {
+    titles: ['check', '>found', '>needed', 'evidence'],
+    rows: checks.flatMap(({ name, evidence }) =>
       evidence.map(({ what, found, needed, tries }) => {
         const text = tries === null ? what : `${what}, in ${tries} aimed`;
         return [name, found.toLocaleString('en-US'), `${needed}`, text];
       }),
     ),
-  );
-  const ofErrors = tableOf(
-    ['>calls', 'failed with'],
-    errors.map(({ code, count }) => [`${count}`, code]),
-  );
+  };
+  const ofErrors = {
+    titles: ['>calls', 'failed with'],
+    rows: errors.map(({ code, count }) => [`${count}`, code]),
+  };
   const tables = [scenario === null ? ofOutages : ofFaults, ofChecks, ofEvidence, ofErrors];
   return tables.filter(({ rows }) => rows.length > 0);
 }
@@ -84,24 +94,24 @@ export function problemsOf({ checks }: ChaosReport): string[] {
 }
 
 export function overviewOf(reports: readonly ChaosReport[]): ReportTable {
-  return tableOf(
-    ['scenario', 'verdict', '>availability', '>longest gap', '>calls', '>failed', 'protocol'],
-    reports.map((report) => [
+  return {
+    titles: [
+      'scenario',
+      'verdict',
+      '>availability',
+      '>longest gap',
+      '>calls',
+      '>failed',
+      'protocol',
+    ],
+    rows: reports.map((report) => [
       ...[nameOfRun(report), report.verdict, shareText(report.availability)],
       ...[timeText(report.longestGapMs), ...callCounts(report).map(String), report.protocol],
     ]),
-  );
+  };
 }
 
 function callCounts({ workloads }: ChaosReport): [calls: number, failed: number] {
   const failed = workloads.reduce((sum, { refused, unknown }) => sum + refused + unknown, 0);
   return [workloads.reduce((sum, { answered }) => sum + answered, failed), failed];
-}
-
-/** A title that begins with `>` marks a numeric column. */
-function tableOf(titles: readonly string[], rows: ReportTable['rows']): ReportTable {
-  const columns = titles.map((title) => {
-    return { title: title.replace('>', ''), align: title[0] === '>' ? 'right' : 'left' } as const;
-  });
-  return { columns, rows };
 }

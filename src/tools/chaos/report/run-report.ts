@@ -2,6 +2,7 @@
 
 import type { ProtocolName } from '../../../protocols/transaction/index.js';
 import { groupBy } from '../../../runtime/base/index.js';
+import type { FaultSpan } from '../scenarios/stage.js';
 import type { CallTiming } from '../workloads/workload.js';
 import type { WorkloadName } from '../workloads/workload-names.js';
 
@@ -28,11 +29,7 @@ export interface ChaosCheck {
 }
 
 /** Times count from the clients' first call. */
-export interface ReportedFault {
-  readonly plan: string;
-  readonly hosts: readonly string[];
-  readonly startMs: number;
-  readonly endMs: number;
+export interface ReportedFault extends Readonly<FaultSpan> {
   /** The longest time without an acknowledged write, between this fault's start and the next's. */
   readonly gapMs: number;
   /** The calls that were under way at its start, and that a surviving client has recorded. */
@@ -111,7 +108,7 @@ export function worstOf(parts: readonly { readonly verdict: ChaosVerdict }[]): C
 /** All times count from the start of the run. */
 export function figuresOf(
   calls: readonly CallTiming[],
-  spans: readonly Omit<ReportedFault, 'gapMs' | 'callsHit'>[],
+  spans: readonly FaultSpan[],
   durationMs: number,
 ) {
   const gaps = gapsOf(calls, durationMs);

@@ -2,12 +2,12 @@
 import { connect } from '../../../api/client/index.js';
 import { open } from '../../../api/database/index.js';
 import {
+  appender,
   type FileSystem,
   machineMs,
   pause,
   seededRandom,
   type Timers,
-  writeWhole,
 } from '../../../runtime/io/index.js';
 import {
   type AimName,
@@ -105,12 +105,7 @@ class ChaosClient {
     this.#job = job;
     this.#deps = deps;
     this.place = place;
-    const file = deps.fileSystem.open(job.file, { access: 'read-write' });
-    let position = 0;
-    this.#append = (bytes) => {
-      writeWhole(file, bytes, bytes.length, position);
-      position += bytes.length;
-    };
+    this.#append = appender(deps.fileSystem.open(job.file, { access: 'read-write' }));
   }
 
   record(source: RecordSource, entry: unknown): void {

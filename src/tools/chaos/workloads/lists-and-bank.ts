@@ -116,14 +116,11 @@ function findInAudits(records: readonly ClientRecord[]): string[] {
 }
 
 function stepOf(lane: WorkloadLane<ClientRecord>, call: (client: ApiClient) => Promise<void>) {
-  const { keys: db, number, protocol, random, generation } = lane;
+  const { keys: db, number, random } = lane;
   let fault: CallFault | null = null;
   const client = new ApiClient({
+    ...lane,
     db,
-    number,
-    protocol,
-    random,
-    generation,
     now: machineMs,
     // A list that is written without a read has one writer: the first lane of its client.
     seat: number % lists.lanes === 0 ? lane.seat : -1,
@@ -142,12 +139,11 @@ function stepOf(lane: WorkloadLane<ClientRecord>, call: (client: ApiClient) => P
 }
 
 /** Reads every list and the bank. */
-async function lastReads({ keys: db, protocol, generation }: WorkloadEnding) {
+async function lastReads(ending: WorkloadEnding) {
   const records: ClientRecord[] = [];
   const reader = new ApiClient({
-    db,
-    protocol,
-    generation,
+    ...ending,
+    db: ending.keys,
     number: lastReader,
     seat: -1,
     now: machineMs,
@@ -155,7 +151,7 @@ async function lastReads({ keys: db, protocol, generation }: WorkloadEnding) {
     pause: async () => undefined,
     record: (record) => records.push(record),
   });
-  await reader.readAll(generation());
+  await reader.readAll(ending.generation());
   return records;
 }
 

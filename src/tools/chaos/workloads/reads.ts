@@ -42,8 +42,8 @@ interface KeysReader {
 }
 
 export const storeReads = {
-  getMany: (db: WorkloadKeys, wanted: WantedKeys) => atOnce(db, wanted),
-  scan: (db: WorkloadKeys, wanted: WantedKeys, deps: ReadDeps) => byRange(db, wanted, deps),
+  getMany: atOnce,
+  scan: byRange,
   snapshot: async (db: WorkloadKeys, wanted: WantedKeys, deps: ReadDeps) => {
     const snapshot = db.snapshot();
     const reader: KeysReader = {

@@ -113,11 +113,11 @@ function answerOfAll(
     .map(({ name }) => ({ name, reason: 'it needs --from' }));
   const notPlayed = [...unplayed, ...skipped];
   const bad = runs.filter((run) => run.verdict !== 'passed');
-  const { columns, rows } = overviewOf(runs);
+  const { titles, rows } = overviewOf(runs);
   const total = `${runs.length - bad.length} of ${runs.length + unplayed.length} scenarios passed`;
   const parts = [
     ...bad.map((run) => textOf(run, style)),
-    renderTable(columns, rows),
+    renderTable(titles, rows),
     ...notPlayed.map(({ name, reason }) => `${name} was not played: ${reason}\n`),
     `${painted(verdict, style)}: ${total} with seed ${runs[0]?.seed}`,
     `The timeline is in ${page}`,
@@ -156,7 +156,7 @@ function textOf(report: ChaosReport, style: Style): string {
   return [
     `${style.bold(nameOfRun(report))}: ${painted(report.verdict, style)}\n` +
       renderPairs([...headlineOf(report), ...kept], Infinity, '  '),
-    ...tablesOf(report).map(({ columns, rows }) => renderTable(columns, rows)),
+    ...tablesOf(report).map(({ titles, rows }) => renderTable(titles, rows)),
     ...problemsOf(report).map((text) => `${text}\n`),
   ].join('\n');
 }
