@@ -23,7 +23,7 @@ export {
   type FragmentLocation,
   type FragmentMemory,
 } from './device-set.js';
-export { type DeviceRole, readTable, tableName } from './device-table.js';
+export { type DeviceRole, type DeviceRow, readTable, tableName } from './device-table.js';
 export {
   type DeviceTasks,
   type DeviceThreads,

@@ -126,7 +126,7 @@ function allFlags(commands: readonly Command[]): Flag[] {
 
 /** Before the settings are resolved, only flags and environment select the error format. */
 function wantsJson(input: ProgramInput, call: Invocation | null): boolean {
-  const words = input.words.slice(0, indexOrEnd(input.words, '--'));
+  const words = input.words.slice(0, [...input.words, '--'].indexOf('--'));
   const alias = input.environment.env['THEMIS_JSON'] ?? '';
   if (words.includes('--json') || alias === '1' || alias === 'true') return true;
   const at = words.findLastIndex((word) => word === '-o' || word === '--output');
@@ -134,11 +134,6 @@ function wantsJson(input: ProgramInput, call: Invocation | null): boolean {
   const given = call === null ? words[at + 1] : call.flags['output'];
   if (at !== -1 || call?.flags['output'] !== undefined) return given === 'json';
   return joined || input.environment.env['THEMIS_OUTPUT'] === 'json';
-}
-
-function indexOrEnd(words: readonly string[], word: string): number {
-  const index = words.indexOf(word);
-  return index === -1 ? words.length : index;
 }
 
 function wantsDebug(input: ProgramInput, call: Invocation | null): boolean {

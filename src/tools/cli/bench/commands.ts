@@ -35,6 +35,11 @@ const benchFlags: readonly Flag[] = [
   { key: 'quick', kind: 'switch', description: 'one short round: shows that it works' },
 ];
 
+const suites = [
+  ...['wal', 'kv', 'defaults', 'blob', 'erasure', 'consensus', 'recovery', 'cost'],
+  ...['size', 'soak', 'rpc', 'cluster', 'txn', 'micro', 'check', 'manual'],
+];
+
 export const benchCommand = command('bench', async () => (await import('./run.js')).run, {
   summary: 'is it faster for my case? measures it beside others',
   about:
@@ -50,28 +55,9 @@ export const benchCommand = command('bench', async () => (await import('./run.js
   arguments: [
     {
       name: 'suite',
-      description:
-        'wal, kv, defaults, blob, erasure, consensus, recovery, cost, size, soak, rpc, cluster, txn, micro, check or manual',
+      description: `${suites.slice(0, -1).join(', ')} or ${suites.at(-1)}`,
       isOptional: true,
-      choices: [
-        'overview',
-        'wal',
-        'kv',
-        'defaults',
-        'blob',
-        'erasure',
-        'consensus',
-        'recovery',
-        'cost',
-        'size',
-        'soak',
-        'rpc',
-        'cluster',
-        'txn',
-        'micro',
-        'check',
-        'manual',
-      ],
+      choices: ['overview', ...suites],
     },
   ],
   flags: benchFlags,

@@ -58,20 +58,14 @@ export function benchWords(
 }
 
 async function load(): Promise<Benchmarks> {
-  const loaded = await importEntry();
+  const loaded: object = await import(entry.href).catch((error: unknown) => {
+    if (codeOf(error) !== 'ERR_MODULE_NOT_FOUND') throw error;
+    const advice = 'clone the repository and run npm ci there';
+    throw new ThemisError('THEMIS_USAGE', `the benchmarks are not installed; ${advice}`, error);
+  });
   const names = ['parseBenchArguments', 'runBench', 'renderReport'];
   if (names.every((name) => typeof Reflect.get(loaded, name) === 'function')) {
     return loaded as Benchmarks;
   }
   throw new ThemisError('THEMIS_ASSERTION', `${entry.pathname} lacks one of ${names.join(', ')}`);
-}
-
-async function importEntry(): Promise<object> {
-  try {
-    return await import(entry.href);
-  } catch (error) {
-    if (codeOf(error) !== 'ERR_MODULE_NOT_FOUND') throw error;
-    const advice = 'clone the repository and run npm ci there';
-    throw new ThemisError('THEMIS_USAGE', `the benchmarks are not installed; ${advice}`, error);
-  }
 }

@@ -41,12 +41,6 @@ const commonName = '2.5.4.3';
 /** Maximum length in characters (RFC 5280). */
 const commonNameMax = 64;
 
-const keyUsages: Readonly<Record<CertificateUse, number>> = {
-  authority: x509.KeyUsageFlags.keyCertSign | x509.KeyUsageFlags.cRLSign,
-  node: x509.KeyUsageFlags.digitalSignature,
-  client: x509.KeyUsageFlags.digitalSignature,
-};
-
 /** Without an authority the certificate signs itself. */
 export function issueCertificate(request: CertificateRequest, authority: Issued | null): Issued {
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
@@ -75,7 +69,8 @@ export function issueCertificate(request: CertificateRequest, authority: Issued 
     signatureAlgorithm: signer.algorithm,
     signatureValue: exactly(signer.sign(Buffer.from(AsnConvert.serialize(content)))),
   });
-  return { certificate: pemOf(AsnConvert.serialize(certificate)), key };
+  const der = Buffer.from(AsnConvert.serialize(certificate));
+  return { certificate: new X509Certificate(der).toString(), key };
 }
 
 function extensionsOf(
@@ -84,13 +79,15 @@ function extensionsOf(
   issuerIdentifier: ArrayBuffer,
 ): x509.Extension[] {
   const isAuthority = use === 'authority';
+  const { keyCertSign, cRLSign, digitalSignature } = x509.KeyUsageFlags;
+  const usage = isAuthority ? keyCertSign | cRLSign : digitalSignature;
   const extensions = [
     extension(
       x509.id_ce_basicConstraints,
       new x509.BasicConstraints(isAuthority ? { cA: true, pathLenConstraint: 0 } : {}),
       true,
     ),
-    extension(x509.id_ce_keyUsage, new x509.KeyUsage(keyUsages[use]), true),
+    extension(x509.id_ce_keyUsage, new x509.KeyUsage(usage), true),
     extension(
       x509.id_ce_subjectKeyIdentifier,
       new x509.SubjectKeyIdentifier(identifierOf(publicKey)),
@@ -165,8 +162,4 @@ function identifierOf(publicKey: KeyObject): ArrayBuffer {
 /** Copies the bytes, because a small Buffer is a slice of a larger ArrayBuffer. */
 function exactly(bytes: Uint8Array): ArrayBuffer {
   return Uint8Array.from(bytes).buffer;
-}
-
-function pemOf(der: ArrayBuffer): string {
-  return new X509Certificate(Buffer.from(der)).toString();
 }

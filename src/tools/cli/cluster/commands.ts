@@ -2,7 +2,7 @@
 
 import { eventLevels } from '../../../runtime/events/index.js';
 import type { Command, CommandArgument } from '../common/command.js';
-import { command, storeCommand } from '../common/define-command.js';
+import { command, type Declared, storeCommand } from '../common/define-command.js';
 import { exitCodes } from '../common/exit-codes.js';
 import { connectionFlags } from '../common/shared-flags.js';
 
@@ -68,91 +68,84 @@ const nodeArgument: CommandArgument = {
 };
 
 /** A change that the leader of the metadata shard records and all nodes carry out. */
-function change(
-  path: string,
-  words: readonly CommandArgument[],
-  texts: Pick<Command, 'summary' | 'about' | 'examples'>,
-): Command {
+function change(path: string, { flags = [], ...declared }: Declared): Command {
   const load = async () => (await import('./change.js')).run;
   return command(path, load, {
-    ...texts,
-    arguments: words,
-    flags: connectionFlags,
+    ...declared,
+    flags: [...connectionFlags, ...flags],
     isOfNode: true,
   });
 }
 
-const leave = change('cluster leave', [nodeArgument], {
+const leave = change('cluster leave', {
   summary: 'take a node out of the cluster',
   about:
     'The replicas of the node move to others while clients go on. When themis cluster status ' +
     'does not list it any more, it may be stopped for good. With no more nodes than ' +
     'replicas there is no place for them: add a node first.',
+  arguments: [nodeArgument],
   examples: [
     { line: 'themis cluster leave 3 --dir ./n1', what: 'on the machine of any node' },
     { line: 'themis cluster leave 3 --endpoints a:7101 --certs ./certs', what: 'as a client' },
   ],
 });
 
-const stay = change('cluster stay', [nodeArgument], {
+const stay = change('cluster stay', {
   summary: 'keep a node that was to leave',
   about:
     'Cancels themis cluster leave, as long as the node is listed by themis cluster status. It ' +
     'keeps the replicas that have not moved yet.',
+  arguments: [nodeArgument],
   examples: [
     { line: 'themis cluster stay 3 --dir ./n1', what: 'on the machine of any node' },
     { line: 'themis cluster stay 3 --endpoints a:7101 --certs ./certs', what: 'as a client' },
   ],
 });
 
-const replicas = change(
-  'cluster replicas',
-  [{ name: 'count', description: '3, or 5 to let any two nodes fail', isOptional: false }],
-  {
-    summary: 'set how many copies each shard has',
-    about:
-      'Replicas are added or removed one at a time, while clients go on. Five need five nodes; ' +
-      'themis cluster status says when two may fail. The first change to five needs all nodes ' +
-      'to run, with release 0.2.0 or later.',
-    examples: [
-      { line: 'themis cluster replicas 5 --dir ./n1', what: 'on the machine of any node' },
-      {
-        line: 'themis cluster replicas 3 --endpoints a:7101 --certs ./certs',
-        what: 'back to three',
-      },
-    ],
-  },
-);
+const replicas = change('cluster replicas', {
+  summary: 'set how many copies each shard has',
+  about:
+    'Replicas are added or removed one at a time, while clients go on. Five need five nodes; ' +
+    'themis cluster status says when two may fail. The first change to five needs all nodes ' +
+    'to run, with release 0.2.0 or later.',
+  arguments: [
+    { name: 'count', description: '3, or 5 to let any two nodes fail', isOptional: false },
+  ],
+  examples: [
+    { line: 'themis cluster replicas 5 --dir ./n1', what: 'on the machine of any node' },
+    {
+      line: 'themis cluster replicas 3 --endpoints a:7101 --certs ./certs',
+      what: 'back to three',
+    },
+  ],
+});
 
-const drain = change('node drain', [nodeArgument], {
+const drain = change('node drain', {
   summary: 'move leadership away from a node before it is stopped',
   about:
     'Other nodes take over, and no call fails. The node keeps its replicas and copies writes, ' +
     'but leads only if no other node can, until it is started again. The answer says whether ' +
     'it may be stopped. One that gets a signal does this by itself.',
+  arguments: [nodeArgument],
   examples: [
     { line: 'themis node drain 3 --dir ./n1', what: 'on the machine of any node' },
     { line: 'themis node drain 3 --endpoints a:7101 --certs ./certs', what: 'as a client' },
   ],
 });
 
-const fence: Command = {
-  ...change('node fence', [nodeArgument], {
-    summary: 'end a node at once, and rebuild its data on others',
-    about:
-      'For a node that misbehaves or is gone. All others refuse its process from then on, and it ' +
-      'exits when it reaches one. Started again, it rejoins without its data. Refused if a shard ' +
-      'would lose its majority, or a value its only copy.',
-    examples: [
-      { line: 'themis node fence 3 --dir ./n1', what: 'on the machine of any node' },
-      { line: 'themis node fence 3 --dir ./n1 --dry-run', what: 'ask whether it is safe' },
-    ],
-  }),
-  flags: [
-    ...connectionFlags,
-    { key: 'dryRun', kind: 'switch', description: 'check the fence, and change nothing' },
+const fence = change('node fence', {
+  summary: 'end a node at once, and rebuild its data on others',
+  about:
+    'For a node that misbehaves or is gone. All others refuse its process from then on, and it ' +
+    'exits when it reaches one. Started again, it rejoins without its data. Refused if a shard ' +
+    'would lose its majority, or a value its only copy.',
+  arguments: [nodeArgument],
+  examples: [
+    { line: 'themis node fence 3 --dir ./n1', what: 'on the machine of any node' },
+    { line: 'themis node fence 3 --dir ./n1 --dry-run', what: 'ask whether it is safe' },
   ],
-};
+  flags: [{ key: 'dryRun', kind: 'switch', description: 'check the fence, and change nothing' }],
+});
 
 const shards = command('shard list', async () => (await import('./status.js')).listShards, {
   summary: 'show where each shard is, and who leads it',
@@ -167,31 +160,29 @@ const shards = command('shard list', async () => (await import('./status.js')).l
   isOfNode: true,
 });
 
-const move = change(
-  'shard move',
-  [
+const move = change('shard move', {
+  summary: 'move one replica of a shard to another node',
+  about:
+    'The new replica learns and votes before the old one goes, while clients go on. Nodes ' +
+    'spread replicas by themselves when one joins or leaves; this is for single ones.',
+  arguments: [
     { name: 'shard', description: 'the number of the shard' },
     { name: 'from', description: 'a node that has a replica of it' },
     { name: 'to', description: 'a node that has none' },
   ],
-  {
-    summary: 'move one replica of a shard to another node',
-    about:
-      'The new replica learns and votes before the old one goes, while clients go on. Nodes ' +
-      'spread replicas by themselves when one joins or leaves; this is for single ones.',
-    examples: [
-      { line: 'themis shard move 2 1 4 --dir ./n1', what: 'shard 2 from node 1 to node 4' },
-      { line: 'themis shard move 2 1 4 --endpoints a:7101 --certs ./certs', what: 'as a client' },
-    ],
-  },
-);
+  examples: [
+    { line: 'themis shard move 2 1 4 --dir ./n1', what: 'shard 2 from node 1 to node 4' },
+    { line: 'themis shard move 2 1 4 --endpoints a:7101 --certs ./certs', what: 'as a client' },
+  ],
+});
 
-const split = change('shard split', [{ name: 'shard', description: 'the number of the shard' }], {
+const split = change('shard split', {
   summary: 'move half of the keys of a shard to a new one',
   about:
     'Other nodes may lead the new shard, so that it takes a half of the work, too. Clients go ' +
     'on meanwhile. themis shard list shows the slots of each shard. All nodes have to run, and ' +
     'one shard is split at a time.',
+  arguments: [{ name: 'shard', description: 'the number of the shard' }],
   examples: [
     { line: 'themis shard split 2 --dir ./n1', what: 'on the machine of any node' },
     { line: 'themis shard split 2 --endpoints a:7101 --certs ./certs', what: 'as a client' },

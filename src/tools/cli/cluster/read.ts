@@ -11,11 +11,12 @@ import { addressesAt } from '../../../network/discovery/index.js';
 import { Deadline } from '../../../network/resilience/index.js';
 import { MetadataClient, type RpcChannel, statusOf } from '../../../network/rpc/index.js';
 import { lacksComparisons } from '../../../network/session/index.js';
-import type { ClusterChange } from '../../../protocols/metadata/index.js';
+import type { ClusterChange, NodeRecord } from '../../../protocols/metadata/index.js';
 import {
   type ErrorCode,
   errorCodes,
   hostPortOf,
+  invalid,
   isLoopback,
   isThemisError,
   must,
@@ -129,6 +130,12 @@ function withChange<T>(
   return requests.during(withCluster(context, (reached) => use(reached, requests)));
 }
 
+function recordOf({ cluster }: ReachedCluster, node: number): NodeRecord {
+  const record = cluster.nodes.find((one) => one.node === node);
+  if (record === undefined) throw invalid(`The cluster has no node ${node}.`);
+  return record;
+}
+
 /** Returns the incarnation that has ended. */
 export function fenceNode(
   context: CommandContext,
@@ -136,10 +143,7 @@ export function fenceNode(
   isDryRun: boolean,
 ): Promise<number> {
   return withChange(context, async (reached, requests) => {
-    const record = reached.cluster.nodes.find((one) => one.node === node);
-    if (record === undefined) {
-      throw new ThemisError('THEMIS_CONFIG_INVALID', `The cluster has no node ${node}.`);
-    }
+    const record = recordOf(reached, node);
     const incarnation = record.incarnation - (record.isFenced ? 1 : 0);
     // The node itself is asked last: it may hang.
     const nodes = [...reached.cluster.nodes.filter((one) => one !== record), record];
@@ -221,10 +225,7 @@ function isRefusal({ code, cause, hints }: ThemisError): boolean {
 /** The node answers when it has transferred all its leaderships. */
 export function drainNode(context: CommandContext, node: number): Promise<void> {
   return withChange(context, async (reached, requests) => {
-    const record = reached.cluster.nodes.find((one) => one.node === node);
-    if (record === undefined) {
-      throw new ThemisError('THEMIS_CONFIG_INVALID', `The cluster has no node ${node}.`);
-    }
+    const record = recordOf(reached, node);
     await callNode(reached, record, (channel) => {
       return requests.send(() => new MetadataClient(channel).drain());
     });

@@ -5,7 +5,7 @@ import { exitCodes } from './exit-codes.js';
 import { connectionFlags } from './shared-flags.js';
 
 /** `exits` are in addition to the codes of every such command. */
-type Declared = Pick<Command, 'summary' | 'about' | 'examples'> &
+export type Declared = Pick<Command, 'summary' | 'about' | 'examples'> &
   Partial<Omit<Command, 'path' | 'load'>>;
 
 export function command(

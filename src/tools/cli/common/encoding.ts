@@ -1,5 +1,6 @@
 /** Keys and values as text: how the command line reads and shows bytes. */
-import { ThemisError } from '../../../runtime/base/index.js';
+import { isUtf8 } from 'node:buffer';
+import { bufferOf, ThemisError } from '../../../runtime/base/index.js';
 
 export const textEncodings = ['utf8', 'hex', 'base64'] as const;
 export type TextEncoding = (typeof textEncodings)[number];
@@ -31,9 +32,6 @@ export interface EncodedBytes {
 
 /** Bytes for JSON: in the encoding asked for, but base64 when they are not valid UTF-8. */
 export function encodeBytes(bytes: Uint8Array, encoding: TextEncoding): EncodedBytes {
-  const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  if (encoding !== 'utf8') return { text: buffer.toString(encoding), encoding };
-  const text = buffer.toString('utf8');
-  const isValid = Buffer.from(text, 'utf8').equals(buffer);
-  return isValid ? { text, encoding } : { text: buffer.toString('base64'), encoding: 'base64' };
+  const used = encoding === 'utf8' && !isUtf8(bytes) ? 'base64' : encoding;
+  return { text: bufferOf(bytes).toString(used), encoding: used };
 }

@@ -6,9 +6,7 @@ import {
   archiveOptionNames,
   type Option,
   optionTable,
-  rangeText,
-  redundancyInWords,
-  redundancyOf,
+  sizeText,
 } from '../../../runtime/config/index.js';
 import type { Flag, FlagValue } from './flag.js';
 import type { Settings } from './settings.js';
@@ -64,8 +62,8 @@ export function engineOptions(
 }
 
 export function flagOf({ name, range, help, default: fallback }: Option): Flag {
-  const shown = fallback === null ? {} : { defaultText: defaultText(range.kind, fallback) };
-  const base = { key: name, description: help, ...shown };
+  const defaultText = range.kind === 'bytes' ? sizeText(Number(fallback)) : String(fallback);
+  const base = { key: name, description: help, ...(fallback !== null && { defaultText }) };
   switch (range.kind) {
     case 'boolean':
       return { ...base, kind: 'switch' };
@@ -73,28 +71,11 @@ export function flagOf({ name, range, help, default: fallback }: Option): Flag {
       return { ...base, kind: 'choice', choices: range.choices };
     case 'bytes':
       return { ...base, kind: 'size', min: range.min, max: range.max };
-    case 'integer': {
-      const { min, max } = range;
-      return { ...base, kind: 'number', min, max };
-    }
+    case 'integer':
+      return { ...base, kind: 'number', min: range.min, max: range.max };
     case 'paths':
       return { ...base, kind: 'list', placeholder: 'folder,folder' };
-    case 'redundancy':
-    case 'redundancyByPrefix':
-    case 'objectives':
-    case 'registry':
-    case 'function':
-    case 'text':
-    case 'encoding':
+    default:
       return { ...base, kind: 'text', placeholder: 'text' };
   }
-}
-
-/** Sizes in the unit in which they are given: the table prints its own ranges that way. */
-function defaultText(kind: Option['range']['kind'], fallback: unknown): string {
-  const redundancy = kind === 'redundancy' ? redundancyOf(fallback) : null;
-  if (redundancy !== null) return redundancyInWords(redundancy);
-  if (kind !== 'bytes') return String(fallback);
-  const bytes = Number(fallback);
-  return rangeText({ kind, min: bytes, max: bytes }).split(' to ')[0] ?? String(bytes);
 }

@@ -36,25 +36,11 @@ export async function runRepair(
     progress.update(ratioOf(job), () => progressText(job, elapsed()));
   };
   try {
-    const job = await untilAborted(context.signal, begin(store, work, onProgress));
-    return { job, durationMs: elapsed() };
+    const options = work.kind === 'key' ? { key: work.key, onProgress } : { onProgress };
+    const running = work.kind === 'scrub' ? store.scrub(options) : store.repair(options);
+    return { job: await untilAborted(context.signal, running), durationMs: elapsed() };
   } finally {
     progress.clear();
-  }
-}
-
-function begin(
-  store: Themis,
-  work: RepairRequest,
-  onProgress: (job: RepairJob) => void,
-): Promise<RepairJob> {
-  switch (work.kind) {
-    case 'scrub':
-      return store.scrub({ onProgress });
-    case 'survey':
-      return store.repair({ onProgress });
-    case 'key':
-      return store.repair({ key: work.key, onProgress });
   }
 }
 

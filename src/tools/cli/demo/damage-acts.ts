@@ -115,10 +115,13 @@ async function heal(scene: Scene, store: Themis, { number, path }: DeviceStatus)
 /** Flips bits in the fragments on a device, after the headers of its volumes. */
 function rotDevice(files: FileSystem, device: DeviceStatus, random: RandomStream): void {
   let left = device.liveBytes + device.deadBytes;
-  const filled = filesLike(files, join(device.path, 'volumes'), /\.volume$/).flatMap((volume) => {
-    const bytes = Math.min(volume.bytes - volumeHeaderBytes, left);
+  const folder = join(device.path, 'volumes');
+  const volumes = files.list(folder).filter((name) => name.endsWith('.volume'));
+  const filled = volumes.flatMap((name) => {
+    const path = join(folder, name);
+    const bytes = Math.min((files.stat(path)?.bytes ?? 0) - volumeHeaderBytes, left);
     left -= bytes;
-    return bytes > 0 ? [{ path: volume.path, end: volumeHeaderBytes + bytes }] : [];
+    return bytes > 0 ? [{ path, end: volumeHeaderBytes + bytes }] : [];
   });
   for (let i = 0; i < flips; i++) {
     const { path, end } = must(filled[random.below(filled.length)], 'a volume with fragments');
@@ -141,14 +144,5 @@ function flipBit(
     byte[0] = (byte[0] ?? 0) ^ (1 << random.below(8));
     handle.write(byte, 0, 1, position);
     handle.sync();
-  });
-}
-
-/** In the order of their names. */
-function filesLike(files: FileSystem, folder: string, name: RegExp) {
-  const names = files.list(folder).filter((entry) => name.test(entry));
-  return names.toSorted().map((entry) => {
-    const path = join(folder, entry);
-    return { path, bytes: files.stat(path)?.bytes ?? 0 };
   });
 }

@@ -45,13 +45,12 @@ export async function nodesAct(scene: Scene, nodes: NodeProcesses) {
 async function killUnderLoad(scene: Scene, store: Themis, nodes: NodeProcesses) {
   const { signal } = scene.context;
   const ledger = new Ledger();
-  const load = new Load(scene, store, ledger);
+  const { counts, stop } = startLoad(scene, store, ledger);
   const phaseMs = scene.budgetMs * shareOfBudget;
-  const run = async (): Promise<number> => {
+  const run = async (): Promise<void> => {
     const until = now(scene) + phaseMs;
-    const before = load.writes;
-    await waitFor(scene, async () => now(scene) > until && load.writes > before);
-    return load.writes;
+    const before = counts.writes;
+    await waitFor(scene, async () => now(scene) > until && counts.writes > before);
   };
   const killLeader = async () => {
     await run();
@@ -60,8 +59,8 @@ async function killUnderLoad(scene: Scene, store: Themis, nodes: NodeProcesses) 
     await run();
     return leader;
   };
-  const { node, led } = await killLeader().finally(() => load.stop());
-  const { writes, failed, longestMs } = load;
+  const { node, led } = await killLeader().finally(stop);
+  const { writes, failed, longestMs } = counts;
   const shards = plural(led, 'shard');
   await say(scene, `   killed node ${node}, which led ${shards}, while ${writers} clients wrote`);
   const pause = `the longest waited ${durationText(longestMs)}`;
@@ -85,44 +84,30 @@ async function leaderOf(store: Themis): Promise<{ readonly node: number; readonl
 }
 
 /** Clients that each overwrite their own keys, one write after the other. */
-class Load {
-  writes = 0;
-  failed = 0;
-  longestMs = 0;
-  readonly #scene: Scene;
-  readonly #store: Themis;
-  readonly #ledger: Ledger;
-  readonly #done: Promise<void>;
-  #isOver = false;
-
-  constructor(scene: Scene, store: Themis, ledger: Ledger) {
-    this.#scene = scene;
-    this.#store = store;
-    this.#ledger = ledger;
-    this.#done = inLanes(writers, writers, (writer) => this.#write(writer));
-  }
-
-  stop(): Promise<void> {
-    this.#isOver = true;
-    return this.#done;
-  }
-
-  async #write(writer: number): Promise<void> {
-    for (let i = 0; !this.#isOver && !this.#scene.context.signal.aborted; i++) {
+function startLoad(scene: Scene, store: Themis, ledger: Ledger) {
+  const counts = { writes: 0, failed: 0, longestMs: 0 };
+  let isOver = false;
+  const done = inLanes(writers, writers, async (writer) => {
+    for (let i = 0; !isOver && !scene.context.signal.aborted; i++) {
       const key = `cluster/${writer}/${i % keysPerWriter}`;
       const value = Buffer.from(`write ${i} of ${writer}`);
-      const startedAt = now(this.#scene);
+      const startedAt = now(scene);
       try {
-        await this.#store.put<string, Uint8Array>(key, value, byteValues);
-        this.#ledger.acknowledged(key, value);
-        this.writes++;
+        await store.put<string, Uint8Array>(key, value, byteValues);
+        ledger.acknowledged(key, value);
+        counts.writes++;
       } catch (error) {
         if (!isThemisError(error)) throw error;
         // It may have happened or not; the ledger allows both.
-        this.#ledger.inFlight(key, value);
-        this.failed++;
+        ledger.inFlight(key, value);
+        counts.failed++;
       }
-      this.longestMs = Math.max(this.longestMs, now(this.#scene) - startedAt);
+      counts.longestMs = Math.max(counts.longestMs, now(scene) - startedAt);
     }
-  }
+  });
+  const stop = (): Promise<void> => {
+    isOver = true;
+    return done;
+  };
+  return { counts, stop };
 }

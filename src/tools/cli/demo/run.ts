@@ -61,7 +61,8 @@ export async function run(context: CommandContext): Promise<void> {
 }
 
 async function perform(scene: Scene, source: string, folder: string | null): Promise<void> {
-  const { isJson, terminal } = scene.context;
+  const { seed, context } = scene;
+  const { isJson, terminal } = context;
   const title = (text: string) => say(scene, `\n${terminal.style.bold(text)}`);
   const startedAt = now(scene);
   await title(`1. Store files of ${source}`);
@@ -77,25 +78,16 @@ async function perform(scene: Scene, source: string, folder: string | null): Pro
     const nodes = await nodesAct(scene, started);
     const durationMs = now(scene) - startedAt;
     const acts = { store, crash, rot, heal, nodes };
-    const verifiedBytes = [crash, rot, heal, nodes].reduce(
-      (sum, act) => sum + act.verifiedBytes,
-      0,
-    );
+    const verifying = [crash, rot, heal, nodes];
+    const verifiedBytes = verifying.reduce((sum, act) => sum + act.verifiedBytes, 0);
     if (isJson) {
-      const answer = {
-        verdict: 'ok',
-        verifiedBytes,
-        seed: scene.seed,
-        durationMs,
-        folder,
-        ...acts,
-      };
+      const answer = { verdict: 'ok', verifiedBytes, seed, durationMs, folder, ...acts };
       return terminal.write(`${JSON.stringify(answer, null, 2)}\n`);
     }
     const verdict = terminal.style.good('Nothing acknowledged was lost.');
     const checked = `${bytesText(verifiedBytes)} read and compared in ${durationText(durationMs)}`;
     await say(scene, `\n${verdict} ${checked}.\n\nTry next:\n${nextSteps(folder)}`);
-    if (isStaying(scene.context)) await stay(scene, started);
+    if (isStaying(context)) await stay(scene, started);
   });
 }
 

@@ -10,6 +10,7 @@ import type { FileSystem } from '../../../runtime/io/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
 import {
   checkVolumes,
+  type DeviceRow,
   readTable,
   recognizeFolder,
   whyNotOwn,
@@ -25,18 +26,14 @@ export interface DeviceCheck {
   readonly kernel: Kernel;
 }
 
-export function checkDevices({ files, folder, kernel }: DeviceCheck): Finding[] {
+export function checkDevices(check: DeviceCheck): Finding[] {
+  const { files, folder, kernel } = check;
   const topic = 'devices';
   const table = readTable(files, folder, kernel);
-  switch (table.kind) {
-    case 'absent':
-      return [good(topic, 'none yet: there were no large values')];
-    case 'damaged': {
-      const advice = 'the next open makes it again from the devices; name them with --devices';
-      return [fail(topic, 'their table is damaged in both copies', advice)];
-    }
-    case 'valid':
-      break;
+  if (table.kind === 'absent') return [good(topic, 'none yet: there were no large values')];
+  if (table.kind === 'damaged') {
+    const advice = 'the next open makes it again from the devices; name them with --devices';
+    return [fail(topic, 'their table is damaged in both copies', advice)];
   }
   const { rows, clusterId } = table.value;
   const used = rows.filter(({ role }) => role !== 'replaced');
@@ -44,34 +41,17 @@ export function checkDevices({ files, folder, kernel }: DeviceCheck): Finding[] 
   const summary = table.repaired
     ? warn(topic, `${known}; one copy of their table is damaged`, 'the next open repairs it')
     : good(topic, known);
-  const each = used.map(({ number, path, deviceId }) =>
-    deviceFinding({ files, kernel, clusterId }, { number, path, deviceId }),
-  );
-  return [
-    summary,
-    ...each,
-    ...sharedFinding(
-      files,
-      used.map(({ path }) => path),
-    ),
-  ];
-}
-
-interface DeviceCheckDeps {
-  readonly files: FileSystem;
-  readonly kernel: Kernel;
-  readonly clusterId: Uint8Array;
-}
-
-interface Row {
-  readonly number: number;
-  readonly path: string;
-  readonly deviceId: Uint8Array;
+  const each = used.map((row) => deviceFinding(check, clusterId, row));
+  return [summary, ...each, ...sharedFinding(files, used)];
 }
 
 const rebuiltAdvice = 'values are read from the others; the next open rebuilds the lost fragments';
 
-function deviceFinding({ files, kernel, clusterId }: DeviceCheckDeps, row: Row): Finding {
+function deviceFinding(
+  { files, kernel }: DeviceCheck,
+  clusterId: Uint8Array,
+  row: DeviceRow,
+): Finding {
   const topic = `device ${row.number}`;
   const { path } = row;
   try {
@@ -104,9 +84,9 @@ function deviceFinding({ files, kernel, clusterId }: DeviceCheckDeps, row: Row):
 }
 
 /** Warns of devices that would be lost together with one drive. */
-function sharedFinding(files: FileSystem, paths: readonly string[]): Finding[] {
-  const present = paths.filter((path) => files.stat(path)?.kind === 'directory');
-  const ids = new Set(present.map((path) => files.space(path).fileSystemId));
+function sharedFinding(files: FileSystem, rows: readonly DeviceRow[]): Finding[] {
+  const present = rows.filter(({ path }) => files.stat(path)?.kind === 'directory');
+  const ids = new Set(present.map(({ path }) => files.space(path).fileSystemId));
   if (present.length < 2 || ids.size === present.length) return [];
   const text =
     ids.size === 1

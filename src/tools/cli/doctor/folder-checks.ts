@@ -75,10 +75,11 @@ async function checkFolder(
   isCluster: boolean,
 ): Promise<Finding[]> {
   try {
-    const kernel = context.settings.text('kernel') ?? undefined;
-    const lock = await lockToLook(folder, kernel);
+    const force = context.settings.text('kernel') ?? undefined;
+    const lock = await lockToLook(folder, force);
     try {
-      const check = checkOf(context, folder);
+      const files = unchangedFiles(context.environment.fileSystem);
+      const check = { context, folder, files, kernel: loadKernel({ force }) };
       const findings = isCluster ? checkCluster(check) : checkClosed(check);
       return [good('lock', 'nobody has it open'), ...findings];
     } finally {
@@ -121,18 +122,6 @@ interface Check {
   readonly folder: string;
   readonly files: FileSystem;
   readonly kernel: LoadedKernel;
-  readonly segmentBytes: number | null;
-}
-
-function checkOf(context: CommandContext, folder: string): Check {
-  const { settings, environment } = context;
-  return {
-    context,
-    folder,
-    files: unchangedFiles(environment.fileSystem),
-    kernel: loadKernel({ force: settings.text('kernel') ?? undefined }),
-    segmentBytes: settings.number('segmentBytes'),
-  };
 }
 
 const missingAdvice = {
@@ -190,19 +179,20 @@ function named(whose: string, findings: readonly Finding[]): Finding[] {
 /** `groups`: the number of groups that a node must have, even if their folders are missing. */
 function checkClosed(check: Check, groups = 0): Finding[] {
   const { folder, files, kernel } = check;
-  const [identity, findings] = checkIdentity(check);
-  if (identity === null) return findings;
+  const { clock, random } = check.context.environment;
+  const ports = { fileSystem: files, clock, random: random(0), kernel };
+  const options = { location: folder, createIfMissing: false, errorIfExists: false };
+  const identity = attempt('identity', () => openFolder(ports, options));
+  if ('verdict' in identity) return [identity];
+  const since = new Date(identity.createdMs).toISOString().slice(0, 10);
   return [
-    ...findings,
-    ...checkLog(check, identity),
-    ...(inspectFolder(files, folder).kind === 'node'
-      ? [
-          nodeFileFinding(check),
-          ...attemptAll('shards', () => checkShards(check, identity, groups)),
-        ]
-      : checkState(check, identity)),
-    ...attemptAll('devices', () => checkDevices({ files, folder, kernel: kernel.kernel })),
-  ];
+    copiesFinding('identity', identity.repaired, `created ${since}`),
+    checkLog(check, identity),
+    inspectFolder(files, folder).kind === 'node'
+      ? [nodeFileFinding(check), attempt('shards', () => checkShards(check, identity, groups))]
+      : checkState(check, identity),
+    attempt('devices', () => checkDevices({ files, folder, kernel: kernel.kernel })),
+  ].flat(2);
 }
 
 function nodeFileFinding({ files, folder, kernel }: Check): Finding {
@@ -213,37 +203,16 @@ function nodeFileFinding({ files, folder, kernel }: Check): Finding {
   });
 }
 
-/** The identity is null if it cannot be read. */
-function checkIdentity(check: Check): [Identity | null, Finding[]] {
-  const { clock, random } = check.context.environment;
-  let identity: Identity | null = null;
-  const findings = [
-    attempt('identity', () => {
-      const ports = { fileSystem: check.files, clock, random: random(0), kernel: check.kernel };
-      const options = { location: check.folder, createIfMissing: false, errorIfExists: false };
-      const found = openFolder(ports, options);
-      identity = found;
-      const since = new Date(found.createdMs).toISOString().slice(0, 10);
-      return copiesFinding('identity', found.repaired, `created ${since}`);
-    }),
-  ];
-  return [identity, findings];
-}
-
 function checkLog(check: Check, identity: Identity): Finding[] {
   const { folder, files, kernel } = check;
-  let incarnation = 0;
-  let reachedPosition = 0;
+  let [incarnation, reachedPosition] = [0, 0];
   const superblock = attempt('superblock', () => {
     const found = readSuperblock(files, `${folder}/superblock`, kernel.kernel, identity);
     if (found.kind === 'absent') return missingSuperblock(files, folder);
     incarnation = found.superblock.incarnation;
     reachedPosition = found.superblock.logPosition;
-    return copiesFinding(
-      'superblock',
-      found.repaired,
-      `start ${countText(found.superblock.sequence)}`,
-    );
+    const start = `start ${countText(found.superblock.sequence)}`;
+    return copiesFinding('superblock', found.repaired, start);
   });
   const log =
     superblock.verdict === 'FAIL'
@@ -260,7 +229,7 @@ function checkState(check: Check, identity: Identity): Finding[] {
 }
 
 /** Turns the error of a check into its finding, so that the other checks still run. */
-function attempt(topic: string, work: () => Finding): Finding {
+function attempt<T>(topic: string, work: () => T): T | Finding {
   try {
     return work();
   } catch (error) {
@@ -268,15 +237,6 @@ function attempt(topic: string, work: () => Finding): Finding {
     if (code === undefined || code === 'THEMIS_ASSERTION') throw error;
     return fail(topic, `${code}: ${messageOf(error)}`, 'the store does not open like this');
   }
-}
-
-function attemptAll(topic: string, work: () => Finding[]): Finding[] {
-  let findings: Finding[] = [];
-  const failed = attempt(topic, () => {
-    findings = work();
-    return good(topic, '');
-  });
-  return failed.verdict === 'FAIL' ? [failed] : findings;
 }
 
 function copiesFinding(topic: string, repaired: number, text: string): Finding {
@@ -296,7 +256,8 @@ function logFinding(
   { clusterId, nodeId, incarnation }: LogIdentity,
   reachedPosition: number,
 ): Finding {
-  const { folder, files, kernel, segmentBytes } = check;
+  const { context, folder, files, kernel } = check;
+  const segmentBytes = context.settings.number('segmentBytes');
   const hasLog = files.list(`${folder}/log`).some((name) => name.endsWith('.wal'));
   if (!hasLog && reachedPosition === 0) return good('log', 'empty');
   if (!hasLog) return fail('log', 'its files are missing', 'put them back, or restore a backup');
@@ -334,16 +295,12 @@ function snapshotsFinding(check: Check, identity: Identity): Finding {
   const { folder, files, kernel } = check;
   if (files.stat(`${folder}/snapshots`) === null) return good('snapshots', 'none yet');
   const deps = { fileSystem: files, kernel: kernel.kernel };
-  const { snapshots: valid, setAside } = findSnapshots(
-    { directory: folder, identity },
-    deps,
-    'full',
-  );
-  const newest = valid[0]?.index;
+  const { snapshots, setAside } = findSnapshots({ directory: folder, identity }, deps, 'full');
+  const newest = snapshots[0]?.index;
   const text =
     newest === undefined
       ? 'none yet'
-      : `${plural(valid.length, 'snapshot')}, the newest of record ${countText(newest)}`;
+      : `${plural(snapshots.length, 'snapshot')}, the newest of record ${countText(newest)}`;
   const first = setAside[0];
   if (first === undefined) return good('snapshots', text);
   const advice = 'the next open moves it aside and uses another one or the log; check the disk';

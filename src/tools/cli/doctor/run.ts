@@ -32,11 +32,12 @@ const adviceWidthMin = 40;
 
 /** One line a finding, with its advice indented below. The last line has the totals. */
 export function report(findings: readonly Finding[], style: Style, columns: number): string {
+  const paints = { OK: style.good, WARN: style.warn, FAIL: style.bad };
   const topicWidth = findings.reduce((most, { topic }) => Math.max(most, textWidth(topic)), 0);
   const indent = ' '.repeat(verdictWidth + topicWidth + 4);
   const width = Math.max(adviceWidthMin, Math.min(columns, 100) - indent.length);
   const lines = findings.flatMap(({ topic, verdict, text, advice }) => {
-    const mark = painted(style, verdict, pad(verdict, verdictWidth, 'left'));
+    const mark = paints[verdict](pad(verdict, verdictWidth, 'left'));
     const [first = '', ...rest] = wrap(escapedText(text), width);
     const more = [...rest, ...wrap(advice === '' ? '' : `-> ${advice}`, width)];
     return [
@@ -47,16 +48,5 @@ export function report(findings: readonly Finding[], style: Style, columns: numb
   const count = (verdict: Verdict): number =>
     findings.filter((finding) => finding.verdict === verdict).length;
   const total = `${count('OK')} OK, ${count('WARN')} WARN, ${count('FAIL')} FAIL`;
-  return `${lines.join('\n')}\n\n${painted(style, worst(findings), total)}\n`;
-}
-
-function painted(style: Style, verdict: Verdict, text: string): string {
-  switch (verdict) {
-    case 'OK':
-      return style.good(text);
-    case 'WARN':
-      return style.warn(text);
-    case 'FAIL':
-      return style.bad(text);
-  }
+  return `${lines.join('\n')}\n\n${paints[worst(findings)](total)}\n`;
 }

@@ -51,16 +51,14 @@ export async function run(context: CommandContext): Promise<void> {
   try {
     // Started first, so that liveness probes pass while the node reads its log.
     if (address !== null) {
-      http = await serveHttpPages(
-        address.host,
-        address.port,
-        nodePages(() => node),
-        { awaitsApi: true },
-      );
+      const pages = nodePages(() => node);
+      http = await serveHttpPages(address.host, address.port, pages, { awaitsApi: true });
     }
     const started = await environment.startNode(options);
     node = started;
-    rememberMove(context, options, started.address, report);
+    const access = accessOf(options, started.address);
+    // The cluster lists a member at its new address even if it never becomes ready there.
+    saveOrWarn(report, () => keepMove(environment.fileSystem, options.directory, access));
     const admin = adminApis.get(started);
     if (admin !== undefined) http?.mount(admin(http.host));
     introduce(options, node, http, observers);
@@ -68,7 +66,7 @@ export async function run(context: CommandContext): Promise<void> {
     const stopWatching = watch(node, timers, observers);
     try {
       const served = node.whenReady().then(() => {
-        remember(context, options, started.address, report);
+        saveOrWarn(report, () => remember(context, options, access));
         return asked;
       });
       const failure = await Promise.race([asked, node.whenStopped(), served]);
@@ -87,38 +85,20 @@ export async function run(context: CommandContext): Promise<void> {
   observers.report({ event: 'stopped' }, 'Stopped.');
 }
 
-/** The cluster lists a member at its new address even if it never becomes ready there. */
-function rememberMove(
-  { environment }: CommandContext,
-  options: NodeOptions,
-  address: string,
-  report: Report,
-): void {
-  const values = accessOf(options, address);
-  saveOrWarn(report, () => keepMove(environment.fileSystem, options.directory, values));
-}
-
 /** Saves the settings of a node that has served, so that later starts need only `--dir`. */
-function remember(
-  { environment, settings }: CommandContext,
-  options: NodeOptions,
-  address: string,
-  report: Report,
-): void {
+function remember({ environment, settings }: CommandContext, options: NodeOptions, access: object) {
   const { directory, zone, announce, engine } = options;
-  const [http, slo] = [settings.text('http'), settings.text('slo')];
-  const values = {
-    ...accessOf(options, address),
-    ...(announce === undefined ? {} : { announce }),
+  keepSettings(environment.fileSystem, directory, {
+    ...access,
+    announce,
     ...Object.fromEntries(archiveOptionNames.map((name) => [name, engine?.[name]])),
     // The log records this too, but a new incarnation starts without a log.
     segmentBytes: engine?.segmentBytes,
-    ...(zone === undefined ? {} : { zone }),
-    ...(http === null ? {} : { http }),
+    zone,
+    http: settings.text('http') ?? undefined,
     ...failoverOptions(settings),
-    ...(slo ? { slo } : {}),
-  };
-  saveOrWarn(report, () => keepSettings(environment.fileSystem, directory, values));
+    slo: settings.text('slo') || undefined,
+  });
 }
 
 /** The settings that say how a node is reached. Undefined ones are not saved. */

@@ -4,7 +4,7 @@
  */
 import { dirname } from 'node:path';
 import { ThemisError } from '../../../runtime/base/index.js';
-import { type FileHandle, type FileSystem, writeWhole } from '../../../runtime/io/index.js';
+import { appender, type FileSystem } from '../../../runtime/io/index.js';
 
 export interface TargetFile {
   write(bytes: Uint8Array): void;
@@ -23,8 +23,9 @@ export function openTarget(fileSystem: FileSystem, path: string): TargetFile {
   if (fileSystem.stat(dirname(path))?.kind !== 'directory') {
     throw new ThemisError('THEMIS_USAGE', `the folder of ${path} does not exist; create it`);
   }
-  if (kind === 'other') return plainTarget(fileSystem.open(path, { access: 'read-write' }));
-  return asideTarget(fileSystem, path);
+  if (kind !== 'other') return asideTarget(fileSystem, path);
+  const handle = fileSystem.open(path, { access: 'read-write' });
+  return { write: appender(handle), finish: () => undefined, close: () => handle.close() };
 }
 
 export function writeText(fileSystem: FileSystem, path: string, text: string): void {
@@ -37,19 +38,13 @@ export function writeText(fileSystem: FileSystem, path: string, text: string): v
   }
 }
 
-function plainTarget(handle: FileHandle): TargetFile {
-  const write = appender(handle);
-  return { write, finish: () => undefined, close: () => handle.close() };
-}
-
 function asideTarget(fileSystem: FileSystem, path: string): TargetFile {
   const aside = `${path}.${process.pid}.partial`;
   if (fileSystem.stat(aside) !== null) fileSystem.unlink(aside);
   const handle = fileSystem.open(aside, { access: 'read-write', create: true });
-  const write = appender(handle);
   let isFinished = false;
   return {
-    write,
+    write: appender(handle),
     finish() {
       handle.sync();
       fileSystem.rename(aside, path);
@@ -60,13 +55,5 @@ function asideTarget(fileSystem: FileSystem, path: string): TargetFile {
       handle.close();
       if (!isFinished) fileSystem.unlink(aside);
     },
-  };
-}
-
-function appender(handle: FileHandle): (bytes: Uint8Array) => void {
-  let position = 0;
-  return (bytes) => {
-    writeWhole(handle, bytes, bytes.length, position);
-    position += bytes.length;
   };
 }

@@ -9,16 +9,11 @@ import type { Style } from './style.js';
 import { renderTable } from './table.js';
 import { bytesText, countText, plural } from './units-text.js';
 
+const tones = { healthy: 'good', degraded: 'warn', rebuilding: 'warn', failed: 'bad' } as const;
+
 /** `healthy`, `failed, replaced`, `healthy spare`. */
 function stateText({ state, role }: DeviceStatus): string {
-  switch (role) {
-    case 'active':
-      return state;
-    case 'spare':
-      return `${state} spare`;
-    case 'replaced':
-      return `${state}, replaced`;
-  }
+  return state + { active: '', spare: ' spare', replaced: ', replaced' }[role];
 }
 
 /** One row a device, followed by the reason for each unhealthy one. */
@@ -36,7 +31,7 @@ export function deviceTable(devices: readonly DeviceStatus[], style: Style): str
     .filter(({ state }) => state !== 'healthy')
     .map(({ number, state, why }) => `device ${number} is ${state}: ${escapedLine(String(why))}\n`);
   const paint = (cell: string, row: number): string =>
-    painted(must(devices[row], 'a device for each row').state, cell, style);
+    style[tones[must(devices[row], 'a device for each row').state]](cell);
   const later = ['>Fragments', '>Holds', '>To free', '>Free', 'Folder'];
   const columns = ['>Device', { title: 'State', paint }, ...later];
   return renderTable(columns, rows) + reasons.join('');
@@ -76,18 +71,6 @@ export function sharedDriveText(
   }
   const lists = shared.map((same) => same.map(({ number }) => number).join(', ')).join('; ');
   return `devices ${lists} share a file system: a drive that is lost takes all of them`;
-}
-
-function painted(state: DeviceStatus['state'], text: string, style: Style): string {
-  switch (state) {
-    case 'healthy':
-      return style.good(text);
-    case 'degraded':
-    case 'rebuilding':
-      return style.warn(text);
-    case 'failed':
-      return style.bad(text);
-  }
 }
 
 /**
