@@ -1,6 +1,6 @@
 /** Takes a linked snapshot (linked-snapshot.ts) of a state that is in use. */
-import { isThemisError, ThemisError } from '../../runtime/base/index.js';
-import { type FileLinks, stateSpaceOf } from '../../runtime/io/index.js';
+import { ThemisError } from '../../runtime/base/index.js';
+import { type FileLinks, stateSpaceOf, unlessRefused } from '../../runtime/io/index.js';
 import {
   bytesOfTables,
   encodeGroup,
@@ -93,12 +93,8 @@ function writeGroups(
 
 function previousOf(deps: LinkedWriterDeps): LinkedSnapshot | null {
   const [path] = linkedPaths(deps.fileSystem, deps.directory);
-  try {
-    return path === undefined ? null : readLinked(path, deps.identity, deps);
-  } catch (error) {
-    if (isThemisError(error, 'THEMIS_SNAPSHOT_CORRUPT')) return null;
-    throw error;
-  }
+  if (path === undefined) return null;
+  return unlessRefused(() => readLinked(path, deps.identity, deps), 'THEMIS_SNAPSHOT_CORRUPT');
 }
 
 /** The state's compactions need space, too. */

@@ -8,6 +8,7 @@ import { limits } from '../../runtime/config/index.js';
 import type { FileSystem } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import { type Identity, SnapshotWriter, snapshotPath } from '../wal/index.js';
+import { firstEntry } from './kv/key-pages.js';
 import type { KeyValueSnapshot, KeyValueStore } from './kv/key-value-store.js';
 import { metaKey, toUserKey, userKeysEnd } from './records/state-key.js';
 import {
@@ -18,6 +19,7 @@ import {
   recordVersion,
   valueBytes,
 } from './records/state-record.js';
+import { pagesOf } from './records/store-cursor.js';
 
 /** Records read in one call. */
 const readAhead = 1000;
@@ -77,15 +79,10 @@ export async function writeStateSnapshot(deps: SnapshotTaskDeps): Promise<Writte
 }
 
 export async function readMeta(state: KeyValueSnapshot, kernel: Kernel) {
-  const iterator = state.iterate({ gte: metaKey, lte: metaKey });
-  try {
-    const [entry] = await iterator.nextv(1);
-    if (entry !== undefined) return decodeMeta(kernel, entry[1]);
-    const message = 'The state has no applied index; close and reopen to rebuild it.';
-    throw new ThemisError('THEMIS_STATE_CORRUPT', message);
-  } finally {
-    await iterator.close();
-  }
+  const entry = await firstEntry(state.iterate({ gte: metaKey, lte: metaKey }));
+  if (entry !== undefined) return decodeMeta(kernel, entry[1]);
+  const message = 'The state has no applied index; close and reopen to rebuild it.';
+  throw new ThemisError('THEMIS_STATE_CORRUPT', message);
 }
 
 async function readRecords(
@@ -93,20 +90,14 @@ async function readRecords(
   writer: SnapshotWriter,
   { kernel, check }: Pick<SnapshotTaskDeps, 'kernel' | 'check'>,
 ): Promise<void> {
-  const iterator = state.iterate({ lt: userKeysEnd });
-  try {
-    for (let bytes = 0; ; ) {
-      if (bytes > limits.smallStateBytesMax) check?.();
-      const entries = await iterator.nextv(readAhead);
-      if (entries.length === 0) return;
-      for (const [stored, record] of entries) {
-        const key = toUserKey(stored);
-        checkCurrent(kernel, key, record);
-        bytes += stored.length + record.length;
-        writer.add(key, valueBytes(record), recordVersion(record), kindOfRecord(record));
-      }
+  let bytes = 0;
+  for await (const entries of pagesOf(state.iterate({ lt: userKeysEnd }), readAhead)) {
+    for (const [stored, record] of entries) {
+      const key = toUserKey(stored);
+      checkCurrent(kernel, key, record);
+      bytes += stored.length + record.length;
+      writer.add(key, valueBytes(record), recordVersion(record), kindOfRecord(record));
     }
-  } finally {
-    await iterator.close();
+    if (bytes > limits.smallStateBytesMax) check?.();
   }
 }

@@ -1,12 +1,12 @@
 /** Reads a folder of salvaged tables (table-salvage.ts) as a state, or as the source of a new one. */
-import { isThemisError } from '../../runtime/base/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import type { DamagedKeyRange } from '../tables/index.js';
 import type { SnapshotEntry } from '../wal/index.js';
 import { doubtAbout } from './kv/damaged-ranges.js';
 import type { KeyValueStore } from './kv/key-value-store.js';
 import { toUserKey, userKeysEnd } from './records/state-key.js';
-import { checkCurrent, kindOfRecord, recordVersion, valueBytes } from './records/state-record.js';
+import { isCurrent, kindOfRecord, recordVersion, valueBytes } from './records/state-record.js';
+import { pagesOf } from './records/store-cursor.js';
 import type { OpenedState, RebuildSource } from './state-folder.js';
 
 /** Records that are read in one call. */
@@ -31,34 +31,18 @@ async function* entriesOf(
   ranges: DamagedKeyRange[],
   kernel: Kernel,
 ): AsyncGenerator<SnapshotEntry> {
-  const iterator = store.iterate({ lt: userKeysEnd });
-  try {
-    for (let page = await iterator.nextv(readAhead); page.length > 0; ) {
-      for (const [stored, record] of page) {
-        const key = toUserKey(stored);
-        if (!isSound(kernel, key, record)) {
-          const only = Uint8Array.from(stored);
-          ranges.push({ first: only, last: only, hidesOlder: false, newestVersion: index });
-          continue;
-        }
-        const version = recordVersion(record);
-        // If the applied index was lost, a lower one stands in, and the log has the later records.
-        if (version > index || doubtAbout(ranges, stored, record) !== undefined) continue;
-        yield { key, value: valueBytes(record), version, kind: kindOfRecord(record) };
+  for await (const page of pagesOf(store.iterate({ lt: userKeysEnd }), readAhead)) {
+    for (const [stored, record] of page) {
+      const key = toUserKey(stored);
+      if (!isCurrent(kernel, key, record)) {
+        const only = Uint8Array.from(stored);
+        ranges.push({ first: only, last: only, hidesOlder: false, newestVersion: index });
+        continue;
       }
-      page = await iterator.nextv(readAhead);
+      const version = recordVersion(record);
+      // If the applied index was lost, a lower one stands in, and the log has the later records.
+      if (version > index || doubtAbout(ranges, stored, record) !== undefined) continue;
+      yield { key, value: valueBytes(record), version, kind: kindOfRecord(record) };
     }
-  } finally {
-    await iterator.close();
-  }
-}
-
-function isSound(kernel: Kernel, key: Uint8Array, record: Buffer): boolean {
-  try {
-    checkCurrent(kernel, key, record);
-    return true;
-  } catch (error) {
-    if (isThemisError(error, 'THEMIS_STATE_CORRUPT')) return false;
-    throw error;
   }
 }

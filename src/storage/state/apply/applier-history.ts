@@ -13,11 +13,11 @@
 import { bufferOf, keyAfter } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
+import { pagesUpTo } from '../kv/key-pages.js';
 import type { KeyValueBatch, KeyValueStore } from '../kv/key-value-store.js';
 import {
   operationExpiry,
-  operationHeaderBytes,
-  operationKeyBytes,
+  operationKey,
   operationKind,
   operationKinds,
   operationValue,
@@ -44,6 +44,7 @@ import {
   recordVersion,
   type VersionSpan,
 } from '../records/state-record.js';
+import { pagesOf } from '../records/store-cursor.js';
 import { BlobReference, type StoredValue } from '../records/stored-value.js';
 import type { BlobRegistry } from './blob-registry.js';
 import type { OperationGroup } from './operation-group.js';
@@ -146,20 +147,14 @@ export class HistoryWriter {
     const batch = this.#store.batch();
     let seen = 0;
     let dropped = 0;
-    let done = false;
-    try {
-      while (!done && seen < limits.pruneRecordsMax) {
-        const entries = await iterator.nextv(limits.pruneRecordsMax - seen);
-        done = entries.length === 0;
-        seen += entries.length;
-        for (const [stored, record] of entries) {
-          dropped += this.#pruneKey(batch, stored, record, live);
-          this.#pruneFrom = keyAfter(stored);
-        }
+    for await (const entries of pagesUpTo(iterator, limits.pruneRecordsMax)) {
+      seen += entries.length;
+      for (const [stored, record] of entries) {
+        dropped += this.#pruneKey(batch, stored, record, live);
+        this.#pruneFrom = keyAfter(stored);
       }
-    } finally {
-      await iterator.close();
     }
+    const done = seen < limits.pruneRecordsMax;
     await this.#removeDropped(batch);
     if (dropped > 0) await this.#store.write(batch, { sync: false });
     this.#count -= dropped;
@@ -306,27 +301,19 @@ export async function clearHistory(store: KeyValueStore, kernel: Kernel): Promis
 
 /** The blobs that the history references, each with its key. */
 async function* historyBlobs(store: KeyValueStore, kernel: Kernel) {
-  const iterator = store.iterate(historyRange);
-  try {
-    for (;;) {
-      const entries = await iterator.nextv(limits.pruneRecordsMax);
-      if (entries.length === 0) return;
-      for (const [stored, record] of entries) {
-        const key = userKeyOfReserved(stored);
-        if (key === null) throw corrupt('the key of a history record', stored);
-        const { value } = decodeHistory(kernel, key, record);
-        if (value instanceof BlobReference) yield { key, value };
-      }
+  for await (const entries of pagesOf(store.iterate(historyRange), limits.pruneRecordsMax)) {
+    for (const [stored, record] of entries) {
+      const key = userKeyOfReserved(stored);
+      if (key === null) throw corrupt('the key of a history record', stored);
+      const { value } = decodeHistory(kernel, key, record);
+      if (value instanceof BlobReference) yield { key, value };
     }
-  } finally {
-    await iterator.close();
   }
 }
 
 function keyAt(group: OperationGroup, at: number): Uint8Array {
   const offset = group.offsets[group.order[at] as number] as number;
-  const key = offset + operationHeaderBytes;
-  return copied(group.memory, key, operationKeyBytes(group.memory, offset));
+  return new Uint8Array(operationKey(group.memory, offset));
 }
 
 /** The value that an operation puts, without a copy, or null when it deletes. */
@@ -337,10 +324,4 @@ function valuePut(group: OperationGroup, operation: number): StoredValue | null 
   if (kind === operationKinds.delete) return null;
   const value = bufferOf(operationValue(memory, offset));
   return kind === operationKinds.blob ? new BlobReference(value) : value;
-}
-
-function copied(memory: Uint8Array, offset: number, length: number): Uint8Array {
-  const bytes = new Uint8Array(length);
-  bytes.set(memory.subarray(offset, offset + length));
-  return bytes;
 }

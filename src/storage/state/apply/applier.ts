@@ -77,9 +77,8 @@ export interface ApplierDeps {
 interface ApplyBuffer {
   readonly group: OperationGroup;
   readonly batch: KeyValueBatch;
-  /** Index and ballot of the last record in it; index 0 when there is none. */
+  /** Index of the last record in it; 0 when there is none. */
   index: number;
-  ballot: number;
   /** Operations that put a blob. */
   blobs: number;
   /** Whether all of its operations are `expire`. */
@@ -90,17 +89,14 @@ interface ApplyBuffer {
 const noValue = new Uint8Array(0);
 
 export class Applier {
+  readonly #deps: ApplierDeps;
   readonly #store: KeyValueStore;
   readonly #kernel: Kernel;
-  readonly #live: LiveSnapshots;
-  readonly #clusterId: Uint8Array;
   #format: number;
   readonly #stream: number;
   readonly #batchBytesMax: number;
   readonly #history: HistoryWriter;
-  readonly #applied: () => void;
   readonly #registry: BlobRegistry;
-  readonly #unreferenced: (blobs: readonly BlobReference[]) => void;
   readonly #keyScratch = new ScratchBytes();
   readonly #recordScratch = new ScratchBytes();
   #gathering: ApplyBuffer;
@@ -115,17 +111,14 @@ export class Applier {
   #failed = false;
 
   constructor(options: ApplierDeps) {
+    this.#deps = options;
     this.#store = options.store;
     this.#kernel = options.kernel;
-    this.#live = options.liveSnapshots;
-    this.#clusterId = options.meta.clusterId;
     this.#format = options.meta.format;
     this.#stream = options.stream;
     this.#batchBytesMax = options.batchBytesMax ?? limits.applyBytesMax;
     this.#registry = new BlobRegistry(options.store, options.kernel);
     this.#history = new HistoryWriter({ ...options, registry: this.#registry });
-    this.#applied = options.applied ?? (() => undefined);
-    this.#unreferenced = options.unreferenced ?? (() => undefined);
     this.#gathering = emptyGathering(options.store);
     this.#other = emptyGathering(options.store);
     this.#appendedIndex = options.meta.appliedIndex;
@@ -205,7 +198,6 @@ export class Applier {
       at = nextOperation(memory, at);
     }
     gathering.index = index;
-    gathering.ballot = ballot;
     this.#appendedIndex = index;
     this.#appendedBallot = ballot;
     return true;
@@ -246,7 +238,7 @@ export class Applier {
 
   async #write(gathering: ApplyBuffer, before: Promise<void>, sync: boolean): Promise<void> {
     try {
-      const live = this.#live.versions();
+      const live = this.#deps.liveSnapshots.versions();
       const meta = this.#encodeMeta();
       if (gathering.isExpiry) {
         await before;
@@ -267,7 +259,7 @@ export class Applier {
       this.#failed = true;
       throw error;
     }
-    if (gathering.index !== 0) this.#applied();
+    if (gathering.index !== 0) this.#deps.applied?.();
     this.#reportUnreferenced();
     gathering.batch.clear();
     gathering.group.clear();
@@ -290,7 +282,7 @@ export class Applier {
 
   #reportUnreferenced(): void {
     const unreferenced = this.#registry.takeUnreferenced();
-    if (unreferenced.length > 0) this.#unreferenced(unreferenced);
+    if (unreferenced.length > 0) this.#deps.unreferenced?.(unreferenced);
   }
 
   /** True when one of the keys may hold a blob in the store. */
@@ -355,14 +347,14 @@ export class Applier {
     writeVersion(record, 0, version, kindOf(isBlob, expiresMs));
     copyBytes(record, currentHeaderBytes, memory, keyAt + keyBytes, valueBytes);
     const keyCrc = this.#kernel.crc32c(key, 0, keyBytes, 0);
-    sealRecord(this.#kernel, record, 0, record.length, keyCrc);
+    sealRecord(this.#kernel, record, keyCrc);
     batch.put(stored, record);
   }
 
   #encodeMeta(): Uint8Array {
     return encodeMeta(this.#kernel, {
       format: this.#format,
-      clusterId: this.#clusterId,
+      clusterId: this.#deps.meta.clusterId,
       appliedIndex: this.#appendedIndex,
       appliedBallot: this.#appendedBallot,
     });
@@ -377,7 +369,7 @@ export function applyBatchBytesOf(ring: Uint8Array): number {
 function emptyGathering(store: KeyValueStore): ApplyBuffer {
   const group = new OperationGroup();
   const batch = store.batch();
-  return { group, batch, index: 0, ballot: 0, blobs: 0, isExpiry: false, writing: false };
+  return { group, batch, index: 0, blobs: 0, isExpiry: false, writing: false };
 }
 
 function malformed(index: number): ThemisError {

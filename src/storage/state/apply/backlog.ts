@@ -19,11 +19,13 @@ import {
   nextOperation,
   operationExpiry,
   operationHeaderBytes,
+  operationKey,
   operationKeyBytes,
   operationKind,
   operationKinds,
   operationValue,
 } from '../records/command.js';
+import { grown } from './operation-group.js';
 import { hashBytes } from './pending-index.js';
 
 const none = -1;
@@ -109,9 +111,9 @@ export class BacklogBuilder {
 
   #grow(): void {
     const length = this.#hashes.length * 2;
-    this.#hashes = copied(this.#hashes, sharedInts(length));
-    this.#batches = copied(this.#batches, sharedFloats(length));
-    this.#indexes = copied(this.#indexes, sharedFloats(length));
+    this.#hashes = grown(this.#hashes, sharedInts(length));
+    this.#batches = grown(this.#batches, sharedFloats(length));
+    this.#indexes = grown(this.#indexes, sharedFloats(length));
   }
 }
 
@@ -165,9 +167,7 @@ export function operationOn(key: Uint8Array, record: LogRecord): KeyOperation {
   let found: KeyOperation = { kind: 'absent' };
   let at = payloadStart + commandHeaderBytes;
   for (let i = 0; i < count; i++) {
-    const keyAt = at + operationHeaderBytes;
-    const valueAt = keyAt + operationKeyBytes(bytes, at);
-    if (Buffer.compare(key, bytes.subarray(keyAt, valueAt)) === 0) {
+    if (Buffer.compare(key, operationKey(bytes, at)) === 0) {
       const kind = operationKind(bytes, at);
       const value = Uint8Array.from(operationValue(bytes, at));
       const isBlob = kind === operationKinds.blob;
@@ -188,9 +188,4 @@ function sharedInts(length: number): Int32Array {
 
 function sharedFloats(length: number): Float64Array {
   return new Float64Array(new SharedArrayBuffer(length * Float64Array.BYTES_PER_ELEMENT));
-}
-
-function copied<A extends Int32Array | Float64Array>(source: A, target: A): A {
-  target.set(source);
-  return target;
 }

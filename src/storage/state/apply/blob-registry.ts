@@ -14,6 +14,7 @@
 
 import { assert } from '../../../runtime/base/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
+import { firstEntry } from '../kv/key-pages.js';
 import type { KeyValueBatch, KeyValueStore } from '../kv/key-value-store.js';
 import { blobKey, blobOfKey, blobRange } from '../records/state-key.js';
 import {
@@ -22,6 +23,7 @@ import {
   decodeBlobEntry,
   encodeBlobEntry,
 } from '../records/state-record.js';
+import { pagesOf } from '../records/store-cursor.js';
 import { BlobReference } from '../records/stored-value.js';
 
 /** Records that are read in one call. */
@@ -92,30 +94,19 @@ export async function* blobEntries(
   readAhead = readAheadMax,
 ): AsyncGenerator<BlobEntry, void, undefined> {
   const iterator = store.iterate({ gt: blobKey(after), lt: blobRange.lt });
-  try {
-    for (;;) {
-      const entries = await iterator.nextv(readAhead);
-      if (entries.length === 0) return;
-      for (const [stored, record] of entries) {
-        const blob = blobOfKey(stored);
-        if (blob === null) throw corrupt('the key of a blob', stored);
-        yield decodeBlobEntry(kernel, blob, record);
-      }
+  for await (const entries of pagesOf(iterator, readAhead)) {
+    for (const [stored, record] of entries) {
+      const blob = blobOfKey(stored);
+      if (blob === null) throw corrupt('the key of a blob', stored);
+      yield decodeBlobEntry(kernel, blob, record);
     }
-  } finally {
-    await iterator.close();
   }
 }
 
 /** The highest number in the registry, 0 for none. */
 export async function highestBlob(store: KeyValueStore): Promise<number> {
-  const iterator = store.iterate({ ...blobRange, reverse: true });
-  try {
-    const [entry] = await iterator.nextv(1);
-    return entry === undefined ? 0 : (blobOfKey(entry[0]) ?? 0);
-  } finally {
-    await iterator.close();
-  }
+  const entry = await firstEntry(store.iterate({ ...blobRange, reverse: true }));
+  return entry === undefined ? 0 : (blobOfKey(entry[0]) ?? 0);
 }
 
 const slotsMin = 1024;

@@ -10,6 +10,7 @@
  * `expire` of `lapsedKey` whose time is their count plus 1. Applying the header changes nothing.
  */
 import type { Kernel } from '../../../runtime/kernel/index.js';
+import { pagesUpTo } from '../kv/key-pages.js';
 import type { KeyValueBatch, KeyValueStore } from '../kv/key-value-store.js';
 import {
   commandHeaderBytes,
@@ -18,8 +19,7 @@ import {
   nextOperation,
   operationBytes,
   operationExpiry,
-  operationHeaderBytes,
-  operationKeyBytes,
+  operationKey,
   operationKinds,
   writeOperation,
 } from '../records/command.js';
@@ -43,22 +43,15 @@ export async function earliestExpiries(
 ): Promise<readonly Expiry[]> {
   const { gte, lt } = expiryRange;
   const range = after === null ? { gte, lt } : { gt: expiryKey(after.expiresMs, after.key), lt };
-  const iterator = store.iterate(range);
-  try {
-    const found: Expiry[] = [];
-    while (found.length < count) {
-      const entries = await iterator.nextv(count - found.length);
-      if (entries.length === 0) break;
-      for (const [stored] of entries) {
-        const expiry = expiryOfKey(stored);
-        if (expiry === null) throw corrupt('an entry of the list of expiries', stored);
-        found.push(expiry);
-      }
+  const found: Expiry[] = [];
+  for await (const entries of pagesUpTo(store.iterate(range), count)) {
+    for (const [stored] of entries) {
+      const expiry = expiryOfKey(stored);
+      if (expiry === null) throw corrupt('an entry of the list of expiries', stored);
+      found.push(expiry);
     }
-    return found;
-  } finally {
-    await iterator.close();
   }
+  return found;
 }
 
 /** Whether each value still has its expiry. Throws THEMIS_STATE_CORRUPT. */
@@ -83,9 +76,7 @@ export function lapsedHeader(count: number): Expiry {
 /** How many expiries of a command take effect; null for a command without that header. */
 export function lapsedCount(command: Uint8Array): number | null {
   if (!isExpiryCommand(command, 0)) return null;
-  const keyAt = commandHeaderBytes + operationHeaderBytes;
-  const key = command.subarray(keyAt, keyAt + operationKeyBytes(command, commandHeaderBytes));
-  if (Buffer.compare(key, lapsedKey) !== 0) return null;
+  if (Buffer.compare(operationKey(command, commandHeaderBytes), lapsedKey) !== 0) return null;
   const count = operationExpiry(command, commandHeaderBytes) - 1;
   return Math.min(count, commandOperations(command, 0) - 1);
 }
@@ -134,7 +125,6 @@ export async function resolveExpiries(
 
 function expiryIn({ memory, offsets, versions }: OperationGroup, at: number) {
   const offset = offsets[at] as number;
-  const keyAt = offset + operationHeaderBytes;
-  const key = Uint8Array.from(memory.subarray(keyAt, keyAt + operationKeyBytes(memory, offset)));
+  const key = Uint8Array.from(operationKey(memory, offset));
   return { key, expiresMs: operationExpiry(memory, offset), version: versions[at] as number };
 }

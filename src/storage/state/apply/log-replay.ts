@@ -19,11 +19,14 @@ export interface LogReplayDeps {
 
 export class LogReplay {
   readonly #deps: LogReplayDeps;
-  readonly #staged: StagedRecords;
+  /** The records whose payloads were copied out of the reader's window, until they are applied. */
+  readonly #staged: { index: number; ballot: number; offset: number; length: number }[] = [];
+  /** Grows; most starts have little to apply. */
+  #memory = new Uint8Array(64 * KiB);
+  #used = 0;
 
   constructor(deps: LogReplayDeps) {
     this.#deps = deps;
-    this.#staged = new StagedRecords(deps);
   }
 
   /**
@@ -31,62 +34,36 @@ export class LogReplay {
    * Throws THEMIS_LOG_CORRUPT when a batch has become corrupt, and the applier's errors.
    */
   async step(): Promise<boolean> {
-    const { reader, limit } = this.#deps;
-    const staged = this.#staged;
+    const { reader, applier, limit } = this.#deps;
     let more = true;
-    while (more && staged.bytes < limits.applyBytesMax) {
-      more = reader.next(limit, (record) => staged.add(record));
+    while (more && this.#used < limits.applyBytesMax) {
+      more = reader.next(limit, (record) => this.#stage(record));
     }
-    await staged.apply();
+    for (const { index, ballot, offset, length } of this.#staged) {
+      while (!applier.appendCommand(index, ballot, this.#memory, offset, length)) {
+        await applier.flush({ sync: false });
+      }
+    }
+    await applier.flush({ sync: false });
+    this.#staged.length = 0;
+    this.#used = 0;
     return more;
   }
 
   close(): void {
     this.#deps.reader.close();
   }
-}
 
-/** Payloads copied out of the reader's window, until they are applied. */
-class StagedRecords {
-  readonly #applier: Applier;
-  readonly #stream: number;
-  readonly #upTo: number;
-  readonly #records: { index: number; ballot: number; offset: number; length: number }[] = [];
-  /** Grows; most starts have little to apply. */
-  #memory = new Uint8Array(64 * KiB);
-  #used = 0;
-
-  constructor({ applier, stream, upTo = Number.POSITIVE_INFINITY }: LogReplayDeps) {
-    this.#applier = applier;
-    this.#stream = stream;
-    this.#upTo = upTo;
-  }
-
-  get bytes(): number {
-    return this.#used;
-  }
-
-  add(record: LogRecord): void {
+  #stage(record: LogRecord): void {
+    const { applier, stream, upTo = Number.POSITIVE_INFINITY } = this.#deps;
     const { index, ballot, payloadLength: length } = record;
-    if (record.stream !== this.#stream || index > this.#upTo) return;
-    if (index <= this.#applier.appliedIndex) return;
+    if (record.stream !== stream || index > upTo || index <= applier.appliedIndex) return;
     // Commands contain 32-bit words that are read in place.
     const offset = (this.#used + 7) & ~7;
     this.#grow(offset + length);
     this.#memory.set(record.payload, offset);
     this.#used = offset + length;
-    this.#records.push({ index, ballot, offset, length });
-  }
-
-  async apply(): Promise<void> {
-    for (const { index, ballot, offset, length } of this.#records) {
-      while (!this.#applier.appendCommand(index, ballot, this.#memory, offset, length)) {
-        await this.#applier.flush({ sync: false });
-      }
-    }
-    await this.#applier.flush({ sync: false });
-    this.#records.length = 0;
-    this.#used = 0;
+    this.#staged.push({ index, ballot, offset, length });
   }
 
   #grow(bytes: number): void {

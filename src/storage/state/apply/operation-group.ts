@@ -157,7 +157,7 @@ export class OperationGroup {
 
 const nothing = new Uint8Array(0);
 
-function grown<A extends Int32Array | Float64Array>(source: A, target: A): A {
+export function grown<A extends Int32Array | Float64Array>(source: A, target: A): A {
   target.set(source);
   return target;
 }

@@ -201,13 +201,8 @@ class ClassicBatch implements KeyValueBatch {
 
 /** A release of classic-level that renames these methods must fail at open, by name. */
 function rawLevel(level: object): RawLevel {
-  assert(
-    isRawLevel(level),
-    'classic-level has the methods _get, _getSync, _getMany, _chainedBatch',
-  );
-  return level;
-}
-
-function isRawLevel(level: object): level is RawLevel {
-  return '_get' in level && '_getSync' in level && '_getMany' in level && '_chainedBatch' in level;
+  const names = ['_get', '_getSync', '_getMany', '_chainedBatch'];
+  const hasAll = names.every((name) => name in level);
+  assert(hasAll, `classic-level has the methods ${names.join(', ')}`);
+  return level as RawLevel;
 }

@@ -6,13 +6,14 @@
  * a synced write syncs all logs, and errors say what to do.
  */
 
-import { codeOf, type KeyRange, MiB, type ThemisError } from '../../../runtime/base/index.js';
+import { type KeyRange, MiB, type ThemisError } from '../../../runtime/base/index.js';
 import { injectedTableSizes, limits, type MemoryPlan } from '../../../runtime/config/index.js';
 import {
   type FileSystem,
   hardLinks,
   nodeFileSystem,
   stateSpaceOf,
+  unlessRefused,
   withFile,
 } from '../../../runtime/io/index.js';
 import { type LevelCalls, loadKernel, loadLevelCalls } from '../../../runtime/kernel/index.js';
@@ -137,11 +138,9 @@ function sizesFor(path: string, fileSystem: FileSystem, memory: LevelMemory) {
 function syncLogs(fileSystem: FileSystem, path: string): void {
   for (const name of fileSystem.list(path)) {
     if (!/^\d+\.log$/.test(name)) continue;
-    try {
-      withFile(fileSystem, `${path}/${name}`, { access: 'read' }, (file) => file.sync());
-    } catch (error) {
-      if (codeOf(error) !== 'ENOENT') throw error;
-    }
+    const sync = () =>
+      withFile(fileSystem, `${path}/${name}`, { access: 'read' }, (log) => log.sync());
+    unlessRefused(sync, 'ENOENT');
   }
   fileSystem.syncDirectory(path);
 }

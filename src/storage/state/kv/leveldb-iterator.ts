@@ -5,7 +5,7 @@
  */
 import type { AbstractSnapshot } from 'abstract-level';
 import type { ClassicLevel } from 'classic-level';
-import { bufferOf, type KeyRange } from '../../../runtime/base/index.js';
+import { bufferOf, type KeyRange, utf8Bytes } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { KeyValueEntry, KeyValueIterator } from './key-value-store.js';
 
@@ -120,22 +120,10 @@ function haveBytes(entries: RawEntry[]): entries is KeyValueEntry[] {
   for (const entry of entries) {
     const key = entry[0];
     if (typeof key !== 'string') continue;
-    const bytes = bytesOf(key);
-    if (bytes === null) return false;
-    entry[0] = bytes;
+    if (key.includes(replacement)) return false;
+    entry[0] = utf8Bytes(key);
   }
   return true;
-}
-
-function bytesOf(text: string): Buffer | null {
-  const { length } = text;
-  const bytes = Buffer.allocUnsafe(length);
-  for (let at = 0; at < length; at++) {
-    const code = text.charCodeAt(at);
-    if (code > 0x7f) return text.includes(replacement) ? null : Buffer.from(text);
-    bytes[at] = code;
-  }
-  return bytes;
 }
 
 /** A range as options of classic-level. */

@@ -2,6 +2,7 @@
 
 import { isThemisError, type KeyRange } from '../../../runtime/base/index.js';
 import { historyRange, metaKey } from '../records/state-key.js';
+import { firstEntry } from './key-pages.js';
 import type { KeyValueIterator, KeyValueSnapshot, KeyValueStore } from './key-value-store.js';
 import { nextPacked } from './packed-entries.js';
 
@@ -40,14 +41,6 @@ async function haveSameRecords(old: KeyValueSnapshot, now: KeyValueSnapshot): Pr
   return (await firstValue(old, historyRange)) === undefined;
 }
 
-async function firstValue(
-  snapshot: KeyValueSnapshot,
-  range: KeyRange,
-): Promise<Buffer | undefined> {
-  const iterator = snapshot.iterate(range);
-  try {
-    return (await iterator.nextv(1))[0]?.[1];
-  } finally {
-    await iterator.close();
-  }
+async function firstValue(snapshot: KeyValueSnapshot, range: KeyRange) {
+  return (await firstEntry(snapshot.iterate(range)))?.[1];
 }

@@ -4,6 +4,7 @@
  */
 
 import {
+  bufferOf,
   compareKeys,
   intervalFrom,
   intervalOf,
@@ -13,8 +14,7 @@ import {
 import {
   leavesNoValue,
   operationExpiry,
-  operationHeaderBytes,
-  operationKeyBytes,
+  operationKey,
   operationKind,
   operationKinds,
   operationValue,
@@ -56,7 +56,7 @@ export class PendingCursor implements StoreCursor {
     this.#direction = range.reverse === true ? -1 : 1;
     const newest = new Map<string, number>();
     for (const offset of offsets) {
-      const key = keyAt(memory, offset);
+      const key = bufferOf(operationKey(memory, offset));
       if (isInside(this.#interval, key)) newest.set(key.toString('latin1'), offset);
     }
     this.#writes = Array.from(newest.values(), (offset) => writeAt(memory, offset)).sort(
@@ -114,14 +114,8 @@ function isInside(interval: KeyInterval | null, key: Uint8Array): boolean {
   return interval.to === null || compareKeys(key, interval.to) < 0;
 }
 
-/** Without a copy. */
-function keyAt(memory: Uint8Array, offset: number): Buffer {
-  const start = memory.byteOffset + offset + operationHeaderBytes;
-  return Buffer.from(memory.buffer, start, operationKeyBytes(memory, offset));
-}
-
 function writeAt(memory: Uint8Array, offset: number): PendingWrite {
-  const key = Buffer.from(keyAt(memory, offset));
+  const key = Buffer.from(operationKey(memory, offset));
   const kind = operationKind(memory, offset);
   if (leavesNoValue(kind)) return { key, entry: null };
   const bytes = Buffer.from(operationValue(memory, offset));

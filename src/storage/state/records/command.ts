@@ -20,7 +20,7 @@
  * The version of a command's writes is the index of its record.
  */
 import { viewOf, writeU64 } from '../../../runtime/base/index.js';
-import { u32 } from './state-record.js';
+import { u32, writeU32 } from './state-record.js';
 import { expiresMsMax, expiryBytes, manifestBytesMin } from './stored-value.js';
 
 export const commandHeaderBytes = 8;
@@ -97,6 +97,12 @@ export function operationExpiry(memory: Uint8Array, offset: number): number {
   if ((memory[offset] as number) < expiryFlag) return 0;
   const at = offset + operationHeaderBytes + operationKeyBytes(memory, offset);
   return Math.min(u32(memory, at) + u32(memory, at + 4) * 2 ** 32, expiresMsMax);
+}
+
+/** The key of an operation, without a copy. */
+export function operationKey(memory: Uint8Array, offset: number): Uint8Array {
+  const start = offset + operationHeaderBytes;
+  return memory.subarray(start, start + operationKeyBytes(memory, offset));
 }
 
 /** The value that a put has, or the manifest of a blob, without a copy. */
@@ -178,11 +184,4 @@ function copyInto(memory: Uint8Array, offset: number, bytes: Uint8Array): void {
     return;
   }
   for (let i = 0; i < length; i++) memory[offset + i] = bytes[i] as number;
-}
-
-function writeU32(memory: Uint8Array, offset: number, value: number): void {
-  memory[offset] = value;
-  memory[offset + 1] = value >>> 8;
-  memory[offset + 2] = value >>> 16;
-  memory[offset + 3] = value >>> 24;
 }

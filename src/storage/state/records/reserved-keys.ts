@@ -12,50 +12,36 @@ const prefixBytes = 16;
 /** All keys from here on are reserved. */
 export const reservedKeysStart: Uint8Array = new Uint8Array(prefixBytes).fill(0xff);
 
+function reservedKey(name: string): Uint8Array {
+  return Buffer.concat([reservedKeysStart, Buffer.from(name)]);
+}
+
 /** The key under which a shard records the slots that it has moved to other shards. */
-export const territoryKey: Uint8Array = Buffer.concat([
-  reservedKeysStart,
-  Buffer.from('territory'),
-]);
+export const territoryKey = reservedKey('territory');
 
 /** Key of the header in an expiry command that counts the effective expiries; never stored. */
-export const lapsedKey: Uint8Array = Buffer.concat([reservedKeysStart, Buffer.from('lapsed')]);
+export const lapsedKey = reservedKey('lapsed');
 
 /** Prefix of the records of leases. */
-export const leaseKeysStart: Uint8Array = Buffer.concat([reservedKeysStart, Buffer.from('lease/')]);
+export const leaseKeysStart = reservedKey('lease/');
 
 /** Prefix of the records of writes that had an idempotency key. */
-export const requestKeysStart: Uint8Array = Buffer.concat([
-  reservedKeysStart,
-  Buffer.from('request/'),
-]);
+export const requestKeysStart = reservedKey('request/');
 
 /** Prefix of the records of sagas. */
-export const sagaKeysStart: Uint8Array = Buffer.concat([reservedKeysStart, Buffer.from('saga/')]);
+export const sagaKeysStart = reservedKey('saga/');
 
 /** Prefix of the records of cross-shard transactions. */
-export const transactionKeysStart: Uint8Array = Buffer.concat([
-  reservedKeysStart,
-  Buffer.from('transaction/'),
-]);
+export const transactionKeysStart = reservedKey('transaction/');
 
 /** The key under which every shard has the floor of its versions: see version-floor.ts. */
-export const versionFloorKey: Uint8Array = Buffer.concat([
-  reservedKeysStart,
-  Buffer.from('version-floor'),
-]);
+export const versionFloorKey = reservedKey('version-floor');
 
 /** Prefix of the records in which each shard keeps its history for an archive. */
-export const historyKeysStart: Uint8Array = Buffer.concat([
-  reservedKeysStart,
-  Buffer.from('write-history/'),
-]);
+export const historyKeysStart = reservedKey('write-history/');
 
 /** Prefix of the receipts of writes to a shared folder. They are only deleted, and never stored. */
-export const writeReceiptsStart: Uint8Array = Buffer.concat([
-  reservedKeysStart,
-  Buffer.from('written/'),
-]);
+export const writeReceiptsStart = reservedKey('written/');
 
 /** Whether the key at `start` is a receipt. It allocates nothing. */
 export function isWriteReceipt(memory: Uint8Array, start = 0, keyBytes = memory.length): boolean {
@@ -67,10 +53,10 @@ export function isWriteReceipt(memory: Uint8Array, start = 0, keyBytes = memory.
 }
 
 /** Prefix of the records that belong to a running store, and not to a copy of its data. */
-export const localKeysStart: Uint8Array = Buffer.concat([reservedKeysStart, Buffer.from('local/')]);
+export const localKeysStart = reservedKey('local/');
 
 /** Prefix of the keys that the probes of nodes write. */
-export const probeKeysStart: Uint8Array = Buffer.concat([localKeysStart, Buffer.from('probe/')]);
+export const probeKeysStart = reservedKey('local/probe/');
 
 export function isProbeKey(key: Uint8Array | undefined): boolean {
   return key !== undefined && beginsWith(key, probeKeysStart);
@@ -87,9 +73,7 @@ function beginsWith(key: Uint8Array, reserved: Uint8Array): boolean {
 
 /** Whether a backup includes the entry: user data, or a record such as a saga's or a lease's. */
 export function belongsToData(key: Uint8Array): boolean {
-  if (!isReserved(key)) return true;
-  const isLocal = compareBytes(key.subarray(0, localKeysStart.length), localKeysStart) === 0;
-  return !isLocal && !staysWithShard(key);
+  return !beginsWith(key, localKeysStart) && !staysWithShard(key);
 }
 
 /** Whether a record stays with its shard when slots move: slots, transactions, floor, history. */

@@ -38,33 +38,21 @@ const expiryHeaderBytes = 2 + 8;
 
 /** Every stored user key is below this one. */
 export const userKeysEnd: Uint8Array = Uint8Array.of(reservedByte);
-export const historyRange = {
-  gte: Uint8Array.of(reservedByte, historyTag),
-  lt: Uint8Array.of(reservedByte, historyTag + 1),
-} as const;
-export const versionsRange = {
-  gte: Uint8Array.of(reservedByte, versionsTag),
-  lt: Uint8Array.of(reservedByte, versionsTag + 1),
-} as const;
+export const historyRange = rangeOf(historyTag);
+export const versionsRange = rangeOf(versionsTag);
+export const blobRange = rangeOf(blobTag);
+export const expiryRange = rangeOf(expiryTag);
 
-export const blobRange = {
-  gte: Uint8Array.of(reservedByte, blobTag),
-  lt: Uint8Array.of(reservedByte, blobTag + 1),
-} as const;
-
-export const expiryRange = {
-  gte: Uint8Array.of(reservedByte, expiryTag),
-  lt: Uint8Array.of(reservedByte, expiryTag + 1),
-} as const;
+function rangeOf(tag: number) {
+  return {
+    gte: Uint8Array.of(reservedByte, tag),
+    lt: Uint8Array.of(reservedByte, tag + 1),
+  } as const;
+}
 
 /** The key in the list of expiries, which is in the order of time. */
 export function expiryKey(expiresMs: number, key: Uint8Array): Uint8Array {
-  const stored = new Uint8Array(expiryHeaderBytes + key.length);
-  stored[0] = reservedByte;
-  stored[1] = expiryTag;
-  const view = new DataView(stored.buffer, 2);
-  view.setUint32(0, Math.floor(expiresMs / 2 ** 32));
-  view.setUint32(4, expiresMs >>> 0);
+  const stored = numberedKey(expiryTag, expiresMs, key.length);
   stored.set(key, expiryHeaderBytes);
   return stored;
 }
@@ -84,13 +72,7 @@ export function expiryOfKey(stored: Buffer): Expiry | null {
 
 /** The key of a blob's registry record. */
 export function blobKey(blob: number): Uint8Array {
-  const stored = new Uint8Array(2 + 8);
-  stored[0] = reservedByte;
-  stored[1] = blobTag;
-  const view = new DataView(stored.buffer, 2);
-  view.setUint32(0, Math.floor(blob / 2 ** 32));
-  view.setUint32(4, blob >>> 0);
-  return stored;
+  return numberedKey(blobTag, blob, 0);
 }
 
 /** The number of the blob in a key of the registry; null when it is malformed. */
@@ -126,9 +108,7 @@ export function versionsKey(key: Uint8Array): Uint8Array {
 /** The key of the history record with this version of a user key. */
 export function historyKey(key: Uint8Array, version: number): Uint8Array {
   const stored = escapedKey(historyTag, key, versionBytes);
-  const view = new DataView(stored.buffer, stored.length - versionBytes);
-  view.setUint32(0, Math.floor(version / 2 ** 32));
-  view.setUint32(4, version >>> 0);
+  writeU64BE(stored, stored.length - versionBytes, version);
   return stored;
 }
 
@@ -149,6 +129,20 @@ export function userKeyOfReserved(stored: Uint8Array): Buffer | null {
     i++;
   }
   return null;
+}
+
+function numberedKey(tag: number, number: number, suffixBytes: number): Uint8Array {
+  const stored = new Uint8Array(2 + 8 + suffixBytes);
+  stored[0] = reservedByte;
+  stored[1] = tag;
+  writeU64BE(stored, 2, number);
+  return stored;
+}
+
+function writeU64BE(stored: Uint8Array, offset: number, value: number): void {
+  const view = new DataView(stored.buffer, offset);
+  view.setUint32(0, Math.floor(value / 2 ** 32));
+  view.setUint32(4, value >>> 0);
 }
 
 function unescaped(stored: Uint8Array, end: number, escapes: number): Buffer {

@@ -58,18 +58,8 @@ export const valueKinds = { inline: 0, blob: 1, expiring: 2 } as const;
 const metaBytes = 40;
 
 /** Seals a record whose bytes after the crc are in place. */
-export function sealRecord(
-  kernel: Kernel,
-  record: Uint8Array,
-  offset: number,
-  length: number,
-  keyCrc: number,
-): void {
-  const crc = kernel.crc32c(record, offset + crcBytes, length - crcBytes, keyCrc);
-  record[offset] = crc;
-  record[offset + 1] = crc >>> 8;
-  record[offset + 2] = crc >>> 16;
-  record[offset + 3] = crc >>> 24;
+export function sealRecord(kernel: Kernel, record: Uint8Array, keyCrc: number): void {
+  writeU32(record, 0, kernel.crc32c(record, crcBytes, record.length - crcBytes, keyCrc));
 }
 
 /** Writes version and kind of a current or history record; the caller writes the value. */
@@ -79,15 +69,8 @@ export function writeVersion(
   version: number,
   kind: number,
 ): void {
-  const low = version >>> 0;
-  const high = Math.floor(version / 2 ** 32);
-  record[offset + 4] = low;
-  record[offset + 5] = low >>> 8;
-  record[offset + 6] = low >>> 16;
-  record[offset + 7] = low >>> 24;
-  record[offset + 8] = high;
-  record[offset + 9] = high >>> 8;
-  record[offset + 10] = high >>> 16;
+  writeU32(record, offset + 4, version >>> 0);
+  writeU32(record, offset + 8, Math.floor(version / 2 ** 32));
   record[offset + 11] = kind;
 }
 
@@ -150,7 +133,7 @@ export function encodeCurrent(
   const record = new Uint8Array(currentHeaderBytes + value.length);
   writeVersion(record, 0, version, kind);
   record.set(value, currentHeaderBytes);
-  sealRecord(kernel, record, 0, record.length, kernel.crc32c(key, 0, key.length, 0));
+  sealRecord(kernel, record, kernel.crc32c(key, 0, key.length, 0));
   return record;
 }
 
@@ -169,7 +152,7 @@ export function encodeHistory(
   writeU64(view, 12, span.until);
   if (expiresMs !== 0) writeU64(view, historyHeaderBytes, expiresMs);
   record.set(value, valueAt);
-  sealRecord(kernel, record, 0, record.length, kernel.crc32c(key, 0, key.length, 0));
+  sealRecord(kernel, record, kernel.crc32c(key, 0, key.length, 0));
   return record;
 }
 
@@ -210,7 +193,7 @@ export function encodeVersions(
     writeVersion(record, i * pairBytes, span.version, kindOf(span.isBlob));
     writeU64(view, crcBytes + i * pairBytes + 8, span.until);
   });
-  sealRecord(kernel, record, 0, record.length, kernel.crc32c(key, 0, key.length, 0));
+  sealRecord(kernel, record, kernel.crc32c(key, 0, key.length, 0));
   return record;
 }
 
@@ -242,7 +225,7 @@ export function encodeMeta(kernel: Kernel, meta: StateMeta): Uint8Array {
   record.set(meta.clusterId, 8);
   writeU64(view, 24, meta.appliedIndex);
   writeU64(view, 32, meta.appliedBallot);
-  sealRecord(kernel, record, 0, metaBytes, 0);
+  sealRecord(kernel, record, 0);
   return record;
 }
 
@@ -281,7 +264,7 @@ export function encodeBlobEntry(
   viewOf(record).setUint32(crcBytes, key.length, true);
   record.set(key, blobEntryHeaderBytes);
   record.set(manifest, blobEntryHeaderBytes + key.length);
-  sealRecord(kernel, record, 0, record.length, blobSeed(kernel, blob));
+  sealRecord(kernel, record, blobSeed(kernel, blob));
   return record;
 }
 
@@ -353,4 +336,11 @@ export function u32(bytes: Uint8Array, offset: number): number {
       ((bytes[offset + 3] as number) << 24)) >>>
     0
   );
+}
+
+export function writeU32(bytes: Uint8Array, offset: number, value: number): void {
+  bytes[offset] = value;
+  bytes[offset + 1] = value >>> 8;
+  bytes[offset + 2] = value >>> 16;
+  bytes[offset + 3] = value >>> 24;
 }
