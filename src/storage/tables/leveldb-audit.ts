@@ -22,7 +22,7 @@
 import { codeOf, messageOf } from '../../runtime/base/index.js';
 import { type FileHandle, type FileSystem, readWhole, withFile } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
-import { checkLog } from './leveldb-log.js';
+import { checkLog, type LogFileVerdict } from './leveldb-log.js';
 import { WriteSequence } from './leveldb-sequence.js';
 import { checkTable } from './leveldb-table.js';
 import { type FolderTables, folderTables } from './leveldb-unused.js';
@@ -63,11 +63,6 @@ interface Live {
   readonly tables: ReadonlyMap<string, number>;
   readonly listed: FolderTables;
 }
-
-type FileVerdict =
-  | { readonly kind: 'sound' }
-  | { readonly kind: 'torn'; readonly offset: number }
-  | { readonly kind: 'damaged'; readonly offset: number; readonly why: string };
 
 /**
  * The folder may be in use. Blocks its thread: meant for a compute thread. Throws the system's
@@ -203,7 +198,7 @@ class Audit {
     );
     if (verdict.kind === 'damaged') return { ...verdict, file: manifest };
     why ??= version.missing();
-    if (why !== null) return { kind: 'damaged', file: manifest, offset: 0, why };
+    if (why !== null) return damageIn(manifest, 0, why);
     return this.#alive(stamp, version);
   }
 
@@ -219,19 +214,14 @@ class Audit {
         checkLog(handle, this.#kernel, (record, offset) => {
           records++;
           const why = sequence.read(record);
-          found ??= end ?? (why === null ? null : { kind: 'damaged', file, offset, why });
+          found ??= end ?? (why === null ? null : damageIn(file, offset, why));
         }),
       );
       if (found !== null) return found;
       if (verdict.kind === 'damaged') return { ...verdict, file };
       if (verdict.kind === 'sound' && records > 0) continue;
       const offset = verdict.kind === 'torn' ? verdict.offset : 0;
-      end ??= {
-        kind: 'damaged',
-        file,
-        offset,
-        why: 'writes are missing, and a newer log has some',
-      };
+      end ??= damageIn(file, offset, 'writes are missing, and a newer log has some');
     }
     return null;
   }
@@ -242,8 +232,7 @@ class Audit {
     if (bytes === undefined) return null;
     const size = this.#fs.stat(`${this.#directory}/${name}`)?.bytes;
     if (size !== undefined && size < bytes) {
-      const why = `it has ${size} bytes and should have ${bytes}`;
-      return { kind: 'damaged', file: name, offset: size, why };
+      return damageIn(name, size, `it has ${size} bytes and should have ${bytes}`);
     }
     const table = { number: Number.parseInt(name, 10), bytes };
     const verdict = this.#check(name, (file) => checkTable(file, this.#kernel, table));
@@ -263,7 +252,7 @@ class Audit {
     const text = Buffer.from(bytes.subarray(0, length)).toString('latin1');
     const manifest = /^(MANIFEST-\d{6,})\n$/.exec(text)?.[1];
     if (manifest !== undefined) return { kind: 'current', manifest };
-    return { kind: 'damaged', file: 'CURRENT', offset: 0, why: 'it names no MANIFEST' };
+    return damageIn('CURRENT', 0, 'it names no MANIFEST');
   }
 
   #alive(stamp: string, version: LevelDbVersion): Live | AuditDamage {
@@ -275,8 +264,7 @@ class Audit {
       .sort((a, b) => a.number - b.number);
     // LevelDB creates a log before an edit names it, but silently ignores a missing log.
     if (least > 0 && !logs.some(({ number }) => number === least)) {
-      const file = `${String(least).padStart(6, '0')}.log`;
-      return { kind: 'damaged', file, offset: 0, why: 'it is missing' };
+      return damageIn(`${String(least).padStart(6, '0')}.log`, 0, 'it is missing');
     }
     const present = new Set(names);
     const tables = new Map<string, number>();
@@ -291,7 +279,7 @@ class Audit {
   }
 
   /** Runs a check over an open file; a file that is missing or unreadable is damaged. */
-  #check(name: string, check: (file: FileHandle) => FileVerdict): FileVerdict {
+  #check(name: string, check: (file: FileHandle) => LogFileVerdict): LogFileVerdict {
     try {
       return withFile(this.#fs, `${this.#directory}/${name}`, { access: 'read' }, (file) => {
         this.#count(name, file.size());
@@ -306,6 +294,10 @@ class Audit {
     this.#files.add(name);
     this.#bytes += bytes;
   }
+}
+
+function damageIn(file: string, offset: number, why: string): AuditDamage {
+  return { kind: 'damaged', file, offset, why };
 }
 
 /** Why a required file cannot be read; rethrows errors that do not concern the file. */

@@ -27,11 +27,18 @@ const headerBytes = 7;
 const blocksPerRead = 32;
 const types = { full: 1, first: 2, middle: 3, last: 4 } as const;
 
+/** The first damage in a log or a table. */
+export interface FileDamage {
+  readonly kind: 'damaged';
+  readonly offset: number;
+  readonly why: string;
+}
+
 export type LogFileVerdict =
   | { readonly kind: 'sound' }
   /** Whole up to `offset`; the rest is the start of a record, or zeros. */
   | { readonly kind: 'torn'; readonly offset: number }
-  | { readonly kind: 'damaged'; readonly offset: number; readonly why: string };
+  | FileDamage;
 
 /** LevelDB stores CRCs rotated and shifted, because it computes CRCs of bytes that hold CRCs. */
 export function unmaskCrc(masked: number): number {
@@ -123,7 +130,7 @@ type TornBlock = Extract<LogFileVerdict, { kind: 'torn' }> & {
   readonly zeros: boolean;
   readonly zerosFrom: number;
 };
-type BlockVerdict = TornBlock | Extract<LogFileVerdict, { kind: 'damaged' }> | null;
+type BlockVerdict = TornBlock | FileDamage | null;
 
 /** Goes through blocks in order; tracks whether a record is incomplete. */
 class LogWalk {
@@ -207,6 +214,6 @@ class LogWalk {
   }
 }
 
-function damaged(offset: number, why: string): Extract<LogFileVerdict, { kind: 'damaged' }> {
+export function damaged(offset: number, why: string): FileDamage {
   return { kind: 'damaged', offset, why };
 }

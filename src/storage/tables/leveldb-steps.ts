@@ -6,10 +6,10 @@
  * key, it compacts one table per level, which overlaps about a dozen tables below it.
  */
 import { compareBytes } from '../../runtime/base/index.js';
-import { type FileSystem, stateSpaceOf } from '../../runtime/io/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
+import { stateSpaceOf } from '../../runtime/io/index.js';
 import { tablesIn } from './leveldb-unused.js';
 import type { LiveTable } from './leveldb-version.js';
+import type { FolderFiles } from './state-note.js';
 
 /** Shares of the state's space: the 13 tables that a step may write, and a margin. */
 const stepPart = 13 / 16;
@@ -34,7 +34,7 @@ export type CompactionStep =
 
 export function nextCompactionStep(
   { statePath, statePaths, after }: StepQuery,
-  { fileSystem, kernel }: { readonly fileSystem: FileSystem; readonly kernel: Kernel },
+  { fileSystem, kernel }: FolderFiles,
 ): CompactionStep {
   const own = tablesIn(fileSystem, statePath, kernel);
   if (own === null) return { kind: 'whole' };

@@ -18,7 +18,7 @@ import { type ByteReader, isZero, tryRead, viewOf } from '../../runtime/base/ind
 import { type FileHandle, readDamaged, readWhole } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import { entriesOfBlock, type KeyVersion, parseInternalKey } from './leveldb-block.js';
-import { maskCrc, unmaskCrc } from './leveldb-log.js';
+import { damaged, type FileDamage, maskCrc, unmaskCrc } from './leveldb-log.js';
 import type { NamedTable } from './leveldb-version.js';
 import { snappyDecompress } from './snappy.js';
 
@@ -33,9 +33,7 @@ const chunkBytes = 1 << 20;
 /** Limit on a decompressed block; far above what the largest tables need. */
 const blockBytesMax = 1 << 28;
 
-export type TableVerdict =
-  | { readonly kind: 'sound' }
-  | { readonly kind: 'damaged'; readonly offset: number; readonly why: string };
+export type TableVerdict = { readonly kind: 'sound' } | FileDamage;
 
 type TableFile = Pick<FileHandle, 'read'>;
 
@@ -55,23 +53,13 @@ export interface TableEntry extends KeyVersion {
   readonly value: Uint8Array;
 }
 
-class TableDamage {
-  readonly offset: number;
-  readonly why: string;
-
-  constructor(offset: number, why: string) {
-    this.offset = offset;
-    this.why = why;
-  }
-}
-
 /** Checks a whole table. Memory is 1 MiB, or one block. */
 export function checkTable(file: FileHandle, kernel: Kernel, table: NamedTable): TableVerdict {
   const fileBytes = table.bytes;
   const handles = findBlocks(file, kernel, table);
-  if (handles instanceof TableDamage) return damaged(handles);
+  if ('why' in handles) return handles;
   const gap = findGap(handles, fileBytes);
-  if (gap !== null) return damaged(gap);
+  if (gap !== null) return gap;
   let buffer = new Uint8Array(Math.min(chunkBytes, fileBytes));
   for (let first = 0; first < handles.length; ) {
     const end = endOfRun(handles, first);
@@ -80,10 +68,10 @@ export function checkTable(file: FileHandle, kernel: Kernel, table: NamedTable):
     const length = last.offset + last.size + trailerBytes - start.offset;
     if (length > buffer.length) buffer = new Uint8Array(length);
     if (readWhole(file, buffer, length, start.offset) < length) {
-      return damaged(new TableDamage(start.offset, 'the file became shorter'));
+      return damaged(start.offset, 'the file became shorter');
     }
     const bad = checkRun(kernel, buffer, handles.slice(first, end));
-    if (bad !== null) return damaged(bad);
+    if (bad !== null) return bad;
     first = end;
   }
   return { kind: 'sound' };
@@ -92,9 +80,9 @@ export function checkTable(file: FileHandle, kernel: Kernel, table: NamedTable):
 /** The data blocks of a table, in the order of their keys; null if its index is damaged. */
 export function dataBlocks(file: TableFile, kernel: Kernel, table: NamedTable): DataBlock[] | null {
   const roots = readFooter(file, table.bytes);
-  if (roots instanceof TableDamage) return null;
+  if ('why' in roots) return null;
   const blocks = readIndex(file, kernel, roots.index, table);
-  return blocks instanceof TableDamage ? null : blocks;
+  return 'why' in blocks ? null : blocks;
 }
 
 /** Ascending by key, and the newest version of a key first; null if the block is damaged. */
@@ -104,7 +92,7 @@ export function blockEntries(
   block: DataBlock,
 ): TableEntry[] | null {
   const contents = readBlock(file, kernel, block);
-  const entries = contents instanceof TableDamage ? null : entriesOfBlock(contents);
+  const entries = 'why' in contents ? null : entriesOfBlock(contents);
   if (entries === null) return null;
   return entries.map(({ key: internal, value }) => {
     const { key, sequence, isDeletion } = parseInternalKey(internal);
@@ -122,7 +110,7 @@ export function emptyBlock(size: number, kernel: Kernel): Uint8Array {
 /** Empties the metaindex, so that reads use neither filter nor index tree, which may be damaged. */
 export function hideMetaBlocks(table: Uint8Array, file: TableFile, kernel: Kernel): void {
   const roots = readFooter(file, table.length);
-  if (roots instanceof TableDamage) return;
+  if ('why' in roots) return;
   table.set(emptyBlock(roots.metaindex.size, kernel), roots.metaindex.offset);
 }
 
@@ -149,22 +137,18 @@ function hasMagic(footer: Uint8Array): boolean {
   return view.getUint32(40, true) === magicLow && view.getUint32(44, true) === magicHigh;
 }
 
-function damaged({ offset, why }: TableDamage): TableVerdict {
-  return { kind: 'damaged', offset, why };
-}
-
 /** Handles of all blocks in the order of the file. */
 function findBlocks(
   file: FileHandle,
   kernel: Kernel,
   table: NamedTable,
-): readonly BlockHandle[] | TableDamage {
+): readonly BlockHandle[] | FileDamage {
   const roots = readFooter(file, table.bytes);
-  if (roots instanceof TableDamage) return roots;
+  if ('why' in roots) return roots;
   const handles = [roots.index, roots.metaindex];
   for (const root of [roots.index, roots.metaindex]) {
     const named = readIndex(file, kernel, root, table, root === roots.metaindex);
-    if (named instanceof TableDamage) return named;
+    if ('why' in named) return named;
     for (const found of named) handles.push(found);
   }
   return handles.sort((a, b) => a.offset - b.offset);
@@ -173,9 +157,9 @@ function findBlocks(
 function readFooter(
   file: TableFile,
   fileBytes: number,
-): { readonly metaindex: BlockHandle; readonly index: BlockHandle } | TableDamage {
+): { readonly metaindex: BlockHandle; readonly index: BlockHandle } | FileDamage {
   const footerAt = fileBytes - footerBytes;
-  if (footerAt < 0) return new TableDamage(0, 'the file is shorter than a footer');
+  if (footerAt < 0) return damaged(0, 'the file is shorter than a footer');
   const footer = new Uint8Array(footerBytes);
   readWhole(file, footer, footerBytes, footerAt);
   const roots = tryRead(footer.subarray(0, 40), (reader) => {
@@ -183,10 +167,10 @@ function readFooter(
     reader.zeros(reader.left);
     return found;
   });
-  if (!hasMagic(footer) || roots === undefined) return new TableDamage(footerAt, 'the footer');
+  if (!hasMagic(footer) || roots === undefined) return damaged(footerAt, 'the footer');
   for (const what of ['index', 'metaindex'] as const) {
     if (roots[what].offset + roots[what].size + trailerBytes > footerAt) {
-      return new TableDamage(footerAt, `the footer names no ${what} block`);
+      return damaged(footerAt, `the footer names no ${what} block`);
     }
   }
   return roots;
@@ -199,10 +183,10 @@ function readIndex(
   root: BlockHandle,
   table: NamedTable,
   isMeta = false,
-): DataBlock[] | TableDamage {
+): DataBlock[] | FileDamage {
   const contents = readBlock(file, kernel, root);
-  if (contents instanceof TableDamage) return contents;
-  const malformed = new TableDamage(root.offset, 'the entries of an index block');
+  if ('why' in contents) return contents;
+  const malformed = damaged(root.offset, 'the entries of an index block');
   const entries = entriesOfBlock(contents);
   if (entries === null) return malformed;
   const blocks: DataBlock[] = [];
@@ -220,16 +204,14 @@ function readIndex(
 }
 
 /** Contents of one block, verified and decompressed. */
-function readBlock(file: TableFile, kernel: Kernel, handle: BlockHandle): Uint8Array | TableDamage {
+function readBlock(file: TableFile, kernel: Kernel, handle: BlockHandle): Uint8Array | FileDamage {
   const bytes = new Uint8Array(handle.size + trailerBytes);
   readWhole(file, bytes, bytes.length, handle.offset);
   const bad = checkRun(kernel, bytes, [handle]);
   if (bad !== null) return bad;
   const contents = bytes.subarray(0, handle.size);
   if (bytes[handle.size] === 0) return contents;
-  return (
-    snappyDecompress(contents, blockBytesMax) ?? new TableDamage(handle.offset, 'its compression')
-  );
+  return snappyDecompress(contents, blockBytesMax) ?? damaged(handle.offset, 'its compression');
 }
 
 function readHandle(reader: ByteReader): BlockHandle {
@@ -237,15 +219,13 @@ function readHandle(reader: ByteReader): BlockHandle {
 }
 
 /** The first offset at which the blocks are not contiguous, or null. */
-function findGap(handles: readonly BlockHandle[], fileBytes: number): TableDamage | null {
+function findGap(handles: readonly BlockHandle[], fileBytes: number): FileDamage | null {
   let end = 0;
   for (const { offset, size } of handles) {
-    if (offset !== end) return new TableDamage(end, 'blocks do not join');
+    if (offset !== end) return damaged(end, 'blocks do not join');
     end = offset + size + trailerBytes;
   }
-  return end === fileBytes - footerBytes
-    ? null
-    : new TableDamage(end, 'blocks do not fill the file');
+  return end === fileBytes - footerBytes ? null : damaged(end, 'blocks do not fill the file');
 }
 
 /** End (exclusive) of the blocks from `first` that are read at once. */
@@ -264,7 +244,7 @@ function checkRun(
   kernel: Kernel,
   bytes: Uint8Array,
   handles: readonly BlockHandle[],
-): TableDamage | null {
+): FileDamage | null {
   const view = viewOf(bytes);
   const start = (handles[0] as BlockHandle).offset;
   const ranges = new Uint32Array(handles.length * 2);
@@ -278,13 +258,13 @@ function checkRun(
     const end = offset - start + size;
     const stored = view.getUint32(end + 1, true);
     if (crcs[i] !== unmaskCrc(stored)) {
-      return new TableDamage(offset, 'a block with a wrong checksum');
+      return damaged(offset, 'a block with a wrong checksum');
     }
     // `emptyBlock` may have replaced it.
     if (stored !== (checksum ?? stored) && !isZero(bytes.subarray(offset - start, end))) {
-      return new TableDamage(offset, 'a block of another table');
+      return damaged(offset, 'a block of another table');
     }
-    if ((bytes[end] as number) > 1) return new TableDamage(offset, 'an unknown compression');
+    if ((bytes[end] as number) > 1) return damaged(offset, 'an unknown compression');
   }
   return null;
 }

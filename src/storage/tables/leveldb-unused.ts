@@ -2,8 +2,7 @@
  * Finds tables that LevelDB's MANIFEST does not list. LevelDB keeps them after a failure, and an
  * open deletes them only after writing a new table, for which they may leave no space.
  */
-import { codeOf } from '../../runtime/base/index.js';
-import { type FileSystem, readWhole, withFile } from '../../runtime/io/index.js';
+import { type FileSystem, readWhole, unlessRefused, withFile } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import { checkLog } from './leveldb-log.js';
 import { LevelDbVersion, type LiveTable } from './leveldb-version.js';
@@ -26,15 +25,13 @@ export function tablesIn(
   path: string,
   kernel: Kernel,
 ): FolderTables | null {
-  try {
+  const read = () => {
     const name = manifestName(fileSystem, path);
     const version = name === undefined ? null : readVersion(fileSystem, `${path}/${name}`, kernel);
     return version && folderTables(path, version, fileSystem.list(path));
-  } catch (error) {
-    // The audit reports these as damage.
-    if (codeOf(error) === 'ENOENT' || codeOf(error) === 'EIO') return null;
-    throw error;
-  }
+  };
+  // The audit reports these as damage.
+  return unlessRefused(read, 'ENOENT', 'EIO');
 }
 
 /** Compares a MANIFEST with the names in its folder. */

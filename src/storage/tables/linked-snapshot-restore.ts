@@ -2,12 +2,7 @@
  * Restores a LevelDB folder from a linked snapshot. Hard-links the tables back and reads only the
  * suspect ones, so the cost grows with the damage. Other damage is repaired when a read finds it.
  */
-import {
-  type FileLinks,
-  type FileSystem,
-  unlessRefused,
-  writeSmallFile,
-} from '../../runtime/io/index.js';
+import { type FileLinks, unlessRefused, writeSmallFile } from '../../runtime/io/index.js';
 import { rewriteStaleKeys } from './classic-order.js';
 import type { NamedTable } from './leveldb-version.js';
 import { type LinkedSnapshot, linkedCorrupt, linkedManifest } from './linked-snapshot.js';
@@ -29,13 +24,10 @@ export function linkTables(
   for (const name of tables.map(tableName)) {
     const [source, target] = [`${from}/${name}`, `${to}/${name}`];
     if (fileSystem.stat(source) === null || fileSystem.stat(target) !== null) continue;
-    if (!links.link(source, target)) copyReadable(fileSystem, source, target);
+    if (links.link(source, target)) continue;
+    // A table that cannot be read is left incomplete, and so is found damaged.
+    unlessRefused(() => copyFile(fileSystem, source, target), 'EIO');
   }
-}
-
-/** A table that cannot be read is left incomplete, and so is found damaged. */
-function copyReadable(fileSystem: FileSystem, from: string, to: string): void {
-  unlessRefused(() => copyFile(fileSystem, from, to), 'EIO');
 }
 
 /** Throws THEMIS_SNAPSHOT_CORRUPT for a table that cannot be rebuilt. */

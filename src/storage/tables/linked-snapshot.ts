@@ -23,10 +23,11 @@
  */
 import { codeOf, ThemisError } from '../../runtime/base/index.js';
 import { type FileSystem, readWhole, withFile, writeSmallFile } from '../../runtime/io/index.js';
-import { type BlockFormat, checkSeal, type Kernel, sealBlock } from '../../runtime/kernel/index.js';
+import { type BlockFormat, checkSeal, sealBlock } from '../../runtime/kernel/index.js';
 import { checkIdentity, type Identity, identityBytes } from '../wal/index.js';
 import { readVersion } from './leveldb-unused.js';
 import type { LiveTable } from './leveldb-version.js';
+import type { FolderFiles } from './state-note.js';
 import type { TableGroup } from './table-groups.js';
 
 const format: BlockFormat = { magic: 'THEMISLS', version: 1 };
@@ -48,11 +49,6 @@ export interface LinkedDescription extends Identity {
 export interface LinkedSnapshot extends LinkedDescription {
   readonly path: string;
   readonly tables: readonly LiveTable[];
-}
-
-interface SnapshotFiles {
-  readonly fileSystem: FileSystem;
-  readonly kernel: Kernel;
 }
 
 /** The linked snapshots of a data folder, sound or not; the newest first. */
@@ -94,7 +90,7 @@ export function removeLinked(fileSystem: FileSystem, directory: string, path: st
 export function writeDescription(
   path: string,
   { clusterId, nodeId, ...fields }: LinkedDescription,
-  { fileSystem, kernel }: SnapshotFiles,
+  { fileSystem, kernel }: FolderFiles,
 ): void {
   const json = Buffer.from(JSON.stringify(fields));
   const block = Buffer.concat([Buffer.alloc(16), clusterId, nodeId, json, Buffer.alloc(crcBytes)]);
@@ -106,7 +102,7 @@ export function writeDescription(
  * Reads the description and the MANIFEST, and no table. Throws THEMIS_SNAPSHOT_CORRUPT,
  * THEMIS_FOLDER_FOREIGN and THEMIS_FORMAT_NEWER.
  */
-export function readLinked(path: string, owner: Identity, files: SnapshotFiles): LinkedSnapshot {
+export function readLinked(path: string, owner: Identity, files: FolderFiles): LinkedSnapshot {
   const block = readDescription(path, files.fileSystem);
   const seal = block.length > jsonAt ? checkSeal(files.kernel, block, format) : null;
   if (seal?.kind === 'newer') {
@@ -136,7 +132,7 @@ function readDescription(path: string, fileSystem: FileSystem): Buffer {
 }
 
 /** Throws THEMIS_SNAPSHOT_CORRUPT. */
-export function linkedTables(path: string, { fileSystem, kernel }: SnapshotFiles): LiveTable[] {
+export function linkedTables(path: string, { fileSystem, kernel }: FolderFiles): LiveTable[] {
   try {
     const version = readVersion(fileSystem, `${path}/${linkedManifest}`, kernel);
     if (version !== null) return version.liveTables;

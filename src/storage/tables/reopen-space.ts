@@ -1,8 +1,8 @@
 /** Whether a LevelDB that failed for lack of space would open again, once it is closed. */
 import { KiB } from '../../runtime/base/index.js';
-import { type FileSystem, stateSpaceOf } from '../../runtime/io/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
+import { stateSpaceOf } from '../../runtime/io/index.js';
 import { tablesIn } from './leveldb-unused.js';
+import type { FolderFiles } from './state-note.js';
 
 /** For the first writes, and for the other states that open at the same time. */
 const marginBytes = 512 * KiB;
@@ -12,7 +12,7 @@ export type ReopenSpace = 'none' | 'scarce' | 'ample';
 
 export function reopenSpace(
   { statePath }: { readonly statePath: string },
-  { fileSystem, kernel }: { readonly fileSystem: FileSystem; readonly kernel: Kernel },
+  { fileSystem, kernel }: FolderFiles,
 ): ReopenSpace {
   if (fileSystem.stat(statePath) === null) return 'ample';
   const space = fileSystem.space(statePath);

@@ -5,8 +5,8 @@
  * Otherwise it is copied with an empty block in the place of each damaged one, or is emptied if its
  * index is lost. The copy has the same length, so the MANIFEST stays valid.
  */
-import { codeOf, compareKeys, ThemisError } from '../../runtime/base/index.js';
-import { type FileHandle, readWhole, withFile, writeSmallFile } from '../../runtime/io/index.js';
+import { compareKeys, ThemisError } from '../../runtime/base/index.js';
+import { type FileHandle, readDamaged, withFile, writeSmallFile } from '../../runtime/io/index.js';
 import { rewriteStaleKeys } from './classic-order.js';
 import { repairLevelDb } from './leveldb-audit.js';
 import {
@@ -178,11 +178,7 @@ const pageBytes = 4096;
 function readPages(file: FileHandle, bytes: Uint8Array): void {
   for (let at = 0; at < bytes.length; at += pageBytes) {
     const page = bytes.subarray(at, at + pageBytes);
-    try {
-      readWhole(file, page, page.length, at);
-    } catch (error) {
-      if (codeOf(error) !== 'EIO') throw error;
-    }
+    readDamaged(file, page, page.length, at);
   }
 }
 
