@@ -13,17 +13,9 @@ import { OpenVolumes } from './open-volumes.js';
 import { type FoundFolder, initializeFolder, makeFolder, recognizeFolder } from './recognition.js';
 import { Scratch } from './scratch.js';
 import { volumePath } from './volume.js';
+import { type DeviceLocation, type IndexContents, VolumeFiles } from './volume-files.js';
 import {
-  type DeviceLocation,
-  type LoadedVolume,
-  VolumeFiles,
-  type VolumeListing,
-} from './volume-files.js';
-import type { VolumeIndex } from './volume-index.js';
-import {
-  type CopiedFragments,
   type CopyStep,
-  type FoundDamage,
   VolumeWriter,
   type VolumeWriterDeps,
   type WriteGroup,
@@ -46,37 +38,19 @@ export interface ProbeResult {
   readonly room: DeviceRoom | null;
 }
 
-/** Argument and result of every task. Each throws the system's errors. */
-export interface DeviceTasks {
-  /** Makes the folder where there is none, so that it can be locked. */
-  'make-folder': { argument: OnDevice; result: null };
-  /** Makes an empty folder a device. */
-  initialize: { argument: OnDevice & { readonly identity: DeviceIdentity }; result: null };
-  /** The folder's current content and free space. */
-  probe: { argument: OnDevice; result: ProbeResult };
-  'write-identity': { argument: OnDevice & { readonly identity: DeviceIdentity }; result: null };
-  /** Here the setting's path is the data folder, not a device. */
-  'write-table': { argument: OnDevice & { readonly table: DeviceTable }; result: null };
-  'list-volumes': { argument: OnDevice; result: VolumeListing & { readonly room: DeviceRoom } };
-  'load-volume': { argument: OnVolume; result: LoadedVolume };
-  'create-volume': { argument: OnVolume & { readonly volumeBytes: number }; result: null };
-  'reopen-volume': { argument: OnVolume; result: null };
-  'write-index': {
-    argument: OnDevice & {
-      readonly index: Pick<VolumeIndex, 'volume' | 'end' | 'isSealed' | 'rows'>;
-    };
-    result: null;
-  };
-  /** `full`: nothing was written, because the remaining space is reserved for compaction. */
-  append: { argument: OnDevice & { readonly group: WriteGroup }; result: 'written' | 'full' };
-  copy: { argument: OnDevice & { readonly step: CopyStep }; result: CopiedFragments };
-  verify: { argument: OnVolume & { readonly rows: Uint32Array }; result: readonly FoundDamage[] };
-  'free-volume': { argument: OnVolume; result: DeviceRoom };
-  /** Closes the files that the thread has open; tasks open again what they need. */
-  'close-files': { argument: OnDevice; result: null };
-  /** Frees the space after `end` in a sealed volume. */
-  'cut-volume': { argument: OnVolume & { readonly end: number }; result: DeviceRoom };
+interface WithIdentity extends OnDevice {
+  readonly identity: DeviceIdentity;
 }
+
+type DeviceTaskTable = typeof tasks;
+
+/** Argument and result of every task. */
+export type DeviceTasks = {
+  [T in keyof DeviceTaskTable]: {
+    argument: Parameters<DeviceTaskTable[T]>[0];
+    result: ReturnType<DeviceTaskTable[T]>;
+  };
+};
 
 export interface DeviceMessage {
   readonly task: keyof DeviceTasks;
@@ -96,76 +70,63 @@ export interface DeviceTaskDeps extends Omit<VolumeWriterDeps, 'setting'> {
   readonly space: FreeSpace;
 }
 
-type DeviceTaskTable = {
-  readonly [T in keyof DeviceTasks]: (
-    argument: DeviceTasks[T]['argument'],
-    deps: DeviceTaskDeps,
-  ) => DeviceTasks[T]['result'];
-};
-
-const tasks: DeviceTaskTable = {
-  'make-folder': ({ setting }, { fileSystem }) => {
-    makeFolder(fileSystem, setting.path);
-    return null;
-  },
-  initialize: ({ setting, identity }, { fileSystem, kernel }) => {
+/** Each throws the system's errors. */
+const tasks = {
+  /** Makes the folder where there is none, so that it can be locked. */
+  'make-folder': ({ setting }: OnDevice, { fileSystem }) => makeFolder(fileSystem, setting.path),
+  /** Makes an empty folder a device. */
+  initialize: ({ setting, identity }: WithIdentity, { fileSystem, kernel }) => {
     refuseDevice(recognizeFolder(fileSystem, setting.path, kernel), setting.path);
     initializeFolder(fileSystem, setting.path, kernel, identity);
-    return null;
   },
-  probe: ({ setting }, { fileSystem, kernel, space }) => {
+  /** The folder's current content and free space. */
+  probe: ({ setting }: OnDevice, { fileSystem, kernel, space }): ProbeResult => {
     const found = recognizeFolder(fileSystem, setting.path, kernel);
     return { found, room: found.kind === 'device' ? space.room(setting.path) : null };
   },
-  'write-identity': ({ setting, identity }, { fileSystem, kernel }) => {
-    writeIdentity(fileSystem, setting.path, kernel, identity);
-    return null;
-  },
-  'write-table': ({ setting, table }, { fileSystem, kernel }) => {
-    writeTable(fileSystem, setting.path, kernel, table);
-    return null;
-  },
-  'list-volumes': ({ setting }, deps) => {
+  'write-identity': ({ setting, identity }: WithIdentity, { fileSystem, kernel }) =>
+    writeIdentity(fileSystem, setting.path, kernel, identity),
+  /** Here the setting's path is the data folder, not a device. */
+  'write-table': ({ setting, table }: OnDevice & { table: DeviceTable }, { fileSystem, kernel }) =>
+    writeTable(fileSystem, setting.path, kernel, table),
+  'list-volumes': ({ setting }: OnDevice, deps) => {
     const listing = filesOf(setting, deps).list();
     return { ...listing, room: deps.space.room(setting.path) };
   },
-  'load-volume': ({ setting, volume }, deps) => filesOf(setting, deps).load(volume),
-  'create-volume': ({ setting, volume, volumeBytes }, deps) => {
+  'load-volume': ({ setting, volume }: OnVolume, deps) => filesOf(setting, deps).load(volume),
+  'create-volume': ({ setting, volume, volumeBytes }: OnVolume & { volumeBytes: number }, deps) => {
     deps.volumes.forget(volumePath(setting.path, volume));
     filesOf(setting, deps).create(volume, volumeBytes);
-    return null;
   },
-  'reopen-volume': ({ setting, volume }, deps) => {
+  'reopen-volume': ({ setting, volume }: OnVolume, deps) => {
     deps.volumes.forget(volumePath(setting.path, volume));
     filesOf(setting, deps).reopen(volume);
-    return null;
   },
-  'write-index': ({ setting, index }, deps) => {
-    filesOf(setting, deps).writeIndex(index);
-    return null;
-  },
-  append: ({ setting, group }, deps) => {
+  'write-index': ({ setting, index }: OnDevice & { index: IndexContents }, deps) =>
+    filesOf(setting, deps).writeIndex(index),
+  /** `full`: nothing was written, because the remaining space is reserved for compaction. */
+  append: ({ setting, group }: OnDevice & { group: WriteGroup }, deps): 'written' | 'full' => {
     if (!deps.space.takes(setting.path, bytesOf(group))) return 'full';
     new VolumeWriter({ ...deps, setting }).append(group);
     return 'written';
   },
-  copy: ({ setting, step }, deps) => new VolumeWriter({ ...deps, setting }).copy(step),
-  verify: ({ setting, volume, rows }, deps) =>
+  copy: ({ setting, step }: OnDevice & { step: CopyStep }, deps) =>
+    new VolumeWriter({ ...deps, setting }).copy(step),
+  verify: ({ setting, volume, rows }: OnVolume & { rows: Uint32Array }, deps) =>
     new VolumeWriter({ ...deps, setting }).verify(volume, rows),
-  'free-volume': ({ setting, volume }, deps) => {
+  'free-volume': ({ setting, volume }: OnVolume, deps) => {
     deps.volumes.forget(volumePath(setting.path, volume));
     filesOf(setting, deps).free(volume);
     return deps.space.roomAfterFree(setting.path);
   },
-  'close-files': (_, { volumes }) => {
-    volumes.close();
-    return null;
-  },
-  'cut-volume': ({ setting, volume, end }, deps) => {
+  /** Closes the files that the thread has open; tasks open again what they need. */
+  'close-files': (_: OnDevice, { volumes }) => volumes.close(),
+  /** Frees the space after `end` in a sealed volume. */
+  'cut-volume': ({ setting, volume, end }: OnVolume & { end: number }, deps) => {
     filesOf(setting, deps).cut(volume, end);
     return deps.space.roomAfterFree(setting.path);
   },
-};
+} satisfies Record<string, (argument: never, deps: DeviceTaskDeps) => unknown>;
 
 function bytesOf({ pieces }: WriteGroup): number {
   let bytes = 0;

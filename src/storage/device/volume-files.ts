@@ -61,6 +61,9 @@ export interface LoadedVolume {
   readonly rows: Uint32Array;
 }
 
+/** An index without the ids of its device. */
+export type IndexContents = Omit<VolumeIndex, 'clusterId' | 'deviceId'>;
+
 export class VolumeFiles {
   readonly #fileSystem: FileSystem;
   readonly #kernel: Kernel;
@@ -95,7 +98,7 @@ export class VolumeFiles {
 
   /** Makes a volume; durable when it returns. Throws the system's errors, ENOSPC among them. */
   create(number: number, volumeBytes: number): void {
-    const path = this.#path(`${volumeName(number)}.partial`);
+    const path = `${this.#pathOf(number)}.partial`;
     if (this.#fileSystem.stat(path) !== null) this.#fileSystem.unlink(path);
     const { clusterId, deviceId } = this.#setting;
     const header = { clusterId, deviceId, number, volumeBytes };
@@ -105,7 +108,7 @@ export class VolumeFiles {
       writeWhole(handle, block, block.length, 0);
       handle.sync();
     });
-    const named = this.#path(volumeName(number));
+    const named = this.#pathOf(number);
     // Never overwrites a volume, for instance when two paths lead to one folder.
     if (this.#fileSystem.stat(named) !== null) throw new SystemError('EEXIST', 'rename', named);
     this.#fileSystem.rename(path, named);
@@ -117,27 +120,22 @@ export class VolumeFiles {
    * for a volume of another cluster, THEMIS_FORMAT_NEWER, and the system's errors.
    */
   load(number: number): LoadedVolume {
-    return withFile(
-      this.#fileSystem,
-      this.#path(volumeName(number)),
-      { access: 'read' },
-      (handle) => {
-        this.#checkHeader(number, handle);
-        const fileBytes = handle.size();
-        const index = this.#readIndex(number);
-        if (index !== null && this.#isTrusted(index, handle, fileBytes)) {
-          const { end, isSealed, rows } = index;
-          return { number, fileBytes, end, isSealed, source: 'index', rows };
-        }
-        return { number, fileBytes, isSealed: true, source: 'scan', ...this.#scan(number) };
-      },
-    );
+    return withFile(this.#fileSystem, this.#pathOf(number), { access: 'read' }, (handle) => {
+      this.#checkHeader(number, handle);
+      const fileBytes = handle.size();
+      const index = this.#readIndex(number);
+      if (index !== null && this.#isTrusted(index, handle, fileBytes)) {
+        const { end, isSealed, rows } = index;
+        return { number, fileBytes, end, isSealed, source: 'index', rows };
+      }
+      return { number, fileBytes, isSealed: true, source: 'scan', ...this.#scan(number) };
+    });
   }
 
-  writeIndex(index: Pick<VolumeIndex, 'volume' | 'end' | 'isSealed' | 'rows'>): void {
+  writeIndex(index: IndexContents): void {
     const { clusterId, deviceId } = this.#setting;
     const bytes = encodeVolumeIndex(this.#kernel, { clusterId, deviceId, ...index });
-    const path = this.#path(indexName(index.volume));
+    const path = this.#pathOf(index.volume, indexName);
     const partial = `${path}.partial`;
     if (this.#fileSystem.stat(partial) !== null) this.#fileSystem.unlink(partial);
     writeSmallFile(this.#fileSystem, partial, bytes);
@@ -156,24 +154,19 @@ export class VolumeFiles {
     this.#removeIndex(number);
     // Truncate first: that frees the space even while readers have the file open.
     this.cut(number, 0);
-    this.#fileSystem.unlink(this.#path(volumeName(number)));
+    this.#fileSystem.unlink(this.#pathOf(number));
     this.#fileSystem.syncDirectory(this.#folder);
   }
 
   /** Frees the space after `end`; a crash may undo that. */
   cut(number: number, end: number): void {
-    withFile(
-      this.#fileSystem,
-      this.#path(volumeName(number)),
-      { access: 'read-write' },
-      (handle) => {
-        handle.truncate(end);
-      },
-    );
+    withFile(this.#fileSystem, this.#pathOf(number), { access: 'read-write' }, (handle) => {
+      handle.truncate(end);
+    });
   }
 
   #removeIndex(number: number): void {
-    const path = this.#path(indexName(number));
+    const path = this.#pathOf(number, indexName);
     if (this.#fileSystem.stat(path) !== null) this.#fileSystem.unlink(path);
   }
 
@@ -181,7 +174,7 @@ export class VolumeFiles {
     const block = new Uint8Array(limits.blockBytes);
     if (!readDamaged(handle, block, block.length, 0)) return;
     const decoded = decodeVolumeHeader(this.#kernel, block);
-    const path = this.#path(volumeName(number));
+    const path = this.#pathOf(number);
     if (decoded.kind === 'newer') {
       const message = `${path} has format ${decoded.version}; open it with a newer Themis.`;
       throw new ThemisError('THEMIS_FORMAT_NEWER', message);
@@ -194,26 +187,14 @@ export class VolumeFiles {
 
   /** Bypasses the cache, which slows long reads and gains nothing. */
   #scan(number: number): ScannedVolume {
-    const path = this.#path(volumeName(number));
-    const volumes = new OpenVolumes(this.#fileSystem);
     const { clusterId } = this.#setting;
-    try {
-      return volumes.use(path, 'check', ({ handle }) =>
-        scanVolume({
-          handle,
-          kernel: this.#kernel,
-          clusterId,
-          number,
-          scratch: this.#scratch,
-        }),
-      );
-    } finally {
-      volumes.close();
-    }
+    return new OpenVolumes(this.#fileSystem).use(this.#pathOf(number), 'check', ({ handle }) =>
+      scanVolume({ handle, kernel: this.#kernel, clusterId, number, scratch: this.#scratch }),
+    );
   }
 
   #readIndex(number: number): VolumeIndex | null {
-    const path = this.#path(indexName(number));
+    const path = this.#pathOf(number, indexName);
     const found = this.#fileSystem.stat(path);
     if (found?.kind !== 'file') return null;
     return withFile(this.#fileSystem, path, { access: 'read' }, (handle) => {
@@ -239,7 +220,7 @@ export class VolumeFiles {
     return headerAt(block, 0, { kernel: this.#kernel, clusterId, number: index.volume }) === null;
   }
 
-  #path(name: string): string {
-    return `${this.#folder}/${name}`;
+  #pathOf(number: number, nameOf = volumeName): string {
+    return `${this.#folder}/${nameOf(number)}`;
   }
 }

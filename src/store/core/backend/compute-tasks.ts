@@ -8,40 +8,28 @@ import { alignedBytes, systemFailure, unchangedFiles } from '../../../runtime/io
 import { loadFileSystem } from '../../../runtime/kernel/index.js';
 import { type Outcome, outcomeOf } from '../../../runtime/pool/index.js';
 import { type BlobMessage, isBlobMessage, runBlobTask } from '../../../storage/blob/index.js';
-import {
-  type DigestQuery,
-  type KeyOperation,
-  type KeyValueStores,
-  levelStores,
-  type RangeDigest,
-} from '../../../storage/state/index.js';
+import { type KeyValueStores, levelStores } from '../../../storage/state/index.js';
 import {
   type CheckedState,
-  type CompactionStep,
   checkState,
   nextCompactionStep,
-  type ReopenSpace,
   removeUnusedTables,
   reopenSpace,
-  type StepQuery,
   type TableDeps,
-  type TableLosses,
   tableDeps,
 } from '../../../storage/tables/index.js';
 import { adoptSnapshot, type Identity } from '../../../storage/wal/index.js';
-import { type PackedPage, packPage } from '../../watch/index.js';
+import { packPage } from '../../watch/index.js';
 import {
   type EntriesQuery,
   type JournalQuery,
   readJournalChanges,
   readJournalEntries,
-  type StoredEntries,
 } from '../log/journal-changes.js';
-import type { JournalFound } from '../log/journal-recovery.js';
 import { type ChangeQuery, readChanges } from '../log/log-changes.js';
 import { examineLog, type LogStart } from '../log/log-service.js';
 import { stagingBytes } from '../log/log-terms.js';
-import { type AuditedStep, type AuditStep, auditStep } from '../state/audit-step.js';
+import { auditStep } from '../state/audit-step.js';
 import { findInLog, type LogQuery } from '../state/backlog-reader.js';
 import {
   readCorruptionMarker,
@@ -53,24 +41,16 @@ import {
   linkedSnapshots,
   pruneAll,
   type SnapshotOrder,
-  type SnapshotPruning,
-  type SnapshotSurvey,
   type StateRead,
   surveySnapshots,
-  type TakenSnapshot,
   takeDigest,
   takeSnapshot,
 } from '../state/snapshot-tasks.js';
-import { adoptMovedState, copyState, type StateCopy, stateDirectory } from '../state/state-copy.js';
-import { type PreparedState, prepareState, type StatePrepare } from '../state/state-prepare.js';
-import { type RebuiltState, rebuildState, type StateRebuild } from '../state/state-rebuild.js';
+import { adoptMovedState, copyState, stateDirectory } from '../state/state-copy.js';
+import { prepareState, type StatePrepare } from '../state/state-prepare.js';
+import { rebuildState } from '../state/state-rebuild.js';
 import { asideSnapshotPaths } from '../state/state-sources.js';
-import {
-  copyPath,
-  pruneIncoming,
-  type TableCopyTasks,
-  tableCopyTasks,
-} from '../state/table-copy.js';
+import { copyPath, pruneIncoming, tableCopyTasks } from '../state/table-copy.js';
 
 export interface ComputeTarget {
   /** The data folder. */
@@ -88,35 +68,15 @@ interface MarkCorruptArgument extends ComputeTarget {
   readonly areSnapshotsWrong?: boolean;
 }
 
+type ComputeTaskTable = typeof tasks;
+
 /** Argument and result of every task. */
-export interface ComputeTasks extends TableCopyTasks {
-  'audit-state': { argument: ComputeTarget; result: CheckedState };
-  'audit-step': { argument: ComputeTarget & AuditStep; result: AuditedStep };
-  'survey-snapshots': { argument: ComputeTarget; result: SnapshotSurvey };
-  'write-snapshot': { argument: ComputeTarget & SnapshotOrder; result: TakenSnapshot };
-  'digest-range': { argument: ComputeTarget & StateRead & DigestQuery; result: RangeDigest };
-  /** Verifies a received snapshot, which still has its partial name, and renames it. */
-  'adopt-snapshot': { argument: ComputeTarget & { readonly index: number }; result: null };
-  'prune-snapshots': { argument: ComputeTarget & SnapshotPruning; result: null };
-  'plan-compaction': { argument: ComputeTarget & StepQuery; result: CompactionStep };
-  'reopen-space': { argument: ComputeTarget & { readonly statePath: string }; result: ReopenSpace };
-  'copy-state': { argument: ComputeTarget & StateCopy; result: boolean };
-  'rebuild-state': { argument: ComputeTarget & StateRebuild; result: RebuiltState | null };
-  /** No handle may have the folder open. */
-  'remove-state': { argument: ComputeTarget & { readonly statePath: string }; result: null };
-  'prepare-state': { argument: ComputeTarget & StatePrepare; result: PreparedState };
-  'mark-corrupt': { argument: MarkCorruptArgument; result: null };
-  /** Null for a state without files. */
-  'verify-tables': { argument: ComputeTarget & StateRead; result: TableLosses | null };
-  'find-in-log': { argument: ComputeTarget & LogQuery; result: KeyOperation[] };
-  'read-changes': { argument: ComputeTarget & ChangeQuery; result: PackedPage };
-  'read-journal-changes': { argument: ComputeTarget & JournalQuery; result: PackedPage };
-  'read-journal-entries': { argument: ComputeTarget & EntriesQuery; result: StoredEntries };
-  'read-journals': {
-    argument: LogStart & Pick<ComputeTarget, 'kernel'>;
-    result: readonly JournalFound[];
+export type ComputeTasks = {
+  [T in keyof ComputeTaskTable]: {
+    argument: Parameters<ComputeTaskTable[T]>[0] & Omit<ComputeTarget, 'identity'>;
+    result: Awaited<ReturnType<ComputeTaskTable[T]>>;
   };
-}
+};
 
 export interface ComputeMessage {
   readonly task: keyof ComputeTasks;
@@ -129,74 +89,66 @@ export interface ComputeTaskDeps extends TableDeps {
   readonly repair: (statePath: string) => CheckedState;
 }
 
-type ComputeTaskTable = {
-  readonly [T in keyof ComputeTasks]: (
-    argument: ComputeTasks[T]['argument'],
-    deps: ComputeTaskDeps,
-  ) => ComputeTasks[T]['result'] | Promise<ComputeTasks[T]['result']>;
-};
-
-const tasks: ComputeTaskTable = {
+const tasks = {
   ...tableCopyTasks,
   'audit-state': auditState,
   'audit-step': auditStep,
-  'mark-corrupt': (argument, deps) => {
+  'mark-corrupt': (argument: MarkCorruptArgument, deps) => {
     const { directory, why } = argument;
     if (why === null) removeCorruptionMarker(deps.fileSystem, directory);
     else writeCorruptionMarker(deps.fileSystem, directory, why);
-    if (argument.areSnapshotsWrong !== true) return null;
+    if (argument.areSnapshotsWrong !== true) return;
     // Also those that were set aside, because a rebuild tries them again.
     for (const path of asideSnapshotPaths(deps, directory)) deps.fileSystem.removeTree(path);
     deps.fileSystem.removeTree(copyPath(argument));
-    return pruneAll({ ...argument, kind: 'copy', kept: 0 }, deps);
+    pruneAll({ ...argument, kind: 'copy', kept: 0 }, deps);
   },
-  'verify-tables': (read, deps) => {
+  /** Null for a state without files. */
+  'verify-tables': (read: StateRead, deps) => {
     const snapshots = linkedSnapshots(read, deps);
     return (
       deps.stores.tables?.verify(read.statePath, snapshots, () => checkStop(read.stop)) ?? null
     );
   },
   'survey-snapshots': surveySnapshots,
-  'write-snapshot': async (order, deps) => {
+  'write-snapshot': async (order: SnapshotOrder, deps) => {
     const taken = await takeSnapshot(order, deps);
     if (order.identity.group !== undefined) pruneIncoming(order, taken.index, deps);
     return taken;
   },
   'digest-range': takeDigest,
-  'adopt-snapshot': ({ directory, identity, index }, { fileSystem, kernel }) => {
-    adoptSnapshot(fileSystem, directory, index, kernel, identity);
-    return null;
+  /** Verifies a received snapshot, which still has its partial name, and renames it. */
+  'adopt-snapshot': ({ directory, identity, index }: ComputeTarget & { index: number }, deps) => {
+    adoptSnapshot(deps.fileSystem, directory, index, deps.kernel, identity);
   },
   'prune-snapshots': pruneAll,
   'plan-compaction': nextCompactionStep,
   'reopen-space': reopenSpace,
   'copy-state': copyState,
   'rebuild-state': rebuildState,
-  'remove-state': ({ statePath }, { stores }) => {
-    stores.remove(statePath);
-    return null;
-  },
-  'prepare-state': async (argument, deps) => {
+  /** No handle may have the folder open. */
+  'remove-state': ({ statePath }: { statePath: string }, { stores }) => stores.remove(statePath),
+  'prepare-state': async (argument: StatePrepare, deps) => {
     const prepared = await prepareState(argument, deps);
     if (prepared.cost === undefined) removeCorruptionMarker(deps.fileSystem, argument.directory);
     // A kill during a salvage leaves its folder.
     for (const end of ['salvage', 'older']) deps.stores.remove(`${argument.statePath}.${end}`);
     return prepared;
   },
-  'find-in-log': (query, { fileSystem, kernel }) =>
+  'find-in-log': (query: LogQuery, { fileSystem, kernel }) =>
     findInLog(query, { fileSystem, kernel, staging: alignedBytes(stagingBytes) }),
-  'read-changes': (query, { fileSystem, kernel }) =>
+  'read-changes': (query: ChangeQuery, { fileSystem, kernel }) =>
     packPage(readChanges(query, { fileSystem, kernel, staging: changesStaging() })),
-  'read-journal-changes': (query, { fileSystem, kernel }) =>
+  'read-journal-changes': (query: JournalQuery, { fileSystem, kernel }) =>
     packPage(readJournalChanges(query, { fileSystem, kernel, staging: changesStaging() })),
-  'read-journal-entries': (query, { fileSystem, kernel }) =>
+  'read-journal-entries': (query: EntriesQuery, { fileSystem, kernel }) =>
     readJournalEntries(query, { fileSystem, kernel, staging: changesStaging() }),
   // Reads without repairing, because the log may be in use.
-  'read-journals': (start, { fileSystem, kernel }) => {
+  'read-journals': (start: LogStart, { fileSystem, kernel }) => {
     const staging = alignedBytes(stagingBytes);
     return examineLog(start, { fileSystem: unchangedFiles(fileSystem), kernel, staging }).journals;
   },
-};
+} satisfies Record<string, (argument: never, deps: ComputeTaskDeps) => unknown>;
 
 /** Never rejects. */
 export function runTask(

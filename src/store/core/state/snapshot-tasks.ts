@@ -134,7 +134,7 @@ export function linkedSnapshots(owner: SnapshotOwner, deps: SnapshotFolderDeps):
   });
 }
 
-export function pruneAll(pruning: SnapshotPruning, deps: SnapshotFolderDeps): null {
+export function pruneAll(pruning: SnapshotPruning, deps: SnapshotFolderDeps): void {
   const { directory, identity, kind, kept } = pruning;
   const { fileSystem, kernel } = deps;
   const { valid } = listSnapshots(fileSystem, directory, kernel, { verify: 'ends', identity });
@@ -142,7 +142,6 @@ export function pruneAll(pruning: SnapshotPruning, deps: SnapshotFolderDeps): nu
   for (const path of linkedPaths(fileSystem, directory).slice(kind === 'links' ? kept : 0)) {
     removeLinked(fileSystem, directory, path);
   }
-  return null;
 }
 
 export function takeSnapshot(order: SnapshotOrder, deps: StateReadDeps): Promise<TakenSnapshot> {

@@ -135,13 +135,6 @@ export const tableCopyTasks = {
   },
 };
 
-export type TableCopyTasks = {
-  [Task in keyof typeof tableCopyTasks]: {
-    argument: Parameters<(typeof tableCopyTasks)[Task]>[0] & { kernel: string | undefined };
-    result: Awaited<ReturnType<(typeof tableCopyTasks)[Task]>>;
-  };
-};
-
 export function copyPath({ directory }: SnapshotOwner, name?: number | 'incoming'): string {
   return `${directory}/snapshots/copies${name === undefined ? '' : `/${name}`}`;
 }
