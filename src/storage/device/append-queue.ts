@@ -37,10 +37,12 @@ export interface CopyJob {
   readonly rows: Uint32Array;
   /** Total size of the copies. */
   readonly bytes: number;
-  readonly done: (
-    result: { readonly copied: CopiedFragments; readonly volume: number } | null,
-  ) => void;
+  /** Null if the step was refused or has failed. */
+  readonly done: (result: CopyResult | null) => void;
 }
+
+/** The copies, and the volume that has them. */
+export type CopyResult = CopiedFragments & { readonly volume: number };
 
 /** Seals the current volume, if it is this one. */
 export interface SealJob {
@@ -77,7 +79,7 @@ export class AppendQueue {
   }
 
   push(job: Job): void {
-    assert(job.bytes <= this.#roomOfVolume, 'a fragment fits a volume');
+    assert(job.bytes <= this.#deps.book.volumeBytes - volumeDataOffset, 'a fragment fits a volume');
     this.#jobs.push(job);
     this.#pump ??= this.#run();
   }
@@ -100,10 +102,6 @@ export class AppendQueue {
   /** Fails all queued jobs; the write in flight completes. */
   refuse(error: ThemisError): void {
     for (const job of this.#jobs.splice(0)) fail(job, error);
-  }
-
-  get #roomOfVolume(): number {
-    return this.#deps.book.volumeBytes - volumeDataOffset;
   }
 
   async #run(): Promise<void> {
@@ -218,7 +216,7 @@ export class AppendQueue {
       return;
     }
     this.#deps.book.advance(volume, copied.value.end);
-    job.done({ copied: copied.value, volume: volume.number });
+    job.done({ ...copied.value, volume: volume.number });
   }
 
   /** Handles a failed write; on a full disk, frees the bytes that it left past the volume's end. */

@@ -12,16 +12,15 @@
  *   the fragment elsewhere and it is removed here.
  */
 import { limits } from '../../runtime/config/index.js';
-import type { AppendQueue } from './append-queue.js';
+import type { AppendQueue, CopyResult } from './append-queue.js';
 import type { DeviceCall } from './device-call.js';
 import type { DeviceFault } from './device-fault.js';
 import { type FragmentName, fragmentFootprint } from './fragment.js';
-import type { FragmentIndex, FragmentSpot } from './fragment-index.js';
-import { listedFragment, listLength, listRowWords } from './fragment-list.js';
+import type { FragmentIndex, IndexedFragment } from './fragment-index.js';
+import { listedFragment, listedFragments, listLength, listRowWords } from './fragment-list.js';
 import type { DeviceRoom } from './free-space.js';
 import { volumeDataOffset } from './volume.js';
 import type { Volume, VolumeBook } from './volume-book.js';
-import type { CopiedFragments } from './volume-writer.js';
 
 export interface CompactionDeps {
   readonly device: number;
@@ -128,29 +127,28 @@ export class Compaction {
     bytes: number,
   ): Promise<'whole' | 'damaged' | 'refused'> {
     const { queue } = this.#deps;
-    const result = await new Promise<Parameters<CopyDone>[0]>((resolve) => {
+    const result = await new Promise<CopyResult | null>((resolve) => {
       queue.push({ kind: 'copy', from: volume.number, rows, bytes, done: resolve });
     });
     if (result === null) return 'refused';
     this.#copiedBytes += bytes;
-    this.#switch(volume.number, result.volume, result.copied);
-    for (const { row, why } of result.copied.damages) {
+    this.#switch(volume.number, result);
+    for (const { row, why } of result.damages) {
       const fragment = listedFragment(rows, row);
-      const spot = { device: this.#deps.device, volume: volume.number, offset: fragment.offset };
       // A fragment that was removed during the read is not reported.
-      if (this.#isIndexed(fragment, spot)) this.#deps.damaged(fragment, why);
+      const isIndexed = this.#placesIn(volume.number, fragment).some(
+        ({ offset }) => offset === fragment.offset,
+      );
+      if (isIndexed) this.#deps.damaged(fragment, why);
     }
-    return result.copied.damages.length === 0 ? 'whole' : 'damaged';
+    return result.damages.length === 0 ? 'whole' : 'damaged';
   }
 
   /** Points the index at the copies, unless the originals were removed meanwhile. */
-  #switch(from: number, to: number, copied: CopiedFragments): void {
+  #switch(from: number, { volume: to, rows }: CopyResult): void {
     const { device, index, book } = this.#deps;
-    for (let row = 0; row < listLength(copied.rows); row++) {
-      const copy = listedFragment(copied.rows, row);
-      const original = index
-        .places(copy)
-        .find((place) => place.device === device && place.volume === from);
+    for (const copy of listedFragments(rows)) {
+      const [original] = this.#placesIn(from, copy);
       if (original === undefined) continue;
       const { offset, bytes, digest } = copy;
       index.add(copy, { device, volume: to, offset, bytes, digest });
@@ -160,15 +158,9 @@ export class Compaction {
     }
   }
 
-  #isIndexed(name: FragmentName, spot: FragmentSpot): boolean {
-    return this.#deps.index
-      .places(name)
-      .some(
-        (place) =>
-          place.device === spot.device &&
-          place.volume === spot.volume &&
-          place.offset === spot.offset,
-      );
+  #placesIn(volume: number, name: FragmentName): IndexedFragment[] {
+    const { device, index } = this.#deps;
+    return index.places(name).filter((place) => place.device === device && place.volume === volume);
   }
 
   async #free(volume: Volume): Promise<void> {
@@ -182,10 +174,6 @@ export class Compaction {
     freed(result.value);
   }
 }
-
-type CopyDone = (
-  result: { readonly copied: CopiedFragments; readonly volume: number } | null,
-) => void;
 
 /** The fragments before row `end` that one step copies. */
 function stepBefore(

@@ -56,7 +56,9 @@ export function recognizeDevices(
 
 /** Throws THEMIS_FOLDER_FOREIGN and THEMIS_DEVICE_DUPLICATE. */
 export function checkFolders(folders: readonly FolderAtPath[], owner: Owner): void {
-  refuseForeign(folders, owner);
+  for (const { path, found } of folders) {
+    if (found.kind === 'device') checkOwner(path, found.identity, owner);
+  }
   refuseDoubled(folders);
 }
 
@@ -156,12 +158,6 @@ function lost(
   const { number, deviceId: knownId } = before;
   const state = { kind: 'failed', cause, why } as const;
   return { ...fresh, number, identity: null, knownId, state };
-}
-
-function refuseForeign(folders: readonly FolderAtPath[], owner: Owner): void {
-  for (const { path, found } of folders) {
-    if (found.kind === 'device') checkOwner(path, found.identity, owner);
-  }
 }
 
 /** Throws THEMIS_FOLDER_FOREIGN when the device belongs to another store. */

@@ -37,8 +37,7 @@ export class DeviceRegister {
   /** Rows of replaced devices that no longer belong to the store. */
   #replaced: readonly DeviceRow[];
   readonly #initializing = new SerialQueue();
-  /** Serializes writes of the table. */
-  #tableWrite: Promise<void> = Promise.resolve();
+  readonly #tableWrites = new SerialQueue();
 
   /** `table`: the stored table, or an empty one. */
   constructor(
@@ -153,13 +152,8 @@ export class DeviceRegister {
 
   /** Removes a device and its fragments; the table keeps the row of a replaced one. */
   async remove(device: Device): Promise<void> {
-    const { deviceId, role, number, path, identity } = device;
-    if (deviceId !== null && role === 'replaced') {
-      const before = this.#table.rows.find((row) => row.number === number);
-      const generation = identity?.generation ?? before?.generation ?? 0;
-      const row = { number, role, isRebuilding: true, generation, deviceId, path };
-      this.#replaced = [...this.#replaced, row].slice(-limits.devicesMax);
-    }
+    const row = device.role === 'replaced' ? this.#rowOf(device, true) : null;
+    if (row !== null) this.#replaced = [...this.#replaced, row].slice(-limits.devicesMax);
     this.#listed = this.#listed.filter((one) => one !== device);
     await this.#retire(device);
     await this.writeTable();
@@ -173,26 +167,19 @@ export class DeviceRegister {
 
   /** Makes the table durable; null, or the error. */
   writeTable(): Promise<ThemisError | null> {
-    const written = this.#tableWrite.then(() => this.#writeTableNow());
-    this.#tableWrite = written.then(() => undefined);
-    return written;
+    return this.#tableWrites.take(() => this.#writeTableNow());
   }
 
   /** Resolves when no write of the table is under way. */
-  async idle(): Promise<void> {
-    await this.#tableWrite;
+  idle(): Promise<void> {
+    return this.#tableWrites.ended();
   }
 
   #create(one: RecognizedDevice): Device {
     const { clusterId, kernelName: kernel, threads } = this.#deps;
-    const number = one.number ?? this.#takeNumber();
     return new Device({
-      number,
-      path: one.path,
-      role: one.role,
-      state: one.state,
-      identity: one.identity,
-      knownId: one.knownId,
+      ...one,
+      number: one.number ?? this.#takeNumber(),
       clusterId,
       kernel,
       threads,
@@ -255,22 +242,24 @@ export class DeviceRegister {
 
   #newIdentity(number: number): DeviceIdentity {
     const { clusterId, nodeId, clock } = this.#deps;
-    const deviceId = new Uint8Array(idBytes);
-    this.#random.fill(deviceId);
+    const deviceId = this.randomBytes(idBytes);
     const createdMs = Math.floor(clock.wallMs());
     return { clusterId, nodeId, deviceId, generation: this.#table.generation, createdMs, number };
+  }
+
+  /** Null for a folder that was never a device. */
+  #rowOf({ number, role, identity, deviceId, path }: Device, isRebuilding: boolean) {
+    if (deviceId === null) return null;
+    const before = this.#table.rows.find((row) => row.number === number);
+    const generation = identity?.generation ?? before?.generation ?? 0;
+    return { number, role, isRebuilding, generation, deviceId, path };
   }
 
   async #writeTableNow(): Promise<ThemisError | null> {
     const { threads, directory: path, clusterId, kernelName: kernel } = this.#deps;
     const setting = { path, clusterId, deviceId: new Uint8Array(idBytes), kernel };
     const rows = [...this.#devices.values()].flatMap((device) => {
-      const { number, role, identity, condition: state, deviceId, path: at } = device;
-      if (deviceId === null) return [];
-      const before = this.#table.rows.find((row) => row.number === number);
-      const isRebuilding = state.kind === 'rebuilding' || state.kind === 'failed';
-      const generation = identity?.generation ?? before?.generation ?? 0;
-      return [{ number, role, isRebuilding, generation, deviceId, path: at }];
+      return this.#rowOf(device, device.state === 'rebuilding' || device.state === 'failed') ?? [];
     });
     // Drop the row of a replaced device that returned, or whose folder another device now uses.
     const kept = this.#replaced.filter((old) =>

@@ -185,14 +185,14 @@ export class DeviceSet {
     for (let stripe = 0; stripe < stripes; stripe++) {
       for (let number = 0; number < width; number++) {
         const name = { blob, stripe, number };
-        for (const place of this.#index.places(name)) this.#forget(name, place);
+        for (const place of this.#index.places(name)) this.forgetFragment(name, place);
       }
     }
   }
 
   /** Removes one copy of a fragment that is unneeded or damaged; false when it is not there. */
   forgetFragment(name: FragmentName, place: FragmentSpot): boolean {
-    return this.#forget(name, place);
+    return this.#register.get(place.device)?.forget(name, place) ?? false;
   }
 
   /**
@@ -381,10 +381,6 @@ export class DeviceSet {
     const device = this.#register.get(number);
     return device === undefined ? null : readRank(device.condition);
   };
-
-  #forget(name: FragmentName, spot: FragmentSpot): boolean {
-    return this.#register.get(spot.device)?.forget(name, spot) ?? false;
-  }
 }
 
 /** The current state of the configured folders and of those added at run time. */

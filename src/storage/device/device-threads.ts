@@ -29,9 +29,7 @@ interface Thread {
   isStarting: boolean;
 }
 
-interface Task {
-  readonly run: (thread: Thread, isMoved: boolean) => Promise<void>;
-}
+type Task = (thread: Thread, isMoved: boolean) => Promise<void>;
 
 /** The queued tasks of one device. */
 interface Lane {
@@ -113,7 +111,7 @@ export class SharedDeviceThreads {
     lane.thread = thread;
     lane.isRunning = true;
     thread.isBusy = true;
-    await task.run(thread, isMoved);
+    await task(thread, isMoved);
     this.#measure();
     lane.isRunning = false;
     thread.isBusy = false;
@@ -198,9 +196,9 @@ export class StoreDeviceThreads implements DeviceThreads {
     const lane = this.#lanes.get(setting.path) ?? fresh;
     this.#lanes.set(setting.path, lane);
     return new Promise<DeviceTasks[T]['result']>((resolve, reject) => {
-      const run: Task['run'] = ({ pool }, isMoved) =>
+      const run: Task = ({ pool }, isMoved) =>
         pool.run<DeviceTasks[T]['result']>(task, { ...argument, isMoved }).then(resolve, reject);
-      this.#shared.push(lane, { run });
+      this.#shared.push(lane, run);
     });
   }
 }

@@ -25,7 +25,7 @@ import type { DeviceRole } from './device-table.js';
 import type { DeviceThreads } from './device-tasks.js';
 import { type FragmentName, sealedFragment } from './fragment.js';
 import type { FragmentIndex, FragmentSpot, IndexedFragment } from './fragment-index.js';
-import { FragmentList, listedFragment, listLength } from './fragment-list.js';
+import { FragmentList, listedFragments } from './fragment-list.js';
 import type { DeviceRoom } from './free-space.js';
 import { type Volume, VolumeBook } from './volume-book.js';
 import type { LoadedVolume } from './volume-files.js';
@@ -215,15 +215,11 @@ export class Device {
   }
 
   /** Records in the device's folder that this generation writes to it. */
-  async writeGeneration(generation: number): Promise<boolean> {
+  async writeGeneration(generation: number): Promise<void> {
     const identity = { ...must(this.#identity, 'a device with an identity'), generation };
     const written = await this.#call.run('write-identity', { identity });
-    if (written.kind === 'fault') {
-      this.faulted(written.fault);
-      return false;
-    }
-    this.#identity = identity;
-    return true;
+    if (written.kind === 'fault') this.faulted(written.fault);
+    else this.#identity = identity;
   }
 
   /** Indexes the fragments of all volumes. Faults change the state; nothing is thrown. */
@@ -414,16 +410,9 @@ export class Device {
       this.#book.use(volume);
       this.#queue.resume();
     }
-    for (let row = 0; row < listLength(rows); row++) {
-      const { offset, bytes, digest, ...name } = listedFragment(rows, row);
-      const others = this.#add(name, {
-        device: this.number,
-        volume: number,
-        offset,
-        bytes,
-        digest,
-      });
-      if (others > 0) doubled.push(name);
+    for (const { offset, bytes, digest, ...name } of listedFragments(rows)) {
+      const fragment = { device: this.number, volume: number, offset, bytes, digest };
+      if (this.#add(name, fragment) > 0) doubled.push(name);
     }
     return volume;
   }

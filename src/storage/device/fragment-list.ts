@@ -65,6 +65,10 @@ export function listLength(rows: Uint32Array): number {
   return rows.length / listRowWords;
 }
 
+export function listedFragments(rows: Uint32Array): ListedFragment[] {
+  return Array.from({ length: listLength(rows) }, (_, row) => listedFragment(rows, row));
+}
+
 export function listedFragment(rows: Uint32Array, row: number): ListedFragment {
   const at = row * listRowWords;
   return {

@@ -117,10 +117,7 @@ export class FragmentReader {
    */
   checkOrThrow(place: VolumeExtent, expected: ExpectedFragment): FragmentCheck {
     const scratch = this.#scratch.take(alignUp(place.bytes, limits.blockBytes));
-    const isWhole = this.#volumes.use(place.path, 'check', ({ handle }) =>
-      readDamaged(handle, scratch, scratch.length, place.offset),
-    );
-    return isWhole ? this.#judge(scratch, 0, place, expected) : damaged('it cannot be read whole');
+    return this.#checkIn(scratch, place, expected);
   }
 
   /**
@@ -133,11 +130,8 @@ export class FragmentReader {
     const results = fragments.map((): FragmentCheck | null => null);
     for (const run of adjoining(fragments)) {
       if (run.length === 1) continue;
-      const { path, offset } = (fragments[run[0] as number] as PlacedFragment).place;
-      const together = this.#caught(path, () =>
-        this.#readRun(fragments, run, path, offset, target),
-      );
-      if (together.kind !== 'read') continue;
+      const together = run.map((i) => fragments[i] as PlacedFragment);
+      if (!this.#readRun(together, target)) continue;
       for (const i of run) {
         const { place, expected, at } = fragments[i] as PlacedFragment;
         results[i] = this.#judge(target, at, place, expected);
@@ -169,34 +163,27 @@ export class FragmentReader {
     this.#volumes.close();
   }
 
-  #readRun(
-    fragments: readonly PlacedFragment[],
-    run: readonly number[],
-    path: string,
-    offset: number,
-    target: Uint8Array,
-  ): { readonly kind: 'read' } | FragmentFailure {
-    const parts = run.map((i) => {
-      const { place, at } = fragments[i] as PlacedFragment;
-      return target.subarray(at, at + place.bytes);
-    });
+  /** Reads adjacent fragments at once; false if that fails. */
+  #readRun(run: readonly PlacedFragment[], target: Uint8Array): boolean {
+    const { path, offset } = (run[0] as PlacedFragment).place;
+    const parts = run.map(({ place, at }) => target.subarray(at, at + place.bytes));
     const bytes = parts.reduce((sum, { length }) => sum + length, 0);
-    const came = this.#volumes.use(path, 'check', ({ handle }) =>
-      readVectorWhole(handle, parts, offset),
+    const came = this.#caught(path, () =>
+      this.#volumes.use(path, 'check', ({ handle }) => readVectorWhole(handle, parts, offset)),
     );
-    return came === bytes ? { kind: 'read' } : damaged('the volume ends before they do');
+    return came === bytes;
   }
 
   #checkInto({ place, expected, at }: PlacedFragment, target: Uint8Array): FragmentCheck {
-    return this.#caught(place.path, () => {
-      const room = target.subarray(at, at + place.bytes);
-      const isWhole = this.#volumes.use(place.path, 'check', ({ handle }) =>
-        readDamaged(handle, room, room.length, place.offset),
-      );
-      return isWhole
-        ? this.#judge(target, at, place, expected)
-        : damaged('it cannot be read whole');
-    });
+    const room = target.subarray(at, at + place.bytes);
+    return this.#caught(place.path, () => this.#checkIn(room, place, expected));
+  }
+
+  #checkIn(room: Uint8Array, place: VolumeExtent, expected: ExpectedFragment): FragmentCheck {
+    const isWhole = this.#volumes.use(place.path, 'check', ({ handle }) =>
+      readDamaged(handle, room, room.length, place.offset),
+    );
+    return isWhole ? this.#judge(room, 0, place, expected) : damaged('it cannot be read whole');
   }
 
   /** Verifies the bytes read from a place, which start at `at`. */

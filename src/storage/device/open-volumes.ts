@@ -5,7 +5,6 @@
  * A descriptor may outlive the name of its file: a volume was freed, a device replaced. Writers
  * check the name afterwards; readers verify the fragment's identity.
  */
-import { codeOf } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { type FileHandle, type FileSystem, unlessRefused } from '../../runtime/io/index.js';
 
@@ -65,14 +64,9 @@ export class OpenVolumes {
 
   #openFile(path: string, use: VolumeUse): OpenVolume {
     const access = use === 'write' ? 'read-write' : 'read';
-    if (use === 'read') return { handle: this.#fileSystem.open(path, { access }), isDirect: false };
-    try {
-      const handle = this.#fileSystem.open(path, { access, sync: 'direct' });
-      return { handle, isDirect: true };
-    } catch (error) {
-      if (codeOf(error) !== 'EINVAL') throw error;
-      return { handle: this.#fileSystem.open(path, { access }), isDirect: false };
-    }
+    const openDirect = () => this.#fileSystem.open(path, { access, sync: 'direct' });
+    const direct = use === 'read' ? null : unlessRefused(openDirect, 'EINVAL');
+    return { handle: direct ?? this.#fileSystem.open(path, { access }), isDirect: direct !== null };
   }
 
   #shrink(): void {
@@ -85,14 +79,8 @@ export class OpenVolumes {
   #close(key: string): void {
     const volume = this.#open.get(key);
     this.#open.delete(key);
-    if (volume !== undefined) closeQuietly(volume);
+    // Ignores system errors: writes were already durable, reads were verified, and the descriptor
+    // is released anyway. A failing disk reports an error at its next read or write.
+    unlessRefused(() => volume?.handle.close());
   }
-}
-
-/**
- * Ignores system errors: writes were already durable, reads were verified, and the descriptor is
- * released anyway. A failing disk reports an error at its next read or write.
- */
-function closeQuietly({ handle }: OpenVolume): void {
-  unlessRefused(() => handle.close());
 }

@@ -10,7 +10,7 @@
  *   strange      holds other files
  */
 import { codeOf, messageOf, ThemisError } from '../../runtime/base/index.js';
-import { type FileSystem, isIgnoredName } from '../../runtime/io/index.js';
+import { type FileSystem, isIgnoredName, parentOf } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import {
   type DeviceIdentity,
@@ -95,7 +95,7 @@ function contentsOf(fileSystem: FileSystem, path: string): FoundFolder {
 export function makeFolder(fileSystem: FileSystem, path: string): void {
   if (fileSystem.stat(path) !== null) return;
   fileSystem.makeDirectory(path);
-  fileSystem.syncDirectory(path.slice(0, path.lastIndexOf('/')) || '/');
+  fileSystem.syncDirectory(parentOf(path));
 }
 
 /**

@@ -6,8 +6,8 @@
 import { bufferOf, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import {
-  type FileHandle,
   type FileSystem,
+  parentOf,
   readDamaged,
   withFile,
   writeWhole,
@@ -33,17 +33,14 @@ export function readTwin<T>(
   const found = fileSystem.stat(path);
   if (found === null) return { kind: 'absent' };
   const length = Math.max(limits.blockBytes, Math.floor(found.bytes / 2));
-  const handle = fileSystem.open(path, { access: 'read' });
   const copies: { readonly bytes: Uint8Array; readonly value: T }[] = [];
-  try {
-    for (let copy = 0; copy < 2; copy++) {
+  withFile(fileSystem, path, { access: 'read' }, (handle) => {
+    for (const position of [0, length]) {
       const bytes = new Uint8Array(length);
-      const value = readCopy(handle, bytes, copy) ? decode(bytes) : null;
+      const value = readDamaged(handle, bytes, length, position) ? decode(bytes) : null;
       if (value !== null) copies.push({ bytes, value });
     }
-  } finally {
-    handle.close();
-  }
+  });
   const [first, second] = copies;
   if (first === undefined) return { kind: 'damaged' };
   if (second === undefined) {
@@ -63,7 +60,7 @@ export function writeTwin(fileSystem: FileSystem, path: string, copy: Uint8Array
     handle.sync();
   });
   fileSystem.rename(partial, path);
-  fileSystem.syncDirectory(path.slice(0, path.lastIndexOf('/')) || '/');
+  fileSystem.syncDirectory(parentOf(path));
 }
 
 /**
@@ -85,10 +82,6 @@ export function isSound(
     );
   }
   return seal.kind === 'sound';
-}
-
-function readCopy(handle: FileHandle, bytes: Uint8Array, copy: number): boolean {
-  return readDamaged(handle, bytes, bytes.length, copy * bytes.length);
 }
 
 /** A file whose length was changed is damaged too, and is rewritten like any other. */

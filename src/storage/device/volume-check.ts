@@ -5,7 +5,7 @@ import { limits } from '../../runtime/config/index.js';
 import { type FileSystem, readDamaged, withFile } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import { fragmentFootprint } from './fragment.js';
-import { listedFragment, listLength } from './fragment-list.js';
+import { listedFragments } from './fragment-list.js';
 import { wholeFragmentProblem } from './judge-fragment.js';
 import { Scratch } from './scratch.js';
 import { parseVolumeName, volumePath, volumesFolder } from './volume.js';
@@ -45,8 +45,7 @@ export function checkVolumes(
     const path = volumePath(devicePath, number);
     withFile(fileSystem, path, { access: 'read' }, (handle) => {
       const { rows } = scanVolume({ handle, kernel, clusterId, number, scratch: scans });
-      for (let row = 0; row < listLength(rows); row++) {
-        const { offset, bytes: length } = listedFragment(rows, row);
+      for (const { offset, bytes: length } of listedFragments(rows)) {
         const footprint = fragmentFootprint(length);
         const memory = reads.take(alignUp(footprint, limits.blockBytes));
         const isRead = readDamaged(handle, memory, footprint, offset);

@@ -5,9 +5,9 @@
  * tests every following block until it does: a damaged header costs only its own fragment, and
  * stale bytes of a recycled file cost only time. Data is not verified.
  */
-import { bufferOf, codeOf, ThemisError, viewOf } from '../../runtime/base/index.js';
+import { bufferOf, ThemisError, viewOf } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { type FileHandle, readWhole } from '../../runtime/io/index.js';
+import { type FileHandle, readWhole, unlessRefused } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import {
   decodeFragment,
@@ -110,11 +110,6 @@ class Window {
   }
 
   #read(position: number, length: number): number {
-    try {
-      return readWhole(this.#handle, this.bytes, length, position);
-    } catch (error) {
-      if (codeOf(error) === 'EIO') return 0;
-      throw error;
-    }
+    return unlessRefused(() => readWhole(this.#handle, this.bytes, length, position), 'EIO') ?? 0;
   }
 }

@@ -10,7 +10,7 @@ import {
 } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import { decodeFragment, fragmentFootprint, placeFragment } from './fragment.js';
-import { FragmentList, type ListedFragment, listedFragment, listLength } from './fragment-list.js';
+import { FragmentList, type ListedFragment, listedFragments } from './fragment-list.js';
 import { FragmentReader } from './fragment-reader.js';
 import { wholeFragmentProblem } from './judge-fragment.js';
 import type { OpenVolumes } from './open-volumes.js';
@@ -87,9 +87,7 @@ export class VolumeWriter {
    * Throws the system's errors of the write; an original that cannot be read is a damaged one.
    */
   copy({ from, to, position, rows }: CopyStep): CopiedFragments {
-    const originals = Array.from({ length: listLength(rows) }, (_, row) =>
-      listedFragment(rows, row),
-    );
+    const originals = listedFragments(rows);
     const room = originals.reduce((sum, { bytes }) => sum + fragmentFootprint(bytes), 0);
     const memory = this.#deps.copies.take(room);
     const damages: FoundDamage[] = [];
@@ -118,9 +116,8 @@ export class VolumeWriter {
 
   /** Verifies fragments in place, bypassing the cache. */
   verify(volume: number, rows: Uint32Array): FoundDamage[] {
-    const listed = Array.from({ length: listLength(rows) }, (_, row) => listedFragment(rows, row));
     const damages: FoundDamage[] = [];
-    this.#checkEach(volume, listed, (row, result) => {
+    this.#checkEach(volume, listedFragments(rows), (row, result) => {
       if (typeof result === 'string') damages.push({ row, why: result });
     });
     return damages;
