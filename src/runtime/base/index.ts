@@ -57,6 +57,6 @@ export {
 export { KeyOrder } from './key-order.js';
 export { lowerBound } from './lower-bound.js';
 export { beginningOf, printableText } from './printable-bytes.js';
-export { Deferred, inLanes, SerialQueue, untilAborted, Waiters } from './promises.js';
+export { Deferred, eachInLanes, inLanes, SerialQueue, untilAborted, Waiters } from './promises.js';
 export { ScratchBytes } from './scratch-bytes.js';
 export { Undo } from './undo.js';

@@ -78,6 +78,15 @@ export async function inLanes(
   if (failures.length > 0) throw failures[0];
 }
 
+/** `inLanes` over the items of a list. */
+export function eachInLanes<T>(
+  items: readonly T[],
+  lanes: number,
+  work: (item: T) => Promise<void>,
+): Promise<void> {
+  return inLanes(items.length, lanes, (index) => work(items[index] as T));
+}
+
 /**
  * Waits for work that cannot be cancelled. Rejects with THEMIS_ABORTED if the signal fires first.
  */

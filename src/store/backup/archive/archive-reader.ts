@@ -1,7 +1,6 @@
 /** An archive as restores and commands read it. */
 
-import type { KeyRange } from '../../../runtime/base/index.js';
-import { isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
+import { isThemisError, type KeyRange, must, ThemisError } from '../../../runtime/base/index.js';
 import { archiveLocationOf, limits } from '../../../runtime/config/index.js';
 import type { EventRecorder } from '../../../runtime/events/index.js';
 import { nodeClock, nodeRuntime, spooledObjects } from '../../../runtime/io/index.js';

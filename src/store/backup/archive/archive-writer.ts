@@ -6,10 +6,11 @@ import { limits } from '../../../runtime/config/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
 import { floorOf, versionFloorKey } from '../../../storage/state/index.js';
 import { type ArchiveObjects, archiveAway, archiveCorrupt } from './archive-objects.js';
-import { BaseKeeper, type BaseKeeperDeps } from './base-keeper.js';
+import { BaseKeeper } from './base-keeper.js';
 import { listBases } from './bases.js';
 import { isBlank, type Standing, StoreHistories } from './histories.js';
 import { type ChainBreak, ChainWatch } from './holes.js';
+import type { JobDeps } from './lacking-values.js';
 import { fencedByCopy, isAbandoned, requireOwner, sharedWithCopy } from './ownership.js';
 import {
   type ArchiveHeader,
@@ -21,7 +22,7 @@ import {
 import { Shipper } from './shipper.js';
 import { type ArchivedStore, type CutVersions, HeldCut, logsOf } from './store-cuts.js';
 
-export interface ArchiveWriterDeps extends BaseKeeperDeps {
+export interface ArchiveWriterDeps extends JobDeps {
   readonly store: ArchivedStore;
   readonly kernel: Kernel;
   readonly term: number;

@@ -8,6 +8,7 @@ import { resolve } from 'node:path';
 import {
   assert,
   harmless,
+  invalid,
   isThemisError,
   messageOf,
   ThemisError,
@@ -481,7 +482,6 @@ export class Archiver implements RunningArchive {
 }
 
 function placeOf(folder: string, options: ArchiveOptions): ArchiveLocation | null {
-  const invalid = (message: string) => new ThemisError('THEMIS_CONFIG_INVALID', message);
   if (options.archive === undefined) {
     if (options.restore === 'if-missing') throw invalid('restore is given without archive.');
     if ((options.archiveKeyFile ?? options.archiveRetentionSeconds) === undefined) return null;

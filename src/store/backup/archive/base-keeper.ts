@@ -1,8 +1,6 @@
 /** A writer's background jobs: writing bases, retrying large values, hashing the state, expiry. */
 import { assert, messageOf } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import type { EventRecorder } from '../../../runtime/events/index.js';
-import type { Clock } from '../../../runtime/io/index.js';
 import { type ArchiveObjects, nullIfCorrupt } from './archive-objects.js';
 import {
   type BaseDescriptor,
@@ -12,7 +10,7 @@ import {
   renewBase,
   writeBase,
 } from './bases.js';
-import { LackingValues } from './lacking-values.js';
+import { type JobDeps, LackingValues } from './lacking-values.js';
 import type {
   ArchiveHeader,
   ArchiveSegment,
@@ -24,14 +22,6 @@ import { newestRoute, readContents } from './spans.js';
 import type { HeldCut } from './store-cuts.js';
 import { ageAt, pauseMsMax } from './timeline.js';
 import { scrubValues } from './value-scrub.js';
-
-export interface BaseKeeperDeps {
-  readonly clock: Clock;
-  readonly events: EventRecorder;
-  readonly signal: AbortSignal;
-  /** Called for bytes that are durable in the archive. */
-  readonly shipped: (bytes: number) => void;
-}
 
 const jobNames = {
   base: 'Writing a base',
@@ -60,7 +50,7 @@ export class BaseKeeper {
   problem: string | null = null;
   running: Promise<void> | null = null;
   readonly lacking: LackingValues;
-  readonly #deps: BaseKeeperDeps;
+  readonly #deps: JobDeps;
   /** The base of the newest moment. */
   #newest: BaseDescriptor | null = null;
   #expiryAtMs = 0;
@@ -70,7 +60,7 @@ export class BaseKeeper {
   /** The last hash: when the next may follow, and the point of the chain that it covers. */
   #checked: { nextMs: number; segment: number; chainBytes: number; check: StateCheck | null };
 
-  constructor(deps: BaseKeeperDeps) {
+  constructor(deps: JobDeps) {
     this.#deps = deps;
     this.lacking = new LackingValues(deps);
     this.#bornMs = deps.clock.monotonicMs();

@@ -12,7 +12,7 @@
  */
 
 import { groupOf } from '../../../protocols/metadata/index.js';
-import { inLanes, isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
+import { eachInLanes, isThemisError, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { within } from '../../../runtime/io/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
@@ -172,8 +172,7 @@ export class StoreHistories {
     });
     const newest = new Map(await Promise.all(asked));
     const found: { group: number; history: HistoryPoint; continues: boolean }[] = [];
-    await inLanes(header.shards.length, limits.archiveShardsAtOnce, async (at) => {
-      const { group, history } = must(header.shards[at], 'a shard for each lane');
+    await eachInLanes(header.shards, limits.archiveShardsAtOnce, async ({ group, history }) => {
       const version = newest.get(group) ?? -1;
       const find = () => (version < history.written ? null : this.#withWritesOf(group, history));
       const own = (await find()) ?? ((await this.#loadOthers(group)) ? await find() : null);

@@ -16,7 +16,7 @@ import {
 } from '../../../protocols/transaction/index.js';
 import {
   bufferOf,
-  inLanes,
+  eachInLanes,
   isThemisError,
   must,
   ThemisError,
@@ -43,10 +43,12 @@ export interface ArchivedBlob {
   readonly value: Uint8Array;
 }
 
-export interface LackingValuesDeps {
+/** Of the background jobs of a writer. */
+export interface JobDeps {
   readonly clock: Clock;
   readonly events: EventRecorder;
   readonly signal: AbortSignal;
+  /** Called for bytes that are durable in the archive. */
   readonly shipped: (bytes: number) => void;
 }
 
@@ -56,12 +58,12 @@ const [retryMs, retryShare] = [10_000, 10];
 
 /** Copies large values, and keeps track of those that the store has and the archive lacks. */
 export class LackingValues {
-  readonly #deps: LackingValuesDeps;
+  readonly #deps: JobDeps;
   /** The key of each lacking value, by the value's name. */
   readonly #keys = new Map<string, string>();
   #retryAtMs = Infinity;
 
-  constructor(deps: LackingValuesDeps) {
+  constructor(deps: JobDeps) {
     this.#deps = deps;
   }
 
@@ -112,10 +114,8 @@ export class LackingValues {
     const { clock, signal } = this.#deps;
     const beganMs = clock.monotonicMs();
     const known = new Set(this.#keys.keys());
-    const notes = await listNotes(archive);
-    await inLanes(notes.length, largeAtOnce, async (at) => {
+    await eachInLanes(await listNotes(archive), largeAtOnce, async ({ name }) => {
       if (signal.aborted) return;
-      const { name } = must(notes[at], 'a note for each lane');
       const { key, value } = await readNote(archive, name);
       const entry = await held.entry(key);
       const manifest = manifestIn(value);
@@ -157,10 +157,8 @@ async function readNote(archive: ArchiveObjects, name: string): Promise<Archived
 
 /** The names of the values that some moment lacks. */
 export async function lackingNames(archive: ArchiveObjects): Promise<Set<string>> {
-  const notes = await listNotes(archive);
   const names = new Set<string>();
-  await inLanes(notes.length, largeAtOnce, async (at) => {
-    const { name } = must(notes[at], 'a note for each lane');
+  await eachInLanes(await listNotes(archive), largeAtOnce, async ({ name }) => {
     if (await isLacking(archive, name)) names.add(name);
   });
   return names;
@@ -168,10 +166,8 @@ export async function lackingNames(archive: ArchiveObjects): Promise<Set<string>
 
 /** The keys whose value some moment lacks, in their order. */
 export async function lackingKeys(archive: ArchiveObjects): Promise<Uint8Array[]> {
-  const names = [...(await lackingNames(archive))];
   const keys = new Set<string>();
-  await inLanes(names.length, largeAtOnce, async (at) => {
-    const name = must(names[at], 'a name for each lane');
+  await eachInLanes([...(await lackingNames(archive))], largeAtOnce, async (name) => {
     try {
       keys.add(nameOf((await readNote(archive, name)).key));
     } catch (error) {

@@ -10,7 +10,7 @@
  */
 import { createHash } from 'node:crypto';
 import { bufferOf, isThemisError, MiB, ThemisError } from '../../../runtime/base/index.js';
-import type { ArchiveObjects } from './archive-objects.js';
+import { type ArchiveObjects, nullIfCorrupt } from './archive-objects.js';
 import { digitsOf } from './segments.js';
 
 const partBytes = 4 * MiB;
@@ -72,13 +72,9 @@ export function repairValue(
   chunks: AsyncIterable<Buffer>,
 ): Promise<number> {
   return writeParts(valueName, chunks, async (name, part) => {
-    try {
-      await archive.read(name);
-    } catch (error) {
-      if (!isThemisError(error, 'THEMIS_ARCHIVE_CORRUPT')) throw error;
-      await archive.store.remove(name);
-      await archive.write(name, part);
-    }
+    if ((await archive.read(name).catch(nullIfCorrupt)) !== null) return;
+    await archive.store.remove(name);
+    await archive.write(name, part);
   });
 }
 

@@ -11,8 +11,7 @@ import {
   readCommand,
   writeCommand,
 } from '../../../protocols/transaction/index.js';
-import type { KeyRange } from '../../../runtime/base/index.js';
-import { compareBytes, harmless } from '../../../runtime/base/index.js';
+import { compareBytes, harmless, type KeyRange } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import {
   commandHeaderBytes,

@@ -9,7 +9,7 @@ import {
   nameOf,
   readCommand,
 } from '../../../protocols/transaction/index.js';
-import { assert, bufferOf, inLanes, must, ThemisError } from '../../../runtime/base/index.js';
+import { assert, bufferOf, eachInLanes, must, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import {
   commandHeaderBytes,
@@ -136,10 +136,7 @@ export class Shipper {
     }
     // Read one after the other, the shards' round trips would add up to a lag of many seconds.
     // The cuts of those seconds exist only in this process, so its end would leave a gap.
-    await inLanes(steps.length, limits.archiveShardsAtOnce, (at) => {
-      const { reader, version } = must(steps[at], 'a shard for each lane');
-      return reader.load(version);
-    });
+    await eachInLanes(steps, limits.archiveShardsAtOnce, (step) => step.reader.load(step.version));
     for (const { reader, version } of steps) {
       for (let span = await reader.next(version); span !== null; ) {
         await this.#append(span.memory, span.mayHaveLarge);
@@ -304,10 +301,8 @@ export class Shipper {
     const { archive, lacking } = this.#deps;
     if (this.#lostLarge !== null && held.cut !== cut) return false;
     this.#lostLarge = null;
-    const waiting = [...this.#large];
     const named: CommandOperation[] = [];
-    await inLanes(waiting.length, largeAtOnce, async (at) => {
-      const [name, logged] = must(waiting[at], 'a key for each lane');
+    await eachInLanes([...this.#large], largeAtOnce, async ([name, logged]) => {
       let entry = await held.entry(logged.key);
       if (held.cut !== cut && !isSameBlob(entry, logged)) {
         this.#lostLarge = name;

@@ -12,7 +12,7 @@ import { keyOf } from '../../../protocols/transaction/index.js';
 import { isThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { ArchiveObjects } from './archive-objects.js';
-import { keysText, type LackingValuesDeps } from './lacking-values.js';
+import { type JobDeps, keysText } from './lacking-values.js';
 import { readValue, repairValue } from './large-values.js';
 import type { HeldCut } from './store-cuts.js';
 
@@ -46,7 +46,7 @@ export function scrubOrder({
 
 /** `held` is the moment of the base. */
 export async function scrubValues(
-  deps: LackingValuesDeps,
+  deps: JobDeps,
   archive: ArchiveObjects,
   held: HeldCut,
   plan: ScrubPlan,
@@ -64,7 +64,7 @@ export async function scrubValues(
 }
 
 async function repair(
-  { events, shipped }: LackingValuesDeps,
+  { events, shipped }: JobDeps,
   archive: ArchiveObjects,
   held: HeldCut,
   { key, name }: ReusedValue,
