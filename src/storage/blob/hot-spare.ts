@@ -27,19 +27,14 @@ export interface HotSpareDeps {
   readonly failed: (error: ThemisError) => void;
 }
 
-interface Takeover {
-  readonly failed: number;
-  isWhole: boolean;
-}
-
 export class HotSpares {
   readonly #deps: HotSpareDeps;
   /** Grace periods of devices that failed. */
   readonly #failing = new Map<number, TimerHandle>();
   /** Failed devices past their grace period and not yet replaced. */
   readonly #overdue = new Set<number>();
-  /** Keyed by the spare's device number. */
-  readonly #takeovers = new Map<number, Takeover>();
+  /** Failed devices whose place a spare has taken, and whether their removal has been queued. */
+  readonly #replaced = new Map<number, boolean>();
   #acting: Promise<void> = Promise.resolve();
   #isStopped = false;
 
@@ -73,10 +68,10 @@ export class HotSpares {
 
   /** Called when a survey finds nothing missing, so replaced devices can be removed. */
   allIsWhole(): void {
-    for (const takeover of this.#takeovers.values()) {
-      if (takeover.isWhole) continue;
-      takeover.isWhole = true;
-      this.#enqueue(() => this.#retire(takeover.failed));
+    for (const [number, isQueued] of this.#replaced) {
+      if (isQueued) continue;
+      this.#replaced.set(number, true);
+      this.#enqueue(() => this.#retire(number));
     }
   }
 
@@ -98,7 +93,7 @@ export class HotSpares {
     const { devices, isNeeded, isOwnFolder, replaced } = this.#deps;
     for (const number of [...this.#overdue]) {
       const device = devices.devices.find((one) => one.number === number);
-      if (device?.state !== 'failed' || this.#isReplaced(number)) {
+      if (device?.state !== 'failed' || this.#replaced.has(number)) {
         this.#overdue.delete(number);
         continue;
       }
@@ -114,14 +109,10 @@ export class HotSpares {
     }
   }
 
-  #isReplaced(number: number): boolean {
-    return [...this.#takeovers.values()].some(({ failed }) => failed === number);
-  }
-
   /** The spare becomes active before any fragment is written to it. */
   #takeOver(spare: RepairDeviceView, { number }: RepairDeviceView): void {
     const { devices, replaced } = this.#deps;
-    this.#takeovers.set(spare.number, { failed: number, isWhole: false });
+    this.#replaced.set(number, false);
     devices.setRole(spare.number, 'active');
     devices.setRole(number, 'replaced');
     devices.beginRebuild(spare.number, `it takes the place of device ${number}`);

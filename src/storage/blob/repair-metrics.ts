@@ -36,12 +36,11 @@ export function showRedundancy(
 export function defineRepairMetrics(arena: MetricsArena, shardId: string) {
   const counter = (name: string, help: string) => arena.counter(`themis_shard_${name}`, help);
   const shard = { shard: shardId };
-  const bySpare = (spare: SpareLabel): Gauge =>
-    arena.gauge(
-      'themis_shard_redundancy_documents',
-      'Large values that are not whole, by how many more of their fragments may be lost.',
-      { ...shard, spare },
-    );
+  const bySpare = (spare: SpareLabel) => {
+    const help =
+      'Large values that are not whole, by how many more of their fragments may be lost.';
+    return [spare, arena.gauge('themis_shard_redundancy_documents', help, { ...shard, spare })];
+  };
   return {
     scans: counter('repair_scans_total', 'Surveys of all large values.'),
     documentsScanned: counter('repair_documents_scanned_total', 'Large values surveyed.'),
@@ -72,14 +71,7 @@ export function defineRepairMetrics(arena: MetricsArena, shardId: string) {
       'Time since the last whole pass of the scrub began.',
       shard,
     ),
-    documentsBySpare: {
-      lost: bySpare('lost'),
-      '0': bySpare('0'),
-      '1': bySpare('1'),
-      '2': bySpare('2'),
-      '3': bySpare('3'),
-      more: bySpare('more'),
-    },
+    documentsBySpare: Object.fromEntries(spareLabels.map(bySpare)) as Record<SpareLabel, Gauge>,
   };
 }
 

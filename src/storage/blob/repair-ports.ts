@@ -1,5 +1,5 @@
 /** The catalog, devices and pins that repair depends on. */
-import type { DeviceRole, DeviceView, FragmentLocation, FragmentName } from '../device/index.js';
+import type { DeviceSet, DeviceView } from '../device/index.js';
 import type { BlobEntry } from '../state/index.js';
 import type { BlobDevices } from './blob-ports.js';
 
@@ -16,17 +16,11 @@ export type RepairDeviceView = Pick<
 
 /** See DeviceSet. */
 export interface RepairDevices
-  extends Pick<BlobDevices, 'append' | 'locate' | 'readPlace' | 'forgetFragment'> {
+  extends Pick<BlobDevices, 'append' | 'locate' | 'readPlace' | 'forgetFragment'>,
+    Pick<DeviceSet, 'places' | 'reportReadFailure' | 'reportDamage' | 'reportHealed'>,
+    Pick<DeviceSet, 'beginRebuild' | 'endRebuild' | 'setRole' | 'removeDevice'> {
   readonly devices: readonly RepairDeviceView[];
-  places(name: FragmentName): FragmentLocation[];
-  reportReadFailure(device: number, code: string, why: string): void;
-  reportDamage(device: number, why: string): void;
-  reportHealed(device: number): void;
-  beginRebuild(device: number, why: string): void;
-  endRebuild(device: number): void;
-  setRole(device: number, role: DeviceRole): void;
   remakeDevice(device: number): Promise<RepairDeviceView | null>;
-  removeDevice(device: number): Promise<void>;
 }
 
 /** A pin delays the deletion of a blob. */

@@ -148,16 +148,8 @@ function defineOperations(arena: MetricsArena): Record<OperationKind, Counter> {
     arena.counter('themis_engine_operations_total', 'Operations asked for, by kind.', {
       operation,
     });
-  return {
-    put: define('put'),
-    delete: define('delete'),
-    batch: define('batch'),
-    clear: define('clear'),
-    get: define('get'),
-    get_many: define('get_many'),
-    scan: define('scan'),
-    snapshot: define('snapshot'),
-  };
+  const counters = operationKinds.map((operation) => [operation, define(operation)]);
+  return Object.fromEntries(counters);
 }
 
 /** The returned function updates the age gauges of open snapshots, iterators and streams. */

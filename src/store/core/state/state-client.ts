@@ -3,7 +3,7 @@
  * Positions refer to the ring.
  */
 
-import { assert, isThemisError, ThemisError } from '../../../runtime/base/index.js';
+import { assert, isThemisError, ThemisError, Waiters } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { holdProcess, isTransient, queueMicrotask } from '../../../runtime/io/index.js';
 import type { BlobReference, LiveSnapshots, StateControl } from '../../../storage/state/index.js';
@@ -69,7 +69,7 @@ export class StateClient {
   readonly #syncs = new Map<number, AppliedWaiter>();
   /** The reject functions of the pending `unlessStalled` calls. */
   readonly #rejectOnStall = new Set<(error: ThemisError) => void>();
-  readonly #restartWaiters: (() => void)[] = [];
+  readonly #restartWaiters = new Waiters();
   #wasStalled = false;
   #isRestartStalled = false;
   #committedIndex: number;
@@ -205,10 +205,9 @@ export class StateClient {
   /** Resolves when no restart is due or running, whatever its result, or when one lacks space. */
   async whenRestarted(): Promise<void> {
     while (this.#control.failed && this.#failure === null && !this.#isClosed && !this.isStalled) {
-      await new Promise<void>((resolve) => {
-        this.#restartWaiters.push(resolve);
-        if (!this.#watching) this.#changed();
-      });
+      const woken = this.#restartWaiters.wait();
+      if (!this.#watching) this.#changed();
+      await woken;
     }
   }
 
@@ -309,7 +308,7 @@ export class StateClient {
       this.#restarting = this.#driver
         .failure()
         .then((error) => this.#ended(this.#interruption ?? error))
-        .finally(() => this.#wakeRestartWaiters());
+        .finally(() => this.#restartWaiters.wake());
       return;
     }
     const position = this.#control.appliedPosition;
@@ -335,7 +334,7 @@ export class StateClient {
     if (!this.#wasStalled) return;
     for (const reject of this.#rejectOnStall) reject(noSpaceForState());
     this.#rejectOnStall.clear();
-    this.#wakeRestartWaiters();
+    this.#restartWaiters.wake();
     if (this.#isClosing) this.#rejectAll(noSpaceForState());
     if (!wasStalled) this.listener.stalled();
   }
@@ -380,10 +379,6 @@ export class StateClient {
         why = error;
       }
     }
-  }
-
-  #wakeRestartWaiters(): void {
-    for (const resolve of this.#restartWaiters.splice(0)) resolve();
   }
 
   #listen(driver: StateDriver): void {

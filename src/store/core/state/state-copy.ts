@@ -4,8 +4,7 @@
  */
 import { codeOf } from '../../../runtime/base/index.js';
 import { copyFolder, type FileSystem, removeFolder } from '../../../runtime/io/index.js';
-import type { Kernel } from '../../../runtime/kernel/index.js';
-import { removeUnusedTables } from '../../../storage/tables/index.js';
+import { type FolderFiles, removeUnusedTables } from '../../../storage/tables/index.js';
 
 const movedName = /^state\.(\d+)$/;
 
@@ -61,7 +60,7 @@ export interface StateCopy {
  */
 export async function copyState(
   { directory, from, to, isSpaceShort }: StateCopy,
-  { fileSystem, kernel }: { readonly fileSystem: FileSystem; readonly kernel: Kernel },
+  { fileSystem, kernel }: FolderFiles,
 ): Promise<boolean> {
   const copying = copyingPath(directory);
   for (const left of [copying, to]) await removeFolder(left);

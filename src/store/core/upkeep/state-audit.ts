@@ -33,7 +33,6 @@ export class StateAudit {
   readonly #order: OrderAudit;
   #position: AuditPosition | null = null;
   #protectTimer: TimerHandle | null = null;
-  #isClosed = false;
   #repairs: number;
   #progress: Omit<AuditProgress, 'repairedTables'>;
   /** The newest damage in a snapshot or in the log. */
@@ -75,14 +74,13 @@ export class StateAudit {
   close(): void {
     this.#loop.close();
     this.#order.close();
-    this.#isClosed = true;
     this.#protectTimer?.cancel();
   }
 
   #protectLater(delayMs: number): void {
     const { checkpoint, backend, isReadOnly } = this.#deps;
     const isNeeded = () => checkpoint.conditions.plan.action === 'protect';
-    if (isReadOnly === true || this.#isClosed || this.#protectTimer !== null || !isNeeded()) return;
+    if (isReadOnly || this.#loop.isClosed || this.#protectTimer !== null || !isNeeded()) return;
     this.#protectTimer = backend.timers.after(delayMs, () => {
       this.#protectTimer = null;
       if (isNeeded()) checkpoint.protect();
