@@ -127,9 +127,8 @@ function defineFailures(arena: MetricsArena, failed: ((error: unknown) => void) 
 
 function defineComparisons(arena: MetricsArena) {
   const help = 'Comparisons of the replicas of a shard, by result.';
-  const of = (result: string) =>
-    arena.counter('themis_replica_comparisons_total', help, { result });
-  return { equal: of('equal'), different: of('different'), incomplete: of('incomplete') };
+  const results = ['equal', 'different', 'incomplete'] as const;
+  return arena.counters('themis_replica_comparisons_total', help, ['result', results]);
 }
 
 function defineCachedReads(arena: MetricsArena): ReadCacheMeter {
@@ -144,12 +143,8 @@ function defineCachedReads(arena: MetricsArena): ReadCacheMeter {
 }
 
 function defineOperations(arena: MetricsArena): Record<OperationKind, Counter> {
-  const define = (operation: OperationKind): Counter =>
-    arena.counter('themis_engine_operations_total', 'Operations asked for, by kind.', {
-      operation,
-    });
-  const counters = operationKinds.map((operation) => [operation, define(operation)]);
-  return Object.fromEntries(counters);
+  const help = 'Operations asked for, by kind.';
+  return arena.counters('themis_engine_operations_total', help, ['operation', operationKinds]);
 }
 
 /** The returned function updates the age gauges of open snapshots, iterators and streams. */
