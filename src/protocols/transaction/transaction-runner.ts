@@ -68,15 +68,19 @@ const noTurn: Turn = {
 /**
  * Invariants:
  * - At most `transactionsAtOnce` transactions run, and others wait only at that limit.
- * - The runner keeps the process alive exactly while a transaction runs.
+ * - A transaction has no slot while it waits for a turn in this process.
+ * - The runner keeps the process alive exactly while a transaction is unfinished.
  */
 export class TransactionRunner<A extends RunningAttempt = RunningAttempt> implements Transactions {
   readonly #deps: TransactionRunnerDeps<A>;
   readonly #turns: TransactionTurns;
   /** Transactions that wait for a free slot, in order. */
   readonly #waiting = new Set<() => void>();
+  /** The same after a wait for a turn. They go first, because others wait for their keys. */
+  readonly #returning = new Set<() => void>();
   readonly #callbacks: RunningCallbacks;
   #running = 0;
+  #unfinished = 0;
   #release: () => void = () => undefined;
   #closed: ThemisError | null = null;
 
@@ -87,7 +91,9 @@ export class TransactionRunner<A extends RunningAttempt = RunningAttempt> implem
   }
 
   async run<T>(work: TransactionWork<T, A>, budget: TransactionBudget): Promise<T> {
-    if (!this.#enter()) await this.#wait();
+    this.#admit();
+    const entered = this.#enter(this.#waiting);
+    if (entered !== null) await entered;
     const { attempts, groups } = this.#deps;
     const { timeoutMs } = budget;
     const retry = { timedOut: null, firstExpiryMs: Number.POSITIVE_INFINITY, isExpiring: false };
@@ -112,7 +118,8 @@ export class TransactionRunner<A extends RunningAttempt = RunningAttempt> implem
           if (this.#closed !== null) throw this.#closed;
           const result = await this.#callbacks.run(attempt, work.run, timeoutMs);
           const mayWait = !hasTurn && work.isReadOnly !== true && !this.#turns.isEmpty;
-          if (mayWait) await this.#turns.before(keysOf(turnKeysOf(attempt)));
+          const earlier = mayWait ? this.#turns.before(keysOf(turnKeysOf(attempt))) : null;
+          if (earlier !== null) await this.#withoutSlot(earlier);
           await work.commit(attempt);
           return groups === undefined || work.isReadOnly === true ? result : groups.pass(result);
         } catch (error) {
@@ -129,6 +136,7 @@ export class TransactionRunner<A extends RunningAttempt = RunningAttempt> implem
       }
     } finally {
       this.#leave();
+      if (--this.#unfinished === 0) this.#release();
     }
   }
 
@@ -139,36 +147,35 @@ export class TransactionRunner<A extends RunningAttempt = RunningAttempt> implem
     this.#callbacks.interrupt(this.#closed);
   }
 
-  /** False when too many transactions run already. */
-  #enter(): boolean {
-    if (this.#running >= limits.transactionsAtOnce) return false;
-    if (this.#running === 0) this.#release = this.#deps.hold();
-    this.#running++;
-    return true;
-  }
-
-  async #wait(): Promise<void> {
-    if (this.#waiting.size >= limits.transactionsWaitingMax) {
-      const message = `${this.#waiting.size} transactions wait already; await some of them first.`;
+  #admit(): void {
+    if (this.#unfinished >= limits.transactionsAtOnce + limits.transactionsWaitingMax) {
+      const message = `${this.#unfinished} transactions are unfinished; await some of them first.`;
       throw new ThemisError('THEMIS_OVERLOADED', message);
     }
-    await new Promise<void>((resolve) => {
-      this.#waiting.add(resolve);
-    });
+    if (this.#unfinished++ === 0) this.#release = this.#deps.hold();
+  }
+
+  /** Takes a slot; null if one was free. */
+  #enter(queue: Set<() => void>): Promise<void> | null {
+    if (this.#running === limits.transactionsAtOnce) return new Promise((go) => queue.add(go));
+    this.#running++;
+    return null;
   }
 
   /** Hands the slot to the first waiting transaction. */
   #leave(): void {
-    assert(this.#running > 0, 'a transaction that ends was counted');
-    const [next] = this.#waiting;
-    if (next !== undefined) {
-      assert(this.#running === limits.transactionsAtOnce, 'transactions wait only at the limit');
-      this.#waiting.delete(next);
-      next();
-      return;
-    }
-    this.#running--;
-    if (this.#running === 0) this.#release();
+    assert(this.#running > 0, 'a transaction that leaves has a slot');
+    const queue = this.#returning.size > 0 ? this.#returning : this.#waiting;
+    const [next] = queue;
+    if (next === undefined) this.#running--;
+    else queue.delete(next);
+    next?.();
+  }
+
+  /** Frees the slot during a wait, so that the waiters for one key cannot fill all slots. */
+  #withoutSlot<T>(wait: Promise<T>): Promise<T> {
+    this.#leave();
+    return wait.finally(() => this.#enter(this.#returning));
   }
 
   /** Waits for the turn of a transaction that met a conflict. */
@@ -178,7 +185,7 @@ export class TransactionRunner<A extends RunningAttempt = RunningAttempt> implem
     // Ascending order prevents deadlock.
     const ascending = [...touched].sort(([a], [b]) => a - b);
     const shardsBefore = ascending.map(([shard]) => shard);
-    const end = await this.#turns.take(keysOf(touched));
+    const end = await this.#withoutSlot(this.#turns.take(keysOf(touched)));
     // As values expire, a scan with a limit advances in its range.
     const contested = retry.isExpiring ? before.unfinished() : before.contested();
     const heldRanges = retry.isExpiring ? rangesOf(touched, contested) : noRanges;

@@ -2,7 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { RecentWrites, type TransactionAttempt } from '../../../src/protocols/transaction/index.js';
-import { codeOf } from '../../../src/runtime/base/index.js';
+import { codeOf, Deferred } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import type { PlainStore } from '../../../src/store/core/plain-store.js';
 import { bytesOf, newMachine, openOn, textOf } from '../../crash/memory-machine.js';
@@ -64,6 +64,33 @@ test('under total contention each transaction gets its turn, in bounded attempts
   assert.is(textOf(await store.get(key)), '200');
   const most = Math.max(...attempts);
   assert.ok(most <= limits.optimisticAttemptsMax + 1, `one took ${most} attempts`);
+  await store.close();
+});
+
+test('the waiters for one key leave the slots to other transactions', async () => {
+  const { store } = await openOn(newMachine());
+  const budget = { timeoutMs: 1_000, attemptsMax: 50 };
+  const commit = (attempt: TransactionAttempt) => attempt.commit(attempt.operations);
+  const [retried, rest] = [new Deferred(), new Deferred()];
+  const increment = (name: Uint8Array): Promise<void> => {
+    let attempts = 0;
+    const run = async (attempt: TransactionAttempt): Promise<void> => {
+      const value = Number(textOf(await attempt.get(name)) ?? 0);
+      if (++attempts > 1) {
+        retried.resolve();
+        await rest.promise;
+      }
+      attempt.write([{ type: 'put', key: name, value: bytesOf(`${value + 1}`) }]);
+    };
+    return store.transactions.run({ run, commit }, budget);
+  };
+  const count = limits.transactionsAtOnce + 100;
+  const flood = Array.from({ length: count }, () => increment(key));
+  await retried.promise;
+  await increment(bytesOf('other'));
+  rest.resolve();
+  await Promise.all(flood);
+  assert.is(textOf(await store.get(key)), `${count}`);
   await store.close();
 });
 
