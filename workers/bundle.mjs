@@ -216,7 +216,7 @@ function copyTypes(entry) {
  */
 function namesForTracers() {
   const files = [
-    ...threads.map((name) => `./workers/${name}.cjs`),
+    ...[...threads, 'owner'].map((name) => `./workers/${name}.cjs`),
     ...['x64', 'arm64'].map((arch) => `../../prebuilds/linux-${arch}/themis.node`),
   ];
   const resolved = files.map((file) => `require.resolve('${file}')`);
@@ -241,6 +241,8 @@ await build({ ...forThreads, format: 'esm', entryPoints: ['dist/workers/faults.j
 const names = await writeSplit({
   index: library,
   'admin/cli/main': command,
+  // This thread runs a whole store, so it shares the parts of the library.
+  'workers/owner': 'dist/workers/owner.js',
   ...Object.fromEntries(benchmarks.map((name) => [`bench/${name}`, `dist/bench/${name}.js`])),
 });
 await writeImportEntry(names);

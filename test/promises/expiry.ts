@@ -3,6 +3,7 @@ import { text } from 'node:stream/consumers';
 import { setImmediate } from 'node:timers/promises';
 import * as assert from 'uvu/assert';
 import type { Themis, Transaction } from '../../src/index.js';
+import { withClock } from '../fixtures/thread-clock.js';
 import { steady } from './forms.js';
 import {
   all,
@@ -27,18 +28,6 @@ async function putBrief(db: Themis, key: string, value = 'brief'): Promise<() =>
   const expiresMs = Date.now() + 100;
   await db.put(key, value, { expiresMs });
   return () => until('its time is over', () => Date.now() > expiresMs);
-}
-
-/** Replaces `Date.now`, as the fake timers of test runners do. */
-export async function withClock<T>(
-  clock: { offsetMs: number },
-  work: () => Promise<T>,
-): Promise<T> {
-  const { now } = Date;
-  Date.now = () => now() + clock.offsetMs;
-  return work().finally(() => {
-    Date.now = now;
-  });
 }
 
 function hoursLeft(entry: { readonly expiresMs: number | undefined } | undefined) {

@@ -5,7 +5,7 @@ import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
 import * as assert from 'uvu/assert';
 import type { Themis, Transaction } from '../../src/index.js';
-import { withClock } from './expiry.js';
+import { withClock } from '../fixtures/thread-clock.js';
 import { steady } from './forms.js';
 import { ownWritesPassed } from './internals.js';
 import {

@@ -25,6 +25,7 @@ type Feature =
   | 'drain'
   | 'leases'
   | 'sagas in backups'
+  | 'shared folders'
   | 'versioned writes';
 
 export interface Release {
@@ -34,7 +35,7 @@ export interface Release {
   readonly lacks: readonly Feature[];
 }
 
-const since020: readonly Feature[] = ['current folders', 'versioned writes'];
+const since020: readonly Feature[] = ['current folders', 'shared folders', 'versioned writes'];
 
 export const releases: readonly Release[] = [
   {

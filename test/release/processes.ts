@@ -107,6 +107,10 @@ export class Application {
     return reply.result as Awaited<ReturnType<Steps[Step]>>;
   }
 
+  signal(name: 'SIGSTOP' | 'SIGCONT'): void {
+    this.#child.process.kill(name);
+  }
+
   async kill(): Promise<void> {
     await this.#child.end('SIGKILL');
   }

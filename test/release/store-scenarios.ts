@@ -64,6 +64,7 @@ export function storeScenarios(release: Release): Scenarios {
     ...everyRelease,
     ...(has(release, 'leases') && withLeases),
     ...(has(release, 'archive') && withArchive),
+    ...(has(release, 'shared folders') && { 'shared: a rolling restart, and back': shareFolder }),
   };
 }
 
@@ -287,6 +288,32 @@ async function readWithoutMigration(
   const read = command(release, 'get', 'greeting', '--dir', folder);
   if (has(release, 'current folders')) assert.equal(await read, 'hello again');
   else await assert.rejects(read, /THEMIS_FORMAT_NEWER/);
+}
+
+/** A process of the release writes throughout, under owners of both builds. */
+async function shareFolder({ release, current }: Builds, root: string): Promise<void> {
+  const [folder, options] = [join(root, 'store'), { shared: true, cacheBytes: 2 ** 24 }];
+  const [first, old] = [new Application(release), new Application(release)];
+  const next = new Application(current);
+  await first.run('open', folder, options);
+  const versions = await first.run('fill');
+  await old.run('open', folder, options);
+  await next.run('open', folder, { ...options, cacheBytes: 2 ** 25 });
+  await next.run('startLoad', 'next');
+  // The stopped process cannot take the lock, so the current build gets it.
+  old.signal('SIGSTOP');
+  await first.run('close');
+  await next.run('advanceLoad', operationsPerPhase);
+  old.signal('SIGCONT');
+  await old.run('startLoad', 'old');
+  await old.run('advanceLoad', operationsPerPhase);
+  const ofNext = await next.run('stopLoad');
+  await next.run('close');
+  await old.run('advanceLoad', operationsPerPhase);
+  const ofOld = await old.run('stopLoad');
+  await next.run('open', folder, { shared: true });
+  for (const ledger of [ofNext, ofOld]) await next.run('verify', versions, ledger);
+  for (const application of [next, old]) await application.run('close');
 }
 
 async function useOpenStore(owner: Build, caller: Build, folder: string): Promise<void> {

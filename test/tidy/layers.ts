@@ -180,6 +180,7 @@ export const workersMayImport: readonly string[] = [
   'storage/state',
   'storage/blob',
   'store/core',
+  'api/database',
 ];
 
 /** The line of a `group/folder`, or -1 for a folder that the order does not know. */

@@ -11,7 +11,6 @@ import {
   holdProcess,
   nodeClock,
   nodeTimers,
-  socketFramePort,
 } from '../../runtime/io/index.js';
 import { lockFileIn } from '../../store/core/index.js';
 import { RemoteThemis } from './remote-themis.js';
@@ -63,12 +62,8 @@ export async function attach(folder: string): Promise<Themis | Unattached> {
 async function connectTo(folder: string): Promise<FramePort | null> {
   const deadline = clock.monotonicMs() + limits.ownerListenMs;
   do {
-    const connection = await callOwner(folder, lockFileIn(folder));
-    if (connection !== null) {
-      // Open calls keep the process alive; an idle connection does not.
-      connection.unref();
-      return socketFramePort(connection);
-    }
+    const port = await callOwner(folder, lockFileIn(folder));
+    if (port !== null) return port;
     await heldPause({ timers, hold: holdProcess }, retryMs);
   } while (clock.monotonicMs() < deadline);
   return null;

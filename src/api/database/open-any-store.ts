@@ -21,13 +21,26 @@ import {
 import type { EmbeddedStore } from './open-archived.js';
 import { serveFolder } from './served-folder.js';
 
-export const openAnyStore: OpenStore = async (given, use = {}) => {
-  const options = pinnedOptions(given);
-  const { readOnly, archive } = options;
+/** Refuses options that contradict each other, without a look at the folder. */
+export function checkOpen(options: ValidatedOptions): void {
+  const { readOnly, archive, shared, replicas } = options;
   if (readOnly && archive !== undefined) {
     const message = 'archive is given with readOnly; only a store that is written has an archive.';
     throw new ThemisError('THEMIS_CONFIG_INVALID', message);
   }
+  if (shared && replicas !== undefined) throw sharedWithReplicas();
+  if (shared) refuseClusterOptions(options);
+}
+
+function sharedWithReplicas(): ThemisError {
+  const advice = 'Run it as nodes instead, to which each process connects.';
+  const message = `shared is only for a store without replicas. ${advice}`;
+  return new ThemisError('THEMIS_CONFIG_INVALID', message);
+}
+
+export const openAnyStore: OpenStore = async (given, use = {}) => {
+  const options = pinnedOptions(given);
+  checkOpen(options);
   const isArchived = archiveOptionNames.some((name) => options[name] !== undefined);
   if (!isArchived && options.restore === 'never') return openEmbedded(options, use);
   const { openArchived } = await import('./open-archived.js');
@@ -37,7 +50,7 @@ export const openAnyStore: OpenStore = async (given, use = {}) => {
 async function openEmbedded(options: ValidatedOptions, use: StoreUse): Promise<EmbeddedStore> {
   const { location, readOnly, shared } = options;
   const served = (store: EmbeddedStore): EmbeddedStore => {
-    // shared-folder.ts serves a shared store.
+    // shared-owner.ts serves a shared store.
     if (!shared) serveFolder(location, store);
     return store;
   };
@@ -53,11 +66,7 @@ async function openEmbedded(options: ValidatedOptions, use: StoreUse): Promise<E
     return readOnly ? unchangingStore(store) : served(store);
   }
   refuseInlineCommit(options);
-  if (shared) {
-    const advice = 'Run it as nodes instead, to which each process connects.';
-    const message = `shared is only for a store without replicas. ${advice}`;
-    throw new ThemisError('THEMIS_CONFIG_INVALID', message);
-  }
+  if (shared) throw sharedWithReplicas();
   const { openReplicas } = await import('./open-replicas.js');
   const store = await openReplicas(options, use);
   return readOnly ? store : served(store);

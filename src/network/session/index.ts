@@ -33,5 +33,5 @@ export { ServedNode } from './served-node.js';
 export { noGuard, type SessionGuard } from './session-guard.js';
 export { SharedLink } from './shared-link.js';
 export { DirectLink } from './store-link.js';
-export type { Sharing } from './store-questions.js';
+export type { SharedOwner, Sharing } from './store-questions.js';
 export { whenOpened } from './unfinished-of.js';

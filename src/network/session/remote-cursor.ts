@@ -10,9 +10,9 @@ const scanEntriesMin = 100;
 
 /** Invariants: at most one page is read ahead. `seek` discards it, and all buffered entries. */
 export class RemoteCursor implements StoreCursor {
+  readonly opened: Promise<void>;
   readonly #caller: Caller;
   readonly #number: number;
-  readonly #opened: Promise<void>;
   readonly #readsAhead: boolean;
   readonly #unpin: () => void;
   #target: Uint8Array | null = null;
@@ -26,7 +26,7 @@ export class RemoteCursor implements StoreCursor {
     this.#readsAhead = readsAhead;
     this.#caller = caller;
     this.#number = number;
-    this.#opened = opened;
+    this.opened = opened;
     this.#unpin = caller.pin();
     opened.catch(harmless('`nextv` awaits it'));
   }
@@ -44,7 +44,7 @@ export class RemoteCursor implements StoreCursor {
       const isScan = this.#readsAhead && count >= scanEntriesMin;
       // The second page is requested with the first, so that a short scan takes one round trip.
       this.#ahead = isScan && isFirst ? this.#askAhead(count) : null;
-      [, this.#entries] = await Promise.all([this.#opened, page]);
+      [, this.#entries] = await Promise.all([this.opened, page]);
       if (isScan && !isFirst && this.#entries.length > 0) this.#ahead = this.#askAhead(count);
     }
     if (this.#entries.length <= count) {

@@ -3,7 +3,6 @@
 import { RemoteTransactions } from '../../protocols/transaction/index.js';
 import { harmless, type KeyRange, ThemisError } from '../../runtime/base/index.js';
 import { retainable } from '../../runtime/codec/index.js';
-import type { StoreCursor } from '../../storage/state/index.js';
 import type {
   KeyTotals,
   PausedShard,
@@ -57,7 +56,7 @@ export class RemoteReads {
     return this.caller.call(methods.getMany, this.#group, at, keys, keysOnly);
   }
 
-  iterate(range: KeyRange, at: ReadPoint): StoreCursor {
+  iterate(range: KeyRange, at: ReadPoint): RemoteCursor {
     const number = this.caller.newResource();
     const wallMs = at.kind === 'held' ? at.wallMs : undefined;
     const opened = this.caller.call(methods.openCursor, this.#group, number, at, range, wallMs);

@@ -48,7 +48,7 @@ import { closeResource, methods } from './calls/table.js';
 import { completeHealth } from './legacy/reports.js';
 import { remoteArbiter } from './remote-coordinator.js';
 import { noSyncReads, type RemoteReads } from './remote-reads.js';
-import { readChunks, sendChunks } from './remote-values.js';
+import { begunChunks, sendChunks } from './remote-values.js';
 import type { ReadScope, StoreLink } from './store-link.js';
 import type { Greeting, QuestionName, StoreQuestions } from './store-questions.js';
 import { remoteUnfinished } from './unfinished-of.js';
@@ -78,7 +78,7 @@ export class RemoteStore implements PublicStore {
   readonly unfinished: UnfinishedTransactions;
   readonly arbitration: LeaseArbitration;
   readonly sagaMeter = new ReportedSagas(silentSagaMeter, nodeTimers(), (events) => {
-    return this.#link.once(({ caller }) => caller.call(methods.countSagas, events));
+    return this.#link.once(async ({ caller }) => caller.call(methods.countSagas, events));
   });
   /** The process that has the store open expires the pins. */
   readonly pins = new SnapshotPins({
@@ -127,7 +127,11 @@ export class RemoteStore implements PublicStore {
   }
 
   put(key: Uint8Array, value: Uint8Array, hooks?: WriteHooks): Promise<void> {
-    return this.#inOrder([{ type: 'put', key, value }], hooks, this.#sendSingle);
+    const isWhole = value.length <= this.#link.wholeBytesMax;
+    if (isWhole) return this.#inOrder([{ type: 'put', key, value }], hooks, this.#sendSingle);
+    checkPieceBytes(value.length);
+    // Copied, because the caller may reuse its buffers after the call.
+    return this.putStream(key, new StreamSource([Uint8Array.from(value)]), undefined, hooks);
   }
 
   delete(key: Uint8Array, hooks?: WriteHooks): Promise<void> {
@@ -139,25 +143,37 @@ export class RemoteStore implements PublicStore {
   }
 
   /** The owner applies the rule of streams, so the call is ordered like a write of its key. */
-  putStream(key: Uint8Array, source: StreamSource, expiresMs?: StreamExpiry): Promise<void> {
+  putStream(
+    key: Uint8Array,
+    source: StreamSource,
+    expiry?: StreamExpiry,
+    hooks?: WriteHooks,
+  ): Promise<void> {
     const own = { type: 'del', key: Uint8Array.from(key) } as const;
-    return this.order.queue({ operations: [own] }, 'write', async (queued) => {
+    return this.order.queue({ operations: [own], hooks }, 'write', async (queued) => {
       await queued.ready([own]);
-      const written = this.#sendStream(own.key, source, await expiresMs);
-      queued.release();
-      return written;
+      const expiresMs = await expiry;
+      return this.#link.once(async ({ caller }) => {
+        const number = caller.newResource();
+        const written =
+          source.restoreOwner === undefined
+            ? caller.call(methods.writeValue, number, expiresMs, own.key)
+            : caller.call(methods.restoreValue, number, expiresMs, source.restoreOwner, own.key);
+        queued.release();
+        return sendChunks(caller, number, source, written);
+      });
     });
   }
 
   clear(range: KeyRange, limit: number, snapshot?: number, beforeSend?: () => void): Promise<void> {
     return this.order.clear({ range, limit, snapshot, beforeSend }, async (sent) => {
       const held = snapshot === undefined ? null : await this.#snapshot(snapshot).taken;
-      const cleared = this.#link.once((current) => {
+      return this.#link.once(async (current) => {
         const { connection, at } = held ?? { connection: current, at: newest };
-        return connection.caller.call(methods.clear, limit, at, range);
+        const cleared = connection.caller.call(methods.clear, limit, at, range);
+        sent();
+        return cleared;
       });
-      sent();
-      return cleared;
     });
   }
 
@@ -170,14 +186,8 @@ export class RemoteStore implements PublicStore {
     return this.order.write({ operations, hooks }, 'write', send);
   }
 
-  readonly #sendSingle = (operations: readonly WriteOperation[]): Promise<void> => {
-    const only = operations[0] as WriteOperation;
-    const isWhole = only.type === 'del' || only.value.length <= this.#link.wholeBytesMax;
-    if (isWhole) return this.#link.writeOne(only);
-    checkPieceBytes(only.value.length);
-    // Copied, because the caller may reuse its buffers after the call.
-    const source = new StreamSource([Uint8Array.from(only.value)]);
-    return this.#sendStream(Uint8Array.from(only.key), source);
+  readonly #sendSingle = ([only]: readonly WriteOperation[]): Promise<void> => {
+    return this.#link.writeOne(only as WriteOperation);
   };
 
   /** A longer message would end the connection. */
@@ -187,17 +197,6 @@ export class RemoteStore implements PublicStore {
     const message = `A batch of ${bytes} bytes exceeds the limit of ${bytesMax}; split it.`;
     throw new ThemisError('THEMIS_BATCH_TOO_LARGE', message);
   };
-
-  #sendStream(key: Uint8Array, source: StreamSource, expiresMs?: number): Promise<void> {
-    return this.#link.once(({ caller }) => {
-      const number = caller.newResource();
-      const written =
-        source.restoreOwner === undefined
-          ? caller.call(methods.writeValue, number, expiresMs, key)
-          : caller.call(methods.restoreValue, number, expiresMs, source.restoreOwner, key);
-      return sendChunks(caller, number, source, written);
-    });
-  }
 
   getSync(): never {
     return noSyncReads();
@@ -227,7 +226,7 @@ export class RemoteStore implements PublicStore {
   ): AsyncGenerator<Buffer, void, undefined> {
     yield* await this.#read([key], snapshot, async ({ caller }, at) => {
       const number = caller.newResource();
-      return readChunks(caller, number, caller.call(methods.openValue, number, at, range, key));
+      return begunChunks(caller, number, caller.call(methods.openValue, number, at, range, key));
     });
   }
 
@@ -329,9 +328,9 @@ export class RemoteStore implements PublicStore {
   }
 
   async *#readBlob({ manifest }: BlobReference): AsyncGenerator<Buffer, void, undefined> {
-    yield* await this.#link.once(async ({ caller }) => {
+    yield* await this.#link.ask(({ caller }) => {
       const number = caller.newResource();
-      return readChunks(caller, number, caller.call(methods.openBlob, number, manifest));
+      return begunChunks(caller, number, caller.call(methods.openBlob, number, manifest));
     });
   }
 
@@ -393,14 +392,14 @@ export async function ask<Name extends QuestionName>(
 }
 
 /** Closes the connection and throws THEMIS_DEADLINE_EXCEEDED if the owner does not answer. */
-export async function greetOwner(caller: Caller): Promise<Greeting> {
+export async function greetOwner(caller: Caller, isReader = false): Promise<Greeting> {
   let isSilent = false;
   const timer = new RunDeadline(nodeTimers(), limits.ownerAnswerMs, () => {
     isSilent = true;
     caller.close();
   });
   try {
-    return await ask(caller, 'greet', {});
+    return await ask(caller, 'greet', { isReader });
   } catch (error) {
     if (!isSilent) throw error;
     const message = 'the process that has the store open does not answer; try again in a moment';

@@ -61,6 +61,20 @@ export async function* readChunks(
   }
 }
 
+/** Resolves with `readChunks` when the first chunk has arrived; until then a read can repeat. */
+export async function begunChunks(...value: Parameters<typeof readChunks>) {
+  const chunks = readChunks(...value);
+  const first = await chunks.next();
+  return (async function* () {
+    try {
+      if (first.done !== true) yield first.value;
+      yield* chunks;
+    } finally {
+      await chunks.return();
+    }
+  })();
+}
+
 /**
  * Sends the chunks of the value that the call `written` writes under this number, and settles with
  * that call. `isCut`: see ValueChunks.

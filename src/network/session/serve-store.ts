@@ -16,7 +16,7 @@ import { greetCaller, removeCaller, restCaller } from './command-callers.js';
 import { countedStore, type ServedStore } from './counted-store.js';
 import { ServedCalls, type ServedShard } from './served-calls.js';
 import { ArrivingValue, ServedValue } from './served-values.js';
-import type { QuestionName, Sharing, StoreQuestions } from './store-questions.js';
+import type { QuestionName, SharedOwner, StoreQuestions } from './store-questions.js';
 import { answerUnfinished, unfinishedOf } from './unfinished-of.js';
 
 const timers = nodeTimers();
@@ -30,10 +30,10 @@ export function serveStore(
   store: PublicStore,
   port: FramePort,
   isOpen = () => true,
-  sharing?: Sharing,
+  owner?: SharedOwner,
 ): () => void {
   // No handle of a shared folder has the store itself, so its calls are counted here.
-  const served = sharing === undefined ? store : countedStore(store);
+  const served = owner === undefined ? store : countedStore(store);
   const shard = wholeStoreAsShard(served);
   const calls = new ServedCalls({
     shardOf: () => shard,
@@ -42,6 +42,7 @@ export function serveStore(
     whenSent: (answer) => answerer.whenSent(answer),
     client: 'another process',
     mayBackUp: true,
+    gate: () => owner?.gate,
   });
   const handlers: Handlers = {
     ...calls.handlers(),
@@ -52,7 +53,7 @@ export function serveStore(
       ask: ({ name, argument }) => {
         if (!Object.hasOwn(questions, name)) refuse(methods.ask.number);
         if (isOpen() || name === 'greet' || name === 'rest') {
-          return questions[name as QuestionName](store, argument as never, { port, sharing });
+          return questions[name as QuestionName](store, argument as never, { port, owner });
         }
         const message = 'The process that had the store open has closed it.';
         throw new ThemisError('THEMIS_CLOSED', message);
@@ -134,6 +135,7 @@ function valueHandlers(store: ServedStore, calls: ServedCalls): Handlers {
         const chunks = store.getStream(key, range, versionAt(at));
         const holder = calls.holder('stream', held);
         resources.add(number, new ServedValue(pinnedChunks(calls.pins, holder, chunks)));
+        await calls.gate(held);
       });
     },
     openBlob: (number, manifest) => {
@@ -147,15 +149,17 @@ const questions: {
   readonly [Name in QuestionName]: (
     store: PublicStore,
     argument: StoreQuestions[Name]['argument'],
-    connection: { readonly port: FramePort; readonly sharing: Sharing | undefined },
+    connection: { readonly port: FramePort; readonly owner: SharedOwner | undefined },
   ) => Promise<StoreQuestions[Name]['answer']>;
 } = {
-  greet: async (store, _, { port, sharing }) => {
+  greet: async (store, { isReader }, { port, owner }) => {
     const { storeId } = store.watches;
     const own = { version: packageVersion(), process: process.pid, storeId };
-    if (sharing === undefined) return { ...own, ...greetCaller(port) };
+    if (owner === undefined) return { ...own, ...greetCaller(port) };
     const { version } = await store.changes({});
-    return { ...own, isCommand: false, ageMs: 0, sharing: { ...sharing, version } };
+    // The handles of every release wait for the end of a command.
+    const isCommand = isReader !== true && owner.yieldsToWriter();
+    return { ...own, isCommand, ageMs: 0, sharing: { ...owner.sharing, version } };
   },
   rest: (_, { ms }, { port }) => restCaller(port, ms),
   status: async (store) => store.status(),

@@ -22,6 +22,7 @@ import { type AdmitPage, ServedCursor } from './served-cursor.js';
 import { ServedTransaction } from './served-transaction.js';
 import { chunkHandlers } from './served-values.js';
 import { watchHandlers } from './served-watch.js';
+import type { SharedOwner } from './store-questions.js';
 
 type SharedReads = 'getMany' | 'iterate' | 'hold' | 'release' | 'stat' | 'space' | 'changes';
 
@@ -44,6 +45,7 @@ export interface ServedCallsDeps {
   readonly checkCompact?: () => void;
   /** Whether the caller may mark a hold as that of a backup, which never expires. */
   readonly mayBackUp?: boolean;
+  readonly gate?: () => SharedOwner['gate'] | undefined;
 }
 
 /**
@@ -121,6 +123,11 @@ export class ServedCalls {
     };
   }
 
+  /** See SharedOwner. A resource that reads at `held` passes, so that its snapshot can end. */
+  gate(held?: SnapshotPin): Promise<void> | null | undefined {
+    return held === undefined ? this.#deps.gate?.() : null;
+  }
+
   get pins(): SnapshotPins {
     return this.#deps.pins();
   }
@@ -163,6 +170,7 @@ export class ServedCalls {
         const kind = mayBackUp && isBackup ? 'backup' : 'snapshot';
         const version = await shard.hold();
         this.keep(number, { close: this.lend(version, () => shard.release(version), kind) });
+        await this.gate();
         return version;
       },
       openCursor: (group, number, point, range, wallMs) => {
@@ -170,6 +178,7 @@ export class ServedCalls {
         const at = point.kind === 'held' && wallMs !== undefined ? { ...point, wallMs } : point;
         return this.readAt(at, async (_, held) => {
           this.addCursor(number, shard.iterate(range, at), range, this.holder('iterator', held));
+          await this.gate(held);
         });
       },
       nextEntries: (number, count, target) => {

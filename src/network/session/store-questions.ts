@@ -32,8 +32,17 @@ export interface Greeting {
 export interface Sharing {
   /** Differs for each open. */
   readonly id: string;
-  /** The options that all processes must have in common. */
+  /** The options of the store that differ from their defaults. */
   readonly settings: Readonly<Record<string, unknown>>;
+}
+
+/** The owner of a shared folder, for the connections that it serves. */
+export interface SharedOwner {
+  readonly sharing: Sharing;
+  /** While the owner is about to leave, the answer to a call that takes a pin waits for this. */
+  readonly gate: Promise<void> | null;
+  /** Called when a writer connects. True if the owner only reads, and so begins to leave. */
+  yieldsToWriter(): boolean;
 }
 
 interface BlobsAnswer {
@@ -45,7 +54,7 @@ type Question<Argument, Answer> = { readonly argument: Argument; readonly answer
 type Nothing = Readonly<Record<string, never>>;
 
 export interface StoreQuestions {
-  greet: Question<Nothing, Greeting>;
+  greet: Question<{ readonly isReader?: boolean }, Greeting>;
   /** Answers after this delay, unless the process is ending. */
   rest: Question<{ readonly ms: number }, null>;
   status: Question<Nothing, StoreStatus>;

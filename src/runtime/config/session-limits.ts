@@ -96,8 +96,12 @@ export const ownerCommandMs = 10_000;
 export const sharedRetryMsMax = 50;
 /** How often a shared handle asks for the version. It bounds the log that a takeover searches. */
 export const sharedVersionMs = 500;
-/** How long the closing owner of a shared folder goes on serving, while clears and streams run. */
-export const sharedLeaveMs = 1_000;
+/** How long the closing owner of a shared folder serves the scans and streams of other handles. */
+export const sharedLeaveMs = 300_000;
+/** How long it withholds new pins, at first and at most, and how often it checks the old pins. */
+export const sharedGateMs = 500;
+export const sharedGateMsMax = 8_000;
+export const sharedPollMs = 5;
 
 assert(messagePartBytes * 2 <= frameBytesMax, 'a frame holds a part and what waits with it');
 

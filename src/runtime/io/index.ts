@@ -35,7 +35,7 @@ export {
   removeFolder,
   shadowFolder,
 } from './files/folder-copy.js';
-export { giveToOwner } from './files/folder-owner.js';
+export { giveToOwner, otherUserOf } from './files/folder-owner.js';
 export { folderBytes } from './files/folder-size.js';
 export { isIgnoredName } from './files/ignored-names.js';
 export { deadLink, makeFolder, makeWithParents, parentOf } from './files/make-folder.js';
@@ -82,7 +82,7 @@ export {
   connectionBounds,
   connectionBoundsOf,
 } from './sockets/connection-bounds.js';
-export { answerCalls, callOwner } from './sockets/folder-socket.js';
+export { answerCalls, callOwner, removeSocketAtExit } from './sockets/folder-socket.js';
 export { type FrameListener, type FramePort, noListener } from './sockets/frame-port.js';
 export { memoryFramePorts } from './sockets/frame-port-memory.js';
 export { socketFramePort } from './sockets/frame-port-socket.js';

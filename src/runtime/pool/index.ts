@@ -3,9 +3,10 @@
  * Invariants: every queue is bounded; a thread's exit is reported as an error that names the task,
  * never as a hang; errors keep their codes across threads. May import: base, config, io, telemetry.
  */
+export { LoadingThreads } from './loading-threads.js';
 export { failure, type Outcome, outcomeOf, outcomeValue } from './outcome.js';
 export { PoolShare } from './pool-share.js';
-export type { ThreadPart } from './resident-thread.js';
+export { ResidentThread, type ThreadPart } from './resident-thread.js';
 export { SharedThread, type ThreadUser } from './shared-thread.js';
 export { createThreadPool, type ThreadPool } from './thread-pool.js';
 export {

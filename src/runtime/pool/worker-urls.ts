@@ -21,6 +21,7 @@ export const workerUrls = {
   device: urlOf('device'),
   faults: urlOf('faults', 'js'),
   log: urlOf('log'),
+  owner: urlOf('owner'),
   preparation: urlOf('preparation'),
   state: urlOf('state'),
 } as const;

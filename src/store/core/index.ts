@@ -16,6 +16,7 @@ export type { Backend } from './backend/backend.js';
 export {
   type ClusterBackends,
   createClusterBackends,
+  keepLevelDbLoaded,
   warmNodeThreads,
 } from './backend/backend-node.js';
 export type { ComputeTarget } from './backend/compute-tasks.js';

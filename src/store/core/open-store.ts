@@ -291,8 +291,8 @@ function conditionsAtOpen(
   return conditions;
 }
 
-function adviseSharing(error: unknown, { readOnly, shared }: ValidatedOptions): never {
-  if (readOnly || shared || !isThemisError(error, 'LEVEL_LOCKED')) throw error;
+function adviseSharing(error: unknown, { shared }: ValidatedOptions): never {
+  if (shared || !isThemisError(error, 'LEVEL_LOCKED')) throw error;
   const advice = 'To use it from several processes, open it with shared: true in each.';
   throw new ThemisError(error.code, `${error.message} ${advice}`);
 }

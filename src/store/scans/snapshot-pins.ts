@@ -70,6 +70,13 @@ export class SnapshotPins {
     return new Promise((resolve) => this.#deps.timers.defer(resolve));
   }
 
+  /** Whether a connection has a pin from before this time. A transaction can run again. */
+  hasCallerBefore(monotonicMs: number): boolean {
+    return [...this.#held].some(({ holder: { client, kind }, sinceMs }) => {
+      return client !== undefined && kind !== 'transaction' && sinceMs <= monotonicMs;
+    });
+  }
+
   get oldest(): OldestSnapshot | null {
     let oldest: SnapshotPin | null = null;
     for (const pin of this.#held) {

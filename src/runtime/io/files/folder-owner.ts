@@ -1,7 +1,8 @@
 /** Keeps the files that root writes usable for the user who owns their folder. */
-import { constants } from 'node:fs';
+import { constants, statSync } from 'node:fs';
 import { type FileHandle, open, readdir, stat } from 'node:fs/promises';
 import { codeOf } from '../../base/index.js';
+import { unlessRefused } from '../system-failure.js';
 import { withHandle } from './background-files-node.js';
 import { isIgnoredName } from './ignored-names.js';
 
@@ -15,6 +16,12 @@ export async function otherOwnerOf(path: string): Promise<FileOwner | null> {
   if (process.geteuid?.() !== 0) return null;
   const owner = await stat(path);
   return owner.uid === 0 ? null : owner;
+}
+
+/** The id of the user who owns a file; null for the user of this process, and without access. */
+export function otherUserOf(path: string): number | null {
+  const uid = unlessRefused(() => statSync(path).uid);
+  return uid === (process.geteuid?.() ?? uid) ? null : uid;
 }
 
 /** Gives root's files below a folder to the folder's owner. Follows no link below the folder. */

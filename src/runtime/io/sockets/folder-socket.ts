@@ -5,7 +5,8 @@
  *   caller   changes the times of `bell`, and connects as soon as there is a socket
  *   owner    watches `bell`, listens then, and removes the socket after the last connection
  *
- * An owner that was killed leaves its socket behind; the next one replaces it.
+ * An owner that was killed leaves its socket behind; the next one replaces it. If the socket is
+ * removed, the next caller's ring makes it again.
  */
 
 import * as fs from 'node:fs';
@@ -13,6 +14,8 @@ import { connect, Server, type Socket } from 'node:net';
 import { dirname, join, relative } from 'node:path';
 import { unlessRefused } from '../system-failure.js';
 import { connectionBounds } from './connection-bounds.js';
+import type { FramePort } from './frame-port.js';
+import { socketFramePort } from './frame-port-socket.js';
 
 const socketName = 'socket';
 /** Its name beside `bell`, until it has its mode. With `lock/` it is as long as `socketName`. */
@@ -37,6 +40,7 @@ export function answerCalls(
   const listen = (): void => {
     // Removing the folder also fires the watcher, and a new socket would block the removal.
     if (!fs.existsSync(bell)) return;
+    if (!fs.existsSync(join(folder, socketName))) stopListening?.();
     const ended = (): void => {
       stopListening = null;
     };
@@ -65,6 +69,7 @@ function listenIn(
   if (address === null) return onEnd;
   const server = new Server();
   server.maxConnections = connectionBounds().folderSocket;
+  const keepAtExit = removeSocketAtExit(folder);
   let connections = 0;
   let isOver = false;
   const end = (): void => {
@@ -73,6 +78,7 @@ function listenIn(
     // Connections end by themselves.
     server.close();
     unlessRefused(() => removeSocket(address.path));
+    keepAtExit();
     address.release();
     onEnd();
   };
@@ -107,14 +113,30 @@ function listenIn(
   return end;
 }
 
+const socketsAtExit = new Set<{ readonly path: string }>();
+
+function removeSockets(): void {
+  for (const { path } of socketsAtExit) unlessRefused(() => removeSocket(path));
+}
+
+/** Removes the socket if this thread exits before the returned function is called. */
+export function removeSocketAtExit(folder: string): () => void {
+  const socket = { path: join(folder, socketName) };
+  if (!process.listeners('exit').includes(removeSockets)) process.on('exit', removeSockets);
+  socketsAtExit.add(socket);
+  return () => socketsAtExit.delete(socket);
+}
+
 /** Connects to the owner of a folder; null if it is not listening yet, so retry shortly. */
-export async function callOwner(folder: string, bell: string): Promise<Socket | null> {
-  const address = addressIn(folder);
+export async function callOwner(folder: string, bell: string): Promise<FramePort | null> {
+  // Refused if the folder does not exist yet.
+  const address = unlessRefused(() => addressIn(folder));
   if (address === null) return null;
   try {
     const connection = await connectTo(address.path);
     if (connection === null) ring(bell);
-    return connection;
+    // Open calls keep the process alive; an idle connection does not.
+    return connection && socketFramePort(connection.unref());
   } finally {
     address.release();
   }

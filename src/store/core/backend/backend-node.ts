@@ -97,10 +97,14 @@ const deviceThreads = new SharedDeviceThreads({
 /** Compute pools by thread count, shared by all databases of the process. */
 const computePools = new Map<number, ThreadPool>();
 
+/** Node unloads an addon with the last thread that loaded it, while LevelDB's own thread runs on. */
+export function keepLevelDbLoaded(kernel: string | undefined): void {
+  if (tableFiles(kernel) === null) classicLevel();
+}
+
 export function createNodeBackend(options: NodeBackendOptions): Backend {
   const { kernel, shared: threads } = options;
-  // Node unloads an addon with the last thread that loaded it, while LevelDB's own thread runs on.
-  if (tableFiles(kernel) === null) classicLevel();
+  keepLevelDbLoaded(kernel);
   const isAlone = threads === undefined;
   const compute = threads?.compute ?? shareOfCompute(options.computeThreads);
   const preparation = createPreparationPool();

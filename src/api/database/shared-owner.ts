@@ -1,0 +1,126 @@
+/**
+ * The owner of a shared folder. It runs in its own thread (owner-thread.ts), and never waits for
+ * the event loop of its program.
+ */
+import type { MessagePort } from 'node:worker_threads';
+import type { SharedOwner, Sharing } from '../../network/session/index.js';
+import { Deferred, harmless } from '../../runtime/base/index.js';
+import { limits, type ValidatedOptions } from '../../runtime/config/index.js';
+import { nodeClock, nodeTimers, pause, within } from '../../runtime/io/index.js';
+import { answerRequests, createThreadPort, LoadingThreads } from '../../runtime/pool/index.js';
+import type { PublicStore } from '../../store/contract/index.js';
+import { openAnyStore } from './open-any-store.js';
+import { serveFolder } from './served-folder.js';
+
+const clock = nodeClock();
+const timers = nodeTimers();
+
+export interface OwnerJob {
+  readonly options: ValidatedOptions;
+  readonly sharing: Sharing;
+}
+
+export type OwnerRequest = OwnerJob | 'scrape' | 'drain' | 'close';
+
+/** Reports the store's events if `argument` is true, and `left` after a handover. */
+export function runOwnerThread({ argument, port }: { argument: boolean; port: MessagePort }) {
+  const { report } = createThreadPort(port);
+  const loading = new LoadingThreads();
+  process.on('worker', (thread) => loading.watch([thread]));
+  let owner: FolderOwner | null = null;
+  answerRequests(port, async (taken) => {
+    const request = taken as OwnerRequest;
+    if (request === 'scrape') return owner?.scrape();
+    if (request === 'drain') return owner?.drain(limits.sharedLeaveMs);
+    if (request === 'close')
+      return Promise.resolve(owner?.close()).finally(() => loading.settled());
+    const store = await openAnyStore({
+      ...request.options,
+      onEvent: argument ? report : undefined,
+    });
+    owner = new FolderOwner(store, request, () => report('left'));
+  });
+  return { kind: 'ok', value: null };
+}
+
+/** Invariant: a caller's pin ends with its connection only after the deadline of the drain. */
+class FolderOwner implements SharedOwner {
+  readonly sharing: Sharing;
+  gate: Promise<void> | null = null;
+  readonly #store: PublicStore;
+  readonly #job: OwnerJob;
+  readonly #left: () => void;
+  readonly #disconnect: () => void;
+  #deadlineMs = Number.POSITIVE_INFINITY;
+  #drained: Promise<void> | null = null;
+  #closed: Promise<void> | null = null;
+
+  constructor(store: PublicStore, job: OwnerJob, left: () => void) {
+    this.sharing = job.sharing;
+    this.#store = store;
+    this.#job = job;
+    this.#left = left;
+    this.#disconnect = serveFolder(job.options.location, store, this);
+  }
+
+  yieldsToWriter(): boolean {
+    const { readOnly } = this.#job.options;
+    // The writer waits for `folderWaitMs`, and needs the rest to open the store.
+    if (readOnly) this.#handOver(limits.folderWaitMs / 2);
+    return readOnly;
+  }
+
+  async scrape() {
+    const families = [...((await this.#store.scrape?.())?.values() ?? [])].map((read) => read());
+    return families.map((family) => ({ ...family, values: [...family.values] }));
+  }
+
+  /** Ends the connections as soon as that fails no call, and after `waitMs` at the latest. */
+  drain(waitMs: number): Promise<void> {
+    this.#deadlineMs = Math.min(this.#deadlineMs, clock.monotonicMs() + waitMs);
+    this.#drained ??= this.#drain();
+    return this.#drained;
+  }
+
+  /** Follows a call of `drain`. */
+  close(): Promise<void> {
+    this.#closed ??= Promise.resolve(this.#drained).then(() => this.#store.close());
+    return this.#closed;
+  }
+
+  #handOver(waitMs: number): void {
+    void this.drain(waitMs);
+    this.close().finally(this.#left).catch(harmless('the request to close gets the error'));
+  }
+
+  /**
+   * Overlapping scans would never all end, so a gate withholds new pins, which their callers take
+   * again at the next owner. It opens for long scans, which may need new pins themselves.
+   */
+  async #drain(): Promise<void> {
+    // Handles of 0.2.0 take no pin for a clear or a stream.
+    await within(timers, limits.closeStalledMs, this.#store.order.whenSent());
+    for (
+      let gateMs = limits.sharedGateMs;
+      ;
+      gateMs = Math.min(2 * gateMs, limits.sharedGateMsMax)
+    ) {
+      const [gate, sinceMs] = [new Deferred(), clock.monotonicMs()];
+      this.gate = gate.promise;
+      if (await this.#pinsEnd(sinceMs, sinceMs + gateMs)) return this.#disconnect();
+      this.gate = null;
+      gate.resolve();
+      await this.#pinsEnd(sinceMs, Number.POSITIVE_INFINITY);
+    }
+  }
+
+  /** Waits for the callers' pins from before `sinceMs`, or the deadline. False at `untilMs`. */
+  async #pinsEnd(sinceMs: number, untilMs: number): Promise<boolean> {
+    do {
+      await pause(timers, limits.sharedPollMs);
+      const isOver = clock.monotonicMs() >= this.#deadlineMs;
+      if (isOver || !this.#store.pins.hasCallerBefore(sinceMs)) return true;
+    } while (clock.monotonicMs() < untilMs);
+    return false;
+  }
+}

@@ -1,0 +1,71 @@
+/** Programs on one shared folder that block, idle, exit, or run as another user. */
+// real-time: owners are awaited by the real clock
+import { spawnSync } from 'node:child_process';
+import { chownSync, readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { Registry } from 'prom-client';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { open } from '../../../../src/index.js';
+import { codeOfFailure } from '../../../fixtures/failures.js';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
+
+const options = { shared: true, segmentBytes: 1 << 20, computeThreads: 1 };
+const shipped = new URL('../../../fixtures/shipped.js', import.meta.url);
+
+/** Blocks the event loop until the script has ended. */
+function runScript(folder: string, script: string): void {
+  const source = `const { open } = await import('${shipped}');
+    const db = await open(${JSON.stringify(folder)}, { shared: true }); ${script}`;
+  const words = ['--input-type=module', '-e', source];
+  const { status, stderr } = spawnSync(process.execPath, words, { encoding: 'utf8' });
+  assert.equal({ status, stderr }, { status: 0, stderr: '' });
+}
+
+/** Only an owner has metrics in its registry. */
+function owns(registry: Registry): boolean {
+  return registry.getMetricsAsArray().length > 0;
+}
+
+test('an owner whose event loop is blocked serves its child process', async () => {
+  const folder = temporaryFolder();
+  const db = await open(folder, options);
+  runScript(folder, `await db.put('a', '1'); await db.close();`);
+  assert.is(await db.get('a').finally(() => db.close()), '1');
+});
+
+test('a program that ends without close leaves no socket', () => {
+  const folder = temporaryFolder();
+  for (const end of ['', 'process.exit();']) {
+    runScript(folder, `await db.put('a', '1'); ${end}`);
+    assert.not(readdirSync(folder).includes('socket'));
+  }
+});
+
+test('an idle handle leaves the folder to a restarted service', async () => {
+  const [folder, registry] = [temporaryFolder(), new Registry()];
+  const service = await open(folder, options);
+  const idle = await open(folder, { ...options, registry });
+  await service.close();
+  const restarted = await open(folder, options);
+  await idle.put('a', '1');
+  const isOwner = owns(registry);
+  await Promise.all([idle.close(), restarted.close()]);
+  assert.not(isOwner);
+});
+
+(process.geteuid?.() === 0 ? test : test.skip)(
+  'another user calls the owner, and never becomes it (needs root)',
+  async () => {
+    const folder = temporaryFolder();
+    const service = await open(folder, options);
+    chownSync(join(folder, 'identity'), 65_534, 65_534);
+    const guest = await open(folder, options);
+    await guest.put('a', '1');
+    await service.close();
+    const code = await codeOfFailure(guest.get('a')).finally(() => guest.close());
+    assert.is(code, 'THEMIS_FOLDER_INVALID');
+  },
+);
+
+test.run();
