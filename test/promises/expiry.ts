@@ -357,9 +357,23 @@ export const expiry: Topic = {
     }
   },
 
+  'ttlMs: Infinity exempts a value from the TTL of its sublevel': async ({ db, prefix }) => {
+    const timed = db.sublevel(prefix, { ttlMs: hourMs });
+    const lasting = { ttlMs: Infinity };
+    await timed.put('a', 'v', lasting);
+    await timed.batch([{ ...put('b'), ...lasting }, put('c'), put('d')]);
+    await timed.update('c', () => 'w', lasting);
+    await timed.sublevel('inner', lasting).put('e', 'v');
+    const entries = await timed.iterator(wrong<object>({ expiries: true })).all();
+    assert.equal(
+      entries.filter((entry) => entry.length > 2).map(([key]) => key),
+      ['d'],
+    );
+  },
+
   'a time that is none is refused': async ({ db, keys: [a], prefix }) => {
     const years100 = 100 * 366 * 24 * hourMs;
-    for (const ttlMs of [0, -1, Number.NaN, Infinity, years100, '5', null, 5n]) {
+    for (const ttlMs of [0, -1, Number.NaN, -Infinity, years100, '5', null, 5n]) {
       await refused('THEMIS_CONFIG_INVALID', db.put(a, 'v', wrong<object>({ ttlMs })));
       await refused('THEMIS_CONFIG_INVALID', () => db.sublevel(prefix, wrong<object>({ ttlMs })));
     }

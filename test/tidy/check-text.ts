@@ -39,6 +39,11 @@ const bans: readonly Ban[] = [
     unlessCommented: true,
   },
   { pattern: /\.\.\.\{/g, say: 'a spread object literal; list its fields', holds: inProduct },
+  {
+    pattern: /\binstanceof Uint8Array\b/g,
+    say: '`instanceof Uint8Array`, which fails across realms; use isBytes',
+    holds: inProduct,
+  },
   { pattern: /\bexport default\b/g, say: 'a default export; name it' },
   {
     pattern: /\bnew Error\(/g,

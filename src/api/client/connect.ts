@@ -4,13 +4,13 @@ import { readingFrom, workingFolder } from '../../runtime/io/index.js';
 import type { PublicStore } from '../../store/contract/index.js';
 import {
   type Decoded,
-  diskBytesOf,
   type Encodings,
   entryBytes,
   opened,
   RemoteThemis,
   type Themis,
 } from '../database/index.js';
+import { diskBytesOf } from '../level/index.js';
 import { type ConnectOptions, validateConnectOptions } from './connect-options.js';
 
 /**
@@ -20,6 +20,9 @@ import { type ConnectOptions, validateConnectOptions } from './connect-options.j
  *
  * Errors: THEMIS_CONFIG_INVALID, THEMIS_CERTIFICATE_INVALID, THEMIS_UNAUTHENTICATED, and
  * THEMIS_UNAVAILABLE when no node answers for 30 seconds.
+ *
+ * @example
+ * const db = await connect('db-1:7101,db-2:7101', { certificates: './certs' });
  */
 export function connect<KE extends EncodingOption, VE extends EncodingOption, _Inferred>(
   endpoints: string | readonly string[],

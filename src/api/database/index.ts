@@ -21,9 +21,10 @@ export type { ProgressOptions, RepairOptions } from './repair-options.js';
 export { type RestoreOptions, type RestoreReport, restore, restoreFrom } from './restore.js';
 export { listSagas } from './saga-records.js';
 export type { NestedSublevels, SublevelMethods, SublevelOf } from './sublevel.js';
-export { diskBytesOf, entryBytes, Themis } from './themis.js';
+export { entryBytes, Themis } from './themis.js';
 export type {
   Transaction,
+  Transactional,
   TransactionBatch,
   TransactionWriteOptions,
   WriteEncodings,

@@ -15,6 +15,10 @@ import { Themis } from './themis.js';
  * LEVEL_LOCKED when it is open elsewhere (see the option `shared`), THEMIS_LOG_CORRUPT and
  * THEMIS_LOG_UNKNOWN when acknowledged records are damaged and nothing has them anymore (see the
  * option `recovery`).
+ *
+ * @example
+ * const db = await open('./data', { valueEncoding: 'json' });
+ * await db.put('settings', { currency: 'EUR' });
  */
 export function open<KE extends EncodingOption, VE extends EncodingOption, _Inferred>(
   location: string,

@@ -72,7 +72,8 @@ async function runTransaction<K, V, T>(call: TransactionCall<K, V, T>): Promise<
   const { db, clock, callback, records } = call;
   const { order, transactions, arbitration, expiryClock, calls = unmeasured } = call.store();
   const { budget, protocol, signal, lease } = checkedCall(call);
-  const isSerializable = commitProtocols[protocol].isolation === 'serializable';
+  const { isolation } = commitProtocols[protocol];
+  const isSerializable = isolation === 'serializable';
   const outer = outerScope(transactions);
   let writes: CallbackWrites | undefined;
   const runs = new CallbackRuns(transactions, isSerializable);
@@ -85,7 +86,12 @@ async function runTransaction<K, V, T>(call: TransactionCall<K, V, T>): Promise<
       writes = new CallbackWrites(attempt, clock, arbitration);
       runs.begin(scope, writes);
       records?.begin(scope);
-      const transaction = new Transaction(db, { scope, writes, iterators: runs.iterators });
+      const transaction = new Transaction(db, {
+        scope,
+        writes,
+        iterators: runs.iterators,
+        isolation,
+      });
       const { finish } = writes;
       const thrown = (error: unknown): never => {
         if (error instanceof Error && codeOf(error) !== codeOf(scope.failure)) calls.excuse(error);
@@ -140,7 +146,10 @@ export function readEntry<K, V>(
     const scope = new CallbackScope(transactions, attempt, null);
     const writes = new CallbackWrites(attempt, clock, arbitration);
     const iterators = new OpenIterators();
-    return new Transaction(db, { scope, writes, iterators }).getEntry(kept(), options);
+    return new Transaction(db, { scope, writes, iterators, isolation: 'serializable' }).getEntry(
+      kept(),
+      options,
+    );
   };
   return runOwnTransaction(transactions, readingWork(run));
 }

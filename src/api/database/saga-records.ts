@@ -13,6 +13,7 @@ import {
   defaultBudget,
   type TransactionOperation,
 } from '../../protocols/transaction/index.js';
+import { isBytes } from '../../runtime/base/index.js';
 import { type Clock, holdProcess, systemRandom, type Timing } from '../../runtime/io/index.js';
 import { pagesOf, sagaKeysStart } from '../../storage/state/index.js';
 import type { PublicStore } from '../../store/contract/index.js';
@@ -123,7 +124,7 @@ async function* listed(
   end[end.length - 1] = (end.at(-1) ?? 0) + 1;
   for await (const entries of pagesOf(store.iterate({ gte: start, lt: end }), pageRecords)) {
     for (const [, value] of entries) {
-      yield value instanceof Uint8Array ? value : await store.whole(value);
+      yield isBytes(value) ? value : await store.whole(value);
     }
   }
 }

@@ -7,6 +7,7 @@ import {
   type AbstractOpenOptions,
   type AbstractPutOptions,
   type AbstractResource,
+  type AbstractSnapshot,
   AbstractSublevel,
   type AbstractSublevelOptions,
 } from 'abstract-level';
@@ -18,12 +19,14 @@ import { checkTtl } from '../../store/writes/index.js';
 import {
   type AnyLevel,
   addEncodings,
+  asOpen,
   callOptions,
   chainedBatch,
   entryFormOf,
   forParent,
   forwarded,
   guardCalls,
+  isInSyncCall,
   isOptions,
   type KeyOptions,
   type PutStreamOptions,
@@ -31,6 +34,7 @@ import {
   type StreamOptions,
   versionOfWrite,
   withEncodings,
+  withWarningDefaults,
 } from '../level/index.js';
 import type { Decoded, Encodings } from './encodings.js';
 import type {
@@ -158,7 +162,7 @@ export class ThemisSublevel<Parent, K, V>
   ) {
     const { ttlMs } = options;
     checkTtl(ttlMs);
-    super(parent, name, withEncodings(options));
+    super(parent, name, withEncodings(withWarningDefaults(parent as AnyLevel, options)));
     addEncodings(this, options);
     this.#root = root as RootDatabase<K, V>;
     this.#running = running;
@@ -172,7 +176,7 @@ export class ThemisSublevel<Parent, K, V>
 
   override get status(): AnyLevel['status'] {
     const own = super.status;
-    return own === 'open' ? this.#parent.status : own;
+    return own === 'open' || (own === 'opening' && isInSyncCall) ? this.#parent.status : own;
   }
 
   override open(options?: AbstractOpenOptions): Promise<void> {
@@ -197,6 +201,11 @@ export class ThemisSublevel<Parent, K, V>
     options?: AbstractSublevelOptions<SubK, SubV>,
   ): AbstractSublevel<this, Uint8Array, SubK, SubV> {
     return super.sublevel(name, checkSublevel(this, name, options));
+  }
+
+  override snapshot(options?: object): AbstractSnapshot {
+    const isNew = super.status === 'opening' && asOpen(() => this.status) === 'open';
+    return isNew ? this.#parent.snapshot({ owner: this, ...options }) : super.snapshot(options);
   }
 
   count(options?: CountOptions<K>): Promise<number> {
@@ -288,6 +297,10 @@ export class ThemisSublevel<Parent, K, V>
     this.#isOpen = false;
     this.#resources.clear();
     return base._close.call(this);
+  }
+
+  _get(key: Uint8Array, options: object): Promise<unknown> {
+    return forwarded(() => this.#parent.get(key, options));
   }
 
   _put(key: Uint8Array, value: Uint8Array, options: object): Promise<void> {

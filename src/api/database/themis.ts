@@ -14,6 +14,7 @@ import type {
 import { whenOpened } from '../../network/session/index.js';
 import type { Lease } from '../../protocols/leases/index.js';
 import type { Json, SagaDefinition, Sagas } from '../../protocols/saga/index.js';
+import { isBytes } from '../../runtime/base/index.js';
 import {
   type EncodingOption,
   limits,
@@ -22,7 +23,6 @@ import {
 } from '../../runtime/config/index.js';
 import {
   type Clock,
-  folderBytes,
   nodeClock,
   nodeFileSystem,
   nodeTimers,
@@ -55,6 +55,7 @@ import {
   checkStreamEncoding,
   countWrite,
   currentStore,
+  diskBytesOf,
   expiryClock,
   heldLeases,
   type KeyOptions,
@@ -115,9 +116,6 @@ import {
   transactionList,
 } from './unfinished-work.js';
 import type { Watch } from './watch.js';
-
-/** Key of the method that measures `diskBytes`. */
-export const diskBytesOf = Symbol('diskBytesOf');
 
 /** `diskBytes` of a database without a folder. It counts one replica of each shard. */
 export function entryBytes({ space }: PublicStore): Promise<number> {
@@ -277,6 +275,9 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
    *
    * Rejects with the callback's error, after which nothing is written; or with
    * THEMIS_TRANSACTION_CONFLICT, THEMIS_DEADLINE_EXCEEDED or THEMIS_TRANSACTION_NESTED.
+   *
+   * @example
+   * await db.transaction(async (tx) => tx.put('copy', (await tx.get('original')) ?? ''));
    */
   transaction<T>(
     callback: (tx: Transaction<K, V>) => Promise<T> | T,
@@ -301,6 +302,9 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
   /**
    * Replaces a value by the result of `change`, in a transaction, and resolves with it. Writes
    * nothing if it is undefined. The value keeps its expiry unless another one is given.
+   *
+   * @example
+   * const visits = await db.update('visits', (count = 0) => count + 1);
    */
   update<T extends V | undefined>(
     key: K,
@@ -393,6 +397,9 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
    * changes in the range, and the position to resume from after a restart.
    *
    * `next` rejects with THEMIS_REVISION_COMPACTED when the log no longer has that position.
+   *
+   * @example
+   * for await (const { changes } of db.watch({ prefix: 'price:' })) console.log(changes);
    */
   watch<SubK, SubV>(options: SublevelWatchOptions<SubK, SubV>): Watch<SubK, SubV>;
   watch(options?: WatchOptions<K>): Watch<K, V>;
@@ -493,7 +500,12 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
     return withOwnErrors(own, (guarded) => backUp(ports, source, target, guarded));
   }
 
-  /** As in abstract-level; the encodings determine the types of keys and values. */
+  /**
+   * As in abstract-level; the encodings determine the types of keys and values.
+   *
+   * @example
+   * const carts = db.sublevel('carts', { valueEncoding: 'json', ttlMs: 3_600_000 });
+   */
   override sublevel<KE extends EncodingOption, VE extends EncodingOption, _Inferred>(
     name: string | string[],
     options?: SublevelOptionsOf<KE, VE>,
@@ -527,10 +539,6 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
     options: AbstractSublevelOptions<SubK, SubV>,
   ): ThemisSublevel<this, SubK, SubV> {
     return new ThemisSublevel<this, SubK, SubV>(this, name, options, this, this[runningCalls]);
-  }
-
-  protected [diskBytesOf](_store: PublicStore): Promise<number> {
-    return folderBytes(this.#location);
   }
 
   #sagasHere(): Sagas<Transaction<K, V>> {
@@ -584,7 +592,7 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
   #encoded(key: K | Uint8Array, given: KeyOptions | undefined): Uint8Array {
     const options = optionsOf(given);
     const level = levelIn(this, options);
-    if (key instanceof Uint8Array) return prefixed(level, key);
+    if (isBytes(key)) return prefixed(level, key);
     return storedKey(level, key, options.keyEncoding);
   }
 }

@@ -17,7 +17,7 @@ import type {
   AbstractValueIterator,
   AbstractValueIteratorOptions,
 } from 'abstract-level';
-import { type Attempt, nameOf } from '../../protocols/transaction/index.js';
+import { type Attempt, type Isolation, nameOf } from '../../protocols/transaction/index.js';
 import { harmless, type KeyRange, must, ThemisError } from '../../runtime/base/index.js';
 import { checkUserKey, far, type StoreCursor } from '../../storage/state/index.js';
 import { WaitingCursor } from '../../store/scans/index.js';
@@ -35,6 +35,7 @@ import {
   type SignalOptions,
   type Sublevel,
   storedKey,
+  type TupleScanOptions,
   type WriteConditions,
 } from '../level/index.js';
 import { type PendingCall, runChange } from './call-order.js';
@@ -45,6 +46,12 @@ import type { OpenIterators } from './open-iterators.js';
 import { type CountOptions, countKeys } from './range-methods.js';
 
 export const soleUpdate = Symbol('soleUpdate');
+
+/** A collection, a queue, or a layer of your own that `tx.in` can reach. */
+export interface Transactional<View> {
+  /** Returns the calls of this object within a transaction. */
+  inTransaction(tx: Transaction<unknown, unknown>): View;
+}
 
 /** A database, or a sublevel of one. */
 type TransactionLevel<K, V> = AbstractLevel<Uint8Array, K, V>;
@@ -69,6 +76,7 @@ export interface CallbackRun {
   readonly scope: CallbackScope;
   readonly writes: CallbackWrites;
   readonly iterators: OpenIterators;
+  readonly isolation: Isolation;
 }
 
 /** Options of reads. An encoding is a name or an object. */
@@ -91,8 +99,17 @@ export class Transaction<K = string, V = string> {
   }
 
   /** The same transaction in a sublevel of the database. */
-  in<SubK, SubV>(sublevel: Sublevel<SubK, SubV>): Transaction<SubK, SubV> {
-    return new Transaction(ownLevel(this.#level, sublevel), this.#run);
+  in<SubK, SubV>(sublevel: Sublevel<SubK, SubV>): Transaction<SubK, SubV>;
+  /** The same transaction in a collection or a queue of the database. */
+  in<View>(layer: Transactional<View>): View;
+  in(target: Sublevel<unknown, unknown> | Transactional<unknown>): unknown {
+    if (isTransactional(target)) return target.inTransaction(this as Transaction<unknown, unknown>);
+    return new Transaction(ownLevel(this.#level, target), this.#run);
+  }
+
+  /** The isolation that the transaction's protocol gives. */
+  get isolation(): Isolation {
+    return this.#run.isolation;
   }
 
   get(key: K, options?: AbstractGetOptions<K, V>): Promise<V | undefined> {
@@ -182,21 +199,25 @@ export class Transaction<K = string, V = string> {
 
   /** Entries as of the call, including the transaction's own writes. */
   iterator(
-    options: AbstractIteratorOptions<K, V> = {},
+    options: AbstractIteratorOptions<K, V> | TupleScanOptions<K, V> = {},
   ): AbstractIterator<TransactionLevel<K, V>, K, V> {
-    return this.#kept(this.#level.iterator(this.#scanning(options)));
+    return this.#kept(
+      this.#level.iterator(this.#scanning(options as AbstractIteratorOptions<K, V>)),
+    );
   }
 
   keys(
-    options: AbstractKeyIteratorOptions<K> = {},
+    options: AbstractKeyIteratorOptions<K> | TupleScanOptions<K, V> = {},
   ): AbstractKeyIterator<TransactionLevel<K, V>, K> {
-    return this.#kept(this.#level.keys(this.#scanning(options)));
+    return this.#kept(this.#level.keys(this.#scanning(options as AbstractKeyIteratorOptions<K>)));
   }
 
   values(
-    options: AbstractValueIteratorOptions<K, V> = {},
+    options: AbstractValueIteratorOptions<K, V> | TupleScanOptions<K, V> = {},
   ): AbstractValueIterator<TransactionLevel<K, V>, K, V> {
-    return this.#kept(this.#level.values(this.#scanning(options)));
+    return this.#kept(
+      this.#level.values(this.#scanning(options as AbstractValueIteratorOptions<K, V>)),
+    );
   }
 
   #kept<T extends Parameters<OpenIterators['add']>[0]>(iterator: T): T {
@@ -355,6 +376,10 @@ export class Transaction<K = string, V = string> {
   #storedKey(key: K, options: NearOptions): Uint8Array {
     return storedKey(levelIn(this.#level, options), key, options.keyEncoding);
   }
+}
+
+function isTransactional(target: object): target is Transactional<unknown> {
+  return typeof (target as Partial<Transactional<unknown>> | null)?.inTransaction === 'function';
 }
 
 /** The callback of `db.update`. Its mark names the level, whose write the options are for. */

@@ -3,8 +3,9 @@
  * those would destroy. Every key and value passes an encoding, also that of a hook or of `seek`,
  * so no method needs a check of its own.
  */
+
 import { types } from 'node:util';
-import { invalid } from '../../runtime/base/index.js';
+import { invalid, isBytes, warnOnce } from '../../runtime/base/index.js';
 import { shown } from './call-options.js';
 import type { AnyLevel } from './levels.js';
 import { decodeTuple, encodeTuple, tuplesFrom } from './tuple-keys.js';
@@ -32,7 +33,7 @@ export function asEncoded(bound: Buffer): Buffer {
 }
 
 function isEncoded(data: unknown): data is Buffer {
-  return data instanceof Uint8Array && encodedBounds.has(data);
+  return isBytes(data) && encodedBounds.has(data);
 }
 
 /** The keys that begin with these bytes. */
@@ -121,10 +122,11 @@ function jsonStringsFrom(prefix: unknown): EncodedSpan {
 }
 
 const same = (bytes: Buffer): Buffer => bytes;
+const utf8 = raw('utf8+buffer', (bytes) => bytes.toString());
 
 const builtIn: ReadonlyMap<unknown, BuiltInEncoding> = new Map(
   Object.entries<BuiltInEncoding>({
-    utf8: raw('utf8+buffer', (bytes) => bytes.toString()),
+    utf8,
     buffer: raw('buffer', same),
     view: raw('view+buffer', same),
     hex: parsed('hex', (bytes, text) => 2 * bytes.length === text.length),
@@ -141,7 +143,7 @@ const builtIn: ReadonlyMap<unknown, BuiltInEncoding> = new Map(
       format: 'buffer',
       encode: (data) => (isEncoded(data) ? data : encodeTuple(data)),
       decode: decodeTuple,
-      spanOf: tuplesFrom,
+      spanOf: (prefix) => tuplesFrom(prefix),
     },
   }),
 );
@@ -185,6 +187,10 @@ export function addEncodings(level: object, options: LevelEncodings): void {
   for (const [name, encoding] of builtIn) {
     if (!custom.includes(name)) Reflect.set(register(encoding), origin, encoding);
   }
+  for (const option of ['keyEncoding', 'valueEncoding'] as const) {
+    const own = (level as AnyLevel)[option]();
+    if (Reflect.get(own, 'encode') === warningUtf8[option].encode) Reflect.set(own, origin, utf8);
+  }
   for (const [alias, name] of aliases) {
     if (custom.includes(alias)) continue;
     const createBufferTranscoder = () => register(name);
@@ -196,3 +202,40 @@ export function addEncodings(level: object, options: LevelEncodings): void {
 export function builtInOf(encoding: object): BuiltInEncoding | undefined {
   return Reflect.get(encoding, origin);
 }
+
+export function isSameEncoding(one: object, other: object): boolean {
+  return (builtInOf(one) ?? one) === (builtInOf(other) ?? other);
+}
+
+/**
+ * The options of a sublevel. If it names no encoding while its parent has one, it gets a `utf8`
+ * that warns when a number or the like becomes a string: the program expects it to inherit.
+ */
+export function withWarningDefaults<T extends LevelEncodings>(parent: AnyLevel, options: T): T {
+  const own = { ...options };
+  for (const option of ['keyEncoding', 'valueEncoding'] as const) {
+    const inherited = parent[option]();
+    const isWarned = Reflect.get(inherited, 'encode') === warningUtf8[option].encode;
+    if (options[option] || (builtInOf(inherited) === utf8 && !isWarned)) continue;
+    Object.assign(own, { [option]: warningUtf8[option] });
+  }
+  return own;
+}
+
+function utf8ThatWarns(option: string): BuiltInEncoding {
+  const encode = (data: unknown): Buffer => {
+    const bytes = utf8.encode(data);
+    if (typeof data === 'string' || ArrayBuffer.isView(data)) return bytes;
+    const message =
+      `A sublevel without a ${option} turns a value of type ${typeof data} into a string. ` +
+      `It does not inherit its parent's encoding: give it one, such as 'json' or 'utf8'.`;
+    warnOnce('THEMIS_ENCODING_MISSING', message);
+    return bytes;
+  };
+  return { ...utf8, encode };
+}
+
+const warningUtf8 = {
+  keyEncoding: utf8ThatWarns('keyEncoding'),
+  valueEncoding: utf8ThatWarns('valueEncoding'),
+};

@@ -1,14 +1,16 @@
 /** A chained batch whose `write` gives its options to the operations, as `db.batch` does. */
+
 import { AbstractChainedBatch } from 'abstract-level';
 import { ThemisError } from '../../runtime/base/index.js';
 import type { Lifetime } from '../../store/writes/index.js';
 import { overDefaults } from './batch-defaults.js';
+import { isSameEncoding } from './built-in-encodings.js';
 import { callOptions } from './call-table.js';
 import type { EncodedOperation } from './checked-write.js';
 import { coded } from './coded-errors.js';
 import type { WriteConditions } from './conditional-writes.js';
 import { checkWrite } from './guarded-calls.js';
-import { type AnyLevel, isWithin, levelIn, optionsOf } from './levels.js';
+import { type AnyLevel, asOpen, isWithin, levelIn, optionsOf } from './levels.js';
 import { ownOptions } from './own-arguments.js';
 
 interface ChainedOptions extends Lifetime, WriteConditions {
@@ -41,7 +43,7 @@ class ChainedBatch extends Batch {
   override put(key: unknown, value: unknown, options?: object): this {
     checkWrite(this.db, callOptions.write, options);
     try {
-      super.put(key, value, options as object);
+      asOpen(() => super.put(key, value, options as object));
     } catch (error) {
       throw coded(error);
     }
@@ -59,12 +61,16 @@ class ChainedBatch extends Batch {
       throw new ThemisError('THEMIS_CONFIG_INVALID', message);
     }
     try {
-      super.del(key, options as object);
+      asOpen(() => super.del(key, options as object));
     } catch (error) {
       throw coded(error);
     }
     this.#areTimed.push(false);
     return this;
+  }
+
+  override clear(): this {
+    return asOpen(() => super.clear());
   }
 
   override async write(options?: object): Promise<void> {
@@ -74,7 +80,8 @@ class ChainedBatch extends Batch {
       await this.close();
       throw error;
     }
-    return super.write(options as object);
+    const write = () => super.write(options as object);
+    return this.db.status === 'opening' ? this.db.deferAsync(write) : write();
   }
 
   _add(operation: EncodedOperation): void {
@@ -111,8 +118,8 @@ class ChainedBatch extends Batch {
   #checkEncoded({ keyEncoding, valueEncoding, sublevel }: ChainedOptions): void {
     const { db } = this;
     const isUsual =
-      db.keyEncoding(keyEncoding as 'utf8') === db.keyEncoding() &&
-      db.valueEncoding(valueEncoding as 'utf8') === db.valueEncoding();
+      isSameEncoding(db.keyEncoding(keyEncoding as 'utf8'), db.keyEncoding()) &&
+      isSameEncoding(db.valueEncoding(valueEncoding as 'utf8'), db.valueEncoding());
     if (isUsual && (sublevel ?? db) === db) return;
     const message = 'write takes neither encodings nor a sublevel; give them to put and del.';
     throw new ThemisError('THEMIS_CONFIG_INVALID', message);

@@ -1,11 +1,31 @@
-/** Gives a code to the TypeErrors of abstract-level and of encodings; they keep their class. */
+/** Completes the errors of calls on their way to the caller: with a code, and with its stack. */
 import { codeOf } from '../../runtime/base/index.js';
 
+/** Gives a code to the TypeErrors of abstract-level and of encodings; they keep their class. */
 export function coded(error: unknown): unknown {
   if (!(error instanceof TypeError) || codeOf(error)?.startsWith('ERR_') === false) return error;
   return Object.assign(error, { code: 'THEMIS_CONFIG_INVALID', retryable: false });
 }
 
 export function throwCoded(error: unknown): never {
-  throw coded(error);
+  throwWithCaller(coded(error));
+}
+
+/** The stack of each error from before it got a caller's frames. One error may fail many calls. */
+const ownStacks = new WeakMap<object, string>();
+
+/**
+ * Appends the functions that await the call. An error from a thread, a socket or a queue lacks
+ * them, while V8 finds them from the handler of a rejection. The application's errors pass as is.
+ */
+export function throwWithCaller(error: unknown): never {
+  if (!/^(?:THEMIS|LEVEL)_/.test(codeOf(error) ?? '')) throw error;
+  const failure = error as Error;
+  const own = ownStacks.get(failure) ?? String(failure.stack);
+  ownStacks.set(failure, own);
+  const here = { stack: '' };
+  Error.captureStackTrace(here);
+  const frames = String(here.stack).match(/^ +at async .*/gm) ?? [];
+  Reflect.set(failure, 'stack', [own, ...frames.filter((one) => !own.includes(one))].join('\n'));
+  throw error;
 }

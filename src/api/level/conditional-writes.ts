@@ -15,6 +15,7 @@ import {
 } from '../../protocols/transaction/index.js';
 import { invalid, isThemisError, ThemisError } from '../../runtime/base/index.js';
 import { isOptions, shown } from './call-options.js';
+import { quotedKey } from './key-text.js';
 import { type BeforeSend, noSignal, sendCommit } from './signals.js';
 
 export interface WriteConditions {
@@ -116,10 +117,9 @@ export async function checkHolds(attempt: Attempt, condition: VersionRead): Prom
 }
 
 export function versionConflict({ key, version }: VersionRead, state: string): ThemisError {
-  const name = JSON.stringify(Buffer.from(key.subarray(0, 64)).toString());
   const expected = version === 0 ? 'none' : `version ${version}`;
-  const message = `The key ${name} ${state}, and the write expects ${expected}; read it again.`;
-  return new ThemisError('THEMIS_VERSION_CONFLICT', message);
+  const message = `The key ${quotedKey(key)} ${state}, and the write expects ${expected}`;
+  return new ThemisError('THEMIS_VERSION_CONFLICT', `${message}; read it again.`);
 }
 
 /**

@@ -1,13 +1,14 @@
 /**
  * Wraps the public methods of abstract-level, for databases and sublevels alike. The wrappers check
- * a caller's options before abstract-level changes them, and give its bare TypeErrors a code.
+ * a caller's options before abstract-level changes them, and complete the errors of its calls.
  */
 import { AbstractLevel } from 'abstract-level';
 import { overDefaults } from './batch-defaults.js';
 import type { OptionsCheck } from './call-options.js';
 import { callOptions } from './call-table.js';
-import { coded, throwCoded } from './coded-errors.js';
-import { type AnyLevel, isHooked, levelIn } from './levels.js';
+import { coded, throwCoded, throwWithCaller } from './coded-errors.js';
+import { throwOfEntries, throwOfKey } from './decode-errors.js';
+import { type AnyLevel, asOpen, isHooked, levelIn } from './levels.js';
 import { checkSoleOptions, clearedRange, levelRange } from './ranges.js';
 import type { StringGets } from './string-gets.js';
 
@@ -22,6 +23,8 @@ type ReadName = 'get' | 'getMany' | 'has' | 'hasMany';
 type ScanName = 'iterator' | 'keys' | 'values';
 
 interface Scan {
+  next(...args: unknown[]): Promise<unknown>;
+  all(options?: object): Promise<unknown>;
   nextv(size: number, options?: object): Promise<unknown>;
 }
 
@@ -33,7 +36,7 @@ const base: Record<ReadName | 'put' | 'del' | 'batch' | 'clear', LevelMethod<Pro
 
 /**
  * Counts the calls that have reached a store. Only a call that has not can fail with a TypeError of
- * abstract-level, so the hot path needs no promise to catch one.
+ * abstract-level; any other TypeError is a defect, and gets no code.
  */
 export const passedCalls = { count: 0 };
 
@@ -43,7 +46,8 @@ export const stringGets = Symbol('stringGets');
 type GettingLevel = AnyLevel & { readonly [stringGets]?: StringGets | null };
 
 function codedUnlessPassed(before: number, call: Promise<unknown>): Promise<unknown> {
-  return passedCalls.count === before ? call.catch(throwCoded) : call;
+  if (passedCalls.count === before) return call.catch(throwCoded);
+  return isForwarding ? call : call.catch(throwWithCaller);
 }
 
 /** Key of a level's method that makes a put without options, or returns null if it cannot. */
@@ -57,12 +61,12 @@ function isDelegated({ sublevel }: GivenOptions): boolean {
 
 let isForwarding = false;
 
-/** Passes a sublevel's write to its parent. The sublevel has checked it, and knows its hooks. */
-export function forwarded<T>(write: () => T): T {
+/** Passes a sublevel's call to its parent. The sublevel has checked it, and knows its hooks. */
+export function forwarded<T>(call: () => T): T {
   const before = isForwarding;
   isForwarding = true;
   try {
-    return write();
+    return call();
   } finally {
     isForwarding = before;
   }
@@ -106,9 +110,36 @@ function read(name: ReadName) {
   return rejecting(function (keys: unknown, given: Given) {
     const options = callOptions.read.check(given);
     if (isDelegated(options)) return delegate(this, name, [keys], options);
-    return codedUnlessPassed(passedCalls.count, method.call(this, keys, given));
+    const before = passedCalls.count;
+    const call = method.call(this, keys, given);
+    const isPassed = passedCalls.count !== before;
+    if (isPassed && isForwarding) return call;
+    return call.catch((thrown) => {
+      const error = isPassed ? thrown : coded(thrown);
+      if (name === 'get') throwOfKey(error, this, keys, options);
+      return throwOfEntries(error, this, keys as unknown[], options);
+    });
   });
 }
+
+const onFailure = Symbol('onFailure');
+
+type GuardedScan = Scan & { readonly [onFailure]: (error: unknown) => Promise<never> };
+
+const guardedScan = {
+  next(this: GuardedScan, ...args: unknown[]): Promise<unknown> {
+    return (Object.getPrototypeOf(this) as Scan).next.apply(this, args).catch(this[onFailure]);
+  },
+
+  nextv(this: GuardedScan, size: number, options?: object): Promise<unknown> {
+    const page = (Object.getPrototypeOf(this) as Scan).nextv.call(this, size, options);
+    return page.catch(Number.isInteger(size) ? this[onFailure] : throwCoded);
+  },
+
+  all(this: GuardedScan, options?: object): Promise<unknown> {
+    return (Object.getPrototypeOf(this) as Scan).all.call(this, options).catch(this[onFailure]);
+  },
+};
 
 function scan(name: ScanName) {
   const method = base[name];
@@ -116,18 +147,13 @@ function scan(name: ScanName) {
     const options = callOptions.scan.check(given);
     if (isDelegated(options)) return delegate(this, name, [], options);
     try {
-      const iterator = method.call(this, levelRange(this, options));
-      iterator.nextv = nextv;
-      return iterator;
+      const range = levelRange(this, options);
+      const failed = (error: unknown) => throwOfEntries(error, this, null, range);
+      return Object.assign(method.call(this, range), guardedScan, { [onFailure]: failed });
     } catch (error) {
       throw coded(error);
     }
   };
-}
-
-function nextv(this: Scan, size: number, options?: object): Promise<unknown> {
-  const page = (Object.getPrototypeOf(this) as Scan).nextv.call(this, size, options);
-  return Number.isInteger(size) ? page : page.catch(throwCoded);
 }
 
 const get = read('get');
@@ -162,15 +188,16 @@ const guarded = {
     const options = callOptions.read.check(given);
     if (isDelegated(options)) return delegate(this, 'getSync', [key], options);
     try {
+      if (this.status === 'opening') return asOpen(() => base.getSync.call(this, key, given));
       return base.getSync.call(this, key, given);
     } catch (error) {
-      throw coded(error);
+      throwOfKey(coded(error), this, key, options);
     }
   },
 
   put(this: AnyLevel, key: unknown, value: unknown, options: Given): Promise<unknown> {
     const direct = options === undefined ? (this as DirectLevel)[directPut]?.(key, value) : null;
-    return direct ?? put.call(this, key, value, options);
+    return direct?.catch(throwWithCaller) ?? put.call(this, key, value, options);
   },
 
   del: rejecting(function (key: unknown, given: Given) {
@@ -183,7 +210,10 @@ const guarded = {
 
   /** Without arguments it returns a chained batch. */
   batch(this: AnyLevel, ...args: [operations?: object[], options?: Given]): Promise<unknown> {
-    return args.length === 0 ? base.batch.call(this) : batch.call(this, args[0] as [], args[1]);
+    if (args.length > 0) return batch.call(this, args[0] as [], args[1]);
+    return asOpen(() => this.status) === 'open'
+      ? Reflect.get(this, '_chainedBatch').call(this)
+      : base.batch.call(this);
   },
 
   clear: rejecting(function (given: Given, second: unknown) {

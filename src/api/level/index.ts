@@ -3,8 +3,8 @@
  * Invariants: a write is validated once, and reaches the store in the order of its call.
  */
 
-export { addEncodings, withEncodings } from './built-in-encodings.js';
-export { isOptions, type OptionsCheck } from './call-options.js';
+export { addEncodings, withEncodings, withWarningDefaults } from './built-in-encodings.js';
+export { isOptions, type OptionsCheck, shown } from './call-options.js';
 export { callOptions } from './call-table.js';
 export { chainedBatch } from './chained-batch.js';
 export { checkedWrite, type EncodedOperation, noFences, withFence } from './checked-write.js';
@@ -23,6 +23,7 @@ export {
 export { entryFormOf } from './entry-form.js';
 export { checkWrite, forwarded, guardCalls } from './guarded-calls.js';
 export { hookedOperations, type WriteEvents } from './hooked-operations.js';
+export { parseTupleKey, quotedKey, tupleKeyText } from './key-text.js';
 export { levelManifest } from './level-manifest.js';
 export {
   checkStreamEncoding,
@@ -32,10 +33,12 @@ export {
 } from './level-options.js';
 export {
   type AnyLevel,
+  asOpen,
   bytesOf,
   forParent,
   hasOnlyLifetimes,
   isHooked,
+  isInSyncCall,
   isObserved,
   type KeyOptions,
   levelIn,
@@ -77,10 +80,12 @@ export {
 export { ThemisSnapshot } from './snapshot.js';
 export {
   currentStore,
+  diskBytesOf,
   expiryClock,
   heldLeases,
   type OpenFlags,
   openedStore,
   runningCalls,
 } from './store-level.js';
-export type { Tuple } from './tuple-keys.js';
+export { decodeTuple, encodeTuple, type KeyPart, type Tuple, tuplesFrom } from './tuple-keys.js';
+export type { LevelOperations, TupleScanOptions } from './typed-calls.js';

@@ -1,6 +1,7 @@
 /** A database and its sublevels: finds the level that a call names, and encodes its keys. */
+
 import { AbstractLevel, type Transcoder } from 'abstract-level';
-import { bufferOf, ThemisError, utf8Bytes } from '../../runtime/base/index.js';
+import { bufferOf, isBytes, ThemisError, utf8Bytes } from '../../runtime/base/index.js';
 import { foreignSublevel } from './checked-write.js';
 import { coded } from './coded-errors.js';
 import type { SignalOptions } from './signals.js';
@@ -48,8 +49,25 @@ export function parentOf(level: AnyLevel): AnyLevel | null {
   return (level as AnyLevel & { readonly parent: AnyLevel | null }).parent;
 }
 
-function rootOf(level: object): unknown {
+export function rootOf(level: object): unknown {
   return 'db' in level ? level.db : level;
+}
+
+/** True during `asOpen`. */
+export let isInSyncCall = false;
+
+/**
+ * A new sublevel opens in a microtask, and abstract-level refuses the calls that it cannot defer
+ * until then. During this call such a sublevel has the status of its parent.
+ */
+export function asOpen<T>(call: () => T): T {
+  const before = isInSyncCall;
+  isInSyncCall = true;
+  try {
+    return call();
+  } finally {
+    isInSyncCall = before;
+  }
 }
 
 /** A key of a level, encoded and with its prefix. Throws LEVEL_INVALID_KEY. */
@@ -107,7 +125,7 @@ export function present<T>(value: T, what: 'key' | 'value'): T {
 }
 
 export function bytesOf(encoded: unknown): Uint8Array {
-  return encoded instanceof Uint8Array ? encoded : Buffer.from(String(encoded));
+  return isBytes(encoded) ? encoded : Buffer.from(String(encoded));
 }
 
 /** Like abstract-level, treats any value that is no object as absent options. */

@@ -1,5 +1,7 @@
 /** Copies of the arguments that a call reads after it has returned: its caller may reuse them. */
+
 import { ownFence } from '../../protocols/leases/index.js';
+import { isBytes } from '../../runtime/base/index.js';
 import { isOptions } from './call-options.js';
 import { type AnyLevel, bytesOf, levelIn, optionsOf } from './levels.js';
 
@@ -21,7 +23,7 @@ export function keptKey<K>(
   given: { readonly keyEncoding?: unknown; readonly sublevel?: unknown } | undefined,
 ): () => K {
   if (typeof key !== 'object' || key === null) return () => key;
-  if (key instanceof Uint8Array) {
+  if (isBytes(key)) {
     const own = Buffer.isBuffer(key) ? Buffer.from(key) : new Uint8Array(key);
     return () => own as K;
   }

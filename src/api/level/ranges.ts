@@ -7,7 +7,7 @@ import { callOptions } from './call-table.js';
 import { type AnyLevel, bytesOf, prefixed } from './levels.js';
 
 /** A key, or the first elements of a tuple. */
-type Beginning<K> = K extends readonly unknown[] ? Readonly<Partial<K>> : K;
+export type Beginning<K> = K extends readonly unknown[] ? Readonly<Partial<K>> : K;
 
 export interface PrefixOption<K> {
   /** Only keys that begin with this. Bounds narrow the range further. */
@@ -23,10 +23,10 @@ declare module 'abstract-level' {
 
 /** A range of keys. An absent bound is no bound. */
 export interface KeyBounds<K> extends PrefixOption<K> {
-  readonly gt?: K | undefined;
-  readonly gte?: K | undefined;
-  readonly lt?: K | undefined;
-  readonly lte?: K | undefined;
+  readonly gt?: Beginning<K> | undefined;
+  readonly gte?: Beginning<K> | undefined;
+  readonly lt?: Beginning<K> | undefined;
+  readonly lte?: Beginning<K> | undefined;
 }
 
 const bounds = ['gte', 'gt', 'lte', 'lt'] as const;
@@ -62,8 +62,22 @@ export function levelRange<T extends GivenRange>(level: AnyLevel, options: T): T
   // abstract-level demands this precedence, even if the other bound is narrower.
   if ('gt' in range && 'gte' in range) warnIgnored('gt', 'beside gte, give only one of them.');
   if ('lt' in range && 'lte' in range) warnIgnored('lt', 'beside lte, give only one of them.');
+  checkOrderIsKept(level, range);
   if (!('prefix' in options)) return range;
   return narrowed(encodingIn(level, options), range) as T;
+}
+
+/** Refuses the bounds that select other keys once they are strings: `[1, 2]`, or 9 to 10. */
+function checkOrderIsKept(level: AnyLevel, range: GivenRange): void {
+  const [low, high] = [range.gte ?? range.gt, range.lte ?? range.lt];
+  const hasArray = Array.isArray(low) || Array.isArray(high);
+  const isAscending = typeof low === 'number' && typeof high === 'number' && low < high;
+  if (!hasArray && !(isAscending && String(low) > String(high))) return;
+  const name = builtInOf(encodingIn(level, range))?.name.split('+')[0];
+  // Arrays of strings keep their order as JSON.
+  if (name === undefined || name === 'tuple' || (hasArray && name === 'json')) return;
+  const what = hasArray ? 'an array as a bound' : `the order of ${low} and ${high}`;
+  throw invalid(`The encoding ${name} would destroy ${what}. Set keyEncoding to 'tuple'.`);
 }
 
 /** `levelRange` for a clear, which must not delete more because a part of its range is missing. */

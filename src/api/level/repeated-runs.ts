@@ -8,6 +8,7 @@
  * earlier run made it, too. Before Node.js 24 the context slows every promise of the process, so it
  * is enabled only while a guarded run lasts.
  */
+
 import { AsyncLocalStorage } from 'node:async_hooks';
 import {
   type Attempt,
@@ -21,6 +22,7 @@ import {
 } from '../../protocols/transaction/index.js';
 import { type KeyRange, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
+import { quotedKey } from './key-text.js';
 
 const context = new AsyncLocalStorage<RepeatedRun>();
 let guardedRuns = 0;
@@ -90,7 +92,7 @@ export class RepeatedRun {
       isUsedNow(name) ? isSerializable || written.has(name) : wasUsed(name);
     const used = operations.find(({ key }) => conflicts(nameOf(key)) && this.#isOwn(nameOf(key)));
     if (used === undefined) return;
-    this.#refuse(`the key ${JSON.stringify(Buffer.from(used.key.subarray(0, 64)).toString())}`);
+    this.#refuse(`the key ${quotedKey(used.key)}`);
   }
 
   /** Throws THEMIS_TRANSACTION_NESTED. */

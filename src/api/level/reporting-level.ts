@@ -2,7 +2,7 @@
 
 import { limits, type ThemisOptions } from '../../runtime/config/index.js';
 import { checkEventQuery, type EventQuery, type ThemisEvent } from '../../runtime/events/index.js';
-import { heldPause, holdProcess, nodeTimers } from '../../runtime/io/index.js';
+import { folderBytes, heldPause, holdProcess, nodeTimers } from '../../runtime/io/index.js';
 import {
   type CapacityReport,
   capacityOf,
@@ -25,7 +25,13 @@ import { throwCoded } from './coded-errors.js';
 import type { levelManifest } from './level-manifest.js';
 import { optionsOf } from './levels.js';
 import { abortable, checkSignal, type SignalOptions } from './signals.js';
-import { type OpenFlags, openedStore, StoreLevel, type StoreLevelDeps } from './store-level.js';
+import {
+  diskBytesOf,
+  type OpenFlags,
+  openedStore,
+  StoreLevel,
+  type StoreLevelDeps,
+} from './store-level.js';
 
 export const callStore = Symbol('callStore');
 
@@ -116,6 +122,10 @@ export abstract class ReportingLevel<K, V> extends StoreLevel<K, V> {
     this.#unregister?.();
     this.#unregister = null;
     return super._close(lastUse);
+  }
+
+  protected [diskBytesOf](_store: PublicStore): Promise<number> {
+    return folderBytes(this.location);
   }
 
   /** Calls the store once it is open. The signal ends the wait, but not the work. */

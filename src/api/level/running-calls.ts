@@ -2,9 +2,11 @@
  * Calls that need abstract-level open until they end, so `close` waits for them: transactions, and
  * calls that a new sublevel has deferred.
  */
+
 import { closingError, Waiters } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { holdProcess, type Timers } from '../../runtime/io/index.js';
+import { throwWithCaller } from './coded-errors.js';
 
 /** Invariant: while a close is waiting, no new transaction begins, and later closes join it. */
 export class RunningCalls {
@@ -32,6 +34,8 @@ export class RunningCalls {
     this.#count++;
     try {
       return await call();
+    } catch (error) {
+      return throwWithCaller(error);
     } finally {
       if (--this.#count === 0) this.#onNone.wake();
     }

@@ -2,9 +2,12 @@
  * Gets of string keys without options, for the encodings `utf8` and `json`. They bypass
  * abstract-level, whose Buffers and promises would take longer than a read from the cache.
  */
-import { ScratchBytes, ThemisError } from '../../runtime/base/index.js';
+
+import { ScratchBytes } from '../../runtime/base/index.js';
 import { type CallTimer, kinds, unmeasured } from '../../runtime/slo/index.js';
 import type { EncodedValue, PublicStore } from '../../store/contract/index.js';
+import { throwWithCaller } from './coded-errors.js';
+import { decodeError } from './decode-errors.js';
 import type { Decoder } from './entry-form.js';
 
 const keyBytes = new ScratchBytes();
@@ -30,22 +33,23 @@ export class StringGets {
       const found: EncodedValue | Promise<EncodedValue> =
         store.getString === undefined ? store.get(Buffer.from(key)) : store.getString(utf8Of(key));
       if (found instanceof Promise) {
-        return calls.end(kinds.read, beganMs, found, key).then(this.#decode);
+        const decode = (value: EncodedValue) => this.#decode(value, key);
+        return calls.end(kinds.read, beganMs, found, key).then(decode, throwWithCaller);
       }
       calls.ended(kinds.read, beganMs, key);
-      return Promise.resolve(this.#decode(found));
+      return Promise.resolve(this.#decode(found, key));
     } catch (error) {
       return Promise.reject(error);
     }
   }
 
-  readonly #decode = (value: EncodedValue): unknown => {
+  #decode(value: EncodedValue, key: string): unknown {
     try {
       return value === undefined ? undefined : this.#decoder.decode(value as never);
     } catch (error) {
-      throw new ThemisError('LEVEL_DECODE_ERROR', 'Could not decode value', error);
+      throw decodeError(Buffer.from(key), 'value', error);
     }
-  };
+  }
 }
 
 /** The next call may overwrite the bytes. */

@@ -1,78 +1,145 @@
 /**
  * The encoding `tuple`: arrays as bytes that sort element by element, in the format of
  * FoundationDB's tuple layer. Every number is a double there, so that all numbers sort together.
+ * A bigint is one of its integers. A date is its milliseconds as a double, under a code that the
+ * format leaves to applications.
  */
-
-import { invalid } from '../../runtime/base/index.js';
+import { types } from 'node:util';
+import { copiedPart, copyBytes, invalid, isBytes } from '../../runtime/base/index.js';
 import { shown } from './call-options.js';
 
 /** A key of the encoding `tuple`. Bytes sort before strings, then numbers, then booleans. */
 export type Tuple = readonly (Uint8Array | string | number | boolean)[];
 
-const codes = { bytes: 0x01, string: 0x02, double: 0x21, false: 0x26, true: 0x27 } as const;
+/** An element of a key. Values of different types never sort together: `7n` is not `7`. */
+export type KeyPart = Tuple[number] | bigint | Date;
+
+const codes = {
+  bytes: 0x01,
+  string: 0x02,
+  /** The code of another integer differs from this by its sign and its length in bytes. */
+  zero: 0x14,
+  double: 0x21,
+  false: 0x26,
+  true: 0x27,
+  date: 0x40,
+} as const;
+/** An integer of this length or more has its length in the byte after its code. */
+const longIntegerBytes = 9;
 /** A zero ends bytes and strings. A zero inside of them is followed by this byte. */
 const escaped = 0xff;
-const doubleBytes = 8;
 
-/** Throws THEMIS_CONFIG_INVALID. */
-export function encodeTuple(tuple: unknown): Buffer {
+/** `encodeTuple` writes here, and returns a copy. */
+let scratch = Buffer.allocUnsafeSlow(1024);
+const double = Buffer.alloc(8);
+
+/** The bytes of a tuple, after those of `start`. Throws THEMIS_CONFIG_INVALID. */
+export function encodeTuple(tuple: unknown, start?: Uint8Array): Buffer {
   if (!Array.isArray(tuple)) {
     throw invalid(`The encoding tuple takes an array such as ['user', 7], not ${shown(tuple)}.`);
   }
-  return Buffer.concat(Array.from(tuple, encodeElement));
+  let at = start?.length ?? 0;
+  reserve(0, at);
+  if (start !== undefined) copyBytes(scratch, 0, start, 0, at);
+  for (const element of tuple) at = writeElement(at, element);
+  return copiedPart(scratch, 0, at);
 }
 
 /** The bounds [low, high) of the tuples that begin with these elements. */
-export function tuplesFrom(prefix: unknown): readonly [Buffer, Buffer] {
-  const low = encodeTuple(prefix);
+export function tuplesFrom(prefix: unknown, start?: Uint8Array): readonly [Buffer, Buffer] {
+  const low = encodeTuple(prefix, start);
+  const high = Buffer.allocUnsafe(low.length + 1);
+  copyBytes(high, 0, low, 0, low.length);
   // No element begins with that byte, while a longer string may continue with it.
-  return [low, Buffer.concat([low, Buffer.of(escaped)])];
+  high[low.length] = escaped;
+  return [low, high];
 }
 
-function encodeElement(element: unknown): Buffer {
-  if (typeof element === 'boolean') return Buffer.of(element ? codes.true : codes.false);
-  if (element instanceof Uint8Array) return terminated(codes.bytes, element);
-  // UTF-8 has no bytes for half a surrogate pair.
-  if (typeof element === 'string' && !/\p{Surrogate}/u.test(element)) {
-    return terminated(codes.string, Buffer.from(element));
-  }
-  if (typeof element !== 'number' || Number.isNaN(element)) {
-    throw invalid(`A tuple has ${shown(element)}; give strings, numbers, booleans and bytes.`);
-  }
-  const bytes = Buffer.alloc(1 + doubleBytes, codes.double);
+function reserve(at: number, bytes: number): void {
+  if (at + bytes <= scratch.length) return;
+  const larger = Buffer.allocUnsafeSlow(2 * (at + bytes));
+  scratch.copy(larger, 0, 0, at);
+  scratch = larger;
+}
+
+/** Each of these functions returns the position after its element. */
+function writeElement(at: number, element: unknown): number {
+  reserve(at, 1 + double.length);
+  if (typeof element === 'string') return writeString(at, element);
+  if (typeof element === 'boolean') return scratch.writeUInt8(codes[`${element}`], at);
+  if (typeof element === 'bigint') return writeInteger(at, element);
+  if (isBytes(element)) return writeTerminated(at, codes.bytes, element);
+  const isDate = typeof element !== 'number' && types.isDate(element);
+  const number = isDate ? element.getTime() : element;
+  if (typeof number !== 'number' || Number.isNaN(number)) throw noElement(element);
   // Adding 0 makes -0 the same key as 0.
-  bytes.writeDoubleBE(element + 0, 1);
-  flip(bytes.subarray(1), element < 0);
-  return bytes;
+  double.writeDoubleBE(number + 0);
+  flipDouble(number < 0);
+  scratch[at] = isDate ? codes.date : codes.double;
+  copyBytes(scratch, at + 1, double, 0, double.length);
+  return at + 1 + double.length;
 }
 
-function terminated(code: number, content: Uint8Array): Buffer {
-  const bytes: number[] = [code];
-  for (const byte of content) {
-    bytes.push(byte);
-    if (byte === 0) bytes.push(escaped);
+function noElement(element: unknown): Error {
+  const wanted = 'strings, numbers, booleans, bytes, bigints and dates';
+  return invalid(`A tuple has ${shown(element)}; give ${wanted}.`);
+}
+
+function writeString(at: number, string: string): number {
+  reserve(at, string.length + 2);
+  scratch[at] = codes.string;
+  for (let i = 0; i < string.length; i++) {
+    const code = string.charCodeAt(i);
+    scratch[at + 1 + i] = code;
+    if (code > 0 && code < 0x80) continue;
+    // UTF-8 has no bytes for half a surrogate pair.
+    if (/\p{Surrogate}/u.test(string)) throw noElement(string);
+    return writeTerminated(at, codes.string, Buffer.from(string));
   }
-  bytes.push(0);
-  return Buffer.from(bytes);
+  return scratch.writeUInt8(0, at + 1 + string.length);
+}
+
+function writeTerminated(start: number, code: number, content: Uint8Array): number {
+  reserve(start, 2 * content.length + 2);
+  let at = scratch.writeUInt8(code, start);
+  for (const byte of content) {
+    scratch[at++] = byte;
+    if (byte === 0) scratch[at++] = escaped;
+  }
+  return scratch.writeUInt8(0, at);
+}
+
+/** A negative integer has all bits of its length and magnitude inverted. */
+function writeInteger(start: number, integer: bigint): number {
+  const [sign, mask] = integer < 0n ? [-1, 0xff] : [1, 0];
+  const hex = integer === 0n ? '' : (BigInt(sign) * integer).toString(16);
+  const magnitude = Buffer.from(hex.length % 2 === 0 ? hex : `0${hex}`, 'hex');
+  const { length } = magnitude;
+  if (length > 0xff)
+    throw invalid('A tuple has a bigint of more than 255 bytes; give a smaller one.');
+  reserve(start, length + 2);
+  let at = scratch.writeUInt8(codes.zero + sign * Math.min(length, longIntegerBytes), start);
+  if (length >= longIntegerBytes) scratch[at++] = length ^ mask;
+  for (const byte of magnitude) scratch[at++] = byte ^ mask;
+  return at;
 }
 
 /** Makes doubles sort as bytes: inverts all bits of a negative one, and the sign of any other. */
-function flip(double: Buffer, isNegative: boolean): void {
+function flipDouble(isNegative: boolean): void {
   if (isNegative) for (const [at, byte] of double.entries()) double[at] = ~byte;
   else double[0] = double.readUInt8(0) ^ 0x80;
 }
 
 /** Throws for bytes that are no tuple; its callers report that as LEVEL_DECODE_ERROR. */
-export function decodeTuple(bytes: Buffer): Tuple {
-  const tuple: Tuple[number][] = [];
+export function decodeTuple(bytes: Buffer): KeyPart[] {
+  const tuple: KeyPart[] = [];
   for (let at = 0; at < bytes.length; ) {
     const code = bytes.readUInt8(at++);
     if (code === codes.false || code === codes.true) tuple.push(code === codes.true);
-    else if (code === codes.double) {
-      const double = Buffer.from(bytes.subarray(at, at + doubleBytes));
-      flip(double, double.readUInt8(0) < 0x80);
-      tuple.push(double.readDoubleBE(0));
-      at += doubleBytes;
+    else if (code === codes.double || code === codes.date) {
+      for (let i = 0; i < double.length; i++) double[i] = bytes.readUInt8(at++);
+      flipDouble(double.readUInt8(0) < 0x80);
+      tuple.push(code === codes.date ? new Date(double.readDoubleBE()) : double.readDoubleBE());
     } else if (code === codes.bytes || code === codes.string) {
       const content: number[] = [];
       for (; bytes.readUInt8(at) !== 0 || bytes[at + 1] === escaped; at += bytes[at] ? 1 : 2) {
@@ -80,6 +147,13 @@ export function decodeTuple(bytes: Buffer): Tuple {
       }
       at++;
       tuple.push(code === codes.string ? Buffer.from(content).toString() : Buffer.from(content));
+    } else if (Math.abs(code - codes.zero) <= longIntegerBytes) {
+      const mask = code < codes.zero ? 0xff : 0;
+      let left = Math.abs(code - codes.zero);
+      if (left === longIntegerBytes) left = bytes.readUInt8(at++) ^ mask;
+      let magnitude = 0n;
+      while (left-- > 0) magnitude = (magnitude << 8n) | BigInt(bytes.readUInt8(at++) ^ mask);
+      tuple.push(mask === 0 ? magnitude : -magnitude);
     } else throw invalid(`The byte ${code} begins no element of a tuple.`);
   }
   return tuple;

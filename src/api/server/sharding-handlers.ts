@@ -2,7 +2,7 @@
 
 import type { NodeData } from '../../cluster/member/index.js';
 import { peerText, type ShardingHandlers } from '../../network/rpc/index.js';
-import { bufferOf, type KeyRange, must } from '../../runtime/base/index.js';
+import { bufferOf, isBytes, type KeyRange, must } from '../../runtime/base/index.js';
 import type { Clock, Timers } from '../../runtime/io/index.js';
 import { valueOfKey } from '../../storage/blob/index.js';
 import { ownRange } from '../../storage/state/index.js';
@@ -60,10 +60,9 @@ export function dataHandlers(store: () => NodeData, clock: Clock, timers: Timers
           let entries: { key: Buffer; value: Buffer }[] = [];
           let bytes = 0;
           for (const [key, value] of page) {
-            const whole =
-              value instanceof Uint8Array
-                ? value
-                : await cursor.use(() => valueOfKey(key, store().whole(value)));
+            const whole = isBytes(value)
+              ? value
+              : await cursor.use(() => valueOfKey(key, store().whole(value)));
             // A large entry gets a message of its own: if `Get` can return it, a scan can, too.
             if (entries.length > 0 && bytes + key.length + whole.length > pageBytes) {
               yield { entries };

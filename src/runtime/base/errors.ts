@@ -55,7 +55,9 @@ const registry = {
   THEMIS_CLOCK_STEPPED: { retryable: false, status: 'FAILED_PRECONDITION' }, // A warning in reports of objectives: the wall clock jumped inside the window, which ignores that.
   THEMIS_CLOSED: { retryable: false, status: 'UNAVAILABLE' }, // The component was closed before or during the call.
   THEMIS_CLUSTER_FOREIGN: { retryable: false, status: 'FAILED_PRECONDITION' }, // Another cluster answers at the addresses of the nodes; nothing was sent to it. Connect again.
+  THEMIS_COLLECTION_CHANGED: { retryable: false, status: 'FAILED_PRECONDITION' }, // The store has another definition of a collection or index than the program, or none any more.
   THEMIS_CONFIG_INVALID: { retryable: false, status: 'INVALID_ARGUMENT' }, // An option is unknown, of the wrong type or out of range.
+  THEMIS_CURSOR_INVALID: { retryable: false, status: 'INVALID_ARGUMENT' }, // The cursor of a page is malformed, or of another range.
   THEMIS_DEADLINE_EXCEEDED: { retryable: true, status: 'DEADLINE_EXCEEDED', outcome: 'unknown' }, // The work did not finish in the time given.
   THEMIS_DEVICES_TOO_FEW: { retryable: true, status: 'UNAVAILABLE' }, // Too few usable devices for a write; nothing of it was kept.
   THEMIS_DEVICE_DUPLICATE: { retryable: false, status: 'FAILED_PRECONDITION' }, // Two paths lead to one device, or to copies of one.
@@ -89,6 +91,7 @@ const registry = {
   THEMIS_POSITION_FOREIGN: { retryable: false, status: 'FAILED_PRECONDITION' }, // The position of a watch is of another store or cluster; start over from a snapshot.
   THEMIS_RANGE_DAMAGED: { retryable: false, status: 'DATA_LOSS' }, // The keys of a range are damaged, and no snapshot or log can rebuild them; the message names the range.
   THEMIS_READ_ONLY: { retryable: false, status: 'FAILED_PRECONDITION' }, // A write to a store that was opened read-only.
+  THEMIS_RECORD_INVALID: { retryable: false, status: 'INVALID_ARGUMENT' }, // A record or the data of a job fails its schema, or cannot be stored or indexed.
   THEMIS_REQUEST_TOO_LARGE: { retryable: false, status: 'INVALID_ARGUMENT' }, // The body of a call to the admin API is too long.
   THEMIS_RESOURCES_EXHAUSTED: { retryable: true, status: 'RESOURCE_EXHAUSTED' }, // The system is temporarily out of file descriptors or memory; nothing was lost.
   THEMIS_RESTORE_RUNNING: { retryable: false, status: 'FAILED_PRECONDITION' }, // Another restore is writing to the same store.
@@ -113,6 +116,7 @@ const registry = {
   THEMIS_TRANSACTION_NESTED: { retryable: false, status: 'FAILED_PRECONDITION' }, // A callback of a transaction began another one, or wrote its own keys through the database.
   THEMIS_UNAUTHENTICATED: { retryable: false, status: 'UNAUTHENTICATED' }, // A certificate or its CA is expired, revoked or not trusted, or names no identity of this cluster.
   THEMIS_UNAVAILABLE: { retryable: true, status: 'UNAVAILABLE' }, // No quorum of a group can be reached; nothing was done.
+  THEMIS_UNIQUE_CONFLICT: { retryable: false, status: 'FAILED_PRECONDITION' }, // Another record has these fields of a unique index; nothing was written.
   THEMIS_USAGE: { retryable: false, status: 'INVALID_ARGUMENT' }, // An invalid command line.
   THEMIS_VALUE_TOO_LARGE: { retryable: false, status: 'INVALID_ARGUMENT' }, // A value longer than valueBytesMax.
   THEMIS_VERSIONS_EXHAUSTED: { retryable: false, status: 'OUT_OF_RANGE' }, // After very many restores in a row, no versions are left above those of the source.
@@ -125,6 +129,8 @@ export const errorCodes: Readonly<Record<ErrorCode, ErrorTraits>> = registry;
 
 /** Machine-readable details of an error. */
 export interface ErrorHints {
+  /** For THEMIS_UNIQUE_CONFLICT and THEMIS_RECORD_INVALID: the fields at fault. */
+  readonly fields?: readonly string[] | undefined;
   /** For THEMIS_NOT_LEADER: the leader, if known. */
   readonly leader?: number | undefined;
   /** How long to wait before the same call may succeed, in milliseconds. */

@@ -12,6 +12,7 @@ export {
   copiedPart,
   copyBytes,
   GiB,
+  isBytes,
   isZero,
   KiB,
   MiB,
@@ -59,4 +60,5 @@ export { lowerBound } from './lower-bound.js';
 export { beginningOf, printableText } from './printable-bytes.js';
 export { Deferred, eachInLanes, inLanes, SerialQueue, untilAborted, Waiters } from './promises.js';
 export { ScratchBytes } from './scratch-bytes.js';
+export { fromTagged, toTagged } from './tagged-json.js';
 export { Undo } from './undo.js';

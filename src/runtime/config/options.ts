@@ -226,12 +226,22 @@ function cacheWithin(memoryBytes: number, given: number | undefined): number {
   throw invalid(`cacheBytes is ${given}, which does not fit into memoryBytes; ${advice}.`);
 }
 
+/** Options of Level and lmdb-js, with their names here. */
+const levelOptions: ReadonlyMap<string, string> = new Map([
+  ['cacheSize', 'cacheBytes'],
+  ['encoding', 'valueEncoding'],
+  ['noSync', 'durability'],
+]);
+
 function refuseUnknown(given: Readonly<Record<string, unknown>>): void {
   const names: readonly string[] = optionTable.map((option) => option.name);
   for (const key of Object.keys(given)) {
     if (names.includes(key)) continue;
-    const meant = nearestWord(key, names);
-    const advice = meant === null ? `Options are ${names.join(', ')}.` : `Did you mean ${meant}?`;
+    const meant = levelOptions.get(key) ?? nearestWord(key, names);
+    const advice =
+      meant === null
+        ? 'Leave it out; docs/reference/OPTIONS.md lists the options.'
+        : `Did you mean ${meant}?`;
     throw invalid(`${key}, given in the options, is not an option. ${advice}`);
   }
 }

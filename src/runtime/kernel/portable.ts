@@ -6,7 +6,7 @@
  * Making the view costs as much as some 150 bytes of work, so short ranges are read byte by byte.
  */
 
-import { ThemisError } from '../base/index.js';
+import { isBytes, ThemisError } from '../base/index.js';
 import type { Kernel } from './kernel.js';
 
 /** Below this many bytes a DataView is not worth making. */
@@ -156,7 +156,7 @@ export function refuseRange(
   length: unknown,
   seed: unknown,
 ): never {
-  if (!(bytes instanceof Uint8Array)) return refuse('bytes is not a Uint8Array.');
+  if (!isBytes(bytes)) return refuse('bytes is not a Uint8Array.');
   if (typeof seed !== 'number' || seed >>> 0 !== seed) {
     return refuse(`seed ${String(seed)} is not an unsigned 32-bit integer.`);
   }
@@ -168,7 +168,7 @@ export function refuseRange(
 /** True for valid arguments of crc32c. NaN, fractions and other types fail a comparison. */
 export function isRange(bytes: Uint8Array, offset: number, length: number, seed: number): boolean {
   return (
-    bytes instanceof Uint8Array &&
+    isBytes(bytes) &&
     Number.isSafeInteger(offset) &&
     Number.isSafeInteger(length) &&
     offset >= 0 &&
@@ -185,7 +185,7 @@ export function checkRanges(
   count: number,
   results: Uint32Array,
 ): void {
-  if (!(bytes instanceof Uint8Array)) refuse('bytes is not a Uint8Array.');
+  if (!isBytes(bytes)) refuse('bytes is not a Uint8Array.');
   if (!(ranges instanceof Uint32Array)) refuse('ranges is not a Uint32Array.');
   if (!(results instanceof Uint32Array)) refuse('results is not a Uint32Array.');
   if (!Number.isSafeInteger(count) || count < 0) refuse(`count ${String(count)} is not a count.`);

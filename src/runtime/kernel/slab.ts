@@ -5,7 +5,7 @@
  * A slab goes to another thread as its `memory`, from which `Slab.over` makes that thread's Slab. A
  * kernel attaches its own state to a slab on first use in each thread; `close` detaches it.
  */
-import { ThemisError } from '../base/index.js';
+import { isBytes, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { alignedBytes } from '../io/index.js';
 
@@ -48,7 +48,7 @@ export class Slab {
 
   /** The slab that another thread posted: its own Slab, with its own attachments. */
   static over({ memory, byteLength }: SlabMemory): Slab {
-    if (!(memory instanceof Uint8Array) || !(memory.buffer instanceof SharedArrayBuffer)) {
+    if (!isBytes(memory) || !(memory.buffer instanceof SharedArrayBuffer)) {
       refuse('memory is not the memory of a slab.');
     }
     const { length } = memory;

@@ -5,7 +5,7 @@
  * A call carries no trace through the engine. Its phases are estimated from the time that the log,
  * the replication and the event loop took while it ran.
  */
-import { beginningOf, bufferOf, codeOf, printableText } from '../base/index.js';
+import { beginningOf, bufferOf, codeOf, isBytes, printableText } from '../base/index.js';
 import { limits, type Objectives } from '../config/index.js';
 import type { Clock } from '../io/index.js';
 import type { HistogramTotals } from '../telemetry/index.js';
@@ -162,7 +162,7 @@ export class CallSampler {
   #count(number: KindNumber, beganMs: number, weight: number, subject: CallSubject): BegunCall {
     const { keys = [], shard, client } = subject;
     const kind = callKinds[number as number] as CallKind;
-    const isOne = typeof keys === 'string' || keys instanceof Uint8Array;
+    const isOne = typeof keys === 'string' || isBytes(keys);
     const chosen = isOne ? keys : keys[this.#turn++ % keys.length];
     const key = chosen === undefined ? null : nameOf(chosen);
     if (key !== null && kind !== 'scan') {
@@ -223,7 +223,7 @@ function waitedMs(before: HistogramTotals, after: HistogramTotals): number {
 function nameOf(given: string | Uint8Array | { readonly key: Uint8Array }): string {
   const length = limits.sampledKeyBytesMax + 1;
   if (typeof given === 'string') return nameOf(Buffer.from(given.slice(0, length)));
-  return bufferOf(given instanceof Uint8Array ? given : given.key).toString('latin1', 0, length);
+  return bufferOf(isBytes(given) ? given : given.key).toString('latin1', 0, length);
 }
 
 function keyText(name: string): string {

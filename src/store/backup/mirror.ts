@@ -2,9 +2,10 @@
  * Makes a range of a store equal to that of a source. Both are scanned side by side in key order,
  * and only differences are written, so an interrupted or earlier copy is reused.
  */
+
 import { createHash } from 'node:crypto';
 import type { KeyRange } from '../../runtime/base/index.js';
-import { compareBytes } from '../../runtime/base/index.js';
+import { compareBytes, isBytes } from '../../runtime/base/index.js';
 import { chunksOfKey, lengthOf } from '../../storage/blob/index.js';
 import { asInternal, BlobReference, isReserved } from '../../storage/state/index.js';
 import type { DataStore } from '../contract/index.js';
@@ -106,7 +107,7 @@ export class Mirror {
   async #isSame([, here, ends]: BackupEntry, [, there, endsThere]: BackupEntry): Promise<boolean> {
     const { copy, source, target, pace } = this.#options;
     if (ends !== endsThere) return false;
-    if (!(there instanceof BlobReference)) return here instanceof Uint8Array && here.equals(there);
+    if (!(there instanceof BlobReference)) return isBytes(here) && here.equals(there);
     const isLarge = here instanceof BlobReference;
     if (isLarge && copy !== null) {
       await pace(0);

@@ -15,7 +15,7 @@ import {
   type TransactionShard,
   type WriteCheck,
 } from '../../protocols/transaction/index.js';
-import { assert, isThemisError, type KeyRange } from '../../runtime/base/index.js';
+import { assert, isBytes, isThemisError, type KeyRange } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import {
   BlobReference,
@@ -238,7 +238,7 @@ export class StoreShard implements TransactionShard {
     const [ballot, writes, known] = [log.ballot, committer.floorWrites, this.#floor];
     if (known?.ballot === ballot && known.writes === writes) return known.floor;
     const record = await reader.get(versionFloorKey, log.proposedIndex);
-    const floor = floorOf(record instanceof Uint8Array ? record : undefined);
+    const floor = floorOf(isBytes(record) ? record : undefined);
     this.#floor = { ballot, writes, floor };
     return floor;
   }

@@ -1,7 +1,13 @@
 /** Cursors that hold a version, that open later, or that read a list. */
 
 import { isInRange, nameOf } from '../../protocols/transaction/index.js';
-import { compareBytes, harmless, type KeyRange, lowerBound } from '../../runtime/base/index.js';
+import {
+  compareBytes,
+  harmless,
+  isBytes,
+  type KeyRange,
+  lowerBound,
+} from '../../runtime/base/index.js';
 import {
   type EntryForm,
   type FormedEntry,
@@ -101,11 +107,7 @@ export class ListCursor implements StoreCursor {
     this.#at += page.length;
     // Copies, because iterators change the entries, and their callers own the bytes.
     return page.map(([key, value, ...expiry]): StoreEntry => {
-      return [
-        Buffer.from(key),
-        value instanceof Uint8Array ? Buffer.from(value) : value,
-        ...expiry,
-      ];
+      return [Buffer.from(key), isBytes(value) ? Buffer.from(value) : value, ...expiry];
     });
   }
 

@@ -3,8 +3,9 @@
  * fires, when it exceeds its size limit, and when it stalls while the store closes: one stalled
  * upload does not keep the store open.
  */
+
 import { Readable } from 'node:stream';
-import { bufferOf, invalid, ThemisError } from '../../runtime/base/index.js';
+import { bufferOf, invalid, isBytes, ThemisError } from '../../runtime/base/index.js';
 import { abortedStream } from '../../storage/blob/index.js';
 
 type Chunks = AsyncIterable<unknown> | Iterable<unknown>;
@@ -144,7 +145,7 @@ function checkOptions(signal: unknown, bytesMax: unknown): void {
 }
 
 function iteratorOf(source: unknown): ChunkIterator {
-  if (typeof source === 'string' || source instanceof Uint8Array) {
+  if (typeof source === 'string' || isBytes(source)) {
     throw invalid('A stream is needed, not its bytes; write those with put.');
   }
   // Only `cancel` may destroy the stream.
@@ -179,7 +180,7 @@ function isIterable<T>(source: unknown, method: symbol): source is T {
 }
 
 function bytesOf(chunk: unknown): Uint8Array {
-  if (chunk instanceof Uint8Array) return chunk;
+  if (isBytes(chunk)) return chunk;
   if (typeof chunk === 'string') return bufferOf(new TextEncoder().encode(chunk));
   throw invalid(`A stream gave a chunk of type ${typeof chunk}; give bytes or strings.`);
 }

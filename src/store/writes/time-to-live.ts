@@ -9,7 +9,10 @@ import type { Clock } from '../../runtime/io/index.js';
 import { expiresMsMax } from '../../storage/state/index.js';
 
 export interface Lifetime {
-  /** Milliseconds until the value is gone: above 0, up to 100 years. Default: it stays. */
+  /**
+   * Milliseconds until the value is gone: above 0, up to 100 years, or Infinity for never. Default:
+   * the TTL of its sublevel, or else never.
+   */
   readonly ttlMs?: number | undefined;
   /** The expiry as a time: milliseconds since 1970, as `getEntry` gives it. */
   readonly expiresMs?: number | undefined;
@@ -35,11 +38,11 @@ const expiresMsMin = 1e11;
 
 /** Throws THEMIS_CONFIG_INVALID. */
 export function checkTtl(ttlMs: unknown): asserts ttlMs is number | undefined {
-  if (ttlMs === undefined) return;
+  if (ttlMs === undefined || ttlMs === Number.POSITIVE_INFINITY) return;
   if (typeof ttlMs === 'number' && ttlMs > 0 && ttlMs <= limits.ttlMsMax) return;
   const message =
     `ttlMs is ${shown(ttlMs)}; it must be a number of milliseconds above 0 and up to ` +
-    `${limits.ttlMsMax}. Leave it out for a value that does not expire.`;
+    `${limits.ttlMsMax}. Give Infinity for a value that does not expire.`;
   throw new ThemisError('THEMIS_CONFIG_INVALID', message);
 }
 
@@ -50,7 +53,8 @@ export function expiryOf(
 ): number | undefined {
   checkTtl(ttlMs);
   if (expiresMs === undefined) {
-    return ttlMs === undefined ? undefined : Math.ceil(clock.wallMs() + ttlMs);
+    const isLasting = ttlMs === undefined || ttlMs === Number.POSITIVE_INFINITY;
+    return isLasting ? undefined : Math.ceil(clock.wallMs() + ttlMs);
   }
   // A test's fake clock may begin in 1970, and `update` passes on the expiries of that clock.
   const isValid = isTime(expiresMs) || (isTime(expiresMs, 1) && clock.wallMs() < expiresMsMin);

@@ -5,7 +5,7 @@
  */
 
 import { type SlotMap, shardNumber, slotOf } from '../../../protocols/metadata/index.js';
-import { isThemisError } from '../../../runtime/base/index.js';
+import { isBytes, isThemisError } from '../../../runtime/base/index.js';
 import { pause } from '../../../runtime/io/index.js';
 import {
   filtered,
@@ -174,7 +174,7 @@ export class ShardTerritory {
       const [key, value] = entry;
       if (!slots.has(this.#slotOf(key)) || staysWithShard(key)) continue;
       entries.push(entry);
-      bytes += key.length + (value instanceof Uint8Array ? value.length : 0);
+      bytes += key.length + (isBytes(value) ? value.length : 0);
       if (bytes >= pageBytesMax) return { entries, upTo: key };
     }
     return { entries, upTo: read.at(-1)?.[0] ?? null };

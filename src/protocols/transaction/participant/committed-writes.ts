@@ -4,7 +4,7 @@
  * staged part is committed if all of its shards have staged it. For three-phase commit see
  * three-phase/voted-commits.ts.
  */
-import { must } from '../../../runtime/base/index.js';
+import { isBytes, must } from '../../../runtime/base/index.js';
 import type { StoreEntry } from '../../../storage/state/index.js';
 import type { CommandOperation } from '../common/command-operations.js';
 import { decodeRecord, isVotingRecord, transactionOf } from '../common/record.js';
@@ -25,7 +25,7 @@ export function committedWrites(
   const voted = new VotedCommits();
   for (const [shard, entries] of records) {
     for (const [key, value] of entries) {
-      if (!(value instanceof Uint8Array)) continue;
+      if (!isBytes(value)) continue;
       const record = decodeRecord(Buffer.from(value));
       const name = transactionOf(key);
       const known = transactions.get(name);

@@ -1,10 +1,11 @@
 /** HTTP to the server of a bucket: connections, proxy, trusted authorities, and stalls. */
+
 import { once } from 'node:events';
 import * as http from 'node:http';
 import * as https from 'node:https';
 import { isIPv6, type Socket } from 'node:net';
 import { connect, createSecureContext, type SecureContext } from 'node:tls';
-import { codeOf, GiB, KiB, MiB, messageOf, ThemisError } from '../../base/index.js';
+import { codeOf, GiB, isBytes, KiB, MiB, messageOf, ThemisError } from '../../base/index.js';
 import type { BucketLocation } from '../../config/index.js';
 import { nodeBackgroundFiles } from '../files/background-files-node.js';
 import { type Timers, within } from '../time/clock.js';
@@ -102,7 +103,7 @@ export class BucketLink {
     const read = await nodeBackgroundFiles().read(file, authoritiesBytesMax).catch(messageOf);
     const pem = Buffer.from(read ?? 'it does not exist');
     if (!pem.includes('CERTIFICATE-----')) {
-      const why = read instanceof Uint8Array ? 'it is not in PEM' : pem;
+      const why = isBytes(read) ? 'it is not in PEM' : pem;
       throw new ThemisError('THEMIS_CONFIG_INVALID', `${file} gives no certificate: ${why}`);
     }
     if (this.#trusted?.pem.equals(pem) !== true) {

@@ -6,6 +6,8 @@
  * The functions are captured when this module loads. If @sinonjs/fake-timers, which jest and vitest
  * use, was installed earlier, its clock holds the real ones as `_setTimeout` and so on.
  */
+import * as timers from 'node:timers';
+
 type TimerName = Extract<
   keyof typeof globalThis,
   | 'clearInterval'
@@ -17,7 +19,8 @@ type TimerName = Extract<
 >;
 
 function real<Name extends TimerName>(name: Name): (typeof globalThis)[Name] {
-  return realOf(globalThis[name], name);
+  // Jest's jsdom environment deletes setImmediate.
+  return realOf(globalThis[name] ?? Reflect.get(timers, name), name);
 }
 
 function realOf<Timer extends object>(present: Timer, name: string): Timer {

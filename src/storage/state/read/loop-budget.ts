@@ -2,6 +2,7 @@
  * Bounds how long reads from memory block the event loop. Their promises settle without a turn of
  * the loop, so callers that read in a tight loop would starve timers and sockets.
  */
+import { isBytes } from '../../../runtime/base/index.js';
 
 /** About 2 ms, in the units of `costs`. */
 const budget = 10_000;
@@ -17,7 +18,7 @@ export const costs = {
 
 /** For copying and decoding a value: a unit for 128 bytes. JSON takes several times as long. */
 export function costOfValue(value: unknown): number {
-  return typeof value === 'string' || value instanceof Uint8Array ? value.length >>> 7 : 0;
+  return typeof value === 'string' || isBytes(value) ? value.length >>> 7 : 0;
 }
 
 export function costOfPacked(entries: number, bytes: number): number {

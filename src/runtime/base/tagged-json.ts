@@ -1,0 +1,57 @@
+/**
+ * JSON for people and other programs that keeps the types of a record. An object with the single
+ * member `$date`, `$bigint`, `$bytes` (base64), `$map`, `$set`, `$number` or `$undefined` stands
+ * for such a value. A field whose own name begins with `$` gets another one in front.
+ */
+import { types } from 'node:util';
+import { bufferOf, isBytes } from './bytes.js';
+import { invalid } from './errors.js';
+
+/** The argument for `JSON.stringify`. */
+export function toTagged(value: unknown): unknown {
+  if (value === undefined) return { $undefined: true };
+  if (typeof value === 'bigint') return { $bigint: String(value) };
+  if (typeof value === 'number') return Number.isFinite(value) ? value : { $number: String(value) };
+  if (typeof value !== 'object' || value === null) return value;
+  if (Array.isArray(value)) return value.map(toTagged);
+  if (isBytes(value)) return { $bytes: bufferOf(value).toString('base64') };
+  if (types.isDate(value)) return { $date: value.toISOString() };
+  if (types.isMap(value)) return { $map: [...value].map(toTagged) };
+  if (types.isSet(value)) return { $set: [...value].map(toTagged) };
+  const fields = Object.entries(value);
+  return Object.fromEntries(
+    fields.map(([name, one]) => [name.replace(/^\$/, '$$$$'), toTagged(one)]),
+  );
+}
+
+/** Takes the result of `JSON.parse`. Throws THEMIS_CONFIG_INVALID for a malformed tag. */
+export function fromTagged(json: unknown): unknown {
+  if (typeof json !== 'object' || json === null) return json;
+  if (Array.isArray(json)) return json.map(fromTagged);
+  const fields = Object.entries(json);
+  const [tag = '', content] = fields[0] ?? [];
+  if (fields.length === 1 && /^\$(?:date|bigint|bytes|map|set|number|undefined)$/.test(tag)) {
+    return untagged(tag, content);
+  }
+  return Object.fromEntries(
+    fields.map(([name, one]) => [name.replace(/^\$\$/, '$'), fromTagged(one)]),
+  );
+}
+
+function untagged(tag: string, content: unknown): unknown {
+  const text = typeof content === 'string' ? content : null;
+  const isPair = (entry: unknown) => Array.isArray(entry) && entry.length === 2;
+  if (tag === '$undefined') return undefined;
+  if (tag === '$bigint' && /^-?\d+$/.test(text ?? '')) return BigInt(String(text));
+  if (tag === '$number' && /^(?:NaN|-?Infinity)$/.test(text ?? '')) return Number(text);
+  // Without a zone, the date would depend on the machine.
+  if (tag === '$date' && /T.*(?:Z|[+-]\d\d:\d\d)$/.test(text ?? '')) return new Date(String(text));
+  if (tag === '$bytes' && Buffer.from(text ?? '', 'base64').toString('base64') === text) {
+    return Buffer.from(text, 'base64');
+  }
+  if (tag === '$set' && Array.isArray(content)) return new Set(content.map(fromTagged));
+  if (tag === '$map' && Array.isArray(content) && content.every(isPair)) {
+    return new Map(content.map(([key, value]) => [fromTagged(key), fromTagged(value)]));
+  }
+  throw invalid(`${JSON.stringify(content).slice(0, 40)} is no valid ${tag}.`);
+}

@@ -1,0 +1,115 @@
+/** Errors and warnings lead to their cause, and a new sublevel needs no wait. */
+import * as assert from 'uvu/assert';
+import { marked, refused, type Topic, wrong } from './trial.js';
+
+const messageOf = (work: Promise<unknown>) =>
+  work.then(
+    () => '',
+    (error: Error) => error.message,
+  );
+
+/** The messages of the warnings with this code that the work causes. */
+async function warningsOf(code: string, work: () => Promise<unknown>): Promise<string[]> {
+  const messages: string[] = [];
+  const listen = (warning: Error & { code?: string }) =>
+    warning.code === code && messages.push(warning.message);
+  process.on('warning', listen);
+  await work();
+  await new Promise(setImmediate);
+  process.off('warning', listen);
+  return messages;
+}
+
+export const explanations: Topic = {
+  'an error names its key as the program wrote it': async ({ db, prefix }) => {
+    const level = db.sublevel<[string, number], unknown>(prefix, {
+      keyEncoding: 'tuple',
+      valueEncoding: 'json',
+    });
+    await level.put(['ada', 1], {});
+    await level.put(['ada', 4711], 'no JSON', { valueEncoding: 'utf8' });
+    const iterate = async () => {
+      for await (const _ of level.values());
+    };
+    const calls = [
+      () => level.get(['ada', 4711]),
+      () =>
+        level.getMany([
+          ['ada', 1],
+          ['ada', 4711],
+        ]),
+      () => level.iterator({ prefix: ['ada'] }).all(),
+      () => level.transaction((tx) => tx.values().nextv(9)),
+      () => level.put(['ada', 4711], 1, { ifAbsent: true }),
+      iterate,
+    ];
+    for (const call of calls) assert.match(await messageOf(call()), `!${prefix}!tuple["ada",4711]`);
+  },
+
+  'the stack of an error has the function that awaits the call': async ({ db, keys: [a] }) => {
+    await db.put(a, 'no JSON');
+    const calls = [
+      () => db.put(a, 'v', { ifAbsent: true }),
+      () => db.batch([{ type: 'del', key: a, ifAbsent: true }]),
+      () => db.update(a, () => 'v', { ifAbsent: true }),
+      () => db.get(a, { valueEncoding: 'json' }),
+    ];
+    for (const call of calls) {
+      const signUpUser = async () => void (await call());
+      assert.match(String(await signUpUser().catch((error: Error) => error.stack)), 'signUpUser');
+    }
+  },
+
+  'a new sublevel works at once': async ({ db, prefix, meant }) => {
+    const level = () => db.sublevel(prefix).sublevel('inner');
+    const first = level();
+    await Promise.all([first.put('a', 'earlier'), first.batch().put('a', 'v').del('b').write()]);
+    await using snapshot = level().snapshot();
+    assert.is(await level().get('a', { snapshot }), 'v');
+    if (meant('getSync') === 'works') assert.is(level().getSync('a'), 'v');
+  },
+
+  'bounds that their encoding would garble are refused': async ({ db, prefix }) => {
+    for (const range of [{ gte: [1, 2] }, { gte: 9, lt: 10 }]) {
+      await refused('THEMIS_CONFIG_INVALID', db.sublevel(prefix).count(wrong(range)));
+    }
+  },
+
+  'a sublevel that does not inherit its encoding says so once': marked(
+    { forms: ['plain'] },
+    async ({ db, prefix }) => {
+      const parent = db.sublevel(prefix, { valueEncoding: 'json' });
+      const put = (options: object, value: unknown) =>
+        parent.sublevel('s', options).put('a', wrong<never>(value));
+      const warnings = (work: () => Promise<unknown>) =>
+        warningsOf('THEMIS_ENCODING_MISSING', work);
+      assert.equal(
+        await warnings(() => put({}, 'text').then(() => put({ valueEncoding: 'utf8' }, 1))),
+        [],
+      );
+      assert.match(
+        (await warnings(() => put({}, 1).then(() => put({}, 2)))).join('|'),
+        /^[^|]*valueEncoding[^|]*$/,
+      );
+    },
+  ),
+
+  'a write beside tx is a warning in memory': marked(
+    { forms: ['memory'] },
+    async ({ db, keys: [a, b, c] }) => {
+      const messages = await warningsOf('THEMIS_TRANSACTION_NESTED', async () => {
+        const beside = db.put(c, 'v');
+        await db.transaction(async (tx) => {
+          await tx.put(a, 'v');
+          await beside;
+          await db.del(b);
+        });
+        await db.put(a, 'w');
+      });
+      assert.equal(
+        messages.map((message) => message.includes(b)),
+        [true],
+      );
+    },
+  ),
+};
