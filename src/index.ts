@@ -27,8 +27,8 @@ export {
   type SublevelMethods,
   type SublevelOf,
   type SublevelWatchOptions,
-  Themis,
   type Transaction,
+  type Transactional,
   type TransactionBatch,
   type TransactionList,
   type TransactionOptions,
@@ -41,12 +41,15 @@ export {
 } from './api/database/index.js';
 export type {
   KeyOptions,
+  KeyPart,
+  LevelOperations,
   PutStreamOptions,
   SignalOptions,
   StreamOptions,
   Sublevel,
   ThemisSnapshot,
   Tuple,
+  TupleScanOptions,
   WriteConditions,
 } from './api/level/index.js';
 export { startNode } from './api/server/index.js';
@@ -60,6 +63,27 @@ export type {
   RunningNode,
 } from './cluster/member/index.js';
 export type { ReplicaSummary } from './cluster/replica/index.js';
+export {
+  type Collection,
+  type CollectionCalls,
+  type CollectionIndex,
+  type CollectionOptions,
+  type CollectionWatchOptions,
+  type IndexDefinition,
+  type IndexProgress,
+  type KeyFields,
+  type PageOptions,
+  type PartsOf,
+  type QueryBounds,
+  type QueryOptions,
+  type QueryPage,
+  type RecordEntry,
+  type RecordQueries,
+  type RecordWriteOptions,
+  type StandardSchema,
+  Themis,
+  typed,
+} from './modules/collection/index.js';
 export type { CallFailure } from './network/frames/index.js';
 export type { MemberName } from './protocols/consensus/index.js';
 export type { Fence, Lease, LeaseStatus } from './protocols/leases/index.js';

@@ -22,6 +22,8 @@ import { importsOf, loadedBy, sourceOf } from './direct-imports.mjs';
 const target = 'node20.19';
 const folder = 'dist/bundle';
 const threads = ['compute', 'device', 'log', 'preparation', 'state'];
+/** The entry points `themis-engine/<name>`. */
+const modules = ['keyv', 'queue', 'session'];
 const benchmarks = [
   ...['main', 'blob/child', 'blob/compute-thread', 'check/wake-up-thread', 'consensus/child'],
   ...['erasure/coding-thread', 'erasure/node-child', 'kv/child', 'recovery/child'],
@@ -92,7 +94,7 @@ const moduleUrl = `${strict} const moduleUrl = require('node:url').pathToFileURL
 
 /**
  * Writes parts that import each other; esbuild splits ES modules only, and converts them after.
- * Returns the names that the index exports.
+ * Returns a function that gives the names that an entry exports.
  */
 async function writeSplit(entryPoints) {
   const { metafile, outputFiles } = await build({
@@ -123,7 +125,7 @@ async function writeSplit(entryPoints) {
   }
   const inputs = [...Object.keys(metafile.inputs), ...(await writeConsolePage())];
   writeLicenses(inputs.filter((path) => path.includes('node_modules/')));
-  return metafile.outputs[`${folder}/index.cjs`].exports;
+  return (entry) => metafile.outputs[`${folder}/${entry}.cjs`].exports;
 }
 
 /** Writes the page of `themis console`, and returns the files that went into it. */
@@ -165,21 +167,20 @@ function writeLicenses(files) {
 }
 
 /**
- * Writes the ES entry, which re-exports the same module. Some bundlers cannot run CommonJS in their
- * output, so the file that explains how to mark this package external is an ES module, and is
- * imported first.
+ * Writes the ES entries, which re-export the same modules. Some bundlers cannot run CommonJS in
+ * their output, so the file that explains how to mark this package external is an ES module, and
+ * is imported first.
  */
-async function writeImportEntry(names) {
+async function writeImportEntries(namesOf) {
   await build({
     ...shared,
     format: 'esm',
     entryPoints: ['dist/src/runtime/io/process/package-folder.js'],
   });
-  const lines = [
-    "import './package-folder.js';",
-    `export { ${names.join(', ')} } from './index.cjs';`,
-  ];
-  writeFileSync(join(folder, 'index.js'), `${lines.join('\n')}\n`);
+  for (const entry of ['index', ...modules]) {
+    const exported = `export { ${namesOf(entry).join(', ')} } from './${entry}.cjs';`;
+    writeFileSync(join(folder, `${entry}.js`), `import './package-folder.js';\n${exported}\n`);
+  }
 }
 
 /**
@@ -198,8 +199,8 @@ function withDirectExports(code) {
 }
 
 /** Copies the declarations that those of the public API refer to. */
-function copyTypes(entry) {
-  const files = new Set([entry]);
+function copyTypes(entries) {
+  const files = new Set(entries);
   for (const file of files) {
     const copy = join(folder, 'types', relative('dist/src', file));
     mkdirSync(dirname(copy), { recursive: true });
@@ -225,7 +226,7 @@ function namesForTracers() {
 
 // Names of shared parts change with their contents.
 rmSync(folder, { recursive: true, force: true });
-copyTypes('dist/src/index.d.ts');
+copyTypes(['dist/src/index.d.ts', ...modules.map((name) => `dist/src/modules/${name}/index.d.ts`)]);
 writeFileSync(join(folder, 'types', 'package.json'), '{ "type": "commonjs" }\n');
 const forThreads = { ...shared, outbase: 'dist', plugins: [usedImportsOnly] };
 // CommonJS, so that a thread starts without Node's loader of ES modules.
@@ -238,14 +239,15 @@ await build({
   entryPoints: threads.map((name) => `dist/workers/${name}.js`),
 });
 await build({ ...forThreads, format: 'esm', entryPoints: ['dist/workers/faults.js'] });
-const names = await writeSplit({
+const namesOf = await writeSplit({
   index: library,
+  ...Object.fromEntries(modules.map((name) => [name, `dist/src/modules/${name}/index.js`])),
   'admin/cli/main': command,
   // This thread runs a whole store, so it shares the parts of the library.
   'workers/owner': 'dist/workers/owner.js',
   ...Object.fromEntries(benchmarks.map((name) => [`bench/${name}`, `dist/bench/${name}.js`])),
 });
-await writeImportEntry(names);
+await writeImportEntries(namesOf);
 appendFileSync(join(folder, 'index.cjs'), namesForTracers());
 // CommonJS, so that the command starts without Node's loader of ES modules.
 writeFileSync(join(folder, 'admin/cli/package.json'), '{ "type": "commonjs" }\n');

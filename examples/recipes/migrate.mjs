@@ -7,9 +7,11 @@ export async function migrate(db, name, level, upgrade, limit = 100) {
     const { after, done = false } = (await tx.in(migrations).get(name)) ?? {};
     if (done) return true;
     const records = tx.in(level);
-    const keys = await records.keys({ gt: after, limit }).all();
+    const asHex = { keyEncoding: 'hex' }; // any key survives JSON so
+    const keys = await records.keys({ gt: after, limit, ...asHex }).all();
+    const change = (old) => (old === undefined ? old : upgrade(old));
     // `update` keeps the TTL of a value, which `put` would drop.
-    await Promise.all(keys.map((key) => records.update(key, (old) => old && upgrade(old))));
+    await Promise.all(keys.map((key) => records.update(key, change, asHex)));
     await tx.in(migrations).put(name, { after: keys.at(-1), done: keys.length < limit });
     return false;
   }

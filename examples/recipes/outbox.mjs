@@ -30,7 +30,12 @@ export function openOutbox(db) {
   async function serve(request, response) {
     const gone = new AbortController();
     response.on('close', () => gone.abort());
-    response.writeHead(200, { 'content-type': 'text/event-stream' }).flushHeaders();
+    response.writeHead(200, {
+      'content-type': 'text/event-stream',
+      'cache-control': 'no-cache, no-transform', // or compression holds the events back
+      'x-accel-buffering': 'no', // the same for nginx
+    });
+    response.flushHeaders();
     try {
       await pipeline(messages(request.headers['last-event-id'], gone.signal), response);
     } catch (error) {

@@ -20,6 +20,7 @@ const elsewhere: Readonly<Record<string, string>> = {
 /** The types that get a section, by topic. The page only names all others. */
 const topics: Readonly<Record<string, readonly string[]>> = {
   'The database': ['Themis', 'SublevelMethods', 'ThemisSnapshot', 'ThemisError', 'ErrorHints'],
+  Collections: ['CollectionOptions', 'Collection', 'CollectionIndex', 'PageOptions'],
   'Values and streams': ['ValueEntry', 'CountOptions', 'PutStreamOptions', 'StreamOptions'],
   Transactions: ['Transaction', 'TransactionOptions', 'TransactionList'],
   Watches: ['WatchOptions', 'Watch', 'Commit', 'Change'],
@@ -50,6 +51,9 @@ const columnsMax = 160;
 /** Plumbing of the types, and `Results`, which is a type parameter here. */
 const plumbing = new Set([
   'Beginning',
+  ...['EachOperation', 'KeyBounds', 'LevelOperation', 'TypedOperation'],
+  ...['Fields', 'FieldWith', 'IndexedValue', 'IndexFields', 'PartOf', 'Parts'],
+  ...['SchemaIssue', 'SchemaResult'],
   'Results',
   'Snapshot',
   'Sublevel',
@@ -74,6 +78,11 @@ export function exportedNames(): string[] {
 
 const declarations = readDeclarations(entry);
 const byName = new Map(declarations.map((one) => [one.name, one]));
+// `db.collection` is declared with the collections, as an interface that joins the class.
+for (const one of declarations.filter(({ name, kind }) => name === 'Themis' && kind === 'class')) {
+  const added = declarations.find(({ name, kind }) => name === one.name && kind === 'interface');
+  byName.set(one.name, { ...one, members: [...(added?.members ?? []), ...one.members] });
+}
 
 function nameOf({ code }: Documented): string {
   return /^(?:abstract |get |function )*([\w.[\]]+)/.exec(code)?.[1] ?? code;
@@ -160,7 +169,9 @@ function item({ code, comment }: Documented, owner = 'Themis'): string {
     .map(({ name }) => name)
     .filter((name) => name !== owner && (name in elsewhere || described.includes(name)));
   // The overload with explicit types is shown, so its own sentence adds nothing.
-  const text = comment.replace(/ The same with explicit types:.*/s, '');
+  const text = comment
+    .replace(/ The same with explicit types:.*/s, '')
+    .replace(/\s*@example.*/s, '');
   const see = links.length === 0 ? '' : `See ${links.map(link).join(', ')}.`;
   const [first, rest] = [`- \`${signature(code)}\``, `${text} ${see}`.trim()];
   if (rest === '') return first;

@@ -30,7 +30,11 @@ export function readDeclarations(entry: string): Declaration[] {
     for (const [, module] of text.matchAll(/['"](\.[^'"]*)\.js['"]/g)) {
       files.add(join(dirname(file), `${module}.d.ts`));
     }
-    for (const { lines, comment } of statements(text.split('\n'))) {
+    // An augmentation of our own module is read as if it stood at the top level.
+    const own = text.replace(/^declare module '\..*\{\n([\s\S]*?)^\}$/m, (_, body: string) =>
+      body.replace(/^ {4}/gm, ''),
+    );
+    for (const { lines, comment } of statements(own.split('\n'))) {
       const [, kind, name] = opening.exec(lines[0] ?? '') ?? [];
       if (kind === undefined || name === undefined) continue;
       const hasBody = kind === 'class' || kind === 'interface';

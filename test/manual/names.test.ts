@@ -110,7 +110,6 @@ const chartValues =
 /** Options and methods of Kubernetes, Next.js, prom-client, lmdb and the recipes. */
 const foreignNames = [
   'allowVolumeExpansion',
-  'claimMs',
   'resetMs',
   'serverExternalPackages',
   'collectDefaultMetrics',

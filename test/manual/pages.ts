@@ -1,7 +1,9 @@
 /** The pages of the manual, by their path from the root of the repository. */
+
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { transformSync } from 'esbuild';
 
 export const root = fileURLToPath(new URL('../../..', import.meta.url));
 
@@ -14,7 +16,8 @@ export const pages: ReadonlyMap<string, string> = new Map(
   ),
 );
 
-const lesson = /^docs\/learn\/(?:recipes\/|(?:GETTING-STARTED|KEYS|ERRORS|RECIPES|PACKAGES)\.md)/;
+const lesson =
+  /^docs\/learn\/(?:recipes\/|(?:GETTING-STARTED|COLLECTIONS|KEYS|ERRORS|RECIPES|PACKAGES)\.md)/;
 
 /** The programs of these pages have several files; scenario/learn.test.ts runs them. */
 export function isLesson(path: string): boolean {
@@ -26,4 +29,9 @@ export function blocksOf(text: string, ...languages: readonly string[]): string[
   return [...text.matchAll(/^```(\w*)\n([\s\S]*?)^```$/gm)]
     .filter(([, language = '']) => languages.includes(language))
     .map(([, , code = '']) => code);
+}
+
+/** A block in TypeScript or JavaScript, as Node.js 20 runs it. */
+export function runnable(block: string): string {
+  return transformSync(block, { loader: 'ts' }).code.replace(/\.mts"/g, '.mjs"');
 }

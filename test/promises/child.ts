@@ -2,11 +2,11 @@
 import * as shipped from '../fixtures/shipped.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import { type Access, openWith } from './access.js';
-import { fill, gate, large } from './trial.js';
+import { fill, gate, large, times } from './trial.js';
 
 export interface Job {
   readonly access: Access;
-  readonly work: 'batches' | 'saga' | 'one put' | 'long calls';
+  readonly work: 'batches' | 'saga' | 'one put' | 'long calls' | 'records' | 'jobs';
   readonly name: string;
   readonly keys: readonly string[];
 }
@@ -29,6 +29,29 @@ if (work === 'long calls') {
   await db.repair();
   await db.takeSnapshot();
   console.log('done');
+}
+if (work === 'records') {
+  const { itemIndexes, openItems, randomWriter } = await import('./collection-model.js');
+  const items = await openItems(db, name, { byCode: itemIndexes.byCode });
+  const seed = Date.now() % 1_000_000;
+  console.error(`random writes with seed ${seed}`);
+  const write = async (lane: number): Promise<void> => {
+    for (const next = randomWriter(db, items, seed + lane, true); ; console.log(lane)) await next();
+  };
+  // The kill meets writes, and a build or a drop.
+  const rebuild = async (): Promise<void> => {
+    for (;;) await (await openItems(db, name, itemIndexes)).dropIndex('byTag');
+  };
+  await Promise.all([rebuild(), ...[0, 1, 2].map(write)]);
+}
+if (work === 'jobs') {
+  const { openQueue } = await import('../../src/modules/queue/index.js');
+  const queue = openQueue<number>(db, name, { claimMs: 1_000 });
+  await db.transaction((tx) => Promise.all(times(40, (data) => tx.in(queue).add(data))));
+  // The first job never ends.
+  await queue.work(({ data }) => (data === 0 ? gate().opened : console.log(data)), {
+    concurrency: 4,
+  });
 }
 if (work === 'saga') {
   db.registerSaga(name, {

@@ -1,16 +1,20 @@
 /** All promises by their full names, in the order in which they run. */
+
 import { ownArguments } from './arguments.js';
 import { backup } from './backup.js';
 import { badInput } from './bad-input.js';
 import { callOrder } from './call-order.js';
 import { client, outages } from './client.js';
+import { collections } from './collections.js';
 import { counted } from './counted.js';
 import { differences } from './differences.js';
 import { durability } from './durability.js';
 import { expiry } from './expiry.js';
+import { explanations } from './explanations.js';
 import { isolation } from './isolation.js';
 import { leases } from './leases.js';
 import { mistakes } from './mistakes.js';
+import { adapters, queues } from './modules.js';
 import { options } from './options.js';
 import { patterns, shortLived } from './patterns.js';
 import { ranges } from './ranges.js';
@@ -25,7 +29,17 @@ import { versions } from './versions.js';
 import { watch } from './watch.js';
 
 /** Topics of short calls on keys of their own, without busy loops or short TTLs. */
-const sideBySide = ['sagas', 'transactions', 'versions', 'call order', 'options', 'mistakes'];
+const sideBySide = [
+  'sagas',
+  'transactions',
+  'versions',
+  'call order',
+  'options',
+  'mistakes',
+  'collections',
+  'queues',
+  'adapters',
+];
 
 /**
  * Counts come first, while nothing else runs, and then backups, while the store is small. Outages
@@ -50,8 +64,12 @@ export const topics = Object.entries({
   streams,
   'bad input': badInput,
   mistakes,
+  explanations,
   ranges,
   patterns,
+  collections,
+  queues,
+  adapters,
   durability,
   client,
   outages,

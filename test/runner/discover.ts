@@ -28,7 +28,13 @@ export const quickFiles: readonly string[] = [
   ...['promises/plain.', 'promises/connect.', 'promises/lists.', 'model/model.'],
   // The contracts of log, state, coding, consensus, transactions and wire.
   ...['storage/wal/', 'storage/state/', 'runtime/kernel/', 'protocols/consensus/'],
-  ...['protocols/transaction/', 'network/frames/', 'network/session/', 'cluster/router/'],
+  ...[
+    'protocols/transaction/',
+    'modules/',
+    'network/frames/',
+    'network/session/',
+    'cluster/router/',
+  ],
   // Seeds of every simulated world but the slow one of nodes.
   ...['simulation/seeds.', 'simulation/engine/', 'simulation/values/'],
   ...['simulation/sagas/', 'simulation/transactions/'],

@@ -5,25 +5,27 @@
  * is a program, which must print what its `// =>` comments say.
  */
 // real-time: programs and nodes run on the real clock, with a minute for each program
+
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
+import { buildSync } from 'esbuild';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect, type RunningNode, startNode } from '../../src/index.js';
 import { freeAddresses } from '../api/server/free-ports.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { blocksOf, isLesson, pages, root } from '../manual/pages.js';
+import { blocksOf, isLesson, pages, root, runnable } from '../manual/pages.js';
 
 const forms = ['embedded', 'on nodes'] as const;
 type Form = (typeof forms)[number];
 
 const lessons = [...pages].filter(([path]) => isLesson(path));
 const recipes = join(root, 'examples', 'recipes');
-const nameOf = (block: string): string | undefined => /^\/\/ ([\w.-]+\.mjs)\n/.exec(block)?.[1];
+const nameOf = (block: string): string | undefined => /^\/\/ ([\w.-]+\.m[jt]s)\n/.exec(block)?.[1];
 
 let nodes: RunningNode[] = [];
 const endpoints = (): string => nodes.map(({ address }) => address).join(',');
@@ -59,11 +61,11 @@ async function newProject(form: Form): Promise<string> {
 /** The only change that the manual asks for: `connect` in place of `open`. */
 function inForm(program: string, form: Form): string {
   if (form === 'embedded') return program;
-  const imported = "import { open } from 'themis-engine';";
-  assert.ok(program.includes(imported));
+  const imported = /import \{ open(, typed)? \} from 'themis-engine';/;
+  assert.match(program, imported);
   return program.replace(
     imported,
-    `import { connect } from 'themis-engine';
+    `import { connect$1 } from 'themis-engine';
      const open = (_, options) => connect('${endpoints()}', { ...options, insecure: true });`,
   );
 }
@@ -77,7 +79,7 @@ async function runNode(folder: string, ...words: string[]): Promise<string> {
 }
 
 async function runProgram(folder: string, program: string, form: Form): Promise<string> {
-  writeFileSync(join(folder, 'try.mjs'), inForm(program, form));
+  writeFileSync(join(folder, 'try.mjs'), runnable(inForm(program, form)));
   return runNode(folder, 'try.mjs');
 }
 
@@ -87,7 +89,7 @@ test('the pages show every module of examples/recipes as it is', () => {
     const blocks = shown.filter((block) => nameOf(block) === name);
     assert.equal(blocks, [readFileSync(join(recipes, name), 'utf8')], name);
   }
-  assert.is(lessons.filter(([path]) => path.includes('/recipes/')).length, 10);
+  assert.is(lessons.filter(([path]) => path.includes('/recipes/')).length, 9);
 });
 
 async function followPage(blocks: readonly string[], form: Form): Promise<void> {
@@ -96,11 +98,12 @@ async function followPage(blocks: readonly string[], form: Form): Promise<void> 
     const name = nameOf(block);
     if (name === undefined) {
       const expected = [...block.matchAll(/\/\/ => (.*)$/gm)].map((match) => match[1]);
-      assert.equal((await runProgram(folder, block, form)).trimEnd().split('\n'), expected);
+      const printed = await runProgram(folder, block, form);
+      assert.equal(printed.split('\n').slice(0, -1), expected);
       continue;
     }
-    writeFileSync(join(folder, name), block);
-    if (name.endsWith('.test.mjs') && form === 'embedded') {
+    writeFileSync(join(folder, name.replace('.mts', '.mjs')), runnable(block));
+    if (name.endsWith('.test.mts') && form === 'embedded') {
       assert.match(await runNode(folder, '--test', '--test-reporter=tap'), /^# pass 1$/m);
     }
   }
@@ -122,17 +125,17 @@ async function syncsForJobs(workers: number, form: Form): Promise<number> {
   const folder = await newProject(form);
   const program = `
     import { open } from 'themis-engine';
-    import { openQueue } from ${JSON.stringify(join(recipes, 'queue.mjs'))};
+    import { openQueue } from 'themis-engine/queue';
     const db = await open('./data');
     const queue = openQueue(db, 'counted');
     await db.transaction(async (tx) => {
-      for (let job = 0; job < ${jobs}; job++) await queue.add(tx, job, 1);
+      for (let job = 0; job < ${jobs}; job++) await tx.in(queue).add(job);
     });
     const stop = new AbortController();
     const done = [];
     const handle = ({ data }) => done.push(data) === ${jobs} && stop.abort();
-    await Promise.all(Array.from({ length: ${workers} }, () => queue.work(handle, stop.signal)));
-    console.log(done.length, new Set(done).size, await queue.jobs.count());
+    await queue.work(handle, { concurrency: ${workers}, signal: stop.signal });
+    console.log(done.length, new Set(done).size, await queue.count());
     console.log(await db.metrics());
     await db.close();`;
   const before = await syncsOfNodes();
@@ -154,7 +157,9 @@ class Shop {
 
   constructor(folder: string, form: Form) {
     const store = form === 'embedded' ? [] : ['--endpoints', endpoints()];
-    const words = [join(root, 'examples', 'shop', 'main.mjs'), '--port', '0', ...store];
+    const [main, outfile] = [join(root, 'examples', 'shop', 'main.ts'), join(folder, 'shop.mjs')];
+    buildSync({ entryPoints: [main], outfile, bundle: true, packages: 'external', format: 'esm' });
+    const words = [outfile, '--port', '0', ...store];
     const limit = { timeout: 60_000, killSignal: 'SIGKILL' } as const;
     this.#process = spawn(process.execPath, words, { cwd: folder, ...limit });
     this.#closed = once(this.#process, 'close');
@@ -212,8 +217,8 @@ async function placeOrders(shop: Shop): Promise<void> {
   const tea = { product: 'tea' };
   assert.is((await shop.call('/orders'))[0], 401);
   assert.is((await shop.call('/users', { email: 1 }))[0], 400);
-  assert.equal(await shop.call('/users', ada), [201, { id: '1', ...ada }]);
-  assert.equal(await shop.call('/users', ada), [409, { error: 'ada@example.org is taken' }]);
+  assert.equal(await shop.call('/users', ada), [201, { id: 1, ...ada }]);
+  assert.equal(await shop.call('/users', ada), [409, { error: 'this email is taken' }]);
   assert.equal(await shop.call('/orders', tea, 'a'), [201, firstOrder]);
   assert.equal(await shop.call('/orders', tea, 'a'), [201, firstOrder]);
   assert.is((await shop.call('/orders?cursor=x_x'))[0], 400);
@@ -238,7 +243,10 @@ async function sellOut(shop: Shop): Promise<void> {
   assert.equal(await shop.call('/orders', tea, 'b'), [201, secondOrder]);
   await receive('data: [{"product":"tea","stock":0}]');
   assert.equal(await shop.call('/orders', tea, 'c'), [409, { error: 'tea is sold out' }]);
-  assert.equal(await shop.call('/orders'), [200, { items: [secondOrder, firstOrder] }]);
+  assert.match(
+    JSON.stringify(await shop.call('/orders')),
+    /^\[200,\{"records":\[\{"id":102,[^{]*\{"id":3,[^{]*$/,
+  );
   assert.match(JSON.stringify(await shop.call('/products')), '{"id":"tea","stock":0,"cents":300}');
   const flood = await Promise.all(Array.from({ length: 21 }, () => shop.call('/users', {})));
   assert.ok(flood.some(([status]) => status === 429));
@@ -252,7 +260,7 @@ function check(name: string, run: () => Promise<void>): void {
 
 for (const form of forms) {
   for (const [path, text] of lessons) {
-    const blocks = blocksOf(text, 'js');
+    const blocks = blocksOf(text, 'js', 'ts');
     if (blocks.length > 0) check(`${path}, ${form}`, () => followPage(blocks, form));
   }
 

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { blocksOf, isLesson, pages, root } from '../manual/pages.js';
+import { blocksOf, isLesson, pages, root, runnable } from '../manual/pages.js';
 
 const readme = pages.get('README.md') ?? '';
 
@@ -47,7 +47,9 @@ function withNode(example: string): string {
 const examples = [...pages]
   .filter(([page]) => !isLesson(page))
   .flatMap(([page, text]) =>
-    blocksOf(text, 'js', 'mjs', 'cjs', 'javascript').map((code, at) => ({ page, code, at })),
+    blocksOf(text, 'js', 'mjs', 'cjs', 'javascript', page === 'README.md' ? 'ts' : 'js').map(
+      (code, at) => ({ page, code, at }),
+    ),
   );
 
 test('the examples are found', () => assert.ok(examples.length >= 18));
@@ -67,7 +69,7 @@ function runExample(example: string): void {
   for (const name of ['classic-level', 'prom-client']) {
     symlinkSync(join(root, 'node_modules', name), join(folder, 'node_modules', name), 'dir');
   }
-  writeFileSync(join(folder, 'example.mjs'), example);
+  writeFileSync(join(folder, 'example.mjs'), runnable(example));
   const printed = execFileSync(process.execPath, ['example.mjs'], {
     cwd: folder,
     encoding: 'utf8',

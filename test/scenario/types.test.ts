@@ -12,7 +12,15 @@ function compile(files: Readonly<Record<string, string>>, ...flags: string[]): s
   const folder = temporaryFolder();
   mkdirSync(join(folder, 'node_modules', '@types'), { recursive: true });
   symlinkSync(root, join(folder, 'node_modules', 'themis-engine'), 'dir');
-  for (const name of ['classic-level', 'prom-client']) {
+  for (const name of [
+    'classic-level',
+    'prom-client',
+    'zod',
+    'valibot',
+    'keyv',
+    'fastify',
+    '@fastify',
+  ]) {
     symlinkSync(join(root, 'node_modules', name), join(folder, 'node_modules', name), 'dir');
   }
   const types = join('node_modules', '@types', 'node');
@@ -34,17 +42,24 @@ function compile(files: Readonly<Record<string, string>>, ...flags: string[]): s
 function examplesOf(page: string, language: 'js' | 'ts'): Record<string, string> {
   const text = readFileSync(join(root, page), 'utf8');
   const blocks = [...text.matchAll(new RegExp(`\`\`\`${language}\\n([\\s\\S]*?)\`\`\``, 'g'))];
-  const nameOf = (at: number): string => `${page.replaceAll('/', '-')}-${at}.mts`;
-  return Object.fromEntries(blocks.map(([, code = ''], at) => [nameOf(at), code]));
+  const nameOf = (code: string, at: number): string => {
+    return /^\/\/ (\S+\.mts)\n/.exec(code)?.[1] ?? `${page.replaceAll('/', '-')}-${at}.mts`;
+  };
+  return Object.fromEntries(blocks.map(([, code = ''], at) => [nameOf(code, at), code]));
 }
 
 const pages = [...manual.keys()].filter((page) => page.startsWith('docs/'));
 
 test('the README and the examples in TypeScript compile as they stand there', () => {
   const typed = pages.map((page) => examplesOf(page, 'ts'));
-  const files = Object.assign(examplesOf('README.md', 'js'), ...typed);
+  const files = Object.assign(examplesOf('README.md', 'ts'), ...typed);
   assert.ok(Object.keys(files).length > 1);
-  assert.is(compile(files), '');
+  assert.is(compile(files, '--allowImportingTsExtensions'), '');
+});
+
+test('the example service compiles', () => {
+  const main = `import ${JSON.stringify(join(root, 'examples', 'shop', 'main.ts'))};`;
+  assert.is(compile({ 'shop.mts': main }, '--allowImportingTsExtensions', '--allowJs'), '');
 });
 
 test('the examples in JavaScript fit the types, apart from values that may be missing', () => {
@@ -101,6 +116,90 @@ const stores = `
 test('stores know the types of their keys and values', () => {
   const imports = "import { open, type Themis } from 'themis-engine';";
   assert.is(compile({ 'module.mts': imports + stores, 'common.cts': imports + stores }), '');
+});
+
+const records = `
+  import fastifySession from '@fastify/session';
+  import fastify from 'fastify';
+  import { Keyv } from 'keyv';
+  import { open, typed } from 'themis-engine';
+  import { KeyvThemis } from 'themis-engine/keyv';
+  import { openQueue } from 'themis-engine/queue';
+  import { sessionStore } from 'themis-engine/session';
+  import { z } from 'zod';
+
+  export interface Order {
+    id: number; customer: string; placed: Date; tags: string[]; invoice?: string; lines: object[];
+  }
+  export const db = await open('./data', { valueEncoding: 'json' });
+  export const orders = await db.collection('orders', {
+    schema: typed<Order>(),
+    key: ['id'],
+    indexes: { byCustomer: ['customer', 'placed'], byTag: ['tags'],
+      byInvoice: { fields: ['invoice'], unique: true } },
+  });
+  export const page =
+    await orders.by('byCustomer').page({ prefix: ['ada'], lte: ['ada', new Date()] });
+  page.records[0]?.placed.getTime();
+  await orders.by('byTag').count({ prefix: ['new'] });
+  export const changed =
+    await db.transaction((tx) => tx.in(orders).update([7], (old) => ({ ...old, tags: [] })));
+  for await (const { changes } of orders.watch()) changes[0]?.key[0].toFixed();
+  // @ts-expect-error The key is a number.
+  await orders.get(['7']);
+  // @ts-expect-error The second field is a date.
+  await orders.by('byCustomer').page({ lte: ['ada', 5] });
+  // @ts-expect-error No such index.
+  orders.by('byCity');
+  // @ts-expect-error A version is needed.
+  await orders.del([7], { ifVersion: undefined });
+  // @ts-expect-error A key is never missing.
+  await db.collection('a', { schema: typed<Order>(), key: ['invoice'] });
+  // @ts-expect-error Objects do not sort.
+  await db.collection('a', { schema: typed<Order>(), key: ['id'], indexes: { a: ['lines'] } });
+  // @ts-expect-error No such field.
+  await db.collection<Order>('a', { key: ['number'] });
+  export const loose =
+    await db.collection<Order>('a', { key: ['id'], indexes: { a: ['customer'] } });
+  (await loose.by('a').get(['ada']))?.placed.getTime();
+  export const untyped = await db.collection('a', { key: ['id'] });
+  await untyped.put({ id: 1, text: await untyped.get([1]) });
+  const users = await db.collection('users',
+    { schema: z.object({ id: z.string(), age: z.number().default(0) }), key: ['id'] });
+  await users.put({ id: 'ada' });
+  (await users.get(['ada']))?.age.toFixed();
+
+  export const pairs = db.sublevel<[user: string, id: number], Order>('pairs',
+    { keyEncoding: 'tuple', valueEncoding: 'json' });
+  export const names = db.sublevel('names');
+  for await (const [, id] of pairs.keys({ gte: ['ada', 1], lt: ['b'] })) id.toFixed();
+  for await (const [[, id], order] of pairs.iterator({ prefix: ['ada'] })) id.toFixed(order.id);
+  await pairs.transaction(async (tx) => (await tx.keys({ lt: ['b'] }).all())[0]?.[1].toFixed());
+  await db.batch([{ type: 'del', sublevel: pairs, key: ['ada', 1] },
+    { type: 'put', sublevel: names, key: 'a', value: 'b' }]);
+  // @ts-expect-error The value of another sublevel.
+  await db.batch([{ type: 'put', sublevel: pairs, key: ['ada', 1], value: 'b' },
+    { type: 'del', sublevel: names, key: 'a' }]);
+
+  export const mails = openQueue<{ to: string }>(db, 'mails');
+  export const added = await db.transaction((tx) => tx.in(mails).add({ to: 'ada' }));
+  await mails.work(({ data }) => data.to.length);
+  export const store = sessionStore(db);
+  await fastify().register(fastifySession, { store, secret: '' });
+  new Keyv({ store: new KeyvThemis(db) });
+  // Each of these needs a name in the declarations of this file.
+  export const results = [db.snapshot(), db.watch(), pairs.iterator(), db.batch(),
+    await db.health(), await db.info(), await db.lease('a'), await db.getEntry('a'),
+    await db.stat('a'), await db.slo(), await db.backup('a'), db.sagas, orders.by('byTag'),
+    await orders.getEntry([1]), await mails.failed.values().all(), mails.failed] as const;
+`;
+
+test('collections and modules infer their types, under the strictest options', () => {
+  const flags = ['--exactOptionalPropertyTypes', '--noUncheckedIndexedAccess', '--declaration'];
+  assert.is(
+    compile({ 'records.mts': records }, ...flags, '--skipLibCheck', '--preserveSymlinks'),
+    '',
+  );
 });
 
 test.run();

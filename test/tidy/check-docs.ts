@@ -109,7 +109,8 @@ export function checkPackageFiles(tree: Tree): string[] {
   const manifest = JSON.parse(text) as { files?: string[]; bin?: object; exports?: object };
   const files = (manifest.files ?? []).filter((entry) => !entry.startsWith('!'));
   const problems: string[] = [];
-  const targets = [...JSON.stringify([manifest.bin, manifest.exports]).matchAll(/"\.\/([^"]+)"/g)]
+  const entries = JSON.stringify([manifest.bin, manifest.exports]);
+  const targets = [...entries.matchAll(/"\.\/([^"]+)"(?!:)/g)]
     .map((match) => match[1] as string)
     .filter((path) => path !== 'package.json');
   for (const path of [...needed, ...targets]) {

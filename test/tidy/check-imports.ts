@@ -102,7 +102,8 @@ export function checkThroughIndex(tree: Tree): string[] {
 export function checkDeadFiles(tree: Tree): string[] {
   const paths = typeScriptBelow(tree, 'src/', 'workers/', 'bench/', 'test/').map((f) => f.path);
   const entries = ['src/index.ts', 'src/tools/cli/main.ts', 'src/tools/console/page/main.ts'];
-  const product = reach(tree, [...entries, ...below('workers/')]);
+  const modules = ['keyv', 'queue', 'session'].map((name) => `src/modules/${name}/index.ts`);
+  const product = reach(tree, [...entries, ...modules, ...below('workers/')]);
   const tests = paths.filter((path) => path.endsWith('.test.ts'));
   const commands = [
     'bench/cluster/catch-up.ts',

@@ -127,6 +127,19 @@ export const groups: readonly Group[] = [
     ],
   },
   {
+    name: 'modules',
+    what: 'layers over the public store',
+    lines: [
+      [{ folder: 'common', what: 'checks of names and options; values as CBOR' }],
+      [
+        { folder: 'collection', what: 'typed records with indexes' },
+        { folder: 'queue', what: 'jobs and schedules' },
+        { folder: 'session', what: 'the store of express-session and @fastify/session' },
+        { folder: 'keyv', what: 'the adapter of Keyv' },
+      ],
+    ],
+  },
+  {
     name: 'tools',
     what: 'programs; no other group imports them',
     lines: [

@@ -7,6 +7,7 @@ import { benchCommand } from './bench/commands.js';
 import { certCommands } from './cert/commands.js';
 import { chaosCommands } from './chaos/commands.js';
 import { clusterCommands } from './cluster/commands.js';
+import { collectionCommands } from './collection/commands.js';
 import type { Command } from './common/command.js';
 import { command, storeCommand } from './common/define-command.js';
 import { textEncodings } from './common/encoding.js';
@@ -127,6 +128,7 @@ const scan = storeCommand('scan', async () => (await import('./scan.js')).run, {
     { line: 'themis scan --dir ./data --prefix user/ --limit 10', what: 'the first ten users' },
     { line: 'themis scan --dir ./data --reverse --limit 1', what: 'the last entry' },
     { line: 'themis scan --dir ./data --keys-only | wc -l', what: 'count the keys' },
+    { line: `themis scan --dir ./data --prefix '!orders!tuple["ada"]'`, what: 'tuple keys' },
     { line: 'themis scan --dir ./data -o json', what: 'one JSON object a line' },
   ],
 });
@@ -228,6 +230,7 @@ export const commands: readonly Command[] = [
   put,
   remove,
   scan,
+  ...collectionCommands,
   ...objectCommands,
   ...deviceCommands,
   ...backupCommands,

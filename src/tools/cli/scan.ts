@@ -1,10 +1,11 @@
 /** themis scan: entries in the order of their keys. */
 
 import type { Themis } from '../../api/database/index.js';
+import { recordJson } from '../../modules/collection/index.js';
 import { must } from '../../runtime/base/index.js';
 import type { CommandContext } from './common/command.js';
 import { encodeBytes, isTextEncoding, type TextEncoding } from './common/encoding.js';
-import { keyEncodingOf } from './common/key-argument.js';
+import { keyEncodingOf, printedKey } from './common/key-argument.js';
 import { type ListedEntry, listEntries, rangeOf } from './common/key-range.js';
 import { asBytes, readStore, throwIfAborted } from './common/with-store.js';
 import { fit, printable } from './text/text-width.js';
@@ -58,14 +59,16 @@ function lineWriter(context: CommandContext): (key: Uint8Array, shown: ShownValu
     };
   }
   return (key, shown) => {
-    const text = textOf(key, keyEncoding);
+    const text = keyEncoding === 'utf8' ? printedKey(key) : textOf(key, keyEncoding);
     switch (shown.kind) {
       case 'key':
         return `${text}\n`;
       case 'large':
         return `${text}\t<${bytesText(shown.length)} on devices>\n`;
-      case 'value':
-        return `${fit(`${text}\t${textOf(shown.bytes, encoding)}`, terminal.columns)}\n`;
+      case 'value': {
+        const record = encoding === 'utf8' ? recordJson(key, shown.bytes) : null;
+        return `${fit(`${text}\t${record ?? textOf(shown.bytes, encoding)}`, terminal.columns)}\n`;
+      }
     }
   };
 }

@@ -1,7 +1,8 @@
 /** themis put, get and delete: one value. */
 
 import type { Themis } from '../../api/database/index.js';
-import { ThemisError } from '../../runtime/base/index.js';
+import { isRecordKey, recordJson } from '../../modules/collection/index.js';
+import { isBytes, ThemisError } from '../../runtime/base/index.js';
 import type { Answer, CommandContext } from './common/command.js';
 import { decodeText, encodeBytes, isTextEncoding } from './common/encoding.js';
 import { keyNotFound, namedKey, statOf } from './common/key-argument.js';
@@ -12,11 +13,12 @@ import { bytesText } from './text/units-text.js';
 
 export async function put(context: CommandContext): Promise<Answer> {
   const { terminal } = context;
-  const { word, key } = namedKey(context);
+  const [keyIn, [word]] = [namedKey(context), context.words];
   const value = givenValue(context);
   const ttlMs = context.settings.number('ttlMs') ?? undefined;
   const store = async (opened: Themis): Promise<number> => {
-    if (value instanceof Uint8Array) {
+    const { key } = await keyIn(opened);
+    if (isBytes(value)) {
       await opened.put(key, value, { ...asBytes, ttlMs, signal: context.signal });
       return value.length;
     }
@@ -51,15 +53,26 @@ const newline = 0x0a;
 const textBytesMax = 128 * 1024 * 1024;
 
 export async function get(context: CommandContext): Promise<void> {
-  const named = namedKey(context);
+  const keyIn = namedKey(context);
   const encoding = context.settings.text('encoding') ?? 'raw';
   const isText = context.isJson || isTextEncoding(encoding);
   await readStore(context, async (store) => {
+    const named = await keyIn(store);
     const { bytes } = await statOf(store, named);
+    const record =
+      context.settings.text('encoding') === null ? await recordAt(store, named.key) : null;
+    if (record !== null) return context.terminal.write(`${record}\n`);
     if (!isText) return writeRaw(context, store, named.key);
     // As bytes, so that a file or a pipe gets the value unchanged.
     await context.terminal.write(Buffer.from(await textOf(context, store, named, bytes)));
   });
+}
+
+/** Null unless the key is that of a collection's record. */
+async function recordAt(store: Themis, key: Buffer): Promise<string | null> {
+  if (!isRecordKey(key)) return null;
+  const value = await store.get<Uint8Array, Uint8Array>(key, asBytes);
+  return value === undefined ? null : recordJson(key, value);
 }
 
 async function writeRaw(context: CommandContext, store: Themis, key: Uint8Array): Promise<void> {
@@ -107,8 +120,9 @@ function checkedUtf8(value: Uint8Array, word: string): string {
 
 /** Deleting an absent key succeeds, so that scripts can repeat the command. */
 export async function remove(context: CommandContext): Promise<Answer> {
-  const { word, key } = namedKey(context);
+  const [keyIn, [word]] = [namedKey(context), context.words];
   const wasThere = await withStore(context, async (store) => {
+    const { key } = await keyIn(store);
     const found = (await store.stat(key)) !== undefined;
     if (found) await store.del(key, { ...asBytes, signal: context.signal });
     return found;

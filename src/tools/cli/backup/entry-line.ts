@@ -97,15 +97,14 @@ function hasKey(fields: Record<string, unknown>): boolean {
   return 'key' in fields || 'key64' in fields;
 }
 
-/** Characters of a malformed line that a message quotes. */
-const shownCharacters = 40;
-
-function parseObject(text: string): Record<string, unknown> {
+/** Throws THEMIS_USAGE. */
+export function parseObject(text: string): Record<string, unknown> {
   let read: unknown;
   try {
     read = JSON.parse(text);
-  } catch {
-    throw wrong(`is no JSON: ${JSON.stringify(text.slice(0, shownCharacters))}`);
+  } catch (error) {
+    // V8 names the position, or quotes the characters around it.
+    throw wrong(`is no JSON (${messageOf(error)})`);
   }
   if (typeof read === 'object' && read !== null && !Array.isArray(read)) return { ...read };
   throw wrong('is no JSON object such as {"key": "a", "value": "b"}');

@@ -1,8 +1,10 @@
-/** Keys on the command line: text, or hex and base64 for binary keys. */
+/** Keys on the command line: as `scan` prints them, or in the encoding that a flag names. */
 
 import type { Themis } from '../../../api/database/index.js';
+import { parseTupleKey, tupleKeyText } from '../../../api/level/index.js';
 import { must, ThemisError } from '../../../runtime/base/index.js';
 import type { ValueStat } from '../../../store/contract/index.js';
+import { printable } from '../text/text-width.js';
 import type { CommandContext } from './command.js';
 import { decodeText, isTextEncoding, type TextEncoding } from './encoding.js';
 
@@ -11,21 +13,56 @@ export function keyEncodingOf(context: CommandContext): TextEncoding {
   return must(isTextEncoding(name) ? name : null, 'the flag allows text encodings alone');
 }
 
-export function keyOf(context: CommandContext, word: string): Buffer {
-  return decodeText(word, keyEncodingOf(context), 'the key');
+/** A key as `scan` prints it: a tuple, or text with `\xNN` for other bytes. */
+export function printedKey(key: Uint8Array): string {
+  const text = printable(key);
+  // Text that looks like a tuple must not pass for one.
+  return (
+    tupleKeyText(key) ??
+    (parseTupleKey(text) === null ? text : text.replace('tuple[', '\\x74uple['))
+  );
 }
 
-/** The key that a command names first. */
-export function namedKey(context: CommandContext): { readonly word: string; readonly key: Buffer } {
+/** The key that `scan` prints as this word; null for none, and with `--key-encoding`. */
+function keyPrintedAs(context: CommandContext, word: string): Buffer | null {
+  if (context.settings.source('keyEncoding') === 'flag' || keyEncodingOf(context) !== 'utf8')
+    return null;
+  const byteOf = (_: string, hex = '5c') => String.fromCharCode(Number.parseInt(hex, 16));
+  const bytes = Buffer.from(word)
+    .toString('latin1')
+    .replace(/\\(?:x([\da-f]{2})|\\)/g, byteOf);
+  const key = Buffer.from(bytes, 'latin1');
+  return parseTupleKey(word) ?? (printedKey(key) === word ? key : null);
+}
+
+/** A bound of a range. Two backslashes alone stay two, as in a Windows path. */
+export function keyOf(context: CommandContext, word: string): Buffer {
+  const printed = /\\x|tuple\[/.test(word) ? keyPrintedAs(context, word) : null;
+  return printed ?? decodeText(word, keyEncodingOf(context), 'the key');
+}
+
+export interface NamedKey {
+  readonly word: string;
+  readonly key: Buffer;
+}
+
+/**
+ * The key that a command names first. The word is checked at once. The returned function takes it
+ * literally, unless the store lacks that key and the word is a tuple or another key as printed.
+ */
+export function namedKey(context: CommandContext): (store: Themis) => Promise<NamedKey> {
   const word = must(context.words[0], 'the parser requires <key>');
-  return { word, key: keyOf(context, word) };
+  const literal = decodeText(word, keyEncodingOf(context), 'the key');
+  const printed = keyPrintedAs(context, word) ?? literal;
+  return async (store) => {
+    const has = (key: Buffer) => store.has<Buffer>(key, { keyEncoding: 'buffer' });
+    if (printed.equals(literal) || (await has(literal))) return { word, key: literal };
+    return { word, key: parseTupleKey(word) !== null || (await has(printed)) ? printed : literal };
+  };
 }
 
 /** Throws THEMIS_KEY_NOT_FOUND. */
-export async function statOf(
-  store: Themis,
-  { word, key }: ReturnType<typeof namedKey>,
-): Promise<ValueStat> {
+export async function statOf(store: Themis, { word, key }: NamedKey): Promise<ValueStat> {
   const stat = await store.stat(key);
   if (stat === undefined) throw keyNotFound(word);
   return stat;

@@ -1,6 +1,7 @@
 /** The range of keys that the flags of scan and list ask for, and the entries in it. */
 
 import type { Themis } from '../../../api/database/index.js';
+import { parseTupleKey, tuplesFrom } from '../../../api/level/index.js';
 import { ThemisError } from '../../../runtime/base/index.js';
 import type { CommandContext } from './command.js';
 import { keyOf } from './key-argument.js';
@@ -40,7 +41,8 @@ export function rangeOf(context: CommandContext): StoreRange {
     throw new ThemisError('THEMIS_USAGE', 'give either --prefix or --gte and --lt, not both');
   }
   const from = prefix ?? gte;
-  const to = prefix === undefined ? lt : afterPrefix(prefix);
+  const isTuple = prefix?.equals(parseTupleKey(String(settings.text('prefix'))) ?? Buffer.of(0xff));
+  const to = prefix === undefined ? lt : isTuple ? tuplesFrom([], prefix)[1] : afterPrefix(prefix);
   const limit = settings.number('limit');
   return {
     ...(from === undefined ? {} : { gte: from }),

@@ -99,15 +99,16 @@ function outcomeText(job: RepairJob, durationMs: number): string {
 }
 
 export async function repair(context: CommandContext): Promise<Answer> {
-  const named = context.words.length === 0 ? null : namedKey(context);
+  const keyIn = context.words.length === 0 ? null : namedKey(context);
   const outcome = await withStore(context, async (store) => {
-    if (named === null) return runRepair(context, store, { kind: 'survey' });
+    if (keyIn === null) return runRepair(context, store, { kind: 'survey' });
+    const named = await keyIn(store);
     const { large } = await statOf(store, named);
     return large === null ? null : runRepair(context, store, { kind: 'key', key: named.key });
   });
   if (outcome !== null) return repairAnswer(context, outcome);
   const text = 'nothing to repair: this value lies in the log and the state, not on devices';
-  return { value: { key: named?.word, large: null }, isLine: true, text };
+  return { value: { key: context.words[0], large: null }, isLine: true, text };
 }
 
 export async function scrub(context: CommandContext): Promise<Answer> {

@@ -19,13 +19,14 @@ import { openTarget } from './target-file.js';
 
 export async function put(context: CommandContext): Promise<Answer> {
   const { terminal } = context;
-  const { word, key } = namedKey(context);
+  const [keyIn, [word]] = [namedKey(context), context.words];
   const file = context.words[1] ?? '-';
   const source =
     file === '-'
       ? stdinSource(context, 'a value is needed: name a file, or pipe something in')
       : fileSource(context, file, 'the file');
   const store = async (opened: Themis) => {
+    const { key } = await keyIn(opened);
     const transfer = startTransfer(context, 'Storing', source.chunks, source.bytes);
     try {
       await opened.putStream(key, transfer.chunks);
@@ -46,13 +47,14 @@ export async function put(context: CommandContext): Promise<Answer> {
 /** The file is renamed into place when complete, so an interrupted get keeps the old one. */
 export async function get(context: CommandContext): Promise<Answer | undefined> {
   const { environment, isJson, settings, terminal, words } = context;
-  const named = namedKey(context);
+  const keyIn = namedKey(context);
   const file = words[1] ?? '-';
   if (file === '-' && isJson) {
     const message = 'with -o json name a file: stdout cannot hold the value and the answer';
     throw new ThemisError('THEMIS_USAGE', message);
   }
   return readStore(context, async (store) => {
+    const named = await keyIn(store);
     const stat = await statOf(store, named);
     const range = settings.text('range');
     const span = range === null ? { start: 0, end: stat.bytes } : byteSpan(range, stat.bytes);
@@ -133,9 +135,8 @@ function columns(size: string, kept: string, fragments: string, key: string): st
 }
 
 export async function stat(context: CommandContext): Promise<Answer> {
-  const named = namedKey(context);
-  const stat = await readStore(context, (store) => statOf(store, named));
-  const { word: key } = named;
+  const [keyIn, [key = '']] = [namedKey(context), context.words];
+  const stat = await readStore(context, async (store) => statOf(store, await keyIn(store)));
   return { value: { key, ...stat }, isLine: true, text: renderPairs(statPairs(key, stat)) };
 }
 

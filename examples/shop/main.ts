@@ -1,9 +1,10 @@
 // Starts the shop on a folder or on a cluster, and stops it in order.
 import { once } from 'node:events';
+import type { AddressInfo } from 'node:net';
 import { parseArgs } from 'node:util';
 import { connect, open } from 'themis-engine';
-import { createApp } from './app.mjs';
-import { openShop } from './shop.mjs';
+import { createApp } from './app.ts';
+import { openShop } from './shop.ts';
 
 const { dir, endpoints, certs, port } = parseArgs({
   options: {
@@ -22,7 +23,7 @@ await once(server, 'listening');
 
 const stop = new AbortController();
 for (const name of ['SIGINT', 'SIGTERM']) process.once(name, () => stop.abort());
-console.log(`listening on http://127.0.0.1:${server.address().port}`);
+console.log(`listening on http://127.0.0.1:${(server.address() as AddressInfo).port}`);
 await shop.work(stop.signal);
 
 // The store closes last. Event streams never end by themselves, so requests get one second.

@@ -1,0 +1,95 @@
+/** The definition of a collection, as a program gives it and as the store keeps it. */
+import type { Themis, Transaction } from '../../api/database/index.js';
+import { shown } from '../../api/level/index.js';
+import { invalid, ThemisError } from '../../runtime/base/index.js';
+import { checkName, optionsAmong } from '../common/index.js';
+import { asBuffers, type CollectionLayout, definitionsPrefix, type IndexShape } from './layout.js';
+
+/** Collections give their encodings with each call, whichever the database has. */
+export type ByteDatabase = Themis<Buffer, Buffer>;
+export type ByteTransaction = Transaction<Buffer, Buffer>;
+
+export interface StoredIndex extends IndexShape {
+  /** Tells the index from an earlier one of its name. */
+  readonly id: string;
+  /** Writes keep an index from `building` on, queries need `ready`, and neither uses `dropping`. */
+  readonly state: 'building' | 'ready' | 'dropping';
+}
+
+export interface StoredDefinition {
+  readonly format: number;
+  readonly key: readonly string[];
+  readonly indexes: readonly StoredIndex[];
+}
+
+export const collectionFormat = 1;
+export const indexesMax = 64;
+
+/** Throws THEMIS_CONFIG_INVALID. */
+export function checkedFields(fields: unknown, what: string): readonly string[] {
+  const isList = Array.isArray(fields) && fields.every((field) => typeof field === 'string');
+  if (isList && fields.length > 0 && new Set(fields).size === fields.length) return [...fields];
+  throw invalid(`${what} is ${shown(fields)}; give an array of different fields, such as ['id'].`);
+}
+
+/** Throws THEMIS_CONFIG_INVALID. */
+export function checkedIndexes(indexes: unknown): IndexShape[] {
+  const given = optionsAmong(indexes as object | undefined, Object.keys(indexes ?? {}));
+  return Object.entries(given).map(([name, index]: [string, unknown]) => {
+    checkName(name, 'an index');
+    const full = (Array.isArray(index) ? { fields: index } : index) as Partial<IndexShape>;
+    const { fields, unique = false } = optionsAmong(full, ['fields', 'unique']);
+    if (typeof unique !== 'boolean')
+      throw invalid(`unique is ${shown(unique)}; give true or false.`);
+    return { name, fields: checkedFields(fields, `The index ${name}`), unique };
+  });
+}
+
+export function definitionChanged({ name }: CollectionLayout, what: string): ThemisError {
+  return new ThemisError('THEMIS_COLLECTION_CHANGED', `The collection ${name} ${what}.`);
+}
+
+/** Throws THEMIS_FORMAT_NEWER. */
+function parsedDefinition(bytes: Buffer): StoredDefinition {
+  const definition: StoredDefinition = JSON.parse(bytes.toString());
+  if (definition.format === collectionFormat) return definition;
+  const message = `A collection has format ${definition.format}; upgrade Themis to use it.`;
+  throw new ThemisError('THEMIS_FORMAT_NEWER', message);
+}
+
+/** Every write and every query of an index reads the definition, which seldom changes. */
+const lastRead = new WeakMap<CollectionLayout, readonly [Buffer, StoredDefinition]>();
+
+/** Throws THEMIS_COLLECTION_CHANGED unless the collection exists, with the layout's key. */
+export function definitionIn(
+  layout: CollectionLayout,
+  bytes: Buffer | undefined,
+): StoredDefinition {
+  if (bytes === undefined) throw definitionChanged(layout, 'was deleted; call db.collection again');
+  const last = lastRead.get(layout);
+  if (last?.[0].equals(bytes)) return last[1];
+  const definition = parsedDefinition(bytes);
+  const [stored, given] = [definition, layout].map(({ key }) => JSON.stringify(key));
+  if (stored !== given) {
+    const advice = 'for another key, copy the records into a collection of another name';
+    throw definitionChanged(layout, `has the key ${stored}, not ${given}; ${advice}`);
+  }
+  lastRead.set(layout, [bytes, definition]);
+  return definition;
+}
+
+export async function readDefinition(
+  from: ByteDatabase | ByteTransaction,
+  layout: CollectionLayout,
+): Promise<StoredDefinition> {
+  return definitionIn(layout, await from.get(layout.definitionKey, asBuffers));
+}
+
+/** The definitions of all collections of a store, by name. */
+export async function readDefinitions(db: Themis): Promise<Map<string, StoredDefinition>> {
+  const range = { prefix: definitionsPrefix, keyEncoding: 'utf8', valueEncoding: 'buffer' };
+  const entries = await db.iterator<string, Buffer>(range).all();
+  return new Map(
+    entries.map(([key, value]) => [key.slice(definitionsPrefix.length), parsedDefinition(value)]),
+  );
+}

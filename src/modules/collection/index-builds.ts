@@ -1,0 +1,229 @@
+/**
+ * Adds and drops indexes beside writes. Each step is a transaction that reads the definition, so
+ * any number of processes may work on one index, and any of them may be killed.
+ */
+import { randomUUID } from 'node:crypto';
+import { quotedKey, type SignalOptions, tuplesFrom } from '../../api/level/index.js';
+import { invalid, isThemisError, ThemisError } from '../../runtime/base/index.js';
+import { inFittingBatches } from '../../store/writes/index.js';
+import {
+  type ByteDatabase,
+  type ByteTransaction,
+  collectionFormat,
+  definitionChanged,
+  definitionIn,
+  indexesMax,
+  readDefinition,
+  type StoredDefinition,
+  type StoredIndex,
+} from './definition.js';
+import { asBuffers, type CollectionLayout, type IndexShape, recordIn } from './layout.js';
+import { type StoredSpan, spanAfter } from './ranges.js';
+import type { IndexProgress } from './types.js';
+import { checkUnique, entriesOf, holdersOf, type IndexEntry } from './writes.js';
+
+/** Records of one step. A longer step would delay the writers of those records. */
+export const recordsPerStep = 256;
+
+export interface BuildOptions extends SignalOptions {
+  readonly onProgress?: ((progress: IndexProgress) => void) | undefined;
+}
+
+/** The records up to the key `after`, in base64, have their entries. */
+interface BuildPosition {
+  readonly after: string;
+  readonly records: number;
+}
+
+export class IndexBuilds {
+  readonly #db: ByteDatabase;
+  readonly #layout: CollectionLayout;
+  readonly #options: BuildOptions;
+
+  constructor(db: ByteDatabase, layout: CollectionLayout, options: BuildOptions = {}) {
+    this.#db = db;
+    this.#layout = layout;
+    this.#options = options;
+  }
+
+  /** Resolves with the stored indexes once they are ready. Writes nothing if they are already. */
+  async ensure(wanted: readonly IndexShape[]): Promise<StoredIndex[]> {
+    const layout = this.#layout;
+    for (;;) {
+      const bytes = await this.#db.get(layout.definitionKey, {
+        ...asBuffers,
+        signal: this.#options.signal,
+      });
+      const indexes = bytes === undefined ? [] : definitionIn(layout, bytes).indexes;
+      const found = wanted.flatMap((shape) => this.#matching(indexes, shape) ?? []);
+      const unready = found.find(({ state }) => state !== 'ready');
+      if (bytes === undefined || found.length < wanted.length) await this.#add(wanted);
+      else if (unready === undefined) return found;
+      else if (unready.state === 'dropping') await this.drop(unready);
+      else await this.#build(unready);
+    }
+  }
+
+  /** Until its last entry is gone, no other index can take the name. */
+  async drop(index: StoredIndex): Promise<void> {
+    const [gte, lt] = tuplesFrom([], this.#layout.entries(index.name));
+    await this.#transaction((tx) => this.#setState(tx, index, 'dropping'));
+    for (let span: StoredSpan = { gte, lt }; ; ) {
+      const keys = await this.#keysIn(span);
+      const isOwn = await this.#step(index, 'dropping', (tx) => {
+        if (keys.length === 0) return this.#setState(tx, index, null);
+        return tx.batch(
+          keys.map((key) => ({ type: 'del', key })),
+          asBuffers,
+        );
+      });
+      const last = keys.at(-1);
+      if (!isOwn || last === undefined) return;
+      span = spanAfter(span, last);
+    }
+  }
+
+  /** Throws THEMIS_COLLECTION_CHANGED for an index of that name with other fields. */
+  #matching(indexes: readonly StoredIndex[], shape: IndexShape): StoredIndex | undefined {
+    const stored = indexes.find(({ name }) => name === shape.name);
+    if (stored === undefined || stored.state === 'dropping') return stored;
+    const [has, wants] = [stored, shape].map(({ fields, unique }) =>
+      JSON.stringify({ fields, unique }),
+    );
+    if (has === wants) return stored;
+    const advice =
+      'give the new index another name, and call dropIndex when no process uses the old one';
+    throw definitionChanged(this.#layout, `has an index ${shape.name} with ${has}; ${advice}`);
+  }
+
+  /** Creates the collection if it is missing. From this commit on, writes keep the new indexes. */
+  #add(wanted: readonly IndexShape[]): Promise<void> {
+    const layout = this.#layout;
+    return this.#transaction(async (tx) => {
+      const bytes = await tx.get(layout.definitionKey, asBuffers);
+      const indexes = bytes === undefined ? [] : [...definitionIn(layout, bytes).indexes];
+      for (const shape of wanted) {
+        if (this.#matching(indexes, shape) !== undefined) continue;
+        indexes.push({ ...shape, id: randomUUID(), state: 'building' });
+        await tx.del(layout.progressKey(shape.name), asBuffers);
+      }
+      if (indexes.length > indexesMax) {
+        throw invalid(`${layout.name} would have more than ${indexesMax} indexes; drop some.`);
+      }
+      await this.#putDefinition(tx, indexes);
+    });
+  }
+
+  async #build(index: StoredIndex): Promise<void> {
+    const progressKey = this.#layout.progressKey(index.name);
+    // If this is the progress of a later index of the name, no step below has an effect.
+    const saved = await this.#db.get(progressKey, asBuffers);
+    let position: BuildPosition | null = saved === undefined ? null : JSON.parse(saved.toString());
+    const [gte, lt] = tuplesFrom([], this.#layout.records);
+    for (let isOwn = true; isOwn; ) {
+      const span =
+        position === null
+          ? { gte, lt }
+          : spanAfter({ gte, lt }, Buffer.from(position.after, 'base64'));
+      // Outside of the transaction, because a record that is added meanwhile has its entries.
+      const keys = await this.#keysIn(span);
+      if (keys.length === 0) break;
+      await inFittingBatches(keys, async (some) => {
+        const records = (position?.records ?? 0) + some.length;
+        const next = { after: String(some.at(-1)?.toString('base64')), records };
+        isOwn &&= await this.#step(index, 'building', async (tx) => {
+          await this.#addEntries(tx, index, some);
+          await tx.put(progressKey, Buffer.from(JSON.stringify(next)), asBuffers);
+        }).catch((error: unknown) => this.#abandon(index, error));
+        position = next;
+        this.#options.onProgress?.({ index: index.name, records });
+      });
+    }
+    await this.#step(index, 'building', (tx) => this.#setState(tx, index, 'ready'));
+  }
+
+  /** An index that can never be ready must not go on refusing writes. */
+  async #abandon(index: StoredIndex, error: unknown): Promise<never> {
+    const isFinal =
+      isThemisError(error, 'THEMIS_UNIQUE_CONFLICT') ||
+      isThemisError(error, 'THEMIS_RECORD_INVALID');
+    if (isFinal) await this.drop(index);
+    throw error;
+  }
+
+  async #addEntries(
+    tx: ByteTransaction,
+    index: StoredIndex,
+    keys: readonly Buffer[],
+  ): Promise<void> {
+    const layout = this.#layout;
+    // One read for all keys; the transaction then has their expiries.
+    await tx.getMany([...keys], asBuffers);
+    const stored = await Promise.all(keys.map((key) => tx.getEntry(key, asBuffers)));
+    const added: IndexEntry[] = [];
+    const puts = keys.flatMap((key, at) => {
+      const entry = stored[at];
+      if (entry === undefined) return [];
+      const entries = this.#entriesOf(index, key, entry.value);
+      added.push(...entries);
+      const [value, { expiresMs }] = [layout.pointerTo(key, entry.value), entry];
+      return entries.map((one) => ({ type: 'put', key: one.key, value, expiresMs }) as const);
+    });
+    checkUnique(layout, added, await holdersOf(tx, layout, added), () => false);
+    await tx.batch(puts, asBuffers);
+  }
+
+  /** Throws THEMIS_RECORD_INVALID with the key, which the caller of a build does not know. */
+  #entriesOf(index: StoredIndex, key: Buffer, value: Buffer): IndexEntry[] {
+    try {
+      return entriesOf(this.#layout, [index], { key, record: recordIn(value, key) });
+    } catch (error) {
+      if (!isThemisError(error, 'THEMIS_RECORD_INVALID')) throw error;
+      const message = error.message.replace('The record', () => `The record ${quotedKey(key)}`);
+      throw new ThemisError(error.code, message, undefined, error.hints);
+    }
+  }
+
+  #keysIn(span: StoredSpan): Promise<Buffer[]> {
+    return this.#db.keys({ ...span, keyEncoding: 'buffer', limit: recordsPerStep }).all();
+  }
+
+  /** Does the work in a transaction. False if another process has changed the state of the index. */
+  #step(
+    index: StoredIndex,
+    state: StoredIndex['state'],
+    work: (tx: ByteTransaction) => Promise<void>,
+  ): Promise<boolean> {
+    return this.#transaction(async (tx) => {
+      const { indexes } = await readDefinition(tx, this.#layout);
+      if (!indexes.some((one) => one.id === index.id && one.state === state)) return false;
+      await work(tx);
+      return true;
+    });
+  }
+
+  /** Null removes the index. */
+  async #setState(
+    tx: ByteTransaction,
+    { id, name }: StoredIndex,
+    state: StoredIndex['state'] | null,
+  ): Promise<void> {
+    const { indexes } = await readDefinition(tx, this.#layout);
+    if (!indexes.some((one) => one.id === id)) return;
+    const changed = indexes.flatMap((one) =>
+      one.id !== id ? one : state === null ? [] : { ...one, state },
+    );
+    await tx.del(this.#layout.progressKey(name), asBuffers);
+    await this.#putDefinition(tx, changed);
+  }
+
+  #putDefinition(tx: ByteTransaction, indexes: readonly StoredIndex[]): Promise<void> {
+    const { definitionKey, key } = this.#layout;
+    const definition: StoredDefinition = { format: collectionFormat, key, indexes };
+    return tx.put(definitionKey, Buffer.from(JSON.stringify(definition)), asBuffers);
+  }
+
+  #transaction<T>(work: (tx: ByteTransaction) => Promise<T>): Promise<T> {
+    return this.#db.transaction(work, { signal: this.#options.signal });
+  }
+}

@@ -1,0 +1,29 @@
+/**
+ * collection: typed records with indexes that change in the same commit.
+ * Invariants: every write reads the stored definition in its transaction, so each index that is
+ * ready has exactly the entries of the records, whichever release of a program wrote them.
+ */
+export { checkCollection, type IndexCheck } from './check.js';
+export { openCollection, type UntypedCollection } from './collection.js';
+export { readDefinitions, type StoredDefinition } from './definition.js';
+export { isRecordKey, recordJson, recordsWithExpiries } from './inspect.js';
+export { Themis, typed } from './method.js';
+export type {
+  Collection,
+  CollectionCalls,
+  CollectionIndex,
+  CollectionOptions,
+  CollectionWatchOptions,
+  IndexDefinition,
+  IndexProgress,
+  KeyFields,
+  PageOptions,
+  PartsOf,
+  QueryBounds,
+  QueryOptions,
+  QueryPage,
+  RecordEntry,
+  RecordQueries,
+  RecordWriteOptions,
+  StandardSchema,
+} from './types.js';

@@ -1,0 +1,32 @@
+/** Stored records for the command line, which knows no types. */
+import type { Themis } from '../../api/database/index.js';
+import { tuplesFrom } from '../../api/level/index.js';
+import { bufferOf, isThemisError, toTagged } from '../../runtime/base/index.js';
+import { asBuffers, CollectionLayout, type Fields, recordIn } from './layout.js';
+
+/** All records in the order of their keys, at one point in time. */
+export async function* recordsWithExpiries(
+  db: Themis,
+  name: string,
+): AsyncGenerator<readonly [record: Fields, expiresMs: number | undefined]> {
+  const [gte, lt] = tuplesFrom([], new CollectionLayout(name, []).records);
+  const options = { ...asBuffers, gte, lt, expiries: true };
+  for await (const entry of db.iterator<Buffer, Buffer>(options)) {
+    const [key, value, expiresMs] = entry as readonly [Buffer, Buffer, number?];
+    yield [recordIn(value, key), expiresMs];
+  }
+}
+
+export function isRecordKey(key: Uint8Array): boolean {
+  return /^!\$[#%-~]+!/.test(bufferOf(key).toString('latin1', 0, 128));
+}
+
+/** A record as tagged JSON; null for an entry that no collection has written. */
+export function recordJson(key: Uint8Array, value: Uint8Array): string | null {
+  try {
+    return isRecordKey(key) ? JSON.stringify(toTagged(recordIn(bufferOf(value), key))) : null;
+  } catch (error) {
+    if (isThemisError(error, 'LEVEL_DECODE_ERROR')) return null;
+    throw error;
+  }
+}

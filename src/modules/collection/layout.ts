@@ -1,0 +1,191 @@
+/**
+ * The keys and values of a collection `c` with an index `i`. All lie in sublevels whose names begin
+ * with `$`; tuples are those of the encoding `tuple`.
+ *
+ *   key                                      value
+ *   !$!c                                     the definition, as JSON (definition.ts)
+ *   !$c!     tuple of the key                CBOR: [stamp, record]
+ *   !$c$i!   tuple of the fields and key     stamp, tuple of the key
+ *   !$c$i!   tuple of the fields, if unique  stamp, tuple of the key
+ *   !$c$!i                                   the progress of a build, as JSON
+ *
+ * The stamp is 8 random bytes, new with each write: an entry and a record with one stamp are of one
+ * commit, and have one expiry.
+ */
+import { randomFillSync } from 'node:crypto';
+import { encodeTuple, quotedKey } from '../../api/level/index.js';
+import { copyBytes, KiB, MiB, messageOf, ThemisError } from '../../runtime/base/index.js';
+import { cborEncoding } from '../common/index.js';
+
+export type Fields = Readonly<Record<string, unknown>>;
+
+export interface IndexShape {
+  readonly name: string;
+  readonly fields: readonly string[];
+  readonly unique: boolean;
+}
+
+/** A record as it is stored, and as a read returns it. */
+export interface StoredRecord {
+  readonly key: Buffer;
+  readonly value: Buffer;
+  readonly record: Fields;
+}
+
+export const asBuffers = { keyEncoding: 'buffer', valueEncoding: 'buffer' } as const;
+export const definitionsPrefix = '!$!';
+
+/** Watches deliver values up to this length, and every form reads them in transactions. */
+const recordBytesMax = 1 * MiB;
+/** An entry has its fields and the key, and the store takes keys of 16 KiB. */
+const tupleBytesMax = 4 * KiB;
+const entriesPerIndexMax = 1_000;
+
+const stampBytes = 8;
+/** The headers of CBOR for an array of two, and for 8 bytes. */
+const header = Buffer.of(0x82, 0x48);
+const recordStart = header.length + stampBytes;
+
+const random = Buffer.alloc(512 * stampBytes);
+let randomUsed = random.length;
+
+/** The next call may overwrite the bytes. */
+function newStamp(): Buffer {
+  if (randomUsed === random.length) {
+    randomFillSync(random);
+    randomUsed = 0;
+  }
+  randomUsed += stampBytes;
+  return random.subarray(randomUsed - stampBytes, randomUsed);
+}
+
+export class CollectionLayout {
+  readonly name: string;
+  readonly key: readonly string[];
+  readonly definitionKey: Buffer;
+  readonly records: Buffer;
+
+  constructor(name: string, key: readonly string[]) {
+    this.name = name;
+    this.key = key;
+    this.definitionKey = Buffer.from(definitionsPrefix + name);
+    this.records = Buffer.from(`!$${name}!`);
+  }
+
+  entries(index: string): Buffer {
+    return Buffer.from(`!$${this.name}$${index}!`);
+  }
+
+  progressKey(index: string): Buffer {
+    return Buffer.from(`!$${this.name}$!${index}`);
+  }
+
+  /** Throws THEMIS_RECORD_INVALID. */
+  stored(given: unknown): StoredRecord {
+    const content = cborEncoding.encode(given);
+    if (content.length > recordBytesMax) {
+      const advice = 'Store a file by db.putStream, and its key in the record.';
+      throw invalidRecord(`has ${content.length} bytes, more than 1 MiB. ${advice}`, []);
+    }
+    const value = Buffer.concat([header, newStamp(), content]);
+    // Decoded, so that a build and a later write compute the same entries as this write.
+    const record = Object(cborEncoding.decode(content)) as Fields;
+    const key = tupleOfFields(
+      this.key.map((field) => ownField(record, field)),
+      this.records,
+      this.key,
+    );
+    return { key, value, record };
+  }
+
+  /** The keys of a record's entries in an index. Throws THEMIS_RECORD_INVALID. */
+  entryKeys({ name, fields, unique }: IndexShape, key: Buffer, record: Fields): Buffer[] {
+    let tuples: unknown[][] = [[]];
+    for (const field of fields) {
+      const value = ownField(record, field);
+      const given = Array.isArray(value) || value instanceof Set ? [...value] : [value];
+      const parts = given.filter((part) => part !== undefined && part !== null);
+      if (tuples.length * parts.length > entriesPerIndexMax) {
+        throw invalidRecord(`has more than ${entriesPerIndexMax} entries in ${name}.`, fields);
+      }
+      tuples = tuples.flatMap((tuple) => parts.map((part) => [...tuple, part]));
+    }
+    const prefix = this.entries(name);
+    const heads = tuples.map((tuple) => tupleOfFields(tuple, prefix, fields));
+    const tail = key.subarray(this.records.length);
+    return unique ? heads : heads.map((head) => Buffer.concat([head, tail]));
+  }
+
+  /** The value of each of a record's entries. */
+  pointerTo(key: Buffer, value: Buffer): Buffer {
+    return Buffer.concat([
+      value.subarray(header.length, recordStart),
+      key.subarray(this.records.length),
+    ]);
+  }
+
+  /** The key of the record to which an entry points. */
+  keyAt(pointer: Buffer): Buffer {
+    const { records } = this;
+    const key = Buffer.allocUnsafe(records.length + pointer.length - stampBytes);
+    copyBytes(key, 0, records, 0, records.length);
+    copyBytes(key, records.length, pointer, stampBytes, pointer.length - stampBytes);
+    return key;
+  }
+}
+
+/** A record that lacks a field named `constructor` must not inherit it. */
+function ownField(record: Fields, field: string): unknown {
+  return Object.hasOwn(record, field) ? record[field] : undefined;
+}
+
+function tupleOfFields(
+  parts: readonly unknown[],
+  prefix: Buffer,
+  fields: readonly string[],
+): Buffer {
+  let why = 'They have more than 4 KiB.';
+  try {
+    const bytes = encodeTuple(parts, prefix);
+    if (bytes.length - prefix.length <= tupleBytesMax) return bytes;
+  } catch (error) {
+    why = messageOf(error);
+  }
+  throw invalidRecord(`cannot be sorted by the values of ${fields.join(', ')}. ${why}`, fields);
+}
+
+export function invalidRecord(
+  why: string,
+  fields: readonly string[],
+  cause?: unknown,
+): ThemisError {
+  return new ThemisError('THEMIS_RECORD_INVALID', `The record ${why}`, cause, { fields });
+}
+
+/** Whether the entry and the record are of one commit. */
+export function hasStampOf(pointer: Buffer, value: Buffer | undefined): value is Buffer {
+  for (let at = 0; at < stampBytes; at++)
+    if (pointer[at] !== value?.[header.length + at]) return false;
+  return true;
+}
+
+export function versionOfRecord(value: Buffer | undefined): string {
+  return value === undefined ? 'absent' : value.toString('hex', header.length, recordStart);
+}
+
+/** Throws LEVEL_DECODE_ERROR if something else than a collection wrote the value. */
+export function recordIn(value: Buffer, key: Uint8Array): Fields {
+  try {
+    if (value[0] === header[0] && value[1] === header[1]) {
+      return cborEncoding.decode(value.subarray(recordStart)) as Fields;
+    }
+  } catch (cause) {
+    throw foreignValue(key, cause);
+  }
+  throw foreignValue(key);
+}
+
+function foreignValue(key: Uint8Array, cause?: unknown): ThemisError {
+  const message = `The value of ${quotedKey(key)} is no record; delete it, and rebuild the indexes.`;
+  return new ThemisError('LEVEL_DECODE_ERROR', message, cause);
+}

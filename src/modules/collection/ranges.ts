@@ -1,0 +1,86 @@
+/** The bounds and cursors of queries, as stored keys. */
+import { crc32 } from 'node:zlib';
+import { encodeTuple, shown, tuplesFrom } from '../../api/level/index.js';
+import { invalid, ThemisError } from '../../runtime/base/index.js';
+import type { QueryBounds } from './types.js';
+
+/** Keys that are sorted by some fields: those of the records, or the entries of an index. */
+export interface Sorting {
+  readonly prefix: Buffer;
+  readonly fields: readonly string[];
+}
+
+/** The stored keys from `gte` up to `lt`. */
+export interface StoredSpan {
+  readonly gte: Buffer;
+  readonly lt: Buffer;
+}
+
+export type GivenBounds = QueryBounds<readonly unknown[]>;
+
+export const boundNames = ['prefix', 'gt', 'gte', 'lt', 'lte'] as const;
+
+/** Throws THEMIS_CONFIG_INVALID unless the array has from `least` to all of the fields. */
+function checkParts({ fields }: Sorting, what: string, parts: unknown, least: number): void {
+  if (Array.isArray(parts) && parts.length >= least && parts.length <= fields.length) return;
+  const given = Array.isArray(parts) ? `has ${parts.length} elements` : `is ${shown(parts)}`;
+  throw invalid(`${what} ${given}; give an array such as [${fields.join(', ')}].`);
+}
+
+/** The stored key that has a value for every field. Throws THEMIS_CONFIG_INVALID. */
+export function wholeKey(sorting: Sorting, parts: unknown): Buffer {
+  checkParts(sorting, 'The key', parts, sorting.fields.length);
+  return encodeTuple(parts, sorting.prefix);
+}
+
+/** The keys within all of the bounds. Throws THEMIS_CONFIG_INVALID. */
+export function spanOfBounds(sorting: Sorting, bounds: GivenBounds): StoredSpan {
+  let [gte, lt] = tuplesFrom([], sorting.prefix);
+  for (const name of boundNames) {
+    // A prefix usually is a tenant or a user, so a missing one must not pass for all of them.
+    if (name === 'prefix' ? !(name in bounds) : bounds[name] === undefined) continue;
+    checkParts(sorting, name, bounds[name], 0);
+    const [first, after] = tuplesFrom(bounds[name], sorting.prefix);
+    const low = name === 'gt' ? after : first;
+    const high = name === 'lt' ? first : after;
+    if (name[0] !== 'l' && low.compare(gte) > 0) gte = low;
+    if (name[0] !== 'g' && high.compare(lt) < 0) lt = high;
+  }
+  return { gte, lt };
+}
+
+/**
+ * A cursor is a checksum of its range and direction, and the last key of its page. The checksum
+ * catches mistakes; `afterCursor` keeps even a forged cursor within the range.
+ */
+export function cursorAt(
+  { prefix }: Sorting,
+  span: StoredSpan,
+  reverse: boolean,
+  key: Buffer,
+): string {
+  const bytes = Buffer.concat([Buffer.alloc(4), key.subarray(prefix.length)]);
+  bytes.writeUInt32LE(crc32(key, crc32(span.lt, crc32(span.gte, Number(reverse)))));
+  return bytes.toString('base64url');
+}
+
+/** The part of a range that follows a cursor. Throws THEMIS_CURSOR_INVALID. */
+export function afterCursor(
+  sorting: Sorting,
+  span: StoredSpan,
+  reverse: boolean,
+  cursor: unknown,
+): StoredSpan {
+  const bytes = Buffer.from(typeof cursor === 'string' ? cursor : '', 'base64url');
+  const key = Buffer.concat([sorting.prefix, bytes.subarray(4)]);
+  const isWithin = key.compare(span.gte) >= 0 && key.compare(span.lt) < 0;
+  if (!isWithin || cursorAt(sorting, span, reverse, key) !== cursor) {
+    const message = 'The cursor is of no page with these bounds; begin again without a cursor.';
+    throw new ThemisError('THEMIS_CURSOR_INVALID', message);
+  }
+  return reverse ? { gte: span.gte, lt: key } : spanAfter(span, key);
+}
+
+export function spanAfter({ lt }: StoredSpan, key: Buffer): StoredSpan {
+  return { gte: Buffer.concat([key, Buffer.of(0)]), lt };
+}

@@ -1,0 +1,160 @@
+/** Writes records together with their index entries, within a transaction. */
+import { quotedKey } from '../../api/level/index.js';
+import { isThemisError, ThemisError } from '../../runtime/base/index.js';
+import type { Lifetime } from '../../store/writes/index.js';
+import { type ByteTransaction, definitionIn, type StoredIndex } from './definition.js';
+import {
+  asBuffers,
+  type CollectionLayout,
+  type IndexShape,
+  recordIn,
+  type StoredRecord,
+  versionOfRecord,
+} from './layout.js';
+
+/** A new record, or the deletion of one. */
+export type RecordChange = StoredRecord | { readonly key: Buffer; readonly value?: undefined };
+
+export interface ChangeTerms extends Lifetime {
+  /** The version that each key must have. */
+  readonly version?: string | undefined;
+}
+
+export interface IndexEntry {
+  readonly index: IndexShape;
+  readonly key: Buffer;
+  /** The key of its record. */
+  readonly owner: Buffer;
+}
+
+type ByteOperation =
+  | { readonly type: 'put'; readonly key: Buffer; readonly value: Buffer }
+  | { readonly type: 'del'; readonly key: Buffer };
+
+export const nameOfKey = (key: Buffer): string => key.toString('latin1');
+
+/** Resolves with the number of keys that had a record. Of two changes of a key the last counts. */
+export async function writeChanges(
+  tx: ByteTransaction,
+  layout: CollectionLayout,
+  given: readonly RecordChange[],
+  { version, ttlMs, expiresMs }: ChangeTerms,
+): Promise<number> {
+  const changes = new Map(given.map((change) => [nameOfKey(change.key), change]));
+  const keys = Array.from(changes.values(), ({ key }) => key);
+  const olds = await tx.getMany([...keys, layout.definitionKey], asBuffers);
+  const indexes = definitionIn(layout, olds.pop()).indexes.filter(
+    ({ state }) => state !== 'dropping',
+  );
+  if (version !== undefined) checkVersions(keys, olds, version, given.length);
+  const removed = keys.flatMap((key, at) => oldEntries(layout, indexes, key, olds[at]));
+  const added: IndexEntry[] = [];
+  const writes: ByteOperation[] = [];
+  for (const change of changes.values()) {
+    const { key, value } = change;
+    writes.push(value === undefined ? { type: 'del', key } : { type: 'put', key, value });
+    if (change.value === undefined) continue;
+    const pointer = layout.pointerTo(key, change.value);
+    for (const entry of entriesOf(layout, indexes, change)) {
+      added.push(entry);
+      writes.push({ type: 'put', key: entry.key, value: pointer });
+    }
+  }
+  const holders = await holdersOf(tx, layout, [...removed, ...added]);
+  checkUnique(layout, added, holders, (holder) => changes.has(nameOfKey(holder)));
+  const kept = new Set(added.map(({ key }) => nameOfKey(key)));
+  for (const { index, key, owner } of removed) {
+    // During a build, and around an expiry, another record can hold the entry.
+    const isOwn = !index.unique || holders.get(nameOfKey(key))?.equals(owner);
+    if (isOwn && !kept.has(nameOfKey(key))) writes.push({ type: 'del', key });
+  }
+  await tx.batch(writes, { ...asBuffers, ttlMs, expiresMs });
+  return olds.filter((old) => old !== undefined).length;
+}
+
+/** Throws THEMIS_VERSION_CONFLICT. `changes` counts a key as often as it is written. */
+function checkVersions(
+  keys: readonly Buffer[],
+  olds: readonly (Buffer | undefined)[],
+  version: string,
+  changes: number,
+): void {
+  const at = olds.findIndex((old) => versionOfRecord(old) !== version);
+  const key = keys[at];
+  if (key === undefined && changes === keys.length) return;
+  const state =
+    olds[at] === undefined ? 'does not exist' : version === 'absent' ? 'exists' : 'has changed';
+  const what =
+    key === undefined ? 'Two of the records have one key' : `The record ${quotedKey(key)} ${state}`;
+  throw new ThemisError('THEMIS_VERSION_CONFLICT', `${what}; nothing was written.`);
+}
+
+/** Throws THEMIS_RECORD_INVALID. */
+export function entriesOf(
+  layout: CollectionLayout,
+  indexes: readonly IndexShape[],
+  { key: owner, record }: Omit<StoredRecord, 'value'>,
+): IndexEntry[] {
+  return indexes.flatMap((index) => {
+    return layout.entryKeys(index, owner, record).map((key) => ({ index, key, owner }));
+  });
+}
+
+function oldEntries(
+  layout: CollectionLayout,
+  indexes: readonly StoredIndex[],
+  key: Buffer,
+  value: Buffer | undefined,
+): IndexEntry[] {
+  if (value === undefined || indexes.length === 0) return [];
+  const record = recordIn(value, key);
+  return indexes.flatMap((index) => {
+    try {
+      return entriesOf(layout, [index], { key, record });
+    } catch (error) {
+      // The record is older than the index, and does not fit it. It must be possible to fix it.
+      if (isThemisError(error, 'THEMIS_RECORD_INVALID')) return [];
+      throw error;
+    }
+  });
+}
+
+/** Reads the entries of unique indexes: the key of the record that holds each, by `nameOfKey`. */
+export async function holdersOf(
+  tx: ByteTransaction,
+  layout: CollectionLayout,
+  entries: readonly IndexEntry[],
+): Promise<Map<string, Buffer>> {
+  const keys = entries.filter(({ index }) => index.unique).map(({ key }) => key);
+  const pointers = keys.length === 0 ? [] : await tx.getMany(keys, asBuffers);
+  const holders = new Map<string, Buffer>();
+  pointers.forEach((pointer, at) => {
+    if (pointer !== undefined) holders.set(nameOfKey(keys[at] as Buffer), layout.keyAt(pointer));
+  });
+  return holders;
+}
+
+/** Throws THEMIS_UNIQUE_CONFLICT. `isReplaced`: this write drops the old entries of that record. */
+export function checkUnique(
+  layout: CollectionLayout,
+  added: readonly IndexEntry[],
+  holders: ReadonlyMap<string, Buffer>,
+  isReplaced: (holder: Buffer) => boolean,
+): void {
+  const claimed = new Map<string, Buffer>();
+  for (const { index, key, owner } of added) {
+    if (!index.unique) continue;
+    const name = nameOfKey(key);
+    const stored = holders.get(name);
+    const holder =
+      claimed.get(name) ?? (stored === undefined || isReplaced(stored) ? owner : stored);
+    claimed.set(name, owner);
+    if (holder.equals(owner)) continue;
+    const { fields } = index;
+    const message =
+      `The record ${quotedKey(owner)} has the same ${fields.join(' and ')} as ` +
+      `${quotedKey(holder)}, and the index ${index.name} of ${layout.name} is unique. ` +
+      'Change or delete one of them.';
+    throw new ThemisError('THEMIS_UNIQUE_CONFLICT', message, undefined, { fields });
+  }
+}

@@ -1,0 +1,38 @@
+/** Checks the arguments of modules. No hook gets their options, so an unknown one is refused. */
+import type { Themis } from '../../api/database/index.js';
+import { isOptions, meantBy, shown } from '../../api/level/index.js';
+import { invalid } from '../../runtime/base/index.js';
+
+/** A database in any form and with any encodings. */
+export type AnyDatabase = Pick<Themis, 'sublevel'>;
+
+/** Names become a part of a sublevel's name, in which `$` separates them. */
+export function checkName(name: unknown, what: string): asserts name is string {
+  if (typeof name === 'string' && /^[#%-~]{1,100}$/.test(name)) return;
+  const wanted = '1 to 100 ASCII characters without spaces, !, " and $';
+  throw invalid(`The name of ${what} is ${shown(name)}; give ${wanted}.`);
+}
+
+/** Returns the options, or an empty object for none. Throws THEMIS_CONFIG_INVALID. */
+export function optionsAmong<T extends object>(
+  given: T | undefined,
+  names: readonly string[],
+): Partial<T> {
+  if (given === undefined) return {};
+  if (!isOptions(given)) throw invalid(`The options are ${shown(given)}; give an object.`);
+  for (const name in given) {
+    if (names.includes(name)) continue;
+    const meant = meantBy(name, names);
+    const advice = meant === null ? `give ${names.join(', ')}.` : `did you mean ${meant}?`;
+    throw invalid(`There is no option ${name}; ${advice}`);
+  }
+  return given;
+}
+
+/** Returns the value of an option. Throws THEMIS_CONFIG_INVALID. */
+export function wholeNumber(name: string, value: unknown, min: number, max: number): number {
+  if (typeof value === 'number' && Number.isInteger(value) && value >= min && value <= max) {
+    return value;
+  }
+  throw invalid(`${name} is ${shown(value)}; give a whole number from ${min} to ${max}.`);
+}

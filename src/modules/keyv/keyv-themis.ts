@@ -1,0 +1,74 @@
+/** Keyv's entries, in one sublevel with the keys `[namespace, key]`. */
+import { EventEmitter } from 'node:events';
+import type { SublevelOf } from '../../api/database/index.js';
+import { type AnyDatabase, cborEncoding, checkName, optionsAmong } from '../common/index.js';
+
+type EntryKey = [namespace: string, key: string];
+
+/** 69 years; a longer TTL is left to Keyv, which checks it at each read. */
+const ttlMsMax = 2 ** 41;
+
+/**
+ * Keyv sets the namespace, so give each Keyv its own adapter.
+ *
+ * @example
+ * const cache = new Keyv({ store: new KeyvThemis(db), namespace: 'prices' });
+ */
+export class KeyvThemis extends EventEmitter {
+  /** Keyv offers `iterator` only for the dialects that it knows. */
+  readonly opts = { dialect: 'etcd', url: '' };
+  namespace: string | undefined;
+  readonly #entries: SublevelOf<unknown, EntryKey, unknown>;
+
+  /** `name` is that of the sublevel. Default `keyv`. */
+  constructor(db: AnyDatabase, options?: { readonly name?: string | undefined }) {
+    super();
+    const { name = 'keyv' } = optionsAmong(options, ['name']);
+    checkName(name, 'an adapter of Keyv');
+    const encodings = { keyEncoding: 'tuple', valueEncoding: cborEncoding };
+    this.#entries = db.sublevel<EntryKey, unknown>(name, encodings as object);
+  }
+
+  get<Value>(key: string): Promise<Value | undefined> {
+    return this.#entries.get(this.#keyOf(key)) as Promise<Value | undefined>;
+  }
+
+  getMany<Value>(keys: string[]): Promise<(Value | undefined)[]> {
+    return this.#entries.getMany(keys.map(this.#keyOf)) as Promise<(Value | undefined)[]>;
+  }
+
+  has(key: string): Promise<boolean> {
+    return this.#entries.has(this.#keyOf(key));
+  }
+
+  hasMany(keys: string[]): Promise<boolean[]> {
+    return this.#entries.hasMany(keys.map(this.#keyOf));
+  }
+
+  set(key: string, value: unknown, ttl?: number): Promise<void> {
+    const ttlMs = typeof ttl === 'number' && ttl <= ttlMsMax ? Math.max(ttl, 1) : undefined;
+    return this.#entries.put(this.#keyOf(key), value, { ttlMs });
+  }
+
+  /** Resolves with whether the key had a value when this was called. */
+  async delete(key: string): Promise<boolean> {
+    // Not a transaction, which a later `set` could overtake.
+    const own = this.#keyOf(key);
+    const [existed] = await Promise.all([this.#entries.has(own), this.#entries.del(own)]);
+    return existed;
+  }
+
+  clear(): Promise<void> {
+    return this.#entries.clear({ prefix: [this.namespace ?? ''] });
+  }
+
+  async *iterator<Value>(
+    namespace = this.namespace,
+  ): AsyncGenerator<[string, Awaited<Value>], void> {
+    for await (const [[, key], value] of this.#entries.iterator({ prefix: [namespace ?? ''] })) {
+      yield [key, value as Awaited<Value>];
+    }
+  }
+
+  readonly #keyOf = (key: string): EntryKey => [this.namespace ?? '', key];
+}

@@ -1,0 +1,247 @@
+/** The loop of `queue.work`. It sleeps until a job ends, a time comes, or a watch shows a new job. */
+import { randomUUID } from 'node:crypto';
+import { inspect, types } from 'node:util';
+import { onAbort } from '../../api/level/index.js';
+import { codeOf, isThemisError, Waiters } from '../../runtime/base/index.js';
+import { globalTiming, holdProcess, pause } from '../../runtime/io/index.js';
+import {
+  type ClaimedJob,
+  type EndedJob,
+  type QueuePolicy,
+  takeStep,
+  type WorkerStep,
+} from './job-step.js';
+import { idIn, type JobSlot, type JobStore } from './job-store.js';
+import type { QueueJob } from './types.js';
+
+export interface WorkerSetting {
+  readonly store: JobStore;
+  readonly policy: QueuePolicy;
+  /** The jobs that any worker of this queue object runs. After a blocked event loop they are late, not lost. */
+  readonly runningHere: Set<ClaimedJob>;
+  readonly handle: (job: QueueJob<never>) => unknown;
+  readonly concurrency: number;
+  readonly signal: AbortSignal | undefined;
+}
+
+/** Slots that a step reads beyond those that it needs, in case other workers are faster. */
+const spareSlots = 16;
+const duePerStep = 256;
+/** The wall clock may jump during a sleep. */
+const sleepMsMax = 10_000;
+const outagePauseMs = 500;
+const errorCharactersMax = 2_000;
+
+export class QueueWorker {
+  readonly #setting: WorkerSetting;
+  readonly #timing = globalTiming();
+  readonly #running = new Map<ClaimedJob, AbortController>();
+  readonly #ended: EndedJob[] = [];
+  readonly #onChange = new Waiters();
+  /** Ends the watch. */
+  readonly #over = new AbortController();
+  /** False from a scan that found no ready job until the watch shows one. */
+  #mayHaveReady = true;
+  /** No slot `at` is due before this time. */
+  #dueMs = 0;
+  #renewMs = 0;
+  /** An error that ends the worker once its jobs have ended. */
+  #failure: { readonly error: unknown } | null = null;
+
+  constructor(setting: WorkerSetting) {
+    this.#setting = setting;
+  }
+
+  async run(): Promise<void> {
+    const { signal } = this.#setting;
+    const [release, stopListening] = [
+      holdProcess(),
+      signal && onAbort(signal, () => this.#onChange.wake()),
+    ];
+    const following = this.#follow().catch((error: unknown) => this.#fail(error));
+    while (!this.#isStopping || this.#running.size > 0) {
+      const sleepMs = this.#msUntilWork();
+      if (sleepMs > 0) await this.#sleep(Math.min(sleepMs, sleepMsMax));
+      else await this.#step().catch((error: unknown) => this.#fail(error));
+    }
+    this.#over.abort();
+    await following;
+    stopListening?.();
+    release();
+    if (this.#failure !== null) throw this.#failure.error;
+  }
+
+  get #isStopping(): boolean {
+    return this.#failure !== null || this.#setting.signal?.aborted === true;
+  }
+
+  /** Places for jobs after the next step. */
+  get #free(): number {
+    return this.#isStopping
+      ? 0
+      : this.#setting.concurrency - this.#running.size + this.#ended.length;
+  }
+
+  #msUntilWork(): number {
+    if (this.#ended.length > 0 || (this.#free > 0 && this.#mayHaveReady)) return 0;
+    const renewMs = this.#running.size > 0 ? this.#renewMs : Infinity;
+    return Math.min(renewMs, this.#free > 0 ? this.#dueMs : Infinity) - this.#timing.clock.wallMs();
+  }
+
+  async #sleep(ms: number): Promise<void> {
+    const timer = this.#timing.timers.after(ms, () => this.#onChange.wake());
+    await this.#onChange.wait();
+    timer.cancel();
+  }
+
+  #fail(error: unknown): void {
+    if (!this.#over.signal.aborted) this.#failure ??= { error };
+    this.#onChange.wake();
+  }
+
+  async #step(): Promise<void> {
+    const { store, policy, runningHere } = this.#setting;
+    const [wanted, ended] = [this.#free, this.#ended.splice(0)];
+    try {
+      const plan = await this.#plan(wanted, ended);
+      if (ended.length + plan.renewed.length + plan.due.length + plan.ready.length === 0) return;
+      const commit = () => store.states.transaction((tx) => takeStep(tx, store, policy, plan));
+      const { claimed, lost } = await this.#throughOutage(commit);
+      if (plan.due.length > 0) this.#mayHaveReady = true;
+      for (const job of lost) this.#running.get(job)?.abort();
+      const keys = claimed.map(({ id }): [string] => [id]);
+      const payloads =
+        keys.length === 0 ? [] : await this.#throughOutage(() => store.data.getMany(keys));
+      claimed.forEach((job, at) => {
+        const [token, data] = payloads[at] ?? [];
+        // Otherwise the job was removed after its claim.
+        if (token === job.state.token) void this.#runJob(job, data);
+      });
+    } finally {
+      for (const { job } of ended) {
+        this.#running.delete(job);
+        runningHere.delete(job);
+      }
+    }
+  }
+
+  async #plan(wanted: number, ended: readonly EndedJob[]): Promise<WorkerStep> {
+    const { policy, runningHere } = this.#setting;
+    const nowMs = this.#timing.clock.wallMs();
+    const isRenewing = nowMs >= this.#renewMs;
+    if (isRenewing) this.#renewMs = nowMs + policy.claimMs / 3;
+    const renewed = isRenewing
+      ? [...this.#running.keys()].filter((one) => !ended.some(({ job }) => job === one))
+      : [];
+    let due: JobSlot[] = [];
+    if (wanted > 0 && nowMs >= this.#dueMs) {
+      // The watch may lower this during the scan.
+      this.#dueMs = Infinity;
+      const timed = await this.#slots('at', duePerStep + runningHere.size);
+      const claims = new Set(Array.from(runningHere, ({ id }) => id));
+      const isDue = (slot: JobSlot) => Number(slot[1]) <= nowMs;
+      due = timed.filter((slot) => isDue(slot) && !claims.has(idIn(slot)));
+      const nextMs = timed.find((slot) => !isDue(slot))?.[1] ?? Infinity;
+      // A late claim of this process is looked at again, in case its worker fails to renew it.
+      const lateMs = timed.filter(isDue).length > due.length ? nowMs + policy.claimMs : Infinity;
+      this.#dueMs = Math.min(
+        this.#dueMs,
+        lateMs,
+        due.length >= duePerStep ? nowMs : Number(nextMs),
+      );
+    }
+    let ready: JobSlot[] = [];
+    // A job that has just become due may have a higher priority than the ready ones.
+    if (wanted > 0 && this.#mayHaveReady && due.length === 0) {
+      this.#mayHaveReady = false;
+      ready = await this.#slots('ready', wanted + spareSlots);
+      if (ready.length > 0) this.#mayHaveReady = true;
+    }
+    return {
+      claim: randomUUID(),
+      nowMs: this.#timing.clock.wallMs(),
+      ended,
+      renewed,
+      due,
+      ready,
+      wanted,
+    };
+  }
+
+  #slots(kind: 'at' | 'ready', limit: number): Promise<JobSlot[]> {
+    return this.#throughOutage(() =>
+      this.#setting.store.slots.keys({ prefix: [kind], limit }).all(),
+    );
+  }
+
+  async #runJob(job: ClaimedJob, data: unknown): Promise<void> {
+    const { handle, runningHere } = this.#setting;
+    const [lost, { attempts, dueMs }] = [new AbortController(), job.state];
+    this.#running.set(job, lost);
+    runningHere.add(job);
+    let error: string | null = null;
+    try {
+      await handle({ id: job.id, data: data as never, attempts, dueMs, signal: lost.signal });
+    } catch (thrown) {
+      error = errorText(thrown);
+    }
+    this.#ended.push({ job, error });
+    this.#onChange.wake();
+  }
+
+  /** Follows the slots that any process writes. After a gap it lets the worker scan. */
+  async #follow(): Promise<void> {
+    const { signal } = this.#over;
+    const follow = async (): Promise<void> => {
+      await using watch = this.#setting.store.slots.watch({ signal });
+      await watch.started();
+      [this.#mayHaveReady, this.#dueMs] = [true, 0];
+      this.#onChange.wake();
+      for await (const { changes } of watch) {
+        for (const { type, key } of changes) {
+          if (type === 'put' && key[0] === 'ready') this.#mayHaveReady = true;
+          else if (type === 'put') this.#dueMs = Math.min(this.#dueMs, Number(key[1]));
+        }
+        this.#onChange.wake();
+      }
+    };
+    // A watch ends by itself only with its database, and the next one then fails.
+    for (;;) await this.#throughOutage(follow);
+  }
+
+  /** A worker that is stopping waits for an outage to end only while its claims last. */
+  async #throughOutage<T>(call: () => Promise<T>): Promise<T> {
+    for (let waitedMs = 0; ; waitedMs += outagePauseMs) {
+      try {
+        return await call();
+      } catch (error) {
+        const isGivenUp =
+          this.#over.signal.aborted ||
+          (this.#isStopping && waitedMs >= this.#setting.policy.claimMs);
+        if (isGivenUp || !mayPass(error)) throw error;
+      }
+      await pause(this.#timing.timers, outagePauseMs);
+    }
+  }
+}
+
+const passingCodes = [
+  'THEMIS_OUTCOME_UNKNOWN',
+  'THEMIS_SESSION_EXPIRED',
+  'THEMIS_REVISION_COMPACTED',
+  'THEMIS_SNAPSHOT_EXPIRED',
+];
+
+function mayPass(error: unknown): boolean {
+  return (isThemisError(error) && error.retryable) || passingCodes.includes(codeOf(error) ?? '');
+}
+
+/** A job may throw anything, and CBOR cannot store half a surrogate pair. */
+function errorText(thrown: unknown): string {
+  const text = types.isNativeError(thrown)
+    ? String(thrown)
+    : typeof thrown === 'string'
+      ? thrown
+      : inspect(thrown);
+  return Buffer.from(text.slice(0, errorCharactersMax)).toString();
+}

@@ -1,0 +1,121 @@
+/** Sessions as JSON with a TTL. After a logout the id has the value `false` for a day. */
+import { globalTiming, queueMicrotask } from '../../runtime/io/index.js';
+import { type AnyDatabase, checkName, optionsAmong, wholeNumber } from '../common/index.js';
+
+export interface SessionStoreOptions {
+  /** The sublevel. Default `sessions`. */
+  readonly name?: string | undefined;
+  /** A session whose cookie has no expiry ends after this time without a request. Default a day. */
+  readonly ttlMs?: number | undefined;
+}
+
+/** The fields that the store reads. */
+interface StoredSession {
+  readonly cookie?: { readonly expires?: Date | string | null | undefined };
+  readonly __fastifySessionMetadata?: { readonly generation?: string };
+}
+
+/** The frameworks have their own types of sessions, and `never` fits each. */
+type SessionCallback = (error: unknown, session?: never) => void;
+
+export interface SessionStore {
+  get(id: string, callback: SessionCallback): void;
+  set(id: string, session: object, callback?: SessionCallback): void;
+  destroy(id: string, callback?: SessionCallback): void;
+  /** For Express: renews a session, and keeps the changes of other requests. */
+  touch(id: string, session: object, callback?: SessionCallback): void;
+  /** For Fastify: fails with ENOENT if the session has ended or has another generation. */
+  compareAndSet(id: string, generation: string, session: object, callback: SessionCallback): void;
+}
+
+const dayMs = 86_400_000;
+
+/**
+ * The store for express-session, whose module is the first argument. Throws THEMIS_CONFIG_INVALID.
+ *
+ * @example
+ * app.use(session({ store: expressStore(session, db), secret, resave: false }));
+ */
+export function expressStore<Store extends object>(
+  session: { readonly Store: abstract new () => Store },
+  db: AnyDatabase,
+  options?: SessionStoreOptions,
+): Store {
+  return Object.assign(Reflect.construct(session.Store, []), sessionStore(db, options));
+}
+
+/**
+ * The store for @fastify/session. Throws THEMIS_CONFIG_INVALID.
+ *
+ * @example
+ * fastify.register(fastifySession, { store: sessionStore(db), secret });
+ */
+export function sessionStore(db: AnyDatabase, options?: SessionStoreOptions): SessionStore {
+  const { name = 'sessions', ttlMs = dayMs } = optionsAmong(options, ['name', 'ttlMs']);
+  checkName(name, 'a store of sessions');
+  wholeNumber('ttlMs', ttlMs, 1, 2 ** 41);
+  const encodings = { keyEncoding: 'utf8', valueEncoding: 'json' };
+  const sessions = db.sublevel<string, StoredSession | false>(name, encodings);
+  const { clock } = globalTiming();
+
+  /** `change` gets the live session, and returns undefined to leave it. */
+  async function write(
+    id: string,
+    given: StoredSession,
+    change: (old: StoredSession | undefined, own: StoredSession) => StoredSession | undefined,
+  ): Promise<void> {
+    // The request may go on changing its object.
+    const own: StoredSession = JSON.parse(JSON.stringify(given));
+    const expiresMs = Date.parse(String(own.cookie?.expires));
+    const leftMs = Number.isNaN(expiresMs) ? ttlMs : expiresMs - clock.wallMs();
+    const lifetime = { ttlMs: Math.min(Math.max(leftMs, 1), 2 ** 41) };
+    const unlessEnded = (old: StoredSession | false | undefined) => {
+      const next = change(old || undefined, own);
+      return old === false ? undefined : next;
+    };
+    await sessions.update(id, unlessEnded, lifetime);
+  }
+
+  return {
+    get: (id, callback) =>
+      answer(
+        sessions.get(id).then((session) => session || undefined),
+        callback,
+      ),
+    set: (id, session, callback) =>
+      answer(
+        write(id, session, (_, own) => own),
+        callback,
+      ),
+    destroy: (id, callback) => answer(sessions.put(id, false, { ttlMs: dayMs }), callback),
+    touch(id, session, callback) {
+      answer(
+        write(id, session, (old, { cookie }) => old && { ...old, ...(cookie && { cookie }) }),
+        callback,
+      );
+    },
+    compareAndSet(id, generation, session, callback) {
+      const replace = (old: StoredSession | undefined, own: StoredSession): StoredSession => {
+        if (old && (old.__fastifySessionMetadata?.generation ?? id) === generation) return own;
+        // Fastify asks for this code.
+        throw Object.assign(new RangeError('The session has ended or changed.'), {
+          code: 'ENOENT',
+        });
+      };
+      answer(write(id, session, replace), callback);
+    },
+  };
+}
+
+/** A failure that has no callback becomes a warning of the process. */
+function answer(work: Promise<unknown>, callback: SessionCallback = warnOfFailure): void {
+  // Outside of the promise, so that an error of the callback is an uncaught one, as usual.
+  work.then(
+    (result) => queueMicrotask(() => callback(null, result as never)),
+    (error: unknown) => queueMicrotask(() => callback(error)),
+  );
+}
+
+function warnOfFailure(error: unknown): void {
+  if (error !== null) process.emitWarning(error as Error);
+}
