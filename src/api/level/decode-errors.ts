@@ -1,5 +1,7 @@
 /** Adds the key to LEVEL_DECODE_ERROR. abstract-level decodes after the store has answered. */
+
 import { codeOf, harmless, messageOf, ThemisError } from '../../runtime/base/index.js';
+import { builtInOf } from './built-in-encodings.js';
 import { throwWithCaller } from './coded-errors.js';
 import { quotedKey } from './key-text.js';
 import { type AnyLevel, prefixed, rootOf, storedKey } from './levels.js';
@@ -41,6 +43,12 @@ export async function throwOfEntries(
   options: ReadEncodings,
 ): Promise<never> {
   if (codeOf(error) !== 'LEVEL_DECODE_ERROR') throwWithCaller(error);
+  const encodings = [
+    level.keyEncoding(options.keyEncoding as 'utf8'),
+    level.valueEncoding(options.valueEncoding as 'utf8'),
+  ];
+  // An encoding of the application must not be called more often than Level would.
+  if (!encodings.every(builtInOf)) throwWithCaller(error);
   const search = firstUndecodable(level, keys, options);
   throwWithCaller((await search.catch(harmless('the caller gets the first error'))) ?? error);
 }
