@@ -99,7 +99,11 @@ function groupsIn(form: Form): Named[][] {
   });
 }
 
-async function runTrial(site: Site, check: Check, changes: LeaderChanges | null): Promise<void> {
+export async function runTrial(
+  site: Site,
+  check: Check,
+  changes: LeaderChanges | null,
+): Promise<void> {
   const name = `t${++trials}`;
   const owned: { close(): Promise<unknown> }[] = [];
   const own: Trial['own'] = (resource) => {
