@@ -2,6 +2,7 @@
  * The benchmarks' only entry: `runBench` runs a suite and returns its report. The command line
  * loads this file when asked for `bench`.
  */
+
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
@@ -33,6 +34,7 @@ import { type BenchOptions, type BenchPlan, planOf } from './options.js';
 import { runOverview } from './overview.js';
 import { runRecoverySuite } from './recovery/index.js';
 import { runRpcSuite } from './rpc/index.js';
+import { runServiceSuite } from './service/index.js';
 import { renderSizeReport, runSizeSuite } from './size/index.js';
 import { runSoakSuite } from './soak/index.js';
 import { runTxnSuite, txnLayouts, txnPeers } from './txn/index.js';
@@ -166,6 +168,9 @@ const suites: Readonly<Record<BenchPlan['suite'], (bench: Bench) => Promise<Suit
       cachedKeys: Math.min(plan.keys, 100_000),
       warmupMs: plan.quick ? 0 : 1_500,
     }),
+
+  service: ({ plan, folder }) =>
+    runServiceSuite({ ...plan, folder, withPeers: !plan.peers.includes('none') }),
 
   blob: ({ plan, folder }) =>
     runBlobSuite({

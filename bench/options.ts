@@ -12,6 +12,7 @@ export const suiteNames = [
   'wal',
   'kv',
   'defaults',
+  'service',
   'blob',
   'erasure',
   'consensus',
@@ -90,6 +91,7 @@ const quickRun = { seconds: 0.3, rounds: 1 };
 const usuals: Partial<Record<SuiteName, typeof quickRun>> = {
   overview: { seconds: 0.5, rounds: 3 },
   defaults: { seconds: 0.5, rounds: 3 },
+  service: { seconds: 1, rounds: 3 },
   cluster: { seconds: 1.2, rounds: 3 },
   txn: { seconds: 0.5, rounds: 1 },
   manual: { seconds: 1, rounds: 3 },
@@ -132,6 +134,9 @@ export function planOf(options: BenchOptions) {
     peers: options.peers ?? ['all'],
     /** Keys of the workload `large` in `defaults`. */
     largeKeys: whole('keys', options.keys ?? (quick ? 5_000 : 3_000_000)),
+    /** Records and waiting jobs of `service`. */
+    orders: whole('keys', options.keys ?? (quick ? 300 : 150_000)),
+    waitingJobs: whole('keys', options.keys ?? 1_000),
     /** Records of `size` and `soak`, of 1,000 bytes each. */
     records: Math.max(1, Math.round(gigabytes * 1e6)),
     engines: options.engines ?? null,
