@@ -1,5 +1,7 @@
 /** The methods that Themis adds for ranges, common to databases, sublevels and transactions. */
 import type { AbstractSnapshot } from 'abstract-level';
+import { isThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
 import { pagesOf, reservedKeysStart } from '../../storage/state/index.js';
 import {
   type AnyLevel,
@@ -33,10 +35,18 @@ export async function countKeys(
   call: OptionsCheck,
   options: object | undefined,
 ): Promise<number> {
-  const iterator = level.iterator({ ...countedRange(call, options), keys: false, values: false });
-  let count = 0;
-  for await (const { length } of pagesOf(iterator, pageEntries)) count += length;
-  return count;
+  const range = { ...countedRange(call, options), keys: false, values: false };
+  for (let tries = 1; ; tries++) {
+    let count = 0;
+    try {
+      for await (const { length } of pagesOf(level.iterator(range), pageEntries)) count += length;
+      return count;
+    } catch (error) {
+      // An iterator that has begun fails with the owner or node that serves it.
+      const isInterrupted = count > 0 && isThemisError(error, 'THEMIS_UNAVAILABLE');
+      if (!isInterrupted || tries === limits.countTriesMax) throw error;
+    }
+  }
 }
 
 /** The arguments of `approximateSize` and `compactRange`: two keys, or a range. */

@@ -102,6 +102,8 @@ export const sharedLeaveMs = 300_000;
 export const sharedGateMs = 500;
 export const sharedGateMsMax = 8_000;
 export const sharedPollMs = 5;
+/** How often a count begins, if its owner or node keeps ending. */
+export const countTriesMax = 5;
 
 assert(messagePartBytes * 2 <= frameBytesMax, 'a frame holds a part and what waits with it');
 
