@@ -18,6 +18,8 @@ const timers = nodeTimers();
 export interface OwnerJob {
   readonly options: ValidatedOptions;
   readonly sharing: Sharing;
+  /** Hands over after this many busy reports of one other handle, without one of its own handle. */
+  readonly reportsMax: number;
 }
 
 export type OwnerRequest = OwnerJob | 'scrape' | 'drain' | 'close';
@@ -51,6 +53,8 @@ class FolderOwner implements SharedOwner {
   readonly #job: OwnerJob;
   readonly #left: () => void;
   readonly #disconnect: () => void;
+  /** By connection, the busy reports since the last report of the owner's own handle. */
+  #reports = new WeakMap<object, number>();
   #deadlineMs = Number.POSITIVE_INFINITY;
   #drained: Promise<void> | null = null;
   #closed: Promise<void> | null = null;
@@ -68,6 +72,13 @@ class FolderOwner implements SharedOwner {
     // The writer waits for `folderWaitMs`, and needs the rest to open the store.
     if (readOnly) this.#handOver(limits.folderWaitMs / 2);
     return readOnly;
+  }
+
+  noteBusy(connection: object, isOwn: boolean): void {
+    const reports = (this.#reports.get(connection) ?? 0) + 1;
+    if (isOwn) this.#reports = new WeakMap();
+    else this.#reports.set(connection, reports);
+    if (!isOwn && reports === this.#job.reportsMax) this.#handOver(Number.POSITIVE_INFINITY);
   }
 
   async scrape() {

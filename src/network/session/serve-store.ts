@@ -161,6 +161,10 @@ const questions: {
     const isCommand = isReader !== true && owner.yieldsToWriter();
     return { ...own, isCommand, ageMs: 0, sharing: { ...owner.sharing, version } };
   },
+  busy: async (_, { isOwn }, { port, owner }) => {
+    owner?.noteBusy(port, isOwn);
+    return null;
+  },
   rest: (_, { ms }, { port }) => restCaller(port, ms),
   status: async (store) => store.status(),
   health: async (store) => store.health(),

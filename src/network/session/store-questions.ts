@@ -43,6 +43,7 @@ export interface SharedOwner {
   readonly gate: Promise<void> | null;
   /** Called when a writer connects. True if the owner only reads, and so begins to leave. */
   yieldsToWriter(): boolean;
+  noteBusy(connection: object, isOwn: boolean): void;
 }
 
 interface BlobsAnswer {
@@ -55,6 +56,8 @@ type Nothing = Readonly<Record<string, never>>;
 
 export interface StoreQuestions {
   greet: Question<{ readonly isReader?: boolean }, Greeting>;
+  /** A shared handle has made calls. `isOwn`: it is the handle of the owner. */
+  busy: Question<{ readonly isOwn: boolean }, null>;
   /** Answers after this delay, unless the process is ending. */
   rest: Question<{ readonly ms: number }, null>;
   status: Question<Nothing, StoreStatus>;

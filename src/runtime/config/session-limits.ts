@@ -102,6 +102,9 @@ export const sharedLeaveMs = 300_000;
 export const sharedGateMs = 500;
 export const sharedGateMsMax = 8_000;
 export const sharedPollMs = 5;
+/** Intervals of `sharedVersionMs` with calls of another handle before an idle owner hands over. */
+export const sharedReports = 3;
+export const sharedReportsMax = 120;
 /** How often a count begins, if its owner or node keeps ending. */
 export const countTriesMax = 5;
 

@@ -1,5 +1,5 @@
 /** Programs on one shared folder that block, idle, exit, or run as another user. */
-// real-time: owners are awaited by the real clock
+// real-time: owners are awaited, and hand over, by the real clock
 import { spawnSync } from 'node:child_process';
 import { chownSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -52,6 +52,17 @@ test('an idle handle leaves the folder to a restarted service', async () => {
   const isOwner = owns(registry);
   await Promise.all([idle.close(), restarted.close()]);
   assert.not(isOwner);
+});
+
+test('an idle owner hands over to a busy handle', async () => {
+  const [folder, ofIdle, ofBusy] = [temporaryFolder(), new Registry(), new Registry()];
+  const idle = await open(folder, { ...options, registry: ofIdle });
+  const busy = await open(folder, { ...options, registry: ofBusy });
+  let count = 0;
+  for (; !owns(ofBusy) || owns(ofIdle); count++) await busy.update('a', (text = '') => `${text}+`);
+  const { length } = (await idle.get('a')) ?? '';
+  await Promise.all([idle.close(), busy.close()]);
+  assert.is(length, count);
 });
 
 (process.geteuid?.() === 0 ? test : test.skip)(
