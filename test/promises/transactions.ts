@@ -2,8 +2,10 @@
  * docs/learn/TRANSACTIONS.md: the callback, single keys and errors. Isolation has a file of its
  * own.
  */
+import { AsyncLocalStorage } from 'node:async_hooks';
 import * as assert from 'uvu/assert';
 import type { Themis, Transaction, TransactionBatch } from '../../src/index.js';
+import { codeOf } from '../../src/runtime/base/index.js';
 import { clustered, openNew, steady } from './forms.js';
 import {
   all,
@@ -281,6 +283,47 @@ export const transactions: Topic = {
       times(20, () => db.update(a, (count = '0') => `${Number(count) + 1}`)),
     );
     assert.equal([new Set(results).size, await db.get(a)], [20, '20']);
+  },
+
+  'waiting updates of one key share a commit, and each has its own outcome': marked(
+    { forms: steady },
+    async ({ db, range, keys: [a] }) => {
+      const watch = db.watch(range);
+      const caller = new AsyncLocalStorage<number>();
+      const change = (at: number) => (text?: string) => {
+        if (at === 3) throw failure('MINE');
+        return at === 5 ? undefined : `${text ?? ''}${caller.getStore()}`;
+      };
+      const updates = times(8, (at) =>
+        caller.run(at, () => db.update(a, change(at)).catch(codeOf)),
+      );
+      const results = await all(updates).finally(() => caller.disable());
+      assert.equal(results, ['0', '01', '012', 'MINE', '0124', undefined, '01246', '012467']);
+      const commits = [(await watch.next()).value, (await watch.next()).value];
+      assert.equal(
+        commits.map((commit) => commit?.changes.at(-1)?.value),
+        ['0', '012467'],
+      );
+    },
+  ),
+
+  'a refused update fails no other update of its key': async ({ db, keys: [a] }) => {
+    const add = (text = '') => `${text}+`;
+    const updates = [add, add, () => wrong<string>(null), add].map((one) =>
+      outcome(db.update(a, one)),
+    );
+    assert.equal(await all(updates), ['ok', 'ok', 'LEVEL_INVALID_VALUE', 'ok']);
+    assert.is(await db.get(a), '+++');
+  },
+
+  'a slow update holds up no other update of its key': async ({ db, keys: [a] }) => {
+    const rest = gate();
+    const add = (text = '') => `${text}+`;
+    const addLater = (text?: string) => rest.opened.then(() => add(text));
+    const updates = [addLater, add, addLater, add].map((one) => db.update(a, one));
+    assert.equal(await all(updates.filter((_, at) => at % 2)).finally(rest.open), ['+', '++']);
+    await all(updates);
+    assert.is(await db.get(a), '++++');
   },
 
   'an update that returns undefined writes nothing': async ({ db, keys: [a, b] }) => {

@@ -16,7 +16,6 @@ import type { Clock } from '../../runtime/io/index.js';
 import { kinds, unmeasured } from '../../runtime/slo/index.js';
 import type { PublicStore } from '../../store/contract/index.js';
 import {
-  type AnyLevel,
   abortable,
   callingRun,
   callOptions,
@@ -33,12 +32,13 @@ import { CallbackWrites } from './callback-writes.js';
 import type { EntryOptions, TransactionOptions, ValueEntry } from './entry-methods.js';
 import { OpenIterators } from './open-iterators.js';
 import { soleUpdate, Transaction } from './transaction.js';
+import { groupedKey, type SoleUpdate, UpdateGroups } from './update-groups.js';
 
 type Database<K, V> = AbstractLevel<Uint8Array, K, V>;
 
 type TransactionStore = Pick<
   PublicStore,
-  'order' | 'transactions' | 'arbitration' | 'expiryClock' | 'calls'
+  'order' | 'transactions' | 'arbitration' | 'expiryClock' | 'calls' | 'pins'
 >;
 
 interface TransactionCall<K, V, T> {
@@ -65,7 +65,24 @@ export function timedTransaction<K, V, T>(
   call: TransactionCall<K, V, T>,
 ): Promise<T> {
   const calls = store?.calls ?? unmeasured;
-  return calls.end(kinds.transaction, calls.begin(kinds.transaction), runTransaction(call));
+  return calls.end(kinds.transaction, calls.begin(kinds.transaction), runGrouped(call));
+}
+
+const updateGroups = new WeakMap<TransactionStore, UpdateGroups>();
+
+/** Lets an update share its transaction with other updates of its key. */
+async function runGrouped<K, V, T>(call: TransactionCall<K, V, T>): Promise<T> {
+  const update: SoleUpdate | undefined = Object(call.callback)[soleUpdate];
+  const name = update && groupedKey(update, call.options);
+  if (update === undefined || name === undefined) return runTransaction(call);
+  const store = call.store();
+  // The checks for nested transactions need the context of this call.
+  if (outerScope(store.transactions) || callingRun(store.transactions)) return runTransaction(call);
+  const groups =
+    updateGroups.get(store) ??
+    new UpdateGroups(store, (callback) => runTransaction({ ...call, callback, options: {} }));
+  updateGroups.set(store, groups);
+  return groups.run(name, update) as Promise<T>;
 }
 
 async function runTransaction<K, V, T>(call: TransactionCall<K, V, T>): Promise<T> {
@@ -160,11 +177,11 @@ function checkedCall<K, V, T>({ callback, options: given }: TransactionCall<K, V
     const message = 'The first argument of transaction() is a function that gets the transaction.';
     throw new ThemisError('THEMIS_CONFIG_INVALID', message);
   }
-  const updated: AnyLevel | undefined = Reflect.get(callback, soleUpdate);
+  const updated: SoleUpdate | undefined = Reflect.get(callback, soleUpdate);
   const options =
     updated === undefined
       ? callOptions.transaction.check(given)
-      : callOptions.update.check(given, isHooked(updated));
+      : callOptions.update.check(given, isHooked(updated.level));
   const { timeoutMs = limits.transactionTimeoutMs, signal, lease } = options;
   const { attemptsMax = limits.transactionAttemptsMax } = options;
   if (lease !== undefined) checkFence(lease);

@@ -382,7 +382,7 @@ function isTransactional(target: object): target is Transactional<unknown> {
   return typeof (target as Partial<Transactional<unknown>> | null)?.inTransaction === 'function';
 }
 
-/** The callback of `db.update`. Its mark names the level, whose write the options are for. */
+/** The callback of `db.update`. Its mark has the arguments; see SoleUpdate. */
 export function updating<K, V, T extends V | undefined>(
   level: Sublevel<K, V>,
   key: K,
@@ -391,8 +391,8 @@ export function updating<K, V, T extends V | undefined>(
 ): (tx: Pick<Transaction<unknown, unknown>, 'in'>) => Promise<T> {
   const options = ownOptions(given);
   const kept = keptKey(level, key, options);
-  const update = (tx: Pick<Transaction<unknown, unknown>, 'in'>): Promise<T> =>
-    tx.in(level)[soleUpdate](kept, change, options);
-  update[soleUpdate] = level;
+  const update = (tx: Pick<Transaction<unknown, unknown>, 'in'>, run = change): Promise<T> =>
+    tx.in(level)[soleUpdate](kept, run, options);
+  update[soleUpdate] = { level, key: kept, change, apply: update };
   return update;
 }

@@ -53,6 +53,8 @@ export const transactionTurnMs = 1_000;
 export const transactionsAtOnce = 1_024;
 /** Transactions that may wait; further ones are refused. */
 export const transactionsWaitingMax = 1 << 20;
+/** Waiting updates of one key that share a commit. */
+export const updatesOfCommitMax = 128;
 
 /** Smallest unit that a disk writes atomically. */
 export const sectorBytes = 512;
