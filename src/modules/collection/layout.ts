@@ -64,6 +64,7 @@ export class CollectionLayout {
   readonly key: readonly string[];
   readonly definitionKey: Buffer;
   readonly records: Buffer;
+  readonly #prefixes = new Map<string, Buffer>();
 
   constructor(name: string, key: readonly string[]) {
     this.name = name;
@@ -73,7 +74,9 @@ export class CollectionLayout {
   }
 
   entries(index: string): Buffer {
-    return Buffer.from(`!$${this.name}$${index}!`);
+    const prefix = this.#prefixes.get(index) ?? Buffer.from(`!$${this.name}$${index}!`);
+    this.#prefixes.set(index, prefix);
+    return prefix;
   }
 
   progressKey(index: string): Buffer {
@@ -103,35 +106,40 @@ export class CollectionLayout {
     let tuples: unknown[][] = [[]];
     for (const field of fields) {
       const value = ownField(record, field);
-      const given = Array.isArray(value) || value instanceof Set ? [...value] : [value];
-      const parts = given.filter((part) => part !== undefined && part !== null);
+      if (value === undefined || value === null) return [];
+      if (!Array.isArray(value) && !(value instanceof Set)) {
+        for (const tuple of tuples) tuple.push(value);
+        continue;
+      }
+      const parts = [...value].filter((part) => part !== undefined && part !== null);
       if (tuples.length * parts.length > entriesPerIndexMax) {
         throw invalidRecord(`has more than ${entriesPerIndexMax} entries in ${name}.`, fields);
       }
       tuples = tuples.flatMap((tuple) => parts.map((part) => [...tuple, part]));
     }
-    const prefix = this.entries(name);
-    const heads = tuples.map((tuple) => tupleOfFields(tuple, prefix, fields));
-    const tail = key.subarray(this.records.length);
-    return unique ? heads : heads.map((head) => Buffer.concat([head, tail]));
+    return tuples.map((tuple) => {
+      const head = tupleOfFields(tuple, this.entries(name), fields);
+      return unique ? head : followedBy(head, key, this.records.length);
+    });
   }
 
   /** The value of each of a record's entries. */
   pointerTo(key: Buffer, value: Buffer): Buffer {
-    return Buffer.concat([
-      value.subarray(header.length, recordStart),
-      key.subarray(this.records.length),
-    ]);
+    return followedBy(value.subarray(header.length, recordStart), key, this.records.length);
   }
 
   /** The key of the record to which an entry points. */
   keyAt(pointer: Buffer): Buffer {
-    const { records } = this;
-    const key = Buffer.allocUnsafe(records.length + pointer.length - stampBytes);
-    copyBytes(key, 0, records, 0, records.length);
-    copyBytes(key, records.length, pointer, stampBytes, pointer.length - stampBytes);
-    return key;
+    return followedBy(this.records, pointer, stampBytes);
   }
+}
+
+/** `head`, and `tail` from an offset on. `Buffer.concat` of a view would take twice as long. */
+function followedBy(head: Buffer, tail: Buffer, from: number): Buffer {
+  const bytes = Buffer.allocUnsafe(head.length + tail.length - from);
+  copyBytes(bytes, 0, head, 0, head.length);
+  copyBytes(bytes, head.length, tail, from, tail.length - from);
+  return bytes;
 }
 
 /** A record that lacks a field named `constructor` must not inherit it. */

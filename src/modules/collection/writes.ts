@@ -62,7 +62,7 @@ export async function writeChanges(
   }
   const holders = await holdersOf(tx, layout, [...removed, ...added]);
   checkUnique(layout, added, holders, (holder) => changes.has(nameOfKey(holder)));
-  const kept = new Set(added.map(({ key }) => nameOfKey(key)));
+  const kept = new Set(removed.length === 0 ? [] : added.map(({ key }) => nameOfKey(key)));
   for (const { index, key, owner } of removed) {
     // During a build, and around an expiry, another record can hold the entry.
     const isOwn = !index.unique || holders.get(nameOfKey(key))?.equals(owner);
@@ -95,9 +95,11 @@ export function entriesOf(
   indexes: readonly IndexShape[],
   { key: owner, record }: Omit<StoredRecord, 'value'>,
 ): IndexEntry[] {
-  return indexes.flatMap((index) => {
-    return layout.entryKeys(index, owner, record).map((key) => ({ index, key, owner }));
-  });
+  const entries: IndexEntry[] = [];
+  for (const index of indexes) {
+    for (const key of layout.entryKeys(index, owner, record)) entries.push({ index, key, owner });
+  }
+  return entries;
 }
 
 function oldEntries(

@@ -46,6 +46,8 @@ export interface WorkerStepResult {
   readonly claimed: readonly ClaimedJob[];
   /** Of the jobs to renew, those that this worker no longer has. */
   readonly lost: readonly ClaimedJob[];
+  /** The number of ready slots that it has claimed, or found taken. */
+  readonly tried: number;
 }
 
 const retryMsMax = 3_600_000;
@@ -95,9 +97,10 @@ export async function takeStep(
   }
 
   const claimed: ClaimedJob[] = [];
-  for (let next = 0; claimed.length < wanted && next < ready.length; ) {
-    const some = ready.slice(next, next + wanted - claimed.length);
-    next += some.length;
+  let tried = 0;
+  while (claimed.length < wanted && tried < ready.length) {
+    const some = ready.slice(tried, tried + wanted - claimed.length);
+    tried += some.length;
     for (const [id, old, slot] of await statesOf(some, idIn)) {
       if (old?.claim === claim) claimed.push({ id, state: old });
       if (old === undefined || !isSameSlot(slot, old.slot)) continue;
@@ -111,7 +114,7 @@ export async function takeStep(
       claimed.push({ id, state });
     }
   }
-  return { claimed, lost };
+  return { claimed, lost, tried };
 }
 
 async function withdrawFailure(tx: JobTransaction, store: JobStore, id: string, token: string) {

@@ -24,8 +24,9 @@ export interface WorkerSetting {
   readonly signal: AbortSignal | undefined;
 }
 
-/** Slots that a step reads beyond those that it needs, in case other workers are faster. */
-const spareSlots = 16;
+/** Slots that a scan reads beyond those that a step needs. Other workers may take some. */
+const spareSlots = 128;
+const firstSlot: JobSlot = ['ready', -Infinity, 0];
 const duePerStep = 256;
 /** The wall clock may jump during a sleep. */
 const sleepMsMax = 10_000;
@@ -40,8 +41,10 @@ export class QueueWorker {
   readonly #onChange = new Waiters();
   /** Ends the watch. */
   readonly #over = new AbortController();
-  /** False from a scan that found no ready job until the watch shows one. */
-  #mayHaveReady = true;
+  /** Ready slots from the last scan that no step has tried yet. A scan waits for the state thread. */
+  #ready: readonly JobSlot[] = [];
+  /** The best ready slot that may exist beside those; null for none. */
+  #unseen: JobSlot | null = firstSlot;
   /** No slot `at` is due before this time. */
   #dueMs = 0;
   #renewMs = 0;
@@ -83,7 +86,8 @@ export class QueueWorker {
   }
 
   #msUntilWork(): number {
-    if (this.#ended.length > 0 || (this.#free > 0 && this.#mayHaveReady)) return 0;
+    const hasReady = this.#ready.length > 0 || this.#unseen !== null;
+    if (this.#ended.length > 0 || (this.#free > 0 && hasReady)) return 0;
     const renewMs = this.#running.size > 0 ? this.#renewMs : Infinity;
     return Math.min(renewMs, this.#free > 0 ? this.#dueMs : Infinity) - this.#timing.clock.wallMs();
   }
@@ -106,8 +110,9 @@ export class QueueWorker {
       const plan = await this.#plan(wanted, ended);
       if (ended.length + plan.renewed.length + plan.due.length + plan.ready.length === 0) return;
       const commit = () => store.states.transaction((tx) => takeStep(tx, store, policy, plan));
-      const { claimed, lost } = await this.#throughOutage(commit);
-      if (plan.due.length > 0) this.#mayHaveReady = true;
+      const { claimed, lost, tried } = await this.#throughOutage(commit);
+      this.#ready = this.#ready.slice(tried);
+      if (plan.due.length > 0) this.#notice(firstSlot);
       for (const job of lost) this.#running.get(job)?.abort();
       const keys = claimed.map(({ id }): [string] => [id]);
       const payloads =
@@ -150,13 +155,8 @@ export class QueueWorker {
         due.length >= duePerStep ? nowMs : Number(nextMs),
       );
     }
-    let ready: JobSlot[] = [];
     // A job that has just become due may have a higher priority than the ready ones.
-    if (wanted > 0 && this.#mayHaveReady && due.length === 0) {
-      this.#mayHaveReady = false;
-      ready = await this.#slots('ready', wanted + spareSlots);
-      if (ready.length > 0) this.#mayHaveReady = true;
-    }
+    const ready = wanted > 0 && due.length === 0 ? await this.#readySlots(wanted) : [];
     return {
       claim: randomUUID(),
       nowMs: this.#timing.clock.wallMs(),
@@ -166,6 +166,20 @@ export class QueueWorker {
       ready,
       wanted,
     };
+  }
+
+  async #readySlots(wanted: number): Promise<readonly JobSlot[]> {
+    const [unseen, last] = [this.#unseen, this.#ready.at(-1) ?? firstSlot];
+    if (unseen === null || (this.#ready.length >= wanted && !isBefore(unseen, last)))
+      return this.#ready;
+    this.#unseen = null;
+    this.#ready = await this.#slots('ready', wanted + spareSlots);
+    if (this.#ready.length === wanted + spareSlots) this.#notice(this.#ready.at(-1) ?? firstSlot);
+    return this.#ready;
+  }
+
+  #notice(slot: JobSlot): void {
+    if (this.#unseen === null || isBefore(slot, this.#unseen)) this.#unseen = slot;
   }
 
   #slots(kind: 'at' | 'ready', limit: number): Promise<JobSlot[]> {
@@ -195,11 +209,11 @@ export class QueueWorker {
     const follow = async (): Promise<void> => {
       await using watch = this.#setting.store.slots.watch({ signal });
       await watch.started();
-      [this.#mayHaveReady, this.#dueMs] = [true, 0];
+      [this.#unseen, this.#dueMs] = [firstSlot, 0];
       this.#onChange.wake();
       for await (const { changes } of watch) {
         for (const { type, key } of changes) {
-          if (type === 'put' && key[0] === 'ready') this.#mayHaveReady = true;
+          if (type === 'put' && key[0] === 'ready') this.#notice(key);
           else if (type === 'put') this.#dueMs = Math.min(this.#dueMs, Number(key[1]));
         }
         this.#onChange.wake();
@@ -223,6 +237,11 @@ export class QueueWorker {
       await pause(this.#timing.timers, outagePauseMs);
     }
   }
+}
+
+/** Compares ready slots by their priority and time. */
+function isBefore([, rank, ms]: JobSlot, other: JobSlot): boolean {
+  return rank === other[1] ? Number(ms) < Number(other[2]) : Number(rank) < Number(other[1]);
 }
 
 const passingCodes = [
