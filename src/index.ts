@@ -9,6 +9,7 @@ export { type ConnectOptions, connect } from './api/client/index.js';
 export {
   type Change,
   type Commit,
+  type CompactOptions,
   type CountOptions,
   type EntryOptions,
   type LeaseList,

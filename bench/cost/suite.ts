@@ -23,6 +23,7 @@ import {
   sampleOfTimes,
   type Verdict,
 } from '../harness/index.js';
+import { measureDisk } from './disk.js';
 import { measureObjectives } from './objectives.js';
 import { type Cost, type CostRun, type Engine, engines } from './run.js';
 
@@ -39,9 +40,13 @@ type Workload = (typeof workloads)[number];
 export async function runCostSuite(options: CostSuiteOptions): Promise<SuiteResult> {
   const result = emptyResult();
   const costs = new Map<string, Cost[]>();
-  for (const workload of chosenOf([...workloads, 'slo'], options.workloads, workloads)) {
+  for (const workload of chosenOf([...workloads, 'slo', 'disk'], options.workloads, workloads)) {
     if (workload === 'slo') {
       result.notes.push(...(await measureObjectives(options.folder)));
+      continue;
+    }
+    if (workload === 'disk') {
+      result.verdicts.push(...(await measureDisk(options.folder)));
       continue;
     }
     const stores = workload === 'keep' ? options.keptStores : options.stores;
@@ -60,7 +65,7 @@ export async function runCostSuite(options: CostSuiteOptions): Promise<SuiteResu
     const durability = (engine: string) => (engine === 'themis' ? 'sync' : 'none');
     result.rows.push(...rowsOf({ workload, parameters: { stores }, samples, durability }));
   }
-  return { ...result, verdicts: verdictsOn(costs, options) };
+  return { ...result, verdicts: [...verdictsOn(costs, options), ...result.verdicts] };
 }
 
 async function measure(workload: Workload, engine: Engine, stores: number, folder: string) {

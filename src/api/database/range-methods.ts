@@ -17,6 +17,14 @@ import {
 /** A range of keys, with the options of its call. */
 export interface RangeOptions<K = string> extends KeyBounds<K>, KeyOptions {}
 
+export interface CompactOptions<K = string> extends RangeOptions<K> {
+  /**
+   * `'drop'` also frees the log and older snapshots, of all keys. A watch that is behind then fails
+   * with THEMIS_REVISION_COMPACTED. Only in a store without replicas.
+   */
+  readonly history?: 'drop' | undefined;
+}
+
 export interface CountOptions<K = string> extends RangeOptions<K> {
   /** Stops counting at this number. */
   readonly limit?: number | undefined;

@@ -46,6 +46,7 @@ import type {
 } from './entry-methods.js';
 import type { WatchOptions } from './open-watch.js';
 import {
+  type CompactOptions,
   type CountOptions,
   countKeys,
   isRangeCall,
@@ -110,7 +111,7 @@ interface ByteMethods<K> {
   ): Promise<number>;
   approximateSize(range: RangeOptions<K>): Promise<number>;
   compactRange(start: K | Uint8Array, end: K | Uint8Array, options?: KeyOptions): Promise<void>;
-  compactRange(range: RangeOptions<K>): Promise<void>;
+  compactRange(range: CompactOptions<K>): Promise<void>;
 }
 
 /** The database that contains a sublevel; the option `sublevel` gives its methods these types. */

@@ -37,12 +37,13 @@ import {
   backUp,
   refuseUrl,
 } from '../../store/backup/index.js';
-import type {
-  DeviceStatus,
-  OpenStore,
-  PublicStore,
-  StoreContents,
-  ValueStat,
+import {
+  type DeviceStatus,
+  dropHistoryOf,
+  type OpenStore,
+  type PublicStore,
+  type StoreContents,
+  type ValueStat,
 } from '../../store/contract/index.js';
 import { absolute, databaseOptions, pinnedIn } from '../../store/core/index.js';
 import { pinnedChunks } from '../../store/scans/index.js';
@@ -63,6 +64,7 @@ import {
   levelIn,
   levelManifest,
   type OpenFlags,
+  type OptionsCheck,
   openedStore,
   openVersion,
   optionsOf,
@@ -91,6 +93,7 @@ import { openAnyStore } from './open-any-store.js';
 import { openWatch, type SublevelWatchOptions, type WatchOptions } from './open-watch.js';
 import { withOwnErrors } from './own-errors.js';
 import {
+  type CompactOptions,
   type CountOptions,
   countKeys,
   isRangeCall,
@@ -240,7 +243,7 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
   /** The same for a prefix or bounds. */
   approximateSize(range: RangeOptions<K>): Promise<number>;
   async approximateSize(...args: SpanArguments<K>): Promise<number> {
-    const [options, from, to] = this.#span(...args);
+    const [options, from, to] = this.#span(callOptions.space, args);
     return this[callStore](
       options,
       ({ space }) => space.approximateSize(from, to),
@@ -253,10 +256,14 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
    */
   compactRange(start: K | Uint8Array, end: K | Uint8Array, options?: KeyOptions): Promise<void>;
   /** The same for a prefix or bounds. */
-  compactRange(range: RangeOptions<K>): Promise<void>;
+  compactRange(range: CompactOptions<K>): Promise<void>;
   async compactRange(...args: SpanArguments<K>): Promise<void> {
-    const [options, from, to] = this.#span(...args);
-    await this[callStore](options, ({ space }) => space.compact(from, to), callOptions.space);
+    const [options, from, to] = this.#span(callOptions.compact, args);
+    const compact = async (store: PublicStore): Promise<void> => {
+      await store.space.compact(from, to);
+      if (options.history === 'drop') await dropHistoryOf(store);
+    };
+    await this[callStore](options, compact, callOptions.compact);
   }
 
   /**
@@ -577,9 +584,12 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
   }
 
   /** The options and the stored bounds of a call that takes two keys or a range. */
-  #span(...[first, end, given]: SpanArguments<K>): [KeyOptions, Buffer, Buffer] {
+  #span(
+    call: OptionsCheck,
+    [first, end, given]: SpanArguments<K>,
+  ): [CompactOptions<K>, Buffer, Buffer] {
     if (isRangeCall<K>(first, end)) {
-      const range = callOptions.space.check(first);
+      const range = call.check(first);
       return [range, ...storedSpan(levelIn(this, range), range)];
     }
     const options = callOptions.newest.check(given);

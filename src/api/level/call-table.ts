@@ -117,6 +117,15 @@ const clear = {
   isStrict: true,
 } satisfies CallRow;
 
+/** `approximateSize` and `compactRange`. */
+const space = {
+  takes: { ...ofKeys, ...bounds },
+  example: "{ prefix: 'user:' }",
+  refuses: { ...noSnapshot, ...refusing('give bounds or a prefix', 'limit') },
+} satisfies CallRow;
+
+const history: ValueRule = { accepts: (value) => value === 'drop', wanted: "'drop'" };
+
 function plain(...names: string[]): CallRow {
   return { takes: named(...names, 'signal'), example: `{ ${names[0] ?? 'signal'}: … }` };
 }
@@ -128,12 +137,8 @@ const rows = {
   scan,
   /** Scans of a transaction. */
   newestScan: { ...scan, refuses: noSnapshot },
-  /** `approximateSize` and `compactRange`. */
-  space: {
-    takes: { ...ofKeys, ...bounds },
-    example: "{ prefix: 'user:' }",
-    refuses: { ...noSnapshot, ...refusing('give bounds or a prefix', 'limit') },
-  },
+  space,
+  compact: { ...space, takes: { ...space.takes, history } },
   watch: {
     takes: { since: null, ordered: flag, ...ofKeys, ...bounds },
     example: "{ prefix: 'user:' }",

@@ -280,6 +280,10 @@ export class RemoteStore implements PublicStore {
     await this.#ask('takeSnapshot', {});
   }
 
+  async dropHistory(): Promise<void> {
+    await this.#ask('dropHistory', {});
+  }
+
   compareReplicas(shard: number | null): Promise<ShardComparison[]> {
     return this.#ask('compareReplicas', { shard });
   }

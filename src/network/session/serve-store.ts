@@ -7,7 +7,7 @@ import { type FramePort, nodeTimers, packageVersion } from '../../runtime/io/ind
 import { checkedQuestion } from '../../runtime/slo/index.js';
 import type { RepairJob } from '../../storage/blob/index.js';
 import { BlobReference, omittedValues } from '../../storage/state/index.js';
-import type { PublicStore, ScanPoint } from '../../store/contract/index.js';
+import { dropHistoryOf, type PublicStore, type ScanPoint } from '../../store/contract/index.js';
 import { pinnedChunks } from '../../store/scans/index.js';
 import { StreamSource } from '../../store/writes/index.js';
 import { Answerer, type Handlers, type Resource } from '../frames/index.js';
@@ -177,6 +177,7 @@ const questions: {
     await store.takeSnapshot();
     return null;
   },
+  dropHistory: (store) => dropHistoryOf(store).then(() => null),
   compareReplicas: async (store, { shard }) => (await store.compareReplicas?.(shard)) ?? [],
   blobs: async ({ blobs: { inUse, devices } }) => ({ inUse, devices }),
   addDevice: ({ blobs }, { path, isSpare }) => blobs.addDevice(path, isSpare),

@@ -66,6 +66,7 @@ export interface StoreQuestions {
   metrics: Question<Nothing, string>;
   observe: Question<SloQuestion, Measurements>;
   takeSnapshot: Question<Nothing, null>;
+  dropHistory: Question<Nothing, null>;
   compareReplicas: Question<{ readonly shard: number | null }, ShardComparison[]>;
   blobs: Question<Nothing, BlobsAnswer>;
   addDevice: Question<{ readonly path: string; readonly isSpare: boolean }, DeviceStatus>;

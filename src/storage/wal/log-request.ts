@@ -20,6 +20,12 @@ export function answerRequest(writer: LogWriter, task: string, argument: unknown
     case 'drop-history':
       writer.dropHistory();
       return null;
+    case 'seal-segment':
+      writer.sealSegment();
+      return null;
+    case 'shrink':
+      writer.shrink();
+      return null;
     case 'hold-history':
       writer.holdHistory(...(argument as [stream: number, bytes: number]));
       return null;

@@ -272,6 +272,17 @@ export class LogWriter {
     this.#attempt(() => this.#store.dropHistory());
   }
 
+  /** Leaves the current segment no room, so the next batch begins a short one. */
+  sealSegment(): void {
+    this.#attempt(() => this.#store.restartSizes());
+    this.#fileBytes = this.#offset;
+  }
+
+  /** See SegmentStore.shrink. */
+  shrink(): void {
+    this.#attempt(() => this.#store.shrink());
+  }
+
   /** Lets `stream` continue at any index, for instance after an installed snapshot. */
   restartStream(stream: number): void {
     this.#requireOpen();
@@ -362,6 +373,7 @@ export class LogWriter {
         this.sync();
         this.#ifPossible(() => this.mark());
         if (this.#recordsEnd > 0) this.#deps.ended?.(this.#recordsEnd);
+        this.#ifPossible(() => this.#attempt(() => this.#store.discardSpares(), 'prepare'));
         this.#ifPossible(() => this.#attempt(() => this.#store.keepBallast(), 'prepare'));
       }
     } finally {

@@ -262,6 +262,16 @@ export class Log {
     return this.#driver.request('drop-history', null);
   }
 
+  /** The next record begins a short segment, so that all earlier records can be truncated. */
+  sealSegment(): Promise<void> {
+    return this.#driver.request('seal-segment', null);
+  }
+
+  /** Like `dropHistory`, and also frees the spares, and the reserves that the data has no use for. */
+  shrink(): Promise<void> {
+    return this.#driver.request('shrink', null);
+  }
+
   /**
    * Called when the state runs out of space: releases the reserve and accepts only deletes until
    * the reserve is restored.

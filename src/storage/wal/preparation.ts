@@ -135,6 +135,8 @@ export function prepareFile(fileSystem: FileSystem, task: PreparationTask): void
     } finally {
       maker.close();
     }
+    // The log has ended, and has deleted all spares but this one.
+    fileSystem.removeTree(maker.path(preparation.number, 'raw'));
   } catch (error) {
     throw systemFailure('Preparing a file of the log', error);
   }

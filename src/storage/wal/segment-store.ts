@@ -7,6 +7,7 @@
  * - A segment is four times as long as the one before, up to `fullBytes`: a log takes space as it
  *   grows. Short ones are filled when they are needed, spares are kept of full ones. Where space is
  *   short, sizes start again from the first. Only a batch that needs it gets a longer segment.
+ * - Spares are deleted at a close. Reserve and ballast grow with the log, until `shrink`.
  * - A long segment without a spare is allocated instead of filled, and a bulk load keeps no spares.
  * - Sequences have no holes: segments leave oldest first, each with a sync of the folder before
  *   the next one goes.
@@ -63,6 +64,8 @@ export interface SegmentStoreDeps {
   readonly keptShare?: number | undefined;
   /** Bytes of the newest log to retain in retired segments, space permitting. Default 0. */
   readonly historyBytes?: number | undefined;
+  /** Measures the files of the state. Default: the state may be as large as all that was written. */
+  readonly stateBytes?: (() => number) | undefined;
 }
 
 /** Size ratio of consecutive segments. */
@@ -90,6 +93,7 @@ export class SegmentStore {
   readonly #ballastBytes: number;
   readonly #reserveBytes: number | undefined;
   readonly #keptShare: number;
+  readonly #stateBytes: (() => number) | undefined;
   readonly #reserve: Reserve;
   readonly #spares: SegmentPreallocator;
   readonly #history: SegmentHistory;
@@ -97,6 +101,8 @@ export class SegmentStore {
   #nextBytes: number;
   /** Sequence of the newest segment, 0 before the first. */
   #newest: number;
+  /** Upper bound of the state once the current segment is full. It sizes reserve and ballast. */
+  #dataBytesMax: number;
   #plan = unmeasured;
   /** See SpaceMeasure. */
   #borrowedBytes = 0;
@@ -122,6 +128,7 @@ export class SegmentStore {
     this.#ballastBytes = deps.ballastBytes ?? limits.ballastBytes;
     this.#reserveBytes = deps.reserveBytes;
     this.#keptShare = deps.keptShare ?? 1 / 2;
+    this.#stateBytes = deps.stateBytes;
     this.#reserve = new Reserve(fileSystem, this.#folder);
     if (fileSystem.stat(this.#folder) === null) {
       fileSystem.makeDirectory(this.#folder);
@@ -134,6 +141,7 @@ export class SegmentStore {
       recycle: (path, bytes) => this.#recycle(path, bytes),
     });
     this.#newest = this.sequences().at(-1) ?? 0;
+    this.#dataBytesMax = this.#measureData();
     const newestBytes = fileSystem.stat(this.path(this.#newest))?.bytes ?? 0;
     this.#nextBytes =
       this.#newest === 0
@@ -251,6 +259,8 @@ export class SegmentStore {
     this.#fileSystem.rename(spare, this.path(header.sequence));
     this.#nextBytes = this.#sizeAfter(fileBytes);
     this.#newest = header.sequence;
+    const grownBytes = Math.max(growth * this.#dataBytesMax, fileBytes);
+    this.#dataBytesMax = Math.min(grownBytes, this.#writtenBytesMax);
     this.#history.began(fileBytes);
     this.pattern.enter(isPrepared ? 'written' : this.#blocksOf(fileBytes));
     if (this.#plan.level > spaceLevels.ok) this.#borrowedBytes += fileBytes;
@@ -298,6 +308,28 @@ export class SegmentStore {
     if (this.#history.clear()) this.syncNames();
   }
 
+  /** Makes the next segment as short as the first one of a log. */
+  restartSizes(): void {
+    this.#nextBytes = Math.min(shortestSegmentBytes, this.fullBytes);
+    this.discardSpares();
+  }
+
+  discardSpares(): void {
+    this.#spares.discard();
+  }
+
+  /** Drops the history and the spares, and cuts reserve and ballast to the size of the data. */
+  shrink(): void {
+    this.dropHistory();
+    this.discardSpares();
+    // A full disk needs its pools for the next open, and under a quota the ballast admits puts.
+    if (this.#plan.level > spaceLevels.ok || this.#hasQuota) return;
+    this.#dataBytesMax = this.#measureData();
+    const surplusBytes = this.#reserve.bytes - this.#reserveWanted;
+    if (surplusBytes > 0) this.#reserve.spend(surplusBytes, 0);
+    if (this.#ballastWanted < this.#ballastBytes) this.releaseBallast();
+  }
+
   /**
    * One bounded step of background work: fills spares up to the number wanted, then makes the
    * ballast. Returns whether there is more to do. Throws THEMIS_DISK_FULL, also when only deletes
@@ -336,7 +368,7 @@ export class SegmentStore {
   lend(): Preparation | null {
     this.#requireSpace();
     const segmentBytes = this.#nextBytes;
-    if (segmentBytes <= quickBytes && segmentBytes < this.fullBytes) return null;
+    if (this.#isNextQuick) return null;
     if (this.#missingSpares > 0 && this.#hasRoomFor(segmentBytes)) {
       this.#spares.resize(segmentBytes);
       const number = this.#spares.lend();
@@ -351,6 +383,8 @@ export class SegmentStore {
   /** Ends `lend`, whether or not the other thread did the work. */
   returned(): void {
     this.#spares.returned();
+    // The sizes have restarted meanwhile, and a long spare would end their slow growth.
+    if (this.#isNextQuick) this.discardSpares();
     this.#detectBallast();
     const isUnwanted = this.#lentBallast === 'unwanted';
     this.#lentBallast = 'none';
@@ -415,6 +449,11 @@ export class SegmentStore {
   /** Whether the next segment is allocated when it is needed, instead of filled in advance. */
   get #allocates(): boolean {
     return this.pattern.isBulk && this.#nextBytes > quickBytes && this.#spares.canAllocate;
+  }
+
+  /** Whether the next segment is too short to be prepared by another thread. */
+  get #isNextQuick(): boolean {
+    return this.#nextBytes <= quickBytes && this.#nextBytes < this.fullBytes;
   }
 
   /** Several spares are kept only at full segment size. */
@@ -506,7 +545,7 @@ export class SegmentStore {
     const space = spaceOf(this.#fileSystem, this.#folder);
     if (this.#hasQuota && space !== null) return this.#quotaBallastBytes(space);
     const most = space === null ? this.#ballastBytes : Math.ceil(stateSpaceOf(space) / 4);
-    const bytes = Math.min(this.#ballastBytes, this.#writtenBytesMax, most);
+    const bytes = Math.min(this.#ballastBytes, this.#dataBytesMax, most);
     // On a copy-on-write file system spares are sparse and reserve no space.
     const areSparesHoles = space?.copiesOnWrite === true && this.#nextBytes === this.fullBytes;
     return areSparesHoles ? bytes + this.#sparesWanted * this.fullBytes : bytes;
@@ -522,13 +561,26 @@ export class SegmentStore {
     if (this.#reserveBytes === undefined || this.#isBallastDue) return 0;
     const space = spaceOf(this.#fileSystem, this.#folder);
     const most = space === null ? openBytes : Math.ceil(stateSpaceOf(space) / 4);
-    const logged = this.#newest <= 1 ? shortestSegmentBytes : 2 * this.#writtenBytesMax;
+    const logged = this.#newest <= 1 ? shortestSegmentBytes : 2 * this.#dataBytesMax;
     return Math.min(Math.max(this.#reserveBytes, Math.min(logged, this.#ballastBytes)), most);
   }
 
   /** Upper bound of all bytes ever written, and so of the state: small for a new store. */
   get #writtenBytesMax(): number {
     return shortestSegmentBytes * growth ** Math.max(0, this.#newest - 1);
+  }
+
+  /** State and segments, rounded up to a size of segments so that the pools rarely change. */
+  #measureData(): number {
+    let bytes = 0;
+    for (const sequence of this.sequences()) {
+      bytes += this.#fileSystem.stat(this.path(sequence))?.bytes ?? 0;
+      if (bytes >= this.#ballastBytes) return this.#writtenBytesMax;
+    }
+    bytes += this.#stateBytes?.() ?? Number.POSITIVE_INFINITY;
+    let rounded = shortestSegmentBytes;
+    while (rounded < Math.min(bytes, this.#writtenBytesMax)) rounded *= growth;
+    return rounded;
   }
 
   get #ballastPath(): string {

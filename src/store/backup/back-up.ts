@@ -23,7 +23,7 @@ import {
   floorAbove,
   versionFloorKey,
 } from '../../storage/state/index.js';
-import { isShortOfSpace } from '../../storage/wal/index.js';
+import { isShortOfSpace, releaseReserve } from '../../storage/wal/index.js';
 import {
   type OpenStore,
   type PublicStore,
@@ -177,10 +177,12 @@ async function copyTo(
     place = await BackupFolder.take(where);
     const own = replaces ? target : withDevicesIn(place.store, target);
     const copy = new Copy(ports, place.store, own, plan.pace);
-    const progress = await copy.write(source, plan.onLost);
+    const progress = await copy.write(source, plan);
     copied();
     await copy.verify(progress);
-    if (!plan.isBackup) fileSystem.unlink(`${place.store}/${backupName}`);
+    // A backup takes no writes, so it needs no space for them.
+    if (plan.isBackup) releaseReserve(fileSystem, place.store, Number.POSITIVE_INFINITY);
+    else fileSystem.unlink(`${place.store}/${backupName}`);
     // Also before the renames, since a crash after them leaves a complete store.
     if (!replaces && fileSystem.stat(folder) !== null) await giveToOwner(folder);
     await place.finish();
@@ -242,7 +244,7 @@ class Copy {
     this.#pace = pace;
   }
 
-  write(whole: RestoreSource, onLost: BackupOptions['onLost']): Promise<MirrorProgress> {
+  write(whole: RestoreSource, { onLost, isBackup }: CopyPlan): Promise<MirrorProgress> {
     return this.#opened(async (target, copied) => {
       const isCopied = async (key: Uint8Array, value: BlobReference): Promise<boolean> => {
         const cursor = target.iterate({ gte: key, lte: key });
@@ -266,6 +268,7 @@ class Copy {
         copy: { copied, digest: this.#digest },
         writeBatch: (operations) => target.write(operations),
       }).run();
+      if (isBackup) await target.dropHistory?.();
       return counts;
     });
   }

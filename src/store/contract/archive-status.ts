@@ -27,6 +27,8 @@ export interface RunningArchive {
   status(): ArchiveStatus;
   /** The metrics, sampled now. */
   metrics(): MetricsArena;
+  /** Ships the newest writes, for `archiveCloseMs` at most. */
+  flush(): Promise<void>;
   /**
    * Ships the newest writes for as long as the archive makes progress, and stops. With `restore:
    * 'if-missing'` and writes left, it returns the error that the store's `close` ends with.

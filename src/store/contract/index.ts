@@ -42,6 +42,7 @@ export type {
 } from './node-report.js';
 export {
   type DataStore,
+  dropHistoryOf,
   type EncodedValue,
   type OpenStore,
   type PublicStore,

@@ -3,7 +3,7 @@
 import type { LeaseArbitration } from '../../protocols/leases/index.js';
 import type { SagaMeter } from '../../protocols/saga/index.js';
 import type { Transactions, UnfinishedTransactions } from '../../protocols/transaction/index.js';
-import type { KeyRange } from '../../runtime/base/index.js';
+import { type KeyRange, ThemisError } from '../../runtime/base/index.js';
 import type { ValidatedOptions } from '../../runtime/config/index.js';
 import type { EventQuery, ThemisEvent } from '../../runtime/events/index.js';
 import type { Clock } from '../../runtime/io/index.js';
@@ -78,6 +78,8 @@ export interface PublicStore extends Observable {
   writeFloor?(record: Uint8Array, writeAt?: (shard: number) => Promise<void>): Promise<void>;
   /** Takes a checkpoint of the state, which shortens the log. */
   takeSnapshot(): Promise<void>;
+  /** Replaces the log and all snapshots by one new snapshot; absent in a store with replicas. */
+  dropHistory?(): Promise<void>;
   /** Compares the replicas of one shard, or of all; absent where a store has none of its own. */
   compareReplicas?(shard: number | null): Promise<ShardComparison[]>;
   /** The log that has the keys of a range. Throws THEMIS_ACROSS_SHARDS where several have. */
@@ -118,6 +120,15 @@ export type DataStore = Omit<
   PublicStore,
   'status' | 'health' | 'events' | 'metrics' | 'observe' | 'takeSnapshot'
 >;
+
+/** Throws THEMIS_CONFIG_INVALID for a store with replicas. */
+export function dropHistoryOf(store: PublicStore): Promise<void> {
+  if (store.dropHistory !== undefined) return store.dropHistory();
+  const message =
+    "history: 'drop' needs a store without replicas, since a replica that lags catches up from " +
+    'the log. Leave the option out, and lower snapshotLogBytes to keep less history.';
+  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+}
 
 export function writeVersionFloor(store: PublicStore, value: Uint8Array): Promise<void> {
   return store.writeFloor?.(value) ?? store.write([{ type: 'put', key: versionFloorKey, value }]);

@@ -25,7 +25,7 @@ import {
 } from '../../runtime/slo/index.js';
 import type { MetricsArena, Scrape } from '../../runtime/telemetry/index.js';
 import { versionFloorKey } from '../../storage/state/index.js';
-import { type Log, spaceLevels } from '../../storage/wal/index.js';
+import { type Log, type LogWriterStatus, spaceLevels } from '../../storage/wal/index.js';
 import {
   ArchiveBinding,
   type Health,
@@ -185,22 +185,48 @@ export class PlainStore extends Store implements PublicStore {
     });
   }
 
-  async takeSnapshot(): Promise<void> {
-    const { state, checkpoint, metrics } = this.#deps;
-    const taken = checkpoint.take().then(() => this.#cutLog());
-    await state.client.unlessStalled(taken).catch((error: unknown) => {
+  takeSnapshot(): Promise<void> {
+    return this.#awaitUpkeep(this.#takeSnapshot());
+  }
+
+  dropHistory(): Promise<void> {
+    return this.#awaitUpkeep(this.#dropHistory());
+  }
+
+  async #awaitUpkeep(work: Promise<void>): Promise<void> {
+    const { state, metrics } = this.#deps;
+    await state.client.unlessStalled(work).catch((error: unknown) => {
       // Counted as an error, but not against the service level objectives.
       metrics.countError(codeOf(error) ?? 'other');
       throw error;
     });
   }
 
-  /** After a requested snapshot: truncates the log up to it, and drops the history for watches. */
-  async #cutLog(): Promise<void> {
+  /** Truncates the log up to the oldest snapshot that is kept, and drops the history for watches. */
+  async #takeSnapshot(): Promise<void> {
     const { wal, checkpoint } = this.#deps;
-    const { newest } = checkpoint;
-    if (newest?.kind === 'links') await wal.truncate(commandStream, newest.index);
+    // The log reaches back to the older of two copies. Two copies of one state need no log at all.
+    if (checkpoint.newest?.kind === 'copy' && checkpoint.index === this.committedIndex) {
+      const { bytesInUse } = await wal.status<LogWriterStatus>();
+      if (bytesInUse > limits.segmentFileBytes) return this.#dropHistory();
+    }
+    await checkpoint.take();
+    if (checkpoint.newest?.kind === 'links') await wal.truncate(commandStream, checkpoint.index);
     await wal.dropHistory();
+  }
+
+  async #dropHistory(): Promise<void> {
+    const { wal, state, checkpoint } = this.#deps;
+    await wal.sealSegment();
+    // The log keeps this record: from an empty log, an open could not tell that records are missing.
+    await state.client.whenApplied(await this.mark());
+    // The tables decide the kind of snapshot, and LevelDB's own log has deleted values too.
+    await state.store.tables?.flush();
+    await checkpoint.take(undefined, 1);
+    const { index } = checkpoint;
+    await this.archive.running?.flush();
+    await wal.truncate(commandStream, index);
+    await wal.shrink();
   }
 
   status(): StoreStatus {

@@ -23,6 +23,7 @@ export function unchangingStore(store: PublicStore): PublicStore {
     clear: refuse,
     putStream: refuse,
     takeSnapshot: refuse,
+    dropHistory: refuse,
     compareReplicas: refuse,
     transactions: {
       run: (work, budget) => {

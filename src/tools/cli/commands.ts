@@ -133,6 +133,19 @@ const scan = storeCommand('scan', async () => (await import('./scan.js')).run, {
   ],
 });
 
+const compact = storeCommand('compact', async () => (await import('./compact.js')).run, {
+  summary: 'free the disk space of deleted and replaced values',
+  about:
+    'Rewrites the tables without deleted and replaced values. The log keeps such values for ' +
+    'watches, until --drop-history replaces it by a snapshot. A watch that is behind then fails. ' +
+    'Only a store without replicas takes that flag.',
+  flags: [{ key: 'dropHistory', kind: 'switch', description: 'also free the log and snapshots' }],
+  examples: [
+    { line: 'themis compact --dir ./data', what: 'keep the history for watches' },
+    { line: 'themis compact --drop-history --dir ./data', what: 'as small as possible' },
+  ],
+});
+
 const status = storeCommand('status', async () => (await import('./status.js')).run, {
   summary: 'show how a store is doing',
   about:
@@ -230,6 +243,7 @@ export const commands: readonly Command[] = [
   put,
   remove,
   scan,
+  compact,
   ...collectionCommands,
   ...objectCommands,
   ...deviceCommands,

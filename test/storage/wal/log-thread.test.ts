@@ -276,11 +276,14 @@ test('without the other thread the log makes its files itself', () => {
   const it = fullSegment();
   const gone = failure(new ThemisError('THEMIS_TASK_FAILED', 'exit code 1'));
   const nothing = () => undefined;
-  const { port, run } = threadOver(it, [['prepared', gone], nothing, nothing, nothing], {
+  const spares: number[] = [];
+  const count = () => spares.push(it.writer.status().spares);
+  const { port, run } = threadOver(it, [['prepared', gone], nothing, nothing, nothing, count], {
     prepares: true,
   });
   run();
-  assert.is(it.writer.status().spares, 2);
+  count();
+  assert.equal(spares, [2, 0], 'the close deletes them');
   assert.is(port.reports.length, 1);
 });
 

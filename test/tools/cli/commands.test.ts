@@ -30,7 +30,10 @@ test('the commands of the manual are there', () => {
   const listed = Object.entries(verbs).flatMap(([noun, words]) =>
     words.split(' ').map((verb) => `${noun} ${verb}`.trim()),
   );
-  assert.equal(names, [...listed, 'repair', 'restore', 'scan', 'scrub', 'slo', 'status'].sort());
+  assert.equal(
+    names,
+    [...listed, 'compact', 'repair', 'restore', 'scan', 'scrub', 'slo', 'status'].sort(),
+  );
 });
 
 test('every command teaches: a paragraph, examples that call it, exit codes', async () => {

@@ -215,7 +215,7 @@ export class Archiver implements RunningArchive {
     return this.#writer?.keeper.running ?? null;
   }
 
-  /** Ships the newest writes, for `archiveCloseMs` at most. */
+  /** See RunningArchive. */
   async flush(): Promise<void> {
     await this.#within(limits.archiveCloseMs, this.#shipLast('flush'));
   }

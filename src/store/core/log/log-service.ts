@@ -6,7 +6,12 @@
 import { ceilingFor } from '../../../protocols/consensus/index.js';
 import { isThemisError, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import { type Clock, type FileSystem, systemFailure } from '../../../runtime/io/index.js';
+import {
+  type Clock,
+  type FileSystem,
+  systemFailure,
+  unlessRefused,
+} from '../../../runtime/io/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
 import { outcomeOf } from '../../../runtime/pool/index.js';
 import { BacklogBuilder, type BacklogData } from '../../../storage/state/index.js';
@@ -31,6 +36,7 @@ import {
   type TailLoan,
   writeSuperblock,
 } from '../../../storage/wal/index.js';
+import { findState } from '../state/state-copy.js';
 import { type JournalFound, type JournalOptions, JournalRecovery } from './journal-recovery.js';
 import { type BatchLocation, commandStream, isNeeded } from './log-terms.js';
 
@@ -200,6 +206,8 @@ function readUsable(start: LogStart, deps: LogFiles) {
   return keptDamages < 0 ? whole : readLog(start, deps, { keptDamages });
 }
 
+const measuredFilesMax = 64;
+
 const adviceWithoutFiles = {
   store: ", or open with recovery: 'accept-loss'",
   node: ' or mount their drive, and start again',
@@ -222,6 +230,7 @@ function readLog(start: LogStart, deps: LogFiles, cut: LogCut) {
     segmentBytes,
     staging: deps.staging,
     ...spaceKeeping(start, segmentBytes),
+    stateBytes: start.journals === undefined ? () => stateBytesOf(start, deps) : undefined,
     ...positionKeeping(start, deps),
     acceptLoss: start.acceptLoss,
     isExamined: start.isExamined === true,
@@ -288,6 +297,17 @@ function spaceKeeping(
     keptShare: journals === undefined ? undefined : 1 / limits.nodeReserveParts,
     historyBytes,
   };
+}
+
+/** Bytes of a plain store's state. Infinite if it has many files, or if they cannot be listed. */
+function stateBytesOf({ directory }: LogStart, { fileSystem }: LogFiles): number {
+  const measured = unlessRefused(() => {
+    const folder = findState(fileSystem, directory);
+    const names = fileSystem.list(folder);
+    if (names.length > measuredFilesMax) return undefined;
+    return names.reduce((sum, name) => sum + (fileSystem.stat(`${folder}/${name}`)?.bytes ?? 0), 0);
+  });
+  return measured ?? Number.POSITIVE_INFINITY;
 }
 
 /** Where recovery may begin. Undefined for a node, which replays its journals from the start. */

@@ -170,10 +170,10 @@ export class Checkpoint {
     if (this.#running === null && !this.#closed && this.#spaceLeft > 0) this.begin();
   }
 
-  /** Takes a snapshot, after the running one if there is any. */
-  async take(kind?: SnapshotKind): Promise<void> {
+  /** Takes a snapshot, after the running one if there is any. `copies` includes the new one. */
+  async take(kind?: SnapshotKind, copies: number = limits.snapshotsKept): Promise<void> {
     return this.alone(() =>
-      this.#run(kind).finally(() => {
+      this.#run(kind, copies).finally(() => {
         this.#takenAtBytes = this.#options.logBytes();
         this.#commits = 0;
         this.#triedAtSpace = Math.max(this.#spaceLeft, spaceIntervalMin);
@@ -270,7 +270,7 @@ export class Checkpoint {
     return this.#options.spaceLeft?.() ?? Number.POSITIVE_INFINITY;
   }
 
-  async #run(kind: SnapshotKind | undefined): Promise<void> {
+  async #run(kind: SnapshotKind | undefined, copies: number): Promise<void> {
     const options = this.#options;
     this.#isReplacementQueued = false;
     if (this.#isUnprotected && this.failure !== null && this.#snapshots.length > 0) {
@@ -285,7 +285,7 @@ export class Checkpoint {
     const older = this.#snapshots.filter(
       (one) => one.kind === written.kind && one.index < written.index,
     );
-    const kept = written.kind === 'links' || this.#spaceLeft === 0 ? 1 : limits.snapshotsKept;
+    const kept = written.kind === 'links' || this.#spaceLeft === 0 ? 1 : copies;
     this.#snapshots = [written, ...older].slice(0, kept);
     await options.prune(kept, written.kind);
     const applied = await options.syncState();
