@@ -69,6 +69,23 @@ bool is_manifest_long(const VersionSet& versions, const std::string& folder) {
 
 Status flush(const Store& store) { return static_cast<DBImpl&>(store.db()).TEST_CompactMemTable(); }
 
+void compact_range(const Store& store, const leveldb::Slice& from, const leveldb::Slice& to) {
+  DBImpl& db = static_cast<DBImpl&>(store.db());
+  const uint64_t first_new = HeldVersion(db).next_file;
+  db.CompactRange(&from, &to);
+  if (from == to) return;
+  for (int level = 1; level <= leveldb::config::kMaxMemCompactLevel; level += 1) {
+    bool is_left_alone = false;
+    {
+      const HeldVersion held(db);
+      std::vector<FileMetaData*> files;
+      held.tables->GetOverlappingInputs(level, nullptr, nullptr, &files);
+      is_left_alone = files.size() == 1 && files[0]->number < first_new;
+    }
+    if (is_left_alone) db.TEST_CompactRange(level, &from, &to);
+  }
+}
+
 Status link_tables(const Store& store, const std::string& target, const std::string& key,
                    std::string& value) {
   const HeldVersion held(static_cast<DBImpl&>(store.db()));

@@ -27,6 +27,11 @@ bool is_manifest_long(const leveldb::VersionSet& versions, const std::string& fo
 // Writes the memtable to a table.
 leveldb::Status flush(const Store& store);
 
+// LevelDB's CompactRange leaves a table of the last level alone unless a newer one overlaps it. The
+// first memtable of a state is written straight to that level, with all its replaced values. So if
+// the range has more than one key, this also rewrites a level's only table that was left alone.
+void compact_range(const Store& store, const leveldb::Slice& from, const leveldb::Slice& to);
+
 // Makes `target` a LevelDB folder with hard links to the current tables and a MANIFEST of them, but
 // without CURRENT. The caller syncs the folder. `value` is that of `key` in those tables. It stays
 // empty, and the folder is incomplete, if the file system refuses a link for whatever reason.

@@ -2,6 +2,7 @@
 #include "store.h"
 
 #include "environment.h"
+#include "levels.h"
 #include "peek.h"
 
 #ifdef THEMIS_LEVELDB
@@ -234,7 +235,7 @@ Store::~Store() {
 void Store::compact(const leveldb::Slice& from, const leveldb::Slice& to) const {
   folder_->left.end();
   folder_->environment->begin_compactions();
-  db().CompactRange(&from, &to);
+  compact_range(*this, from, to);
 }
 
 void Store::leave(std::shared_ptr<const void> what) const {
