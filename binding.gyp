@@ -10,6 +10,7 @@
         "native/addon.cc",
         "native/binding/allocation.cc",
         "native/binding/coding.cc",
+        "native/binding/compression.cc",
         "native/binding/crc32c.cc",
         "native/binding/file_lock.cc",
         "native/binding/fragment_reads.cc",

@@ -60,6 +60,7 @@ if(CMAKE_JS_VERSION OR THEMIS_STORE_TESTS)
     addon.cc
     binding/allocation.cc
     binding/coding.cc
+    binding/compression.cc
     binding/crc32c.cc
     binding/file_lock.cc
     binding/fragment_reads.cc

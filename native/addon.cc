@@ -3,6 +3,7 @@
 #include <napi.h>
 
 #include "binding/allocation.h"
+#include "binding/compression.h"
 #include "binding/file_lock.h"
 #include "binding/fragment_reads.h"
 #include "binding/level.h"
@@ -31,6 +32,7 @@ Napi::Object initialize(Napi::Env env, Napi::Object exports) {
   themis::binding::add_allocation(env, exports);
   themis::binding::add_quotas(env, exports);
   themis::binding::add_level(env, exports);
+  themis::binding::add_compression(env, exports);
   return exports;
 }
 

@@ -33,6 +33,17 @@ async function writeRecords(store: WrittenStore): Promise<void> {
   }
 }
 
+/** 1,000 JSON documents of about 100 kB. */
+async function writeDocuments(store: WrittenStore): Promise<void> {
+  const line = (id: number) => {
+    return { id, status: 'delivered', currency: 'EUR', cents: (37 * id) % 9_000, note: 'no note' };
+  };
+  for (let report = 0; report < 1_000; report++) {
+    const lines = Array.from({ length: 1_200 }, (_, at) => line(1_200 * report + at));
+    await store.put(`report:${report}`, JSON.stringify(lines));
+  }
+}
+
 const cases: readonly DiskCase[] = [
   { check: 'one key after 3,000 puts', limitMiB: 48, write: overwriteOneKey, finish: 'nothing' },
   {
@@ -42,6 +53,7 @@ const cases: readonly DiskCase[] = [
     finish: 'drop history',
   },
   { check: 'backup of 100,000 records', limitMiB: 8, write: writeRecords, finish: 'backup' },
+  { check: '100 MB of JSON documents', limitMiB: 90, write: writeDocuments, finish: 'nothing' },
 ];
 
 /** The peer's figure is its store after a compaction. */

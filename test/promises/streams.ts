@@ -50,6 +50,21 @@ export const streams: Topic = {
     }
   },
 
+  'a large value that repeats itself takes less disk than its bytes': async ({ db, keys }) => {
+    const [a, b] = keys;
+    const value = Buffer.alloc(2 * MiB, numbered('', 999).join());
+    await db.put(a, value.toString());
+    await db.putStream(b, chunks(value));
+    for (const key of [a, b]) {
+      const part = await buffer(db.getStream(key, { start: MiB - 3, end: MiB + 3 }));
+      assert.ok(part.equals(value.subarray(MiB - 3, MiB + 3)));
+      assert.ok((await db.get(key)) === value.toString());
+      assert.is((await db.stat(key))?.bytes, value.length);
+      if ((await db.info()).kernel.name === 'portable') continue;
+      assert.ok((await db.approximateSize({ gte: key, lte: key })) < MiB);
+    }
+  },
+
   'a value longer than a batch is stored, found, and read whole or in parts': async ({
     db,
     keys: [a],

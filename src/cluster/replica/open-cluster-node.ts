@@ -173,7 +173,7 @@ function recoveredGroups(
 }
 
 async function openValues(
-  { backend, options, self, directory, others, topology }: ClusterNodeOptions,
+  { backend, options, self, directory, others, topology, disks }: ClusterNodeOptions,
   { identity, hasSnapshot }: Pick<LocalFragmentsDeps, 'identity' | 'hasSnapshot'>,
   undo: Undo,
 ): Promise<LargeValues> {
@@ -188,7 +188,9 @@ async function openValues(
   const nodes = (): readonly FragmentNode[] => [fragments, ...others()];
   const zones = () => new Map(topology?.().nodes.map((record) => [record.node, record.zone]));
   const replicas = () => replicasWantedIn(topology?.() ?? {});
-  const values = new ClusterValues({ backend, options, clusterId, node, nodes, zones, replicas });
+  const compresses = () => options.compression && disks?.readsCompressed !== false;
+  const cluster = { clusterId, node, nodes, zones, replicas, compresses };
+  const values = new ClusterValues({ backend, options, ...cluster });
   undo.add(() => values.close());
   return { fragments, values };
 }

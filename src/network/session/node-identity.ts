@@ -10,15 +10,15 @@
  *   0      0.1.0b   none
  *   1      0.1.0c   ends after the node
  *   2      0.2.0    all fields
- *   3      later    all fields
+ *   3, 4   later    all fields
  */
 import { ThemisError } from '../../runtime/base/index.js';
 import { type BodyReader, bodyOf } from '../../runtime/codec/index.js';
 import { packageVersion } from '../../runtime/io/index.js';
 import { greetingOf, type PeerRelease } from '../frames/index.js';
 
-/** Rises with each release that adds a call. */
-export const featureLevel = 3;
+/** Rises with each release that adds a call, or a format that all nodes must read. */
+export const featureLevel = 4;
 
 /** The version of the releases whose greeting has none. */
 const firstVersion = '0.1.0';

@@ -166,7 +166,7 @@ const rows = {
   compression: {
     range: { kind: 'boolean' },
     default: true,
-    help: 'compress the state with Snappy; may change at any open',
+    help: 'compress the data with Snappy; may change at any open',
   },
   computeThreads: {
     range: { kind: 'integer', min: 1, max: 64 },

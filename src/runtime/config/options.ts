@@ -109,7 +109,7 @@ export interface ThemisOptions {
    * takes a 64th of the machine's memory if that is more, up to 256 MiB.
    */
   readonly cacheBytes?: number | undefined;
-  /** Compresses the state on disk with Snappy. It may change at any open. Default true. */
+  /** Compresses the state and large values with Snappy. It may change at any open. Default true. */
   readonly compression?: boolean | undefined;
   /** Threads for snapshots and audits. Default 2. */
   readonly computeThreads?: number | undefined;

@@ -1,10 +1,10 @@
 /**
  * Types of the addon. Mirrors tiers.h, crc32c.h, coding.h, slabs.h, fragment_reads.h, file_lock.h,
- * pages.h, quotas.h and level.h in native/binding, same names, same order. The exports of the .node
- * file are validated before use.
+ * pages.h, quotas.h, level.h and compression.h in native/binding, same names, same order. The
+ * exports of the .node file are validated before use.
  */
 import { codeOf, messageOf, ThemisError } from '../base/index.js';
-import type { Kernel } from './kernel.js';
+import type { Kernel, SnappyCalls } from './kernel.js';
 import { crc32cPortable } from './portable.js';
 
 /**
@@ -143,8 +143,9 @@ export interface Addon {
   /** On Linux only: see QuotaCalls in io/files/quota.ts. */
   subvolume?(descriptor: number): string | undefined;
   userQuotas?(descriptor: number): readonly number[];
-  /** Absent where LevelDB's sources were missing when the addon was built. */
+  /** These two are absent where LevelDB's sources were missing when the addon was built. */
   readonly level?: LevelCalls;
+  readonly snappy?: SnappyCalls;
 }
 
 const coderFunctions = ['planOpen', 'planClose', 'multiply', 'verify', 'multiplyChecksums'];
@@ -187,7 +188,7 @@ const levelFunctions = [
 /** True when a loaded module has the shape of this version's addon. */
 export function isAddon(value: unknown): value is Addon {
   if (!has(value, 'function', ['slabOpen', 'slabClose'])) return false;
-  const { kernels, refused, coders, refusedCoders, level } = value;
+  const { kernels, refused, coders, refusedCoders, level, snappy } = value;
   const areTiers = (list: unknown, functions: readonly string[]): boolean =>
     Array.isArray(list) &&
     list.length > 0 &&
@@ -199,7 +200,8 @@ export function isAddon(value: unknown): value is Addon {
     areTiers(coders, coderFunctions) &&
     [refused, refusedCoders].every(areRefused) &&
     platformFunctions.every((name) => ['function', 'undefined'].includes(typeof value[name])) &&
-    (level === undefined || has(level, 'function', levelFunctions))
+    (level === undefined || has(level, 'function', levelFunctions)) &&
+    (snappy === undefined || has(snappy, 'function', ['compress', 'decompress']))
   );
 }
 
@@ -240,10 +242,11 @@ export function guarded<A extends readonly unknown[], R>(
 }
 
 /** A tier of the addon as a Kernel. */
-export function addonKernel(tier: Kernel): Kernel {
+export function addonKernel(tier: Kernel, snappy?: SnappyCalls): Kernel {
   const { crc32c, crc32cRanges } = tier;
   return Object.freeze({
     name: `addon/${tier.name}`,
+    snappy,
     crc32c(bytes: Uint8Array, offset: number, length: number, seed: number): number {
       if (length < addonBytesMin) return crc32cPortable(bytes, offset, length, seed);
       try {

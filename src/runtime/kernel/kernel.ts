@@ -16,4 +16,13 @@ export interface Kernel {
    * (offset, length); results[i] receives the CRC of range i.
    */
   crc32cRanges(bytes: Uint8Array, ranges: Uint32Array, count: number, results: Uint32Array): void;
+  /** Only in the kernels of an addon with LevelDB. */
+  readonly snappy?: SnappyCalls | undefined;
+}
+
+export interface SnappyCalls {
+  /** One block. Equal bytes give equal blocks, on every processor. */
+  compress(bytes: Uint8Array): Buffer;
+  /** False unless the block is sound and fills `target` exactly. */
+  decompress(block: Uint8Array, target: Uint8Array): boolean;
 }

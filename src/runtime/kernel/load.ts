@@ -33,7 +33,8 @@ const results = new WeakMap<Addon, Candidates<Kernel>>();
 function testedOnce(addon: Addon): Candidates<Kernel> {
   // The tier itself is tested: as a Kernel it leaves short ranges to TypeScript.
   const failureOf = (_: Kernel, at: number) => selfTest(addon.kernels[at] as Kernel);
-  const result = results.get(addon) ?? tested(addon.kernels.map(addonKernel), failureOf);
+  const kernels = addon.kernels.map((tier) => addonKernel(tier, addon.snappy));
+  const result = results.get(addon) ?? tested(kernels, failureOf);
   results.set(addon, result);
   return { ...result, obstacles: [...lacking(addon.refused), ...result.obstacles] };
 }

@@ -24,6 +24,7 @@ import type { BlobDraft } from './blob-writer.js';
 import { BlobWrites } from './blob-writes.js';
 import { DirectReader } from './direct-reader.js';
 import { decodeManifest, type Manifest } from './manifest.js';
+import { readFrames } from './read-frames.js';
 import { readStripes } from './read-stripes.js';
 import type { FragmentDamage } from './read-triage.js';
 import type { DurableCode } from './redundancy.js';
@@ -46,6 +47,8 @@ export interface BlobStoreDeps extends Timing {
   readonly clusterId: Uint8Array;
   /** Size of the slab for writes; at least two of the largest stripes. */
   readonly memoryBytes: number;
+  /** See WritesDeps. */
+  readonly compresses?: () => boolean;
   readonly redundancyOf: (key: Uint8Array) => DurableCode;
   /**
    * The highest blob that the state or the log names; 0 for none. Called before the first write.
@@ -73,6 +76,8 @@ export class BlobStore {
   readonly #generation: BlobGeneration;
   readonly #writes: BlobWrites;
   readonly #slab: SharedSlab;
+  /** For decompression. BlobReader would not notice that another user has freed `#slab`. */
+  readonly #frameSlab: SharedSlab;
   readonly #direct: DirectReader | null;
   readonly #reader: BlobReader;
   readonly #syncReader: SyncReader;
@@ -94,6 +99,7 @@ export class BlobStore {
       incomplete: (missing) => this.#listener?.incomplete(missing),
     });
     this.#slab = new SharedSlab(deps.random, limits.blobReadMemoryBytes);
+    this.#frameSlab = new SharedSlab(deps.random, limits.blobSlotBytesMax);
     const slab = this.#slab;
     const { reads } = deps;
     this.#direct = reads === null ? null : new DirectReader({ ...deps, reads });
@@ -233,6 +239,7 @@ export class BlobStore {
     if (this.#reads > 0) await this.#readsEnded.wait();
     this.#syncReader.close();
     this.#slab.close();
+    this.#frameSlab.close();
   }
 
   async #readPinned(manifest: Manifest, ranges: readonly StripeRange[]): Promise<Buffer> {
@@ -241,13 +248,19 @@ export class BlobStore {
     this.#pins.pin(blob);
     this.#reads += 1;
     try {
-      const direct = (await this.#direct?.read(manifest, ranges)) ?? null;
-      return direct ?? (await readStripes(manifest, ranges, this.#reader));
+      if (manifest.frames === undefined) return await this.#readStored(manifest, ranges);
+      const read = (stored: StripeRange) => this.#readStored(manifest, [stored]);
+      return await readFrames({ ...this.#deps, slab: this.#frameSlab }, manifest, ranges, read);
     } finally {
       this.#reads -= 1;
       this.#pins.unpin(blob);
       if (this.#reads === 0) this.#readsEnded.wake();
     }
+  }
+
+  async #readStored(manifest: Manifest, ranges: readonly StripeRange[]): Promise<Buffer> {
+    const direct = (await this.#direct?.read(manifest, ranges)) ?? null;
+    return direct ?? readStripes(manifest, ranges, this.#reader);
   }
 
   #checkOpen(): void {

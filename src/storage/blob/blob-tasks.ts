@@ -4,6 +4,7 @@ import { nodeFileSystem } from '../../runtime/io/index.js';
 import { loadCodingKernel, loadKernel } from '../../runtime/kernel/index.js';
 import { type Outcome, outcomeOf } from '../../runtime/pool/index.js';
 import { encodeStripes } from './encode-stripes.js';
+import { decompressToSlot } from './frames.js';
 import { checkArrived, joinStripe } from './join-stripe.js';
 import { readPieces } from './read-pieces.js';
 import { readBack, rebuildStripes, verifyFragments } from './rebuild-stripes.js';
@@ -49,6 +50,7 @@ export interface BlobMessage {
 
 const tasks = {
   'encode-stripes': encodeStripes,
+  'decompress-frames': decompressToSlot,
   'scrub-stripe': scrubStripe,
   'read-back': readBack,
   'verify-fragments': verifyFragments,

@@ -21,11 +21,12 @@ import type { SharedSlab } from './shared-slab.js';
 import type { Withdraw } from './slab-allocator.js';
 import type { StripeEncoder } from './stripe-encoder.js';
 import {
-  fragmentLength,
+  fillSlot,
+  framesOf,
   fullStripeBytes,
   slotBytes,
-  strideOf,
   stripeCount,
+  sumOf,
 } from './stripe-layout.js';
 import { type StripeListener, StripeWrite } from './stripe-write.js';
 
@@ -56,6 +57,8 @@ export interface WriterDeps {
   readonly encoder: StripeEncoder;
   readonly blockBytes: number;
   readonly nonce: Uint8Array;
+  /** Whether to compress a new value. */
+  readonly compresses?: (() => boolean) | undefined;
 }
 
 export interface WriterListener {
@@ -77,6 +80,9 @@ export class BlobWriter implements StripeListener {
   readonly #source: PartSource;
   readonly #listener: WriterListener;
   readonly #digests: Uint32Array[] = [];
+  /** By stripe. Used only if the writer compresses. */
+  readonly #frames: Uint32Array[] = [];
+  readonly #compresses: boolean;
   readonly #nonce: Uint8Array;
   /** The value continues another writer's stripes, which must survive a failure of this one. */
   readonly #isContinued: boolean;
@@ -106,12 +112,19 @@ export class BlobWriter implements StripeListener {
     this.#isContinued = typeof begun === 'object';
     this.blob = typeof begun === 'object' ? begun.blob : begun;
     this.#nonce = typeof begun === 'object' ? begun.nonce : deps.nonce;
+    // A part may be written again at another node. Its fragments keep their names, so they must get
+    // the same bytes there, whatever that node's options.
+    this.#compresses =
+      typeof begun === 'object'
+        ? begun.frames !== undefined
+        : deps.kernel.snappy !== undefined && deps.compresses?.() === true;
     if (typeof begun === 'object') {
       this.#length = begun.length;
       this.#stripes = stripeCount(begun);
       const width = code.data + code.parity;
-      for (let at = 0; at < begun.digests.length; at += width) {
-        this.#digests.push(begun.digests.subarray(at, at + width));
+      for (let stripe = 0; stripe < this.#stripes; stripe++) {
+        this.#digests.push(begun.digests.subarray(stripe * width, (stripe + 1) * width));
+        if (this.#compresses) this.#frames.push(framesOf(begun, stripe));
       }
     }
     this.code = code;
@@ -232,11 +245,12 @@ export class BlobWriter implements StripeListener {
     fillSlot(this.#deps.slab.bytes, shape.offset, code, this.#source.take());
     this.#source.copied();
     this.#deps.encoder.add(
-      { ...shape, blob, data, parity },
-      (digests) => {
+      { ...shape, blob, data, parity, compresses: this.#compresses },
+      (digests, frames) => {
         this.#digests[shape.stripe] = digests;
+        this.#frames[shape.stripe] = frames;
         if (this.#state === 'failed') this.answered(write);
-        else write.place();
+        else write.place(this.#compresses ? sumOf(frames) : shape.length);
       },
       (error) => {
         this.fail(error);
@@ -253,6 +267,7 @@ export class BlobWriter implements StripeListener {
 
   #becomeDurable(): void {
     const { data, parity } = this.code;
+    const frames = joined(this.#frames);
     const manifest: Manifest = {
       blob: this.blob,
       nonce: this.#nonce,
@@ -261,7 +276,8 @@ export class BlobWriter implements StripeListener {
       parity,
       length: this.#length,
       stripeBytes: this.stripeBytes,
-      digests: joined(this.#digests, this.#stripes * (data + parity)),
+      digests: joined(this.#digests),
+      ...(this.#compresses && sumOf(frames) < this.#length && { frames }),
     };
     try {
       checkBlobLength(manifest);
@@ -313,18 +329,8 @@ export class BlobWriter implements StripeListener {
   }
 }
 
-/** Copies a part of the value into the data fragments of its slot. */
-function fillSlot(slab: Uint8Array, offset: number, code: DurableCode, part: Uint8Array): void {
-  const bytes = fragmentLength(code, part.length);
-  const stride = strideOf(bytes);
-  for (let number = 0; number * bytes < part.length; number++) {
-    const piece = part.subarray(number * bytes, (number + 1) * bytes);
-    slab.set(piece, offset + number * stride + limits.blockBytes);
-  }
-}
-
-function joined(parts: readonly Uint32Array[], length: number): Uint32Array {
-  const whole = new Uint32Array(length);
+function joined(parts: readonly Uint32Array[]): Uint32Array {
+  const whole = new Uint32Array(parts.reduce((sum, { length }) => sum + length, 0));
   let at = 0;
   for (const part of parts) {
     whole.set(part, at);

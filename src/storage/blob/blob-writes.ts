@@ -38,6 +38,8 @@ export interface WritesDeps {
   readonly clusterId: Uint8Array;
   /** Size of the slab. */
   readonly memoryBytes: number;
+  /** Whether to compress a new value, if the kernel can. Default: never. */
+  readonly compresses?: () => boolean;
   /** Called before the first write. */
   readonly names: () => Promise<BlobNames>;
   /** Reports fragments that a committed value lacks. */
@@ -111,6 +113,11 @@ export class BlobWrites implements WriterListener {
     begun?: Manifest,
   ): Promise<BlobWriteStream> {
     this.#checkOpen();
+    if (begun?.frames !== undefined && this.#deps.kernel.snappy === undefined) {
+      const message =
+        'This node has no addon, and cannot continue a compressed value. Write it again.';
+      throw new ThemisError('THEMIS_KERNEL_UNAVAILABLE', message);
+    }
     await this.#streams.enter(signal);
     const release = (): void => this.#streams.leave();
     try {
@@ -213,12 +220,12 @@ export class BlobWrites implements WriterListener {
   }
 
   #allocate(nonce: Uint8Array): WriterDeps {
-    const { devices, compute, kernel, clusterId, memoryBytes, random } = this.#deps;
+    const { devices, compute, kernel, clusterId, memoryBytes, random, compresses } = this.#deps;
     const slab = new SharedSlab(random, memoryBytes);
     const blockBytes = limits.fragmentBlockBytes;
     const encoder = new StripeEncoder(compute, { slab: slab.posted, clusterId, nonce, blockBytes });
     const choice = this.#choice;
-    return { devices, choice, kernel, slab, encoder, blockBytes, nonce };
+    return { devices, choice, kernel, slab, encoder, blockBytes, nonce, compresses };
   }
 
   #checkOpen(): void {

@@ -1,22 +1,19 @@
 /**
- * Encodes stripes in place in the slab: padding, parity, block checksums and headers. Each fragment
- * is then written to its device unchanged.
+ * Encodes stripes in place in the slab: compression, padding, parity, block checksums and headers.
+ * Each fragment is then written to its device unchanged.
  */
 import { limits } from '../../runtime/config/index.js';
 import type { Slab } from '../../runtime/kernel/index.js';
 import { sealFragment } from '../device/index.js';
-import type { Code } from './redundancy.js';
-import { fragmentLength, strideOf } from './stripe-layout.js';
+import { compressStripe, type FilledStripe } from './frames.js';
+import { fragmentLength, frameCount, strideOf, sumOf } from './stripe-layout.js';
 import type { PostedSlab, TaskContext } from './task-context.js';
 
-/** A stripe whose data fragments are filled. */
-export interface StripeToEncode extends Code {
-  /** Offset of its slot in the slab. */
-  readonly offset: number;
+/** Its length is at least 1. */
+export interface StripeToEncode extends FilledStripe {
   readonly blob: number;
   readonly stripe: number;
-  /** Bytes of the value in this stripe; at least 1. */
-  readonly length: number;
+  readonly compresses?: boolean;
 }
 
 export interface EncodeArgument {
@@ -28,17 +25,24 @@ export interface EncodeArgument {
   readonly stripes: readonly StripeToEncode[];
 }
 
-/** The digests of all fragments, by stripe in the order given, then by fragment. */
+/** Words that a stripe has in the result of `encodeStripes`. */
+export function resultWords({ data, parity, length, compresses }: StripeToEncode): number {
+  return data + parity + (compresses ? frameCount(length) : 0);
+}
+
+/** For each stripe in the order given: its digests, then its frames if it is to be compressed. */
 export function encodeStripes(argument: EncodeArgument, context: TaskContext): Uint32Array {
   const slab = context.slabOf(argument.slab);
-  const widths = argument.stripes.map(({ data, parity }) => data + parity);
-  const digests = new Uint32Array(widths.reduce((sum, width) => sum + width, 0));
+  const words = new Uint32Array(argument.stripes.reduce((sum, one) => sum + resultWords(one), 0));
   let at = 0;
   for (const stripe of argument.stripes) {
-    encodeStripe(stripe, argument, slab, context, digests, at);
-    at += stripe.data + stripe.parity;
+    const frames = stripe.compresses ? compressStripe(context.kernel, slab.bytes, stripe) : null;
+    const stored = frames === null ? stripe : { ...stripe, length: sumOf(frames) };
+    encodeStripe(stored, argument, slab, context, words, at);
+    if (frames !== null) words.set(frames, at + stripe.data + stripe.parity);
+    at += resultWords(stripe);
   }
-  return digests;
+  return words;
 }
 
 function encodeStripe(

@@ -47,6 +47,7 @@ export type {
 } from './fragment-hosts.js';
 export { chunksOfKey, namingKey, valueOfKey } from './lost-value.js';
 export { decodeManifest, digestOf, lengthOf, type Manifest, nonceBytes } from './manifest.js';
+export { readFrames } from './read-frames.js';
 export { isSamePlace } from './read-triage.js';
 export { codeOfRedundancy, type DurableCode, durableCode, RedundancyRules } from './redundancy.js';
 export { type JobProgress, type RepairJob, RepairJobs, type RepairRequest } from './repair-jobs.js';
@@ -72,6 +73,7 @@ export {
   fragmentLength,
   type StripeRange,
   slotBytes,
+  storedBytes,
   strideOf,
   stripeCount,
   stripeLength,

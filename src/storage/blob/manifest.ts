@@ -4,7 +4,7 @@
  *
  *   offset  size  field
  *        0     4  magic         "TBLB"
- *        4     2  format        1
+ *        4     2  format        1, or 2 for a compressed value
  *        6     1  checksum      algorithm: 1 = CRC32C
  *        7     1  matrix        1 = Vandermonde, made systematic
  *        8     8  blob          generation * 2^32 + counter
@@ -17,7 +17,10 @@
  *       44     4  zero
  *       48   4 n  digests       n = stripes x (k + m); that of fragment i of stripe s is the
  *                               (s x (k + m) + i)th: CRC32C of its identity and its block checksums
- *   48+4 n     4  CRC32C of all before
+ *   48+4 n   4 f  frames        in format 2 alone: stored bytes of each frame, by stripe (frames.ts)
+ *      end     4  CRC32C of all before
+ *
+ * `length` and `stripeBytes` count bytes before compression, so clients need not know format 2.
  *
  * All integers are little-endian. A manifest is immutable, one value of the log and one record of
  * the state, so that a crash leaves it whole or not at all; the CRC detects later damage.
@@ -28,12 +31,12 @@ import { must, readU64, ThemisError, viewOf, writeU64 } from '../../runtime/base
 import { limits } from '../../runtime/config/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import { blobOffset } from '../state/index.js';
-import { type BlobLayout, slotBytes, stripeCount } from './stripe-layout.js';
+import { type BlobLayout, frameCount, slotBytes, stripeCount } from './stripe-layout.js';
 
 export const nonceBytes = 8;
 
 const magic = 0x424c4254;
-const format = 1;
+const formats = { raw: 1, compressed: 2 } as const;
 const checksumCrc32c = 1;
 const matrixVandermonde = 1;
 const lengthOffset = 24;
@@ -49,6 +52,7 @@ export interface Manifest extends BlobLayout {
   readonly digests: Uint32Array;
 }
 
+/** Without the frames of a compressed value, which add up to 5 MiB. */
 export function manifestBytes(layout: BlobLayout): number {
   return headBytes + 4 * digestCount(layout) + crcBytes;
 }
@@ -68,10 +72,11 @@ export function lengthOf(manifest: Uint8Array): number {
 }
 
 export function encodeManifest(kernel: Kernel, manifest: Manifest): Uint8Array {
-  const bytes = new Uint8Array(manifestBytes(manifest));
+  const { digests, frames = [] } = manifest;
+  const bytes = new Uint8Array(manifestBytes(manifest) + 4 * frames.length);
   const view = viewOf(bytes);
   view.setUint32(0, magic, true);
-  view.setUint16(4, format, true);
+  view.setUint16(4, frames.length > 0 ? formats.compressed : formats.raw, true);
   bytes[6] = checksumCrc32c;
   bytes[7] = matrixVandermonde;
   writeU64(view, blobOffset, manifest.blob);
@@ -81,11 +86,10 @@ export function encodeManifest(kernel: Kernel, manifest: Manifest): Uint8Array {
   view.setUint32(36, manifest.blockBytes, true);
   view.setUint16(40, manifest.data, true);
   view.setUint16(42, manifest.parity, true);
-  const count = digestCount(manifest);
-  for (let i = 0; i < count; i++) {
-    view.setUint32(headBytes + 4 * i, manifest.digests[i] as number, true);
+  let end = headBytes;
+  for (const words of [digests, frames]) {
+    for (let i = 0; i < words.length; i++, end += 4) view.setUint32(end, words[i] as number, true);
   }
-  const end = bytes.length - crcBytes;
   view.setUint32(end, kernel.crc32c(bytes, 0, end, 0), true);
   return bytes;
 }
@@ -98,8 +102,9 @@ export function decodeManifest(kernel: Kernel, bytes: Uint8Array): Manifest {
   if (view.getUint32(0, true) !== magic) throw damaged('its magic number is wrong');
   const crc = view.getUint32(length - crcBytes, true);
   if (kernel.crc32c(bytes, 0, length - crcBytes, 0) !== crc) throw damaged('its checksum is wrong');
-  if (view.getUint16(4, true) !== format) {
-    const message = `A manifest has format ${view.getUint16(4, true)}; this version knows ${format}. Upgrade.`;
+  const format = view.getUint16(4, true);
+  if (format !== formats.raw && format !== formats.compressed) {
+    const message = `A manifest has format ${format}; this version knows ${formats.compressed}. Upgrade.`;
     throw new ThemisError('THEMIS_FORMAT_NEWER', message);
   }
   const manifest = {
@@ -115,12 +120,14 @@ export function decodeManifest(kernel: Kernel, bytes: Uint8Array): Manifest {
   if (why !== null) throw damaged(why);
   if (bytes[7] !== matrixVandermonde) throw damaged('its matrix is unknown');
   const count = digestCount(manifest);
-  if (length !== headBytes + 4 * count + crcBytes) {
+  const wordCount = count + (format === formats.raw ? 0 : allFrames(manifest));
+  if (length !== headBytes + 4 * wordCount + crcBytes) {
     throw damaged(`${length} bytes do not hold ${count} digests`);
   }
-  const digests = new Uint32Array(count);
-  for (let i = 0; i < count; i++) digests[i] = view.getUint32(headBytes + 4 * i, true);
-  return { ...manifest, digests };
+  const words = new Uint32Array(wordCount);
+  for (let i = 0; i < words.length; i++) words[i] = view.getUint32(headBytes + 4 * i, true);
+  if (format === formats.raw) return { ...manifest, digests: words };
+  return { ...manifest, digests: words.subarray(0, count), frames: words.subarray(count) };
 }
 
 function whyImpossible(manifest: BlobLayout & { blob: number; blockBytes: number }): string | null {
@@ -140,6 +147,11 @@ function whyImpossible(manifest: BlobLayout & { blob: number; blockBytes: number
 
 function digestCount(layout: BlobLayout): number {
   return stripeCount(layout) * (layout.data + layout.parity);
+}
+
+function allFrames({ length, stripeBytes }: BlobLayout): number {
+  const full = Math.floor(length / stripeBytes);
+  return full * frameCount(stripeBytes) + frameCount(length % stripeBytes);
 }
 
 function longestBlob({ data, parity, stripeBytes }: BlobLayout): number {

@@ -2,7 +2,7 @@
 import type { ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { BlobCompute } from './blob-tasks.js';
-import type { EncodeArgument, StripeToEncode } from './encode-stripes.js';
+import { type EncodeArgument, resultWords, type StripeToEncode } from './encode-stripes.js';
 import { TaskBatcher } from './task-batcher.js';
 import { asThemisError } from './task-error.js';
 
@@ -12,11 +12,11 @@ export class StripeEncoder {
   constructor(compute: BlobCompute, common: Omit<EncodeArgument, 'stripes'>) {
     this.#batcher = new TaskBatcher<StripeToEncode, Uint32Array>({
       run: async (stripes) => {
-        const digests = await compute.run('encode-stripes', { ...common, stripes });
+        const words = await compute.run('encode-stripes', { ...common, stripes });
         let end = 0;
-        return stripes.map(({ data, parity }) => {
-          end += data + parity;
-          return digests.slice(end - data - parity, end);
+        return stripes.map(resultWords).map((count) => {
+          end += count;
+          return words.slice(end - count, end);
         });
       },
       tasksMax: compute.threads,
@@ -25,15 +25,16 @@ export class StripeEncoder {
     });
   }
 
-  /** `done` receives the digests of the stripe's fragments. */
+  /** `done` receives the digests of the stripe's fragments, and its frames if it `compresses`. */
   add(
     stripe: StripeToEncode,
-    done: (digests: Uint32Array) => void,
+    done: (digests: Uint32Array, frames: Uint32Array) => void,
     failed: (error: ThemisError) => void,
   ): void {
+    const width = stripe.data + stripe.parity;
     this.#batcher
       .run(stripe)
-      .then(done)
+      .then((words) => done(words.subarray(0, width), words.subarray(width)))
       .catch((error: unknown) => {
         failed(asThemisError(error, 'encoding a value'));
       });

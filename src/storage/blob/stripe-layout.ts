@@ -9,21 +9,28 @@
  * the rest is zeros. The concatenated data fragments (the padded stripe) therefore begin with the
  * value's bytes, and a healthy read puts each fragment at its final place.
  *
+ * A compressed value has the same stripes, but each stores its frames in place of its bytes, one
+ * after the other (frames.ts). So its stripes differ in length, and so do their fragments.
+ *
  * In the slab a stripe is a slot of k + m strides: fragment i from slot + i x stride on, a page for
  * its header, then its data, then zeros up to the next page: as it lies on its device.
  */
-import { alignUp, assert } from '../../runtime/base/index.js';
+import { alignUp, assert, KiB } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Code } from './redundancy.js';
 
 /** Fragments are whole cache lines long, so that kernels have no remainder to handle. */
 const fragmentStep = 64;
+/** Bytes of the value in every frame but the last of a stripe. A part of the manifest's format. */
+export const frameBytes = 256 * KiB;
 
 export interface BlobLayout extends Code {
   /** Bytes of the value. */
   readonly length: number;
   /** Bytes of the value in every stripe but the last. */
   readonly stripeBytes: number;
+  /** Stored bytes of each frame, by stripe. Absent unless the value is compressed. */
+  readonly frames?: Uint32Array;
 }
 
 /** A part of one stripe, in bytes of its padded data. */
@@ -60,9 +67,37 @@ export function stripeCount({ length, stripeBytes }: BlobLayout): number {
 }
 
 /** Bytes of the value in a stripe. */
-export function stripeLength({ length, stripeBytes }: BlobLayout, stripe: number): number {
+export function valueLength({ length, stripeBytes }: BlobLayout, stripe: number): number {
   assert(stripe >= 0 && stripe * stripeBytes < length, 'the stripe is one of the value');
   return Math.min(stripeBytes, length - stripe * stripeBytes);
+}
+
+/** Bytes that a stripe stores: fewer than `valueLength` if it is compressed. */
+export function stripeLength(layout: BlobLayout, stripe: number): number {
+  const length = valueLength(layout, stripe);
+  return layout.frames === undefined ? length : sumOf(framesOf(layout, stripe));
+}
+
+/** Frames of a stripe with `length` bytes of the value. */
+export function frameCount(length: number): number {
+  return Math.ceil(length / frameBytes);
+}
+
+/** Stored bytes of each frame of a stripe. */
+export function framesOf(layout: BlobLayout, stripe: number): Uint32Array {
+  const length = valueLength(layout, stripe);
+  const first = stripe * frameCount(layout.stripeBytes);
+  return layout.frames?.subarray(first, first + frameCount(length)) ?? rawFrames(length);
+}
+
+/** The frames of a stripe that is stored as it is. */
+export function rawFrames(length: number): Uint32Array {
+  const frames = new Uint32Array(frameCount(length));
+  return frames.map((_, frame) => Math.min(frameBytes, length - frame * frameBytes));
+}
+
+export function sumOf(frames: Uint32Array): number {
+  return frames.reduce((sum, bytes) => sum + bytes, 0);
 }
 
 /** Bytes of data in each fragment of a stripe that holds `stripeBytes` of the value. */
@@ -82,10 +117,26 @@ export function slotBytes(code: Code, stripeBytes: number): number {
 
 /** Bytes that all fragments of a value take on devices, headers included. */
 export function deviceBytes(layout: BlobLayout): number {
-  const { length, stripeBytes } = layout;
-  const full = Math.floor(length / stripeBytes);
-  const rest = length - full * stripeBytes;
-  return full * slotBytes(layout, stripeBytes) + (rest > 0 ? slotBytes(layout, rest) : 0);
+  let bytes = 0;
+  for (let stripe = 0; stripe < stripeCount(layout); stripe++) {
+    bytes += slotBytes(layout, stripeLength(layout, stripe));
+  }
+  return bytes;
+}
+
+/** Bytes of a value after compression, without parity. */
+export function storedBytes({ length, frames }: BlobLayout): number {
+  return frames === undefined ? length : sumOf(frames);
+}
+
+/** Copies the bytes of a stripe into the data fragments of its slot. */
+export function fillSlot(slab: Uint8Array, offset: number, code: Code, part: Uint8Array): void {
+  const bytes = fragmentLength(code, part.length);
+  const stride = strideOf(bytes);
+  for (let number = 0; number * bytes < part.length; number++) {
+    const piece = part.subarray(number * bytes, (number + 1) * bytes);
+    slab.set(piece, offset + number * stride + limits.blockBytes);
+  }
 }
 
 /** The stripes that hold the bytes [start, end) of the value, and where in them. */

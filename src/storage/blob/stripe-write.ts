@@ -33,8 +33,6 @@ export interface StripeShape {
   readonly code: DurableCode;
   readonly blob: number;
   readonly stripe: number;
-  /** Bytes of the value in this stripe. */
-  readonly length: number;
   /** Offset of its slot in the slab. */
   readonly offset: number;
 }
@@ -43,7 +41,7 @@ export class StripeWrite {
   readonly shape: StripeShape;
   readonly #deps: StripeDeps;
   readonly #listener: StripeListener;
-  readonly #stride: number;
+  #stride = 0;
   /** The device of each fragment, or `nowhere`. */
   #devices: Int32Array = new Int32Array(0);
   readonly #isPending: boolean[] = [];
@@ -58,11 +56,12 @@ export class StripeWrite {
     this.shape = shape;
     this.#deps = deps;
     this.#listener = listener;
-    this.#stride = strideOf(fragmentLength(shape.code, shape.length));
   }
 
-  place(): void {
+  /** `length`: the bytes that the encoded stripe stores. */
+  place(length: number): void {
     const { code, blob, stripe } = this.shape;
+    this.#stride = strideOf(fragmentLength(code, length));
     const usable = this.#deps.choice.usable(code.data + code.spare);
     const devices = placeFragments(code, usable, blob, stripe, this.#deps.choice.zones());
     if (devices === null) {

@@ -4,6 +4,7 @@ import { limits } from '../../runtime/config/index.js';
 import type { BlobDevices } from './blob-ports.js';
 import type { Manifest } from './manifest.js';
 import { PathTable, planPiece } from './piece-plan.js';
+import { decompressSpan, spanOf } from './read-frames.js';
 import { pieceLayout, readPieces } from './read-pieces.js';
 import { ReadTriage, type TriageDeps } from './read-triage.js';
 import type { SharedSlab } from './shared-slab.js';
@@ -36,7 +37,8 @@ export class SyncReader {
     const target = Buffer.allocUnsafeSlow(end - start);
     let at = 0;
     for (const range of stripeRanges(manifest, start, end)) {
-      this.#readStripe(manifest, range, target, at);
+      if (manifest.frames === undefined) this.#readStripe(manifest, range, target, at);
+      else target.set(this.#readFrames(manifest, range), at);
       at += range.to - range.from;
     }
     return target;
@@ -45,6 +47,13 @@ export class SyncReader {
   close(): void {
     this.#context?.close();
     this.#context = null;
+  }
+
+  #readFrames(manifest: Manifest, range: StripeRange): Uint8Array {
+    const span = spanOf(manifest, range);
+    const stored = Buffer.allocUnsafeSlow(span.stored.to - span.stored.from);
+    this.#readStripe(manifest, span.stored, stored, 0);
+    return decompressSpan(this.#deps.kernel, span, stored);
   }
 
   #readStripe(manifest: Manifest, range: StripeRange, target: Uint8Array, at: number): void {

@@ -22,8 +22,8 @@ export interface PostedSlab extends SlabMemory {
   readonly id: number;
 }
 
-/** Enough for the read and write slabs of two stores. */
-const slabsMax = 4;
+/** Enough for the slabs of two stores: to write, to read and to decompress. */
+const slabsMax = 6;
 
 /** Keeps slabs, coders and open files between tasks. */
 export class TaskContext {

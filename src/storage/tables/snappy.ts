@@ -1,5 +1,5 @@
 /**
- * Decompression of one Snappy block, as LevelDB stores its index blocks.
+ * Decompression of one Snappy block, as LevelDB stores its index blocks and Themis large values.
  *
  *   varint length, then elements; the low two bits of an element's first byte give its type:
  *   00 literal   length - 1 in the upper six bits, or 60..63: in the 1..4 bytes that follow

@@ -279,6 +279,7 @@ export class BlobLayer implements BlobSource, StoreBlobs {
       random: random.stream('blobs'),
       clusterId: state.setting.identity.clusterId,
       memoryBytes: options.blobMemoryBytes,
+      compresses: () => options.compression,
       redundancyOf: (key) => rules.codeOf(key),
       knownBlobMax: async () => {
         await state.client.unlessStalled(state.client.whenApplied(this.#openedIndex));

@@ -1,6 +1,6 @@
 /** Disk usage of one log and its state. */
 import { compareBytes } from '../../runtime/base/index.js';
-import { decodeManifest } from '../../storage/blob/index.js';
+import { decodeManifest, storedBytes } from '../../storage/blob/index.js';
 import {
   historyBound,
   reservedKeysStart,
@@ -99,9 +99,9 @@ export class ShardSpace implements StoreSpace {
       for (const { blob, key, manifest } of entries) {
         after = blob;
         if (!isWanted(key)) continue;
-        const { length, data, parity } = decodeManifest(this.#deps.backend.kernel.kernel, manifest);
+        const layout = decodeManifest(this.#deps.backend.kernel.kernel, manifest);
         count++;
-        bytes += Math.round((length * (data + parity)) / data);
+        bytes += Math.round((storedBytes(layout) * (layout.data + layout.parity)) / layout.data);
       }
       if (entries.length < listedMax) return { count, bytes };
     }

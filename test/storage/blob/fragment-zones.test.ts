@@ -27,10 +27,10 @@ function put(layout: string, blob: number, refusing: number | null = null): numb
   };
   const ignore = () => undefined;
   new StripeWrite(
-    { code: codeOf(layout), blob, stripe: 0, length: 100, offset: 0 },
+    { code: codeOf(layout), blob, stripe: 0, offset: 0 },
     { devices: { append }, choice: new DeviceChoice({ devices }), slab: { bytes: Buffer.of() } },
     { sufficient: ignore, insufficient: ignore, answered: ignore },
-  ).place();
+  ).place(100);
   return stored;
 }
 

@@ -52,7 +52,7 @@ test('as many as there are data fragments are not enough', () => {
   const answers: (() => void)[] = [];
   const append: TwinDevices['append'] = (...call) => answers.push(() => call[5](null));
   const stripe = new StripeWrite(
-    { code: durableCode({ data: 4, parity: 2 }), blob: 7, stripe: 0, length: 100, offset: 0 },
+    { code: durableCode({ data: 4, parity: 2 }), blob: 7, stripe: 0, offset: 0 },
     {
       devices: { append },
       choice: new DeviceChoice(new TwinDevices(6)),
@@ -64,7 +64,7 @@ test('as many as there are data fragments are not enough', () => {
       answered: () => events.push('answered'),
     },
   );
-  stripe.place();
+  stripe.place(100);
   const seen = answers.map((answer) => {
     answer();
     return events.join(' ');
@@ -84,7 +84,7 @@ test('refusals that come at once, while the others are being asked, are no defec
   const events: string[] = [];
   const code = durableCode({ data: 4, parity: 2 });
   const stripe = new StripeWrite(
-    { code, blob: 7, stripe: 0, length: 100, offset: 0 },
+    { code, blob: 7, stripe: 0, offset: 0 },
     { devices: { append }, choice: new DeviceChoice(devices), slab: { bytes: new Uint8Array(0) } },
     {
       sufficient: () => events.push('sufficient'),
@@ -92,7 +92,7 @@ test('refusals that come at once, while the others are being asked, are no defec
       answered: () => events.push('answered'),
     },
   );
-  stripe.place();
+  stripe.place(100);
   assert.equal(events, ['sufficient', 'answered']);
   assert.equal(asked.sort(), [0, 1, 2, 3, 4, 5, 6]);
   assert.equal([...stripe.missing()], []);
@@ -104,7 +104,7 @@ test('too few devices to place it on: insufficient, with why, and answered', () 
   devices.fail(0, 1);
   const events: string[] = [];
   const stripe = new StripeWrite(
-    { code: durableCode({ data: 4, parity: 2 }), blob: 7, stripe: 0, length: 100, offset: 0 },
+    { code: durableCode({ data: 4, parity: 2 }), blob: 7, stripe: 0, offset: 0 },
     { devices, choice: new DeviceChoice(devices), slab: { bytes: new Uint8Array(0) } },
     {
       sufficient: () => events.push('sufficient'),
@@ -112,7 +112,7 @@ test('too few devices to place it on: insufficient, with why, and answered', () 
       answered: () => events.push('answered'),
     },
   );
-  stripe.place();
+  stripe.place(100);
   assert.equal(events, ['THEMIS_DEVICES_TOO_FEW', 'answered']);
   assert.is(devices.appends, 0);
 });

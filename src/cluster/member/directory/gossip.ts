@@ -9,6 +9,7 @@ import type { Clock } from '../../../runtime/io/index.js';
 import type { NodeLinks } from '../node-links.js';
 
 const levelOfTableCopies = 3;
+const levelOfCompression = 4;
 
 export interface GossipDeps {
   readonly clock: Clock;
@@ -42,6 +43,8 @@ export class Gossip {
   changes = 0;
   readonly #deps: GossipDeps;
   readonly #answers = new Map<string, Introduction>();
+  /** By address: the feature level of the last answer, kept while the node is away. */
+  readonly #levels = new Map<string, number>();
   readonly #seenMs = new Map<string, number>();
   readonly #asking = new Map<string, Promise<void>>();
   #lastAsked: string | undefined;
@@ -62,11 +65,19 @@ export class Gossip {
     return answers.every(({ featureLevel = 0 }) => featureLevel >= levelOfTableCopies);
   }
 
+  /** Whether every node, also one that is away, is known to read compressed large values. */
+  get readsCompressed(): boolean {
+    return this.#deps
+      .addresses()
+      .every((one) => (this.#levels.get(one) ?? 0) >= levelOfCompression);
+  }
+
   /** Records an introduction; an unsolicited one counts as an answer. */
   receive(other: Introduction): void {
     const before = this.#answers.get(other.address);
     if (before === undefined || newsOf(before) !== newsOf(other)) this.changes++;
     this.#answers.set(other.address, other);
+    this.#levels.set(other.address, other.featureLevel ?? 0);
     this.refusals.delete(other.address);
     this.#seenMs.set(other.address, this.#deps.clock.monotonicMs());
     const { membership, vitals } = other;
@@ -90,7 +101,7 @@ export class Gossip {
     isAwaited: (answer: Introduction | undefined) => boolean = () => false,
   ): Promise<void> {
     const addresses = this.#deps.addresses();
-    for (const known of [this.#answers, this.refusals, this.reached]) {
+    for (const known of [this.#answers, this.#levels, this.refusals, this.reached]) {
       for (const address of known.keys()) if (!addresses.includes(address)) known.delete(address);
     }
     const asked = addresses.length <= count ? addresses : this.#next(addresses, count);

@@ -17,6 +17,8 @@ import type { DiskWatch } from '../../../store/core/index.js';
 export interface PeerDisks {
   /** False while one of them runs a release that cannot receive tables. */
   readonly copiesTables?: boolean;
+  /** False while one of them may run a release that cannot read compressed large values. */
+  readonly readsCompressed?: boolean;
   /** Nodes at `deletesOnly` or above. */
   readonly fullNodes: ReadonlySet<number>;
   /** Nodes at `electionsOnly` or above. */

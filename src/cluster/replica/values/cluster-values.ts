@@ -23,6 +23,7 @@ import {
   fragmentLength,
   type Manifest,
   nonceBytes,
+  readFrames,
   readInChunks,
   SharedSlab,
   type StripeRange,
@@ -65,6 +66,8 @@ export interface ClusterValuesDeps {
   readonly zones: () => ReadonlyMap<number, string>;
   /** The replicas of each shard that the directory wants. */
   readonly replicas: () => number;
+  /** Whether to compress a new value. */
+  readonly compresses: () => boolean;
 }
 
 /**
@@ -100,6 +103,7 @@ export class ClusterValues implements ValueService {
       random,
       clusterId,
       memoryBytes: options.blobMemoryBytes,
+      compresses: deps.compresses,
       names: async () => this.#names,
       incomplete: () => undefined,
     });
@@ -233,7 +237,7 @@ export class ClusterValues implements ValueService {
         for (let attempt = 1; ; attempt++) {
           const known = holders;
           try {
-            return await this.#readStripe(manifest, part, await known);
+            return await this.#readPart(manifest, part, await known);
           } catch (error) {
             const isLost = isThemisError(error, 'THEMIS_BLOB_LOST');
             if (!isLost || attempt === limits.blobReadAttempts) throw error;
@@ -286,6 +290,13 @@ export class ClusterValues implements ValueService {
   #decode(manifest: Uint8Array): Manifest {
     if (this.#isClosed) throw new ThemisError('THEMIS_CLOSED', 'The node was stopped.');
     return decodeManifest(this.#deps.backend.kernel.kernel, manifest);
+  }
+
+  #readPart(manifest: Manifest, part: StripeRange, holders: readonly Holder[]): Promise<Buffer> {
+    const read = (stored: StripeRange) => this.#readStripe(manifest, stored, holders);
+    if (manifest.frames === undefined) return read(part);
+    const { kernel } = this.#deps.backend.kernel;
+    return readFrames({ ...this.#gathering, kernel }, manifest, [part], read);
   }
 
   async #readStripe(

@@ -32,4 +32,26 @@ test('a round asks its share of the nodes, and once each of those that are await
   assert.is(asked.join(''), 'de');
 });
 
+test('large values are compressed only while every node is known to read them', async () => {
+  const addresses = ['b', 'c'];
+  let nowMs = 0;
+  const away = { introduce: () => Promise.reject(new Error('away')) };
+  const gossip = new Gossip({
+    clock: { monotonicMs: () => nowMs, wallMs: () => 0 },
+    links: { callsOf: () => away as Partial<MetadataCalls> as MetadataCalls },
+    introduction: () => introductionOf('a'),
+    addresses: () => addresses,
+    learn: async () => undefined,
+  });
+  const afterAnswer = (address: string, featureLevel: number): boolean => {
+    gossip.receive({ ...introductionOf(address), featureLevel });
+    return gossip.readsCompressed;
+  };
+  assert.equal([afterAnswer('b', 4), afterAnswer('c', 2)], [false, false]);
+  nowMs = 3_600_000;
+  await gossip.round();
+  assert.equal([gossip.answers.size, gossip.readsCompressed], [0, false]);
+  assert.equal([afterAnswer('c', 4), afterAnswer('b', 2)], [true, false]);
+});
+
 test.run();

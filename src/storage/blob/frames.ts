@@ -1,0 +1,121 @@
+/**
+ * Compresses a stripe in frames, so that a range read decompresses little more than its range.
+ *
+ *   value    | frame 0: 256 KiB | frame 1: 256 KiB | frame 2: the rest |
+ *   stripe   | Snappy block | frame 1 as it is | Snappy block |
+ *
+ * The manifest has the stored length of each frame. A frame of its full length is not compressed.
+ * Parity and checksums cover the stored bytes, so repair and scrub never decompress.
+ */
+import { must, ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import type { Kernel } from '../../runtime/kernel/index.js';
+import { snappyDecompress } from '../tables/index.js';
+import type { Code } from './redundancy.js';
+import {
+  fillSlot,
+  fragmentLength,
+  frameBytes,
+  rawFrames,
+  slotBytes,
+  strideOf,
+  sumOf,
+} from './stripe-layout.js';
+import type { PostedSlab, TaskContext } from './task-context.js';
+
+/** A stripe whose data fragments are filled with `length` bytes of the value. */
+export interface FilledStripe extends Code {
+  /** Offset of its slot in the slab. */
+  readonly offset: number;
+  readonly length: number;
+}
+
+/** Compression must save an eighth, of a sample and then of its frame. */
+const storedShareMax = 7 / 8;
+const sampleBytes = 4096;
+
+/**
+ * Replaces the bytes in a slot by their frames, unless those take as many blocks of the devices.
+ * Returns the stored length of each frame.
+ */
+export function compressStripe(
+  kernel: Kernel,
+  slab: Uint8Array,
+  stripe: FilledStripe,
+): Uint32Array {
+  const { compress } = must(kernel.snappy, 'only a kernel with Snappy is asked to compress');
+  const compressed = (from: number, length: number): Uint8Array | null => {
+    const block = compress(bytesIn(slab, stripe, from, length));
+    return block.length <= storedShareMax * length ? block : null;
+  };
+  const raw = rawFrames(stripe.length);
+  const blocks = Array.from(raw, (length, frame) => {
+    const [from, sampled] = [frame * frameBytes, Math.min(sampleBytes, length)];
+    return compressed(from + ((length - sampled) >>> 1), sampled) && compressed(from, length);
+  });
+  const frames = raw.map((length, frame) => blocks[frame]?.length ?? length);
+  if (slotBytes(stripe, sumOf(frames)) === slotBytes(stripe, stripe.length)) return raw;
+  const stored = Array.from(raw, (length, frame) => {
+    return blocks[frame] ?? bytesIn(slab, stripe, frame * frameBytes, length);
+  });
+  fillSlot(slab, stripe.offset, stripe, Buffer.concat(stored));
+  return frames;
+}
+
+interface DecompressArgument {
+  readonly stored: Uint8Array;
+  readonly frames: Uint32Array;
+  /** The slot that receives `length` bytes of the value. */
+  readonly slab: PostedSlab;
+  readonly offset: number;
+  readonly length: number;
+}
+
+/** `decompressFrames` as the task of a compute thread. */
+export function decompressToSlot(argument: DecompressArgument, context: TaskContext): null {
+  const { stored, frames, slab, offset, length } = argument;
+  const target = context.slabOf(slab).bytes.subarray(offset, offset + length);
+  decompressFrames(context.kernel, stored, frames, target);
+  return null;
+}
+
+/** Fills `target` with the adjacent frames in `stored`. Throws THEMIS_BLOB_LOST. */
+export function decompressFrames(
+  kernel: Kernel,
+  stored: Uint8Array,
+  frames: Uint32Array,
+  target: Uint8Array,
+): void {
+  const decompress = kernel.snappy?.decompress ?? decompressPortably;
+  let at = 0;
+  for (const [frame, length] of frames.entries()) {
+    const block = stored.subarray(at, at + length);
+    const part = target.subarray(frame * frameBytes, (frame + 1) * frameBytes);
+    at += length;
+    if (length === part.length) part.set(block);
+    else if (!decompress(block, part)) {
+      const message = 'A large value has sound checksums but does not decompress. Write it again.';
+      throw new ThemisError('THEMIS_BLOB_LOST', message);
+    }
+  }
+}
+
+function decompressPortably(block: Uint8Array, target: Uint8Array): boolean {
+  const bytes = snappyDecompress(block, target.length);
+  if (bytes?.length !== target.length) return false;
+  target.set(bytes);
+  return true;
+}
+
+/** Bytes of the value in a slot: a view, or a copy if they span fragments. */
+function bytesIn(slab: Uint8Array, stripe: FilledStripe, from: number, length: number): Uint8Array {
+  const bytes = fragmentLength(stripe, stripe.length);
+  const pieces: Uint8Array[] = [];
+  for (let at = from; at < from + length; ) {
+    const fragment = stripe.offset + Math.floor(at / bytes) * strideOf(bytes) + limits.blockBytes;
+    const count = Math.min(from + length - at, bytes - (at % bytes));
+    pieces.push(slab.subarray(fragment + (at % bytes), fragment + (at % bytes) + count));
+    at += count;
+  }
+  return pieces.length === 1 ? must(pieces[0], 'there is one') : Buffer.concat(pieces);
+}
