@@ -1,16 +1,28 @@
 /** Streams a value in verified chunks at constant memory, a few stripes ahead of the consumer. */
-import { harmless, must } from '../../runtime/base/index.js';
+import { assert, harmless, must } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Manifest } from './manifest.js';
 import { type StripeRange, stripeRanges } from './stripe-layout.js';
 
-/** Yields bytes [start, end) of a value, one chunk for each stripe. Throws as `read`. */
+export interface ByteRange {
+  /** Inclusive; the default is 0. */
+  readonly start?: number | undefined;
+  /** Exclusive; the default and the maximum is the length of the value. */
+  readonly end?: number | undefined;
+}
+
+export function clamped({ length }: Manifest, { start = 0, end = length }: ByteRange) {
+  assert(start >= 0 && end >= 0, 'ranges were checked at the edge');
+  return { start: Math.min(start, end, length), end: Math.min(end, length) };
+}
+
+/** Yields a range of a value, one chunk for each stripe. Throws as `read`. */
 export async function* readInChunks(
   manifest: Manifest,
-  start: number,
-  end: number,
+  wanted: ByteRange,
   read: (range: StripeRange) => Promise<Buffer>,
 ): AsyncGenerator<Buffer, void, undefined> {
+  const { start, end } = clamped(manifest, wanted);
   const ranges = stripeRanges(manifest, start, end);
   const ahead: Promise<Buffer>[] = [];
   for (let next = 0; next < ranges.length || ahead.length > 0; ) {

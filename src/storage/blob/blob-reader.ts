@@ -8,7 +8,7 @@
  */
 import { must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { queueMicrotask, type TimerHandle, type Timing } from '../../runtime/io/index.js';
+import type { TimerHandle, Timing } from '../../runtime/io/index.js';
 import type { BlobDevices } from './blob-ports.js';
 import type { BlobCompute } from './blob-tasks.js';
 import { HedgeDelay } from './hedge-delay.js';
@@ -18,6 +18,7 @@ import { type PieceResult, pieceBytes, pieceLayout, type ReadArgument } from './
 import { ReadTriage, type TriageDeps } from './read-triage.js';
 import type { SharedSlab } from './shared-slab.js';
 import { type StripeRange, stripeLength } from './stripe-layout.js';
+import { coalesced } from './task-batcher.js';
 import { asThemisError } from './task-error.js';
 
 export interface ReaderDeps extends TriageDeps, Timing {
@@ -60,7 +61,8 @@ export class BlobReader {
   readonly #words: Int32Array[] = [];
   #waiting: StripeRequest[] = [];
   #running = 0;
-  #isScheduled = false;
+  /** Requests of the same tick share tasks. */
+  readonly #schedule = coalesced(() => this.#next());
 
   constructor(deps: ReaderDeps) {
     this.#deps = deps;
@@ -92,13 +94,7 @@ export class BlobReader {
 
   #add(request: StripeRequest): void {
     this.#waiting.push(request);
-    if (this.#isScheduled) return;
-    this.#isScheduled = true;
-    // Requests of the same tick share tasks.
-    queueMicrotask(() => {
-      this.#isScheduled = false;
-      this.#next();
-    });
+    this.#schedule();
   }
 
   #next(): void {

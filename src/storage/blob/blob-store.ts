@@ -16,7 +16,7 @@ import type { FragmentName } from '../device/index.js';
 import { BlobGeneration } from './blob-generation.js';
 import { BlobPins } from './blob-pins.js';
 import type { BlobDevices } from './blob-ports.js';
-import { readInChunks } from './blob-read-stream.js';
+import { type ByteRange, clamped, readInChunks } from './blob-read-stream.js';
 import { BlobReader } from './blob-reader.js';
 import type { BlobCompute } from './blob-tasks.js';
 import type { BlobWriteStream } from './blob-write-stream.js';
@@ -25,7 +25,7 @@ import { BlobWrites } from './blob-writes.js';
 import { DirectReader } from './direct-reader.js';
 import { decodeManifest, type Manifest } from './manifest.js';
 import { readFrames } from './read-frames.js';
-import { readStripes } from './read-stripes.js';
+import { checkReadable, readStripes } from './read-stripes.js';
 import type { FragmentDamage } from './read-triage.js';
 import type { DurableCode } from './redundancy.js';
 import { SharedSlab } from './shared-slab.js';
@@ -62,13 +62,6 @@ export interface BlobStoreListener {
   damaged(damage: FragmentDamage): void;
   /** A value was committed without these fragments, because devices failed or were too slow. */
   incomplete(missing: readonly FragmentName[]): void;
-}
-
-export interface ByteRange {
-  /** Inclusive; the default is 0. */
-  readonly start?: number | undefined;
-  /** Exclusive; the default and the maximum is the length of the value. */
-  readonly end?: number | undefined;
 }
 
 export class BlobStore {
@@ -146,15 +139,11 @@ export class BlobStore {
   }
 
   /**
-   * Returns the value in a new buffer. Errors: THEMIS_BLOB_LOST; THEMIS_VALUE_TOO_LARGE for one
-   * that must be streamed; THEMIS_STATE_CORRUPT for a damaged manifest; THEMIS_OVERLOADED.
+   * Returns the value, or a range of it, in a new buffer. Errors: THEMIS_BLOB_LOST;
+   * THEMIS_VALUE_TOO_LARGE for one that must be streamed; THEMIS_STATE_CORRUPT for a damaged
+   * manifest; THEMIS_OVERLOADED.
    */
-  async read(manifest: Uint8Array): Promise<Buffer> {
-    return this.readRange(manifest, {});
-  }
-
-  /** Like `read`, but reads only the blocks that the range touches. */
-  async readRange(manifest: Uint8Array, range: ByteRange): Promise<Buffer> {
+  async read(manifest: Uint8Array, range: ByteRange = {}): Promise<Buffer> {
     this.#checkOpen();
     const decoded = decodeManifest(this.#deps.kernel, manifest);
     const { start, end } = clamped(decoded, range);
@@ -166,7 +155,6 @@ export class BlobStore {
   readSync(manifest: Uint8Array): Buffer {
     this.#checkOpen();
     const decoded = decodeManifest(this.#deps.kernel, manifest);
-    checkReadable(decoded.length);
     return this.#syncReader.read(decoded, 0, decoded.length);
   }
 
@@ -180,11 +168,10 @@ export class BlobStore {
   ): AsyncGenerator<Buffer, void, undefined> {
     this.#checkOpen();
     const decoded = decodeManifest(this.#deps.kernel, manifest);
-    const { start, end } = clamped(decoded, range);
     this.#pins.pin(decoded.blob);
     try {
       const read = (stripe: StripeRange) => this.#readPinned(decoded, [stripe]);
-      yield* readInChunks(decoded, start, end, read);
+      yield* readInChunks(decoded, range, read);
     } finally {
       this.#pins.unpin(decoded.blob);
     }
@@ -270,19 +257,4 @@ export class BlobStore {
 
 function closedError(): ThemisError {
   return new ThemisError('THEMIS_CLOSED', 'The store of large values is closed.');
-}
-
-function checkReadable(bytes: number): void {
-  if (bytes <= limits.blobReadBytesMax) return;
-  const message =
-    `${bytes} bytes are too many to read in one piece (${limits.blobReadBytesMax}); ` +
-    'read a range or a stream.';
-  throw new ThemisError('THEMIS_VALUE_TOO_LARGE', message);
-}
-
-function clamped(manifest: Manifest, range: ByteRange): { start: number; end: number } {
-  const { start = 0, end = manifest.length } = range;
-  assert(start >= 0 && end >= 0, 'ranges were checked at the edge');
-  const last = Math.min(end, manifest.length);
-  return { start: Math.min(start, last), end: last };
 }

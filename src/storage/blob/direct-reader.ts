@@ -10,7 +10,7 @@
  */
 import { isThemisError, must } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { queueMicrotask, type TimerHandle, type Timers } from '../../runtime/io/index.js';
+import type { TimerHandle, Timers } from '../../runtime/io/index.js';
 import {
   type FragmentReads,
   fragmentRowNumbers,
@@ -21,6 +21,7 @@ import {
 import type { BlobDevices } from './blob-ports.js';
 import type { Manifest } from './manifest.js';
 import { fragmentLength, type StripeRange, stripeLength } from './stripe-layout.js';
+import { coalesced } from './task-batcher.js';
 
 export interface DirectReaderDeps {
   readonly reads: FragmentReads;
@@ -88,7 +89,10 @@ export class DirectReader {
   #running = 0;
   /** Overdue tasks. While there are any, all reads fall back. */
   #late = 0;
-  #isScheduled = false;
+  /** Reads of the same tick share tasks. */
+  readonly #schedule = coalesced(() => {
+    while (this.#running < tasksMax && this.#waiting.length > 0) this.#start();
+  });
 
   constructor(deps: DirectReaderDeps) {
     this.#deps = deps;
@@ -119,16 +123,6 @@ export class DirectReader {
     for (const { value } of this.#waiting.splice(0)) fallBack(value);
     for (const volume of this.#volumes.values()) this.#deps.reads.close(volume);
     this.#volumes.clear();
-  }
-
-  #schedule(): void {
-    if (this.#isScheduled) return;
-    this.#isScheduled = true;
-    // Reads of the same tick share tasks.
-    queueMicrotask(() => {
-      this.#isScheduled = false;
-      while (this.#running < tasksMax && this.#waiting.length > 0) this.#start();
-    });
   }
 
   #start(): void {

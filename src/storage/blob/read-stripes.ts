@@ -1,9 +1,17 @@
 /** Reads several stripes of a value into one buffer, a few at a time. */
-import { inLanes, must } from '../../runtime/base/index.js';
+import { inLanes, must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { BlobReader } from './blob-reader.js';
 import type { Manifest } from './manifest.js';
 import type { StripeRange } from './stripe-layout.js';
+
+export function checkReadable(bytes: number): void {
+  if (bytes <= limits.blobReadBytesMax) return;
+  const message =
+    `${bytes} bytes are too many to read in one piece (${limits.blobReadBytesMax}); ` +
+    'read a range or a stream.';
+  throw new ThemisError('THEMIS_VALUE_TOO_LARGE', message);
+}
 
 /**
  * Concatenates adjacent ranges. Throws the first error of a read.

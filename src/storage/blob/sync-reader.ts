@@ -6,6 +6,7 @@ import type { Manifest } from './manifest.js';
 import { PathTable, planPiece } from './piece-plan.js';
 import { decompressSpan, spanOf } from './read-frames.js';
 import { pieceLayout, readPieces } from './read-pieces.js';
+import { checkReadable } from './read-stripes.js';
 import { ReadTriage, type TriageDeps } from './read-triage.js';
 import type { SharedSlab } from './shared-slab.js';
 import { type StripeRange, stripeLength, stripeRanges } from './stripe-layout.js';
@@ -30,10 +31,11 @@ export class SyncReader {
   }
 
   /**
-   * Bytes [start, end) of the value. Throws THEMIS_BLOB_LOST, and THEMIS_OVERLOADED while other
-   * reads use all memory.
+   * Bytes [start, end) of the value. Throws THEMIS_BLOB_LOST, THEMIS_VALUE_TOO_LARGE, and
+   * THEMIS_OVERLOADED while other reads use all memory.
    */
   read(manifest: Manifest, start: number, end: number): Buffer {
+    checkReadable(end - start);
     const target = Buffer.allocUnsafeSlow(end - start);
     let at = 0;
     for (const range of stripeRanges(manifest, start, end)) {

@@ -22,11 +22,25 @@ interface QueuedPiece<A, R> {
   readonly reject: (error: unknown) => void;
 }
 
+/** A function that runs `work` in a microtask, once for all its calls until then. */
+export function coalesced(work: () => void): () => void {
+  let isScheduled = false;
+  return () => {
+    if (isScheduled) return;
+    isScheduled = true;
+    queueMicrotask(() => {
+      isScheduled = false;
+      work();
+    });
+  };
+}
+
 export class TaskBatcher<A, R> {
   readonly #options: BatcherOptions<A, R>;
   #waiting: QueuedPiece<A, R>[] = [];
   #running = 0;
-  #isScheduled = false;
+  /** Pieces of the same tick share a task. */
+  readonly #schedule = coalesced(() => this.#next());
 
   constructor(options: BatcherOptions<A, R>) {
     this.#options = options;
@@ -36,13 +50,7 @@ export class TaskBatcher<A, R> {
   run(piece: A): Promise<R> {
     return new Promise((resolve, reject) => {
       this.#waiting.push({ piece, resolve, reject });
-      if (this.#isScheduled) return;
-      this.#isScheduled = true;
-      // Pieces of the same tick share a task.
-      queueMicrotask(() => {
-        this.#isScheduled = false;
-        this.#next();
-      });
+      this.#schedule();
     });
   }
 

@@ -49,5 +49,5 @@ export {
 } from './fragment-reader.js';
 export { type ExpectedFragment, type FragmentFailure, judgeFragment } from './judge-fragment.js';
 export { makeFolder, recognizeFolder, whyNotOwn } from './recognition.js';
-export { readTwin, writeTwin } from './twin-file.js';
+export { isSound, readTwin, writeTwin } from './twin-file.js';
 export { checkVolumes } from './volume-check.js';

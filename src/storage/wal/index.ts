@@ -55,8 +55,7 @@ export { SnapshotWriter } from './snapshot-writer.js';
 export { type SpaceLevel, spaceLevels } from './space-plan.js';
 export { StateHash } from './state-hash.js';
 export {
-  raiseFirstSequence,
-  raiseLogPosition,
+  raiseInSuperblock,
   readSuperblock,
   type Superblock,
   superblockPath,

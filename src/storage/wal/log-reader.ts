@@ -12,6 +12,7 @@ import {
   type FileSystem,
   readDamaged,
   systemFailure,
+  withFile,
 } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import {
@@ -195,17 +196,14 @@ export class LogReader {
     const path = this.#pathOf(sequence + 1);
     if (fileSystem.stat(path) === null) return false;
     const bytes = new Uint8Array(limits.blockBytes);
-    const handle = fileSystem.open(path, { access: 'read' });
-    try {
+    return withFile(fileSystem, path, { access: 'read' }, (handle) => {
       return [0, limits.blockBytes].some((copy) => {
         if (!readDamaged(handle, bytes, limits.blockBytes, copy)) return false;
         const found = decodeSegmentHeader(bytes, 0, kernel);
         if (found.kind !== 'valid' || found.header.sequence !== sequence + 1) return false;
         return found.header.syncedPosition <= sequence * this.#segmentBytes + offset;
       });
-    } finally {
-      handle.close();
-    }
+    });
   }
 
   #show(header: BatchHeader, onRecord: (record: LogRecord) => void): void {

@@ -23,9 +23,6 @@ export function answerRequest(writer: LogWriter, task: string, argument: unknown
     case 'seal-segment':
       writer.sealSegment();
       return null;
-    case 'shrink':
-      writer.shrink();
-      return null;
     case 'hold-history':
       writer.holdHistory(...(argument as [stream: number, bytes: number]));
       return null;

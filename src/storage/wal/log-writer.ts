@@ -23,7 +23,7 @@ import { SealedSegments } from './sealed-segments.js';
 import { type LogIdentity, segmentDataOffset, segmentTag } from './segment.js';
 import { SegmentStore, type SegmentStoreDeps } from './segment-store.js';
 import type { SpacePlan } from './space-plan.js';
-import { raiseBallotCeiling } from './superblock.js';
+import { raiseInSuperblock } from './superblock.js';
 import { openSynced, type SyncedFile, type SyncMode, syncModes } from './sync-mode.js';
 import type { LentTail, WriterTail } from './tail-loan.js';
 
@@ -221,15 +221,13 @@ export class LogWriter {
   mark(): void {
     this.#requireOpen();
     if (this.#marked || this.#unwrittenBytes > 0) return;
-    try {
+    this.#attempt(() => {
       this.#syncFile();
       this.#begin(this.#mark.length);
       this.#sealer.add(this.#mark, 0, this.#mark.length, this.#streams);
       this.#commit();
       this.#syncFile();
-    } catch (error) {
-      throw this.#failed(error);
-    }
+    });
     this.#marked = true;
   }
 
@@ -267,7 +265,7 @@ export class LogWriter {
     this.#store.holdHistory(stream, bytes);
   }
 
-  /** Deletes the retired segments that are kept for watches. */
+  /** See SegmentStore.dropHistory. */
   dropHistory(): void {
     this.#attempt(() => this.#store.dropHistory());
   }
@@ -276,11 +274,6 @@ export class LogWriter {
   sealSegment(): void {
     this.#attempt(() => this.#store.restartSizes());
     this.#fileBytes = this.#offset;
-  }
-
-  /** See SegmentStore.shrink. */
-  shrink(): void {
-    this.#attempt(() => this.#store.shrink());
   }
 
   /** Lets `stream` continue at any index, for instance after an installed snapshot. */
@@ -295,7 +288,9 @@ export class LogWriter {
    */
   raiseBallotCeiling(ballotCeiling: number): number {
     const { fileSystem, directory, kernel } = this.#deps;
-    return this.#attempt(() => raiseBallotCeiling(fileSystem, directory, kernel, ballotCeiling));
+    return this.#attempt(() => {
+      return raiseInSuperblock(fileSystem, directory, kernel, 'ballotCeiling', ballotCeiling);
+    });
   }
 
   /**

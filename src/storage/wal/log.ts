@@ -257,7 +257,7 @@ export class Log {
     return this.#driver.request('hold-history', [stream, bytes]);
   }
 
-  /** Deletes the truncated records that are kept for watches. */
+  /** Deletes the truncated records that are kept for watches, and surplus reserves. */
   dropHistory(): Promise<void> {
     return this.#driver.request('drop-history', null);
   }
@@ -265,11 +265,6 @@ export class Log {
   /** The next record begins a short segment, so that all earlier records can be truncated. */
   sealSegment(): Promise<void> {
     return this.#driver.request('seal-segment', null);
-  }
-
-  /** Like `dropHistory`, and also frees the spares, and the reserves that the data has no use for. */
-  shrink(): Promise<void> {
-    return this.#driver.request('shrink', null);
   }
 
   /**

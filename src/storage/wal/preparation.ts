@@ -7,6 +7,7 @@
  */
 import { isThemisError, KiB, ThemisError } from '../../runtime/base/index.js';
 import {
+  type FileHandle,
   type FileSystem,
   hasDescriptors,
   nodeClock,
@@ -14,6 +15,7 @@ import {
   seededRandom,
   spaceOf,
   systemFailure,
+  withFile,
   writeWhole,
 } from '../../runtime/io/index.js';
 import {
@@ -162,7 +164,7 @@ export function makeShortBallast(fileSystem: FileSystem, path: string, bytes: nu
 let incompressibleBytes: Uint8Array | null = null;
 
 /** Filler, since zeros take no space under compression. Cached: it takes milliseconds to make. */
-export function incompressible(): Uint8Array {
+function incompressible(): Uint8Array {
   if (incompressibleBytes === null) {
     incompressibleBytes = new Uint8Array(stepBytes);
     seededRandom(1).stream('ballast').fill(incompressibleBytes);
@@ -170,28 +172,34 @@ export function incompressible(): Uint8Array {
   return incompressibleBytes;
 }
 
+/** Fills file[from, to), and creates the file if it is missing. `finish` runs before its close. */
+export function writeFiller(
+  fileSystem: FileSystem,
+  path: string,
+  from: number,
+  to: number,
+  finish?: (file: FileHandle) => void,
+): void {
+  const create = fileSystem.stat(path) === null;
+  const filler = incompressible();
+  withFile(fileSystem, path, { access: 'read-write', create }, (file) => {
+    for (let at = from; at < to; at += filler.length) {
+      writeWhole(file, filler, Math.min(filler.length, to - at), at);
+    }
+    finish?.(file);
+  });
+}
+
 /** False when space runs out; the file then holds all that was free. */
 function fillIfSpace(fileSystem: FileSystem, path: string, bytes: number): boolean {
   try {
-    fillBallast(fileSystem, path, bytes);
+    writeFiller(fileSystem, path, 0, bytes, (file) => {
+      file.truncate(bytes);
+      file.sync();
+    });
     return true;
   } catch (error) {
     if (!isThemisError(systemFailure('Making the ballast', error), 'THEMIS_DISK_FULL')) throw error;
     return false;
-  }
-}
-
-function fillBallast(fileSystem: FileSystem, path: string, bytes: number): void {
-  const create = fileSystem.stat(path) === null;
-  const handle = fileSystem.open(path, { access: 'read-write', create });
-  const filling = incompressible();
-  try {
-    for (let at = 0; at < bytes; at += filling.length) {
-      writeWhole(handle, filling, Math.min(filling.length, bytes - at), at);
-    }
-    handle.truncate(bytes);
-    handle.sync();
-  } finally {
-    handle.close();
   }
 }

@@ -9,7 +9,7 @@
  */
 import { alignUp } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { type FileHandle, type FileSystem, writeWhole } from '../../runtime/io/index.js';
+import { type FileHandle, type FileSystem, withFile, writeWhole } from '../../runtime/io/index.js';
 import type { BlockRepair } from './recovery-scan.js';
 import type { FoundSegment } from './segment-files.js';
 import { SegmentWindow } from './segment-window.js';
@@ -22,7 +22,7 @@ function chunkFor(bytes: number): Uint8Array {
 }
 
 export function repairBlock(fileSystem: FileSystem, repair: BlockRepair): void {
-  withFile(fileSystem, repair.path, (handle) => {
+  changeFile(fileSystem, repair.path, (handle) => {
     writeWhole(handle, repair.bytes, repair.bytes.length, repair.offset);
   });
 }
@@ -36,24 +36,18 @@ export function saveAside(
   end: number,
 ): string {
   const path = asidePath(fileSystem, directory, `${nameOf(segment.path)}-${offset}`);
-  const source = fileSystem.open(segment.path, { access: 'read' });
-  try {
+  withFile(fileSystem, segment.path, { access: 'read' }, (source) => {
     const window = new SegmentWindow(chunkFor(end - offset));
     window.attach(source);
-    const target = fileSystem.open(path, { access: 'read-write', create: true });
-    try {
+    withFile(fileSystem, path, { access: 'read-write', create: true }, (target) => {
       for (let at = offset; at < end; at += chunkBytes) {
         const length = Math.min(chunkBytes, end - at);
         const start = window.load(at, length, end);
         writeWhole(target, window.bytes.subarray(start), length, at - offset);
       }
       target.sync();
-    } finally {
-      target.close();
-    }
-  } finally {
-    source.close();
-  }
+    });
+  });
   fileSystem.syncDirectory(asideDirectory(directory));
   return path;
 }
@@ -80,7 +74,7 @@ export function zeroRegion(
 ): void {
   const to = alignUp(end, limits.blockBytes);
   const zeros = chunkFor(to - offset);
-  withFile(fileSystem, path, (handle) => {
+  changeFile(fileSystem, path, (handle) => {
     for (let at = offset; at < to; at += chunkBytes) {
       writeWhole(handle, zeros, Math.min(chunkBytes, to - at), at);
     }
@@ -90,7 +84,7 @@ export function zeroRegion(
 /** Extends a truncated file to its full size with zeros. */
 export function fullSize(fileSystem: FileSystem, path: string, fileBytes: number): void {
   if (fileSystem.stat(path)?.bytes === fileBytes) return;
-  withFile(fileSystem, path, (handle) => handle.truncate(fileBytes));
+  changeFile(fileSystem, path, (handle) => handle.truncate(fileBytes));
 }
 
 /** Reads file[offset, end) and writes the same bytes in the same place, then syncs. */
@@ -100,7 +94,7 @@ export function rewriteRegion(
   offset: number,
   end: number,
 ): void {
-  withFile(fileSystem, path, (handle) => {
+  changeFile(fileSystem, path, (handle) => {
     const window = new SegmentWindow(chunkFor(end - offset));
     window.attach(handle);
     for (let at = offset; at < end; at += chunkBytes) {
@@ -112,14 +106,11 @@ export function rewriteRegion(
   });
 }
 
-function withFile(fileSystem: FileSystem, path: string, write: (handle: FileHandle) => void): void {
-  const handle = fileSystem.open(path, { access: 'read-write' });
-  try {
+function changeFile(fileSystem: FileSystem, path: string, write: (file: FileHandle) => void): void {
+  withFile(fileSystem, path, { access: 'read-write' }, (handle) => {
     write(handle);
     handle.sync();
-  } finally {
-    handle.close();
-  }
+  });
 }
 
 function asideDirectory(directory: string): string {

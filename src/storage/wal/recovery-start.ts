@@ -7,7 +7,7 @@
  */
 import { viewOf } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { type FileHandle, type FileSystem, readDamaged } from '../../runtime/io/index.js';
+import { type FileHandle, type FileSystem, readDamaged, withFile } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import { applyMask, batchHeaderBytes, readBatchHeader, wordsOf } from './batch.js';
 import type { StreamRange } from './damage.js';
@@ -85,8 +85,7 @@ function dataEndOf(
 }
 
 function firstRecordOf(segment: FoundSegment, end: number, deps: StartDeps): FirstRecord {
-  const handle = deps.fileSystem.open(segment.path, { access: 'read' });
-  try {
+  return withFile(deps.fileSystem, segment.path, { access: 'read' }, (handle): FirstRecord => {
     if (segment.header === null || handle.size() < end) return { kind: 'damaged' };
     // A mark is a batch of one block.
     for (let offset = segmentDataOffset; offset < end; offset += limits.blockBytes) {
@@ -95,9 +94,7 @@ function firstRecordOf(segment: FoundSegment, end: number, deps: StartDeps): Fir
       if (record.kind !== recordKinds.mark) return { kind: 'found', record };
     }
     return { kind: 'none' };
-  } finally {
-    handle.close();
-  }
+  });
 }
 
 /** The verified header of the first record in the batch at `offset`, or null. */

@@ -13,7 +13,7 @@
  */
 import { defect, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { type FileHandle, systemFailure } from '../../runtime/io/index.js';
+import { systemFailure, withFile } from '../../runtime/io/index.js';
 import { type Damage, DamageLedger, type StreamRange } from './damage.js';
 import type { LogRecord } from './log-record.js';
 import type { LogTail } from './log-tail.js';
@@ -230,23 +230,12 @@ function scanAll(
 ): ScanStop {
   for (const [i, segment] of segments.entries()) {
     const next = segments[i + 1] ?? null;
-    const stop = withReader(deps, segment, (handle) => scan.scanSegment(segment, handle, next));
+    const stop = withFile(deps.fileSystem, segment.path, { access: 'read' }, (handle) => {
+      return scan.scanSegment(segment, handle, next);
+    });
     if (stop !== null) return stop;
   }
   throw defect('The scan of the last segment ends the log.');
-}
-
-function withReader<T>(
-  deps: RecoverLogDeps,
-  segment: FoundSegment,
-  read: (handle: FileHandle) => T,
-): T {
-  const handle = deps.fileSystem.open(segment.path, { access: 'read' });
-  try {
-    return read(handle);
-  } finally {
-    handle.close();
-  }
 }
 
 function repairAll(

@@ -12,9 +12,8 @@ import {
   systemFailure,
   unlessRefused,
   withFile,
-  writeWhole,
 } from '../../runtime/io/index.js';
-import { incompressible } from './preparation.js';
+import { writeFiller } from './preparation.js';
 import { openBytes, releasesForOpens } from './space-plan.js';
 
 const reserveName = 'reserve';
@@ -111,7 +110,7 @@ export class Reserve {
     const to = Math.min(wantedBytes, from + blocksOf(freeBytes / 2));
     if (to < wantedBytes && to - from < growthBytesMin) return;
     try {
-      this.#write(from, to);
+      writeFiller(this.#fileSystem, this.#path, from, to);
     } catch (error) {
       if (!isThemisError(systemFailure('Reserving space', error), 'THEMIS_DISK_FULL')) throw error;
       this.#cut(from + blocksOf((this.bytes - from) / 2));
@@ -128,19 +127,6 @@ export class Reserve {
 
   release(): void {
     if (this.#fileSystem.stat(this.#path) !== null) this.#fileSystem.unlink(this.#path);
-  }
-
-  #write(from: number, to: number): void {
-    const create = this.#fileSystem.stat(this.#path) === null;
-    const handle = this.#fileSystem.open(this.#path, { access: 'read-write', create });
-    const filling = incompressible();
-    try {
-      for (let at = from; at < to; at += filling.length) {
-        writeWhole(handle, filling, Math.min(filling.length, to - at), at);
-      }
-    } finally {
-      handle.close();
-    }
   }
 
   #cut(bytes: number): void {

@@ -1,6 +1,6 @@
 /** Verifies one sealed segment of a log that is being written, and changes nothing. */
 import { must } from '../../runtime/base/index.js';
-import { systemFailure } from '../../runtime/io/index.js';
+import { systemFailure, withFile } from '../../runtime/io/index.js';
 import type { Damage } from './damage.js';
 import type { LogReaderDeps } from './log-reader.js';
 import { RecoveryScan } from './recovery-scan.js';
@@ -56,17 +56,11 @@ function scanSealed(deps: SegmentCheckDeps, sequence: number): SegmentCheck {
     dropsAll: false,
     onRecord: () => undefined,
   });
-  const handle = fileSystem.open(segment.path, { access: 'read' });
-  try {
-    // After a gap, no header states where the segment's batches end.
-    scan.scanSegment(
-      segment,
-      handle,
-      next.sequence === sequence + 1 ? next : { ...next, header: null },
-    );
-  } finally {
-    handle.close();
-  }
+  // After a gap, no header states where the segment's batches end.
+  const successor = next.sequence === sequence + 1 ? next : { ...next, header: null };
+  withFile(fileSystem, segment.path, { access: 'read' }, (handle) => {
+    scan.scanSegment(segment, handle, successor);
+  });
   // Only recovery rewrites a damaged mark; a reader stops at it.
   for (const { path: file, offset, bytes } of scan.repairs) {
     const place = { file, offset, bytes: bytes.length };

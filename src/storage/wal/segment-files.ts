@@ -4,7 +4,7 @@
  */
 import { bufferOf, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { type FileSystem, readDamaged } from '../../runtime/io/index.js';
+import { type FileSystem, readDamaged, withFile } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import { checkIdentity, isSame } from './identity.js';
 import { currentSequences, type SegmentRange, supersede } from './missing-segments.js';
@@ -133,18 +133,14 @@ function readHeader(
   readonly actualBytes: number;
 } {
   const blocks = new Uint8Array(segmentDataOffset);
-  let actualBytes = 0;
-  const handle = options.fileSystem.open(path, { access: 'read' });
-  try {
-    actualBytes = handle.size();
+  const actualBytes = withFile(options.fileSystem, path, { access: 'read' }, (handle) => {
     for (const offset of [0, limits.blockBytes]) {
       const block = blocks.subarray(offset, offset + limits.blockBytes);
       // An unreadable copy counts as damaged.
       if (!readDamaged(handle, block, block.length, offset)) block.fill(0);
     }
-  } finally {
-    handle.close();
-  }
+    return handle.size();
+  });
   const copies = [0, limits.blockBytes].map((at) => readCopy(blocks, at, path, options.kernel));
   const header = currentOf(
     copies.filter((copy) => copy?.sequence === sequence),

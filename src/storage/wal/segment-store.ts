@@ -7,7 +7,7 @@
  * - A segment is four times as long as the one before, up to `fullBytes`: a log takes space as it
  *   grows. Short ones are filled when they are needed, spares are kept of full ones. Where space is
  *   short, sizes start again from the first. Only a batch that needs it gets a longer segment.
- * - Spares are deleted at a close. Reserve and ballast grow with the log, until `shrink`.
+ * - Spares are deleted at a close. Reserve and ballast grow with the log, until `dropHistory`.
  * - A long segment without a spare is allocated instead of filled, and a bulk load keeps no spares.
  * - Sequences have no holes: segments leave oldest first, each with a sync of the folder before
  *   the next one goes.
@@ -23,6 +23,7 @@ import {
   type Space,
   spaceOf,
   stateSpaceOf,
+  withFile,
   writeWhole,
 } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
@@ -246,16 +247,13 @@ export class SegmentStore {
     if (!isPrepared) this.#makeSpare(roomBytes);
     const number = must(this.#spares.numbers('zero')[0], 'a spare segment');
     const spare = this.#spares.path(number, 'zero');
-    const handle = this.#fileSystem.open(spare, { access: 'read-write' });
-    let fileBytes = 0;
-    try {
-      fileBytes = handle.size();
-      const bytes = encodeSegmentHeader({ ...header, fileBytes }, this.#kernel);
+    const fileBytes = withFile(this.#fileSystem, spare, { access: 'read-write' }, (handle) => {
+      const size = handle.size();
+      const bytes = encodeSegmentHeader({ ...header, fileBytes: size }, this.#kernel);
       writeWhole(handle, bytes, bytes.length, 0);
       handle.sync();
-    } finally {
-      handle.close();
-    }
+      return size;
+    });
     this.#fileSystem.rename(spare, this.path(header.sequence));
     this.#nextBytes = this.#sizeAfter(fileBytes);
     this.#newest = header.sequence;
@@ -303,11 +301,6 @@ export class SegmentStore {
     this.#history.heldBytes.set(stream, bytes);
   }
 
-  /** Drops the whole history; durable when it returns. */
-  dropHistory(): void {
-    if (this.#history.clear()) this.syncNames();
-  }
-
   /** Makes the next segment as short as the first one of a log. */
   restartSizes(): void {
     this.#nextBytes = Math.min(shortestSegmentBytes, this.fullBytes);
@@ -318,16 +311,17 @@ export class SegmentStore {
     this.#spares.discard();
   }
 
-  /** Drops the history and the spares, and cuts reserve and ballast to the size of the data. */
-  shrink(): void {
-    this.dropHistory();
-    this.discardSpares();
+  /** Drops the whole history, durably, and cuts the other pools to what the data then needs. */
+  dropHistory(): void {
+    if (this.#history.clear()) this.syncNames();
+    if (this.#isNextQuick) this.discardSpares();
     // A full disk needs its pools for the next open, and under a quota the ballast admits puts.
     if (this.#plan.level > spaceLevels.ok || this.#hasQuota) return;
     this.#dataBytesMax = this.#measureData();
     const surplusBytes = this.#reserve.bytes - this.#reserveWanted;
     if (surplusBytes > 0) this.#reserve.spend(surplusBytes, 0);
-    if (this.#ballastWanted < this.#ballastBytes) this.releaseBallast();
+    const ballastBytes = this.#fileSystem.stat(this.#ballastPath)?.bytes ?? 0;
+    if (ballastBytes > this.#ballastWanted) this.releaseBallast();
   }
 
   /**

@@ -92,7 +92,7 @@ export function listSnapshots(
   fs: FileSystem,
   dir: string,
   kernel: Kernel,
-  options: ListOptions = {},
+  { verify = 'full', identity }: ListOptions = {},
 ): SnapshotList {
   const folder = folderOf(dir);
   const valid: SnapshotFile[] = [];
@@ -102,23 +102,15 @@ export function listSnapshots(
     if (snapshotIndex(name) === null) continue;
     const path = `${folder}/${name}`;
     try {
-      valid.push({ path, manifest: check(fs, path, kernel, options) });
+      const file = [fs, path, kernel, identity] as const;
+      const manifest = verify === 'full' ? verifySnapshot(...file) : openSnapshot(...file).manifest;
+      valid.push({ path, manifest });
     } catch (error) {
       if (codeOf(error) !== 'THEMIS_SNAPSHOT_CORRUPT') throw error;
       setAside.push({ path: setSnapshotAside(fs, dir, path), why: messageOf(error) });
     }
   }
   return { valid, setAside };
-}
-
-function check(
-  fs: FileSystem,
-  path: string,
-  kernel: Kernel,
-  { verify = 'full', identity }: ListOptions,
-): SnapshotManifest {
-  if (verify === 'full') return verifySnapshot(fs, path, kernel, identity);
-  return openSnapshot(fs, path, kernel, identity).manifest;
 }
 
 /** Moves a damaged snapshot to `<dir>/aside/`, durably, under a name that is free there. */

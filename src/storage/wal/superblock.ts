@@ -143,41 +143,10 @@ export function superblockPath(directory: string): string {
 }
 
 /**
- * Raises the ballot ceiling of the superblock in `directory`, or leaves a higher one; returns the
- * durable ceiling. Errors are those of writeSuperblock, THEMIS_SUPERBLOCK_CORRUPT included.
+ * Raises a field of the superblock in `directory`, or leaves a higher value; returns the durable
+ * value. Throws as writeSuperblock, THEMIS_SUPERBLOCK_CORRUPT, and if the folder is not `owner`'s.
  */
-export function raiseBallotCeiling(
-  fs: FileSystem,
-  directory: string,
-  kernel: Kernel,
-  ballotCeiling: number,
-): number {
-  return raise(fs, directory, kernel, 'ballotCeiling', ballotCeiling);
-}
-
-/** Raises the superblock's `logPosition`. Throws if the folder is not `owner`'s. */
-export function raiseLogPosition(
-  fs: FileSystem,
-  directory: string,
-  kernel: Kernel,
-  logPosition: number,
-  owner?: Identity,
-): number {
-  return raise(fs, directory, kernel, 'logPosition', logPosition, owner);
-}
-
-/** Raises the superblock's `firstSequence`, like `raiseBallotCeiling`. */
-export function raiseFirstSequence(
-  fs: FileSystem,
-  directory: string,
-  kernel: Kernel,
-  firstSequence: number,
-  owner: Identity,
-): number {
-  return raise(fs, directory, kernel, 'firstSequence', firstSequence, owner);
-}
-
-function raise(
+export function raiseInSuperblock(
   fs: FileSystem,
   directory: string,
   kernel: Kernel,

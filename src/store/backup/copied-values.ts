@@ -81,14 +81,12 @@ export class CopiedValues {
   }
 
   #read(): void {
-    const file = this.#fileSystem.open(this.#path, { access: 'read' });
-    const bytes = Buffer.alloc(file.size());
-    try {
+    const text = withFile(this.#fileSystem, this.#path, { access: 'read' }, (file) => {
+      const bytes = Buffer.alloc(file.size());
       readWhole(file, bytes, bytes.length, 0);
-    } finally {
-      file.close();
-    }
-    const [first = '', ...lines] = bytes.toString('utf8').split('\n');
+      return bytes.toString('utf8');
+    });
+    const [first = '', ...lines] = text.split('\n');
     checkHeader(first, this.#path);
     for (const line of lines) {
       const known = /^\{"blob":(\d+),"from":"([0-9a-f]{32})"\}$/.exec(line);

@@ -226,7 +226,7 @@ export class PlainStore extends Store implements PublicStore {
     const { index } = checkpoint;
     await this.archive.running?.flush();
     await wal.truncate(commandStream, index);
-    await wal.shrink();
+    await wal.dropHistory();
   }
 
   status(): StoreStatus {

@@ -159,7 +159,7 @@ test('the digest of the manifest decides: sound ones of another writing are none
   assert.is(now.damages.length, 2);
   for (const start of [0, 70_000, 249_000, length - 100]) {
     for (const end of [start + 100, length]) {
-      const read = await now.store.readRange(manifest, { start, end });
+      const read = await now.store.read(manifest, { start, end });
       assert.ok(read.equals(value.subarray(start, end)), `${start} to ${end}`);
     }
   }
@@ -174,7 +174,7 @@ test('ranges read what a slice of the value has, healthy and degraded', async ()
   const inRange = fc.asyncProperty(fc.nat(limit), fc.nat(limit), async (a, b) => {
     const [start, end] = [Math.min(a, b), Math.max(a, b)];
     const slice = value.subarray(start, end);
-    assert.ok((await store.readRange(manifest, { start, end })).equals(slice), `${start} ${end}`);
+    assert.ok((await store.read(manifest, { start, end })).equals(slice), `${start} ${end}`);
     const chunks: Buffer[] = [];
     for await (const chunk of store.readStream(manifest, { start, end })) chunks.push(chunk);
     assert.ok(Buffer.concat(chunks).equals(slice), `${start} ${end} streamed`);

@@ -5,8 +5,7 @@ import { codeOf, viewOf } from '../../../src/runtime/base/index.js';
 import type { FileSystem } from '../../../src/runtime/io/index.js';
 import {
   encodeSuperblock,
-  raiseBallotCeiling,
-  raiseLogPosition,
+  raiseInSuperblock,
   readSuperblock,
   type Superblock,
   superblockCopies,
@@ -164,7 +163,7 @@ test('version 1 is read: it has no ballot ceiling, and the next write is of vers
   put(Buffer.concat([block, block, block, block]));
   const read = () => readSuperblock(fs, file, tableKernel);
   assert.equal(read(), { kind: 'valid', superblock: before, repaired: 0 });
-  assert.is(raiseBallotCeiling(fs, '', tableKernel, 700), 700);
+  assert.is(raiseInSuperblock(fs, '', tableKernel, 'ballotCeiling', 700), 700);
   assert.equal(read(), {
     kind: 'valid',
     superblock: { ...before, sequence: 6, ballotCeiling: 700 },
@@ -175,7 +174,9 @@ test('version 1 is read: it has no ballot ceiling, and the next write is of vers
 
 test('the position of the log is raised and never lowered', () => {
   writeSuperblock(fs, file, tableKernel, superblockOf(1, { logPosition: 10 }));
-  const positions = [20, 15, 30].map((to) => raiseLogPosition(fs, '', tableKernel, to));
+  const positions = [20, 15, 30].map((to) =>
+    raiseInSuperblock(fs, '', tableKernel, 'logPosition', to),
+  );
   assert.equal(positions, [20, 20, 30]);
   const read = readSuperblock(fs, file, tableKernel);
   assert.equal(read, {
@@ -187,13 +188,15 @@ test('the position of the log is raised and never lowered', () => {
 
 test('a ballot ceiling is raised and never lowered', () => {
   writeSuperblock(fs, file, tableKernel, superblockOf(1, { ballotCeiling: 10 }));
-  const ceilings = [20, 15, 20, 30].map((to) => raiseBallotCeiling(fs, '', tableKernel, to));
+  const ceilings = [20, 15, 20, 30].map((to) =>
+    raiseInSuperblock(fs, '', tableKernel, 'ballotCeiling', to),
+  );
   assert.equal(ceilings, [20, 20, 20, 30]);
   const read = readSuperblock(fs, file, tableKernel);
   assert.ok(read.kind === 'valid' && read.superblock.sequence === 3, 'two writes were needed');
   fs.unlink(file);
   assert.throws(
-    () => raiseBallotCeiling(fs, '', tableKernel, 40),
+    () => raiseInSuperblock(fs, '', tableKernel, 'ballotCeiling', 40),
     hasCode('THEMIS_SUPERBLOCK_CORRUPT'),
   );
 });

@@ -16,12 +16,10 @@ function reportOf(overrides: Partial<LogReport> & { readonly batchNumber?: numbe
   return {
     ballot: 1,
     incarnation: 1,
-    ceilingBefore: 0,
     boot: 1,
     journals: [],
     missing: [],
     ballotCeiling: 0,
-    superblockRepaired: 0,
     isSuperblockLost: false,
     firstIndex: 1,
     lastIndex: 200,

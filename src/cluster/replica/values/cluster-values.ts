@@ -228,12 +228,10 @@ export class ClusterValues implements ValueService {
 
   async *read(bytes: Uint8Array, range: ByteRange): AsyncGenerator<Buffer, void, undefined> {
     const manifest = this.#decode(bytes);
-    const end = Math.min(range.end ?? manifest.length, manifest.length);
-    const start = Math.min(range.start ?? 0, end);
     this.pins.pin(manifest.blob);
     try {
       let holders = this.#holdersOf(bytes);
-      yield* readInChunks(manifest, start, end, async (part) => {
+      yield* readInChunks(manifest, range, async (part) => {
         for (let attempt = 1; ; attempt++) {
           const known = holders;
           try {

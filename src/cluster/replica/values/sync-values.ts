@@ -1,6 +1,5 @@
 /** Synchronous reads of large values, for a cluster whose nodes are all in this process. */
-import { must, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
+import { must } from '../../../runtime/base/index.js';
 import {
   type BlobDevices,
   decodeManifest,
@@ -25,10 +24,6 @@ export interface SyncValuesDeps {
 export function readSync(deps: SyncValuesDeps, bytes: Uint8Array): Buffer {
   const { backend, clusterId, nodes, slab } = deps;
   const manifest = decodeManifest(backend.kernel.kernel, bytes);
-  if (manifest.length > limits.blobReadBytesMax) {
-    const message = `The value has ${manifest.length} bytes; read a range or a stream.`;
-    throw new ThemisError('THEMIS_VALUE_TOO_LARGE', message);
-  }
   const reader = new SyncReader({
     devices: allDevices(nodes()),
     fileSystem: backend.fileSystem,

@@ -17,14 +17,7 @@
  * crash leaves none or a whole one; a damaged copy is repaired from the other.
  */
 
-import {
-  bufferOf,
-  isZero,
-  readU64,
-  ThemisError,
-  viewOf,
-  writeU64,
-} from '../../../runtime/base/index.js';
+import { bufferOf, isZero, readU64, viewOf, writeU64 } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import {
   deadLink,
@@ -36,6 +29,7 @@ import {
   type Runtime,
   readDamaged,
   readSmallFile,
+  withFile,
   writeWhole,
 } from '../../../runtime/io/index.js';
 import {
@@ -45,6 +39,7 @@ import {
   type LoadedKernel,
   sealBlock,
 } from '../../../runtime/kernel/index.js';
+import { isSound, writeTwin } from '../../../storage/device/index.js';
 import { type Identity, identityBytes, releaseReserve } from '../../../storage/wal/index.js';
 import { checkFolderAt, type FolderFlags, invalidFolder, unusable } from './folder-doors.js';
 import { identityName, subfolders } from './folder-kind.js';
@@ -119,12 +114,9 @@ export function identityIn(
 ): Identity | null {
   const path = `${location}/${identityName}`;
   if (fileSystem.stat(path)?.kind !== 'file') return null;
-  const file = fileSystem.open(path, { access: 'read' });
-  try {
-    return copiesIn(file, path, kernel).find((identity) => identity !== null) ?? null;
-  } finally {
-    file.close();
-  }
+  const read = (file: FileHandle) => copiesIn(file, path, kernel);
+  const found = withFile(fileSystem, path, { access: 'read' }, read);
+  return found.find((identity) => identity !== null) ?? null;
 }
 
 /** Whether an open that writes would raise the folder's version. Verifies nothing. */
@@ -165,20 +157,8 @@ function create(
   random.stream('node id').fill(nodeId);
   const identity = { clusterId, nodeId, createdMs: Math.floor(clock.wallMs()) };
   const block = encode(kernel.kernel, identity);
-  const partial = `${location}/${identityName}.partial`;
   writable(location, () => {
-    if (fileSystem.stat(partial) !== null) fileSystem.unlink(partial);
-    const file = fileSystem.open(partial, { access: 'read-write', create: true });
-    try {
-      for (let copy = 0; copy < copies; copy++) {
-        writeWhole(file, block, block.length, copy * block.length);
-      }
-      file.sync();
-    } finally {
-      file.close();
-    }
-    fileSystem.rename(partial, `${location}/${identityName}`);
-    fileSystem.syncDirectory(location);
+    writeTwin(fileSystem, `${location}/${identityName}`, block);
     // The process that made the folder may have been killed before this sync.
     fileSystem.syncDirectory(parentOf(location));
   });
@@ -196,8 +176,7 @@ function copiesIn(file: FileHandle, path: string, kernel: Kernel) {
 
 /** Opened for writing even when nothing is repaired: a folder that cannot be written is refused. */
 function readIdentity(fileSystem: FileSystem, path: string, kernel: Kernel): Folder {
-  const file = fileSystem.open(path, { access: 'read-write' });
-  try {
+  return withFile(fileSystem, path, { access: 'read-write' }, (file) => {
     const found = copiesIn(file, path, kernel);
     const good = found.find((identity) => identity !== null);
     if (good === undefined || good === null) {
@@ -218,9 +197,7 @@ function readIdentity(fileSystem: FileSystem, path: string, kernel: Kernel): Fol
     }
     const { clusterId, nodeId, createdMs } = good;
     return { clusterId, nodeId, createdMs, isNew: false, repaired: damaged.length };
-  } finally {
-    file.close();
-  }
+  });
 }
 
 type StoredIdentity = Identity & { readonly createdMs: number };
@@ -241,15 +218,7 @@ function decode(
   kernel: Kernel,
   block: Uint8Array,
 ): (StoredIdentity & { readonly isOlder: boolean }) | null {
-  const seal = checkSeal(kernel, block, format);
-  if (seal.kind === 'newer') {
-    throw new ThemisError(
-      'THEMIS_FORMAT_NEWER',
-      `${path} has format ${seal.version}; this Themis reads up to ${format.version}. ` +
-        'Open the folder with the newer Themis.',
-    );
-  }
-  const isOlder = seal.kind === 'bad';
+  const isOlder = !isSound(kernel, block, format, path);
   if (isOlder && checkSeal(kernel, block, firstFormat).kind !== 'sound') return null;
   if (!isZero(block.subarray(fieldsEnd, crcOffset))) return null;
   const view = viewOf(block);

@@ -24,8 +24,7 @@ import {
   type LogTail,
   LogWriter,
   type RecoveredLog,
-  raiseFirstSequence,
-  raiseLogPosition,
+  raiseInSuperblock,
   readSuperblock,
   recordHeaderBytes,
   recoverLog,
@@ -96,11 +95,8 @@ export interface LogReport {
   /** The ballot of this run, higher than that of any earlier run. */
   readonly ballot: number;
   readonly incarnation: number;
-  /** No replica of this node promised a ballot at or above this before this start. */
-  readonly ceilingBefore: number;
   /** Ballots below this may be promised in this run; Log.raiseBallotCeiling for more. */
   readonly ballotCeiling: number;
-  readonly superblockRepaired: number;
   /** It was missing or damaged, so the log may have lost its end unnoticed. */
   readonly isSuperblockLost: boolean;
   /** Higher at every start of this node. */
@@ -178,7 +174,7 @@ export function startLog(start: LogStart, deps: LogDeps): StartedLog {
 export function examineLog(start: LogStart, deps: LogFiles): LogReport {
   const { before, reportOf } = readUsable({ ...start, isExamined: true }, deps);
   const batchBytesMax = limits.commandBytesMax;
-  return reportOf({ ...promisesOf(before, before), mode: start.syncMode, batchBytesMax });
+  return reportOf({ ...promisesOf(before), mode: start.syncMode, batchBytesMax });
 }
 
 /** The fields that differ between a writable log and one that is only examined. */
@@ -215,7 +211,7 @@ const adviceWithoutFiles = {
 
 function readLog(start: LogStart, deps: LogFiles, cut: LogCut) {
   const { fileSystem, kernel } = deps;
-  const { superblock: before, repaired, isLost } = typed(start, () => superblockOf(start, deps));
+  const { superblock: before, isLost } = typed(start, () => superblockOf(start, deps));
   const reading = readingOf(start, kernel);
   const segmentBytes = segmentBytesFor(start, deps);
   let replayFrom: LogReport['replayFrom'] = null;
@@ -259,7 +255,6 @@ function readLog(start: LogStart, deps: LogFiles, cut: LogCut) {
       : [];
   const reportOf = (run: RunReport): LogReport => ({
     ...run,
-    superblockRepaired: repaired,
     isSuperblockLost: isLost,
     firstIndex: stream?.firstIndex ?? 0,
     lastIndex: stream?.lastIndex ?? 0,
@@ -364,14 +359,14 @@ function refusesLoss({ acceptLoss, journals }: LogStart): boolean {
 /**
  * Callbacks that store the log's start and end in the superblock, so that lost files are detected.
  */
-function positionKeeping(start: LogStart, { fileSystem, kernel }: LogFiles) {
+function positionKeeping({ directory, identity }: LogStart, { fileSystem, kernel }: LogFiles) {
   const reached = (position: number) => {
-    raiseLogPosition(fileSystem, start.directory, kernel, position, start.identity);
+    raiseInSuperblock(fileSystem, directory, kernel, 'logPosition', position, identity);
   };
   // A failure is ignored: the records are durable, and the folder then looks as after a crash.
   const ended = (position: number) => void outcomeOf(() => reached(position));
   const retires = (sequence: number) => {
-    raiseFirstSequence(fileSystem, start.directory, kernel, sequence + 1, start.identity);
+    raiseInSuperblock(fileSystem, directory, kernel, 'firstSequence', sequence + 1, identity);
   };
   return { reached, ended, retires };
 }
@@ -460,7 +455,7 @@ function superblockOf(start: LogStart, deps: LogFiles) {
   if (isDamaged) fileSystem.rename(path, `${path}.broken`);
   const superblock = firstSuperblock(start.identity);
   writeSuperblock(fileSystem, path, kernel, superblock);
-  return { superblock, repaired: 0, isLost };
+  return { superblock, isLost };
 }
 
 /**
@@ -480,19 +475,13 @@ function raiseBallot(start: LogStart, deps: LogDeps, log: LogWriter | null) {
     firstSequence: log !== null && log.sequence < before.firstSequence ? 0 : before.firstSequence,
   };
   writeSuperblock(fileSystem, superblockPath(start.directory), kernel, next);
-  return promisesOf(before, next);
+  return promisesOf(next);
 }
 
 type Promises = ReturnType<typeof promisesOf>;
 
-function promisesOf(before: Superblock, now: Superblock) {
-  return {
-    ballot: now.ballot,
-    boot: now.sequence,
-    incarnation: now.incarnation,
-    ceilingBefore: before.ballotCeiling,
-    ballotCeiling: now.ballotCeiling,
-  };
+function promisesOf({ ballot, sequence: boot, incarnation, ballotCeiling }: Superblock) {
+  return { ballot, boot, incarnation, ballotCeiling };
 }
 
 /** The superblock of a new folder, without promises. */

@@ -95,7 +95,6 @@ test('every run may promise below a ceiling that is higher than all before', () 
   let before = 0;
   for (let run = 1; run <= 4; run++) {
     const { report } = start(fs);
-    assert.is(report.ceilingBefore, before);
     assert.ok(report.ballotCeiling > before);
     before = report.ballotCeiling;
     fs = fs.crash('drop-unsynced');
@@ -111,7 +110,7 @@ test('the ceiling is raised through the log, and holds at the next start', async
   const log = new Log(around.memory, around.control, driver);
   const ballotCeiling = 10 * started.report.ballotCeiling;
   assert.is(await log.raiseBallotCeiling(ballotCeiling), ballotCeiling);
-  assert.is(start(fs.crash('drop-unsynced')).report.ceilingBefore, ballotCeiling);
+  assert.ok(start(fs.crash('drop-unsynced')).report.ballotCeiling > ballotCeiling);
   await log.close();
 });
 
