@@ -124,7 +124,7 @@ export class BlobWriter implements StripeListener {
       const width = code.data + code.parity;
       for (let stripe = 0; stripe < this.#stripes; stripe++) {
         this.#digests.push(begun.digests.subarray(stripe * width, (stripe + 1) * width));
-        if (this.#compresses) this.#frames.push(framesOf(begun, stripe));
+        this.#frames.push(framesOf(begun, stripe));
       }
     }
     this.code = code;

@@ -17,7 +17,7 @@
  *       44     4  zero
  *       48   4 n  digests       n = stripes x (k + m); that of fragment i of stripe s is the
  *                               (s x (k + m) + i)th: CRC32C of its identity and its block checksums
- *   48+4 n   4 f  frames        in format 2 alone: stored bytes of each frame, by stripe (frames.ts)
+ *   48+4 n   4 f  frames        format 2 alone: stored bytes of each frame, by stripe (frames.ts)
  *      end     4  CRC32C of all before
  *
  * `length` and `stripeBytes` count bytes before compression, so clients need not know format 2.

@@ -365,6 +365,7 @@ function logStartOf(
     inlineCommit: options.inlineCommit,
     segmentBytes: options.segmentBytes,
     historyBytes: options.snapshotLogBytes,
+    statePath: stateDirectory(setting.directory),
     acceptLoss: options.recovery === 'accept-loss',
     ...indexes,
   };

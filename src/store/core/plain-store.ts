@@ -218,7 +218,7 @@ export class PlainStore extends Store implements PublicStore {
   async #dropHistory(): Promise<void> {
     const { wal, state, checkpoint } = this.#deps;
     await wal.sealSegment();
-    // The log keeps this record: from an empty log, an open could not tell that records are missing.
+    // This record stays: from an empty log, an open could not tell that records are missing.
     await state.client.whenApplied(await this.mark());
     // The tables decide the kind of snapshot, and LevelDB's own log has deleted values too.
     await state.store.tables?.flush();

@@ -80,7 +80,7 @@ test('every flipped bit and every cut is STATE_CORRUPT', () => {
 test('what no blob can be is refused even with a right checksum; a newer format is told', () => {
   const bytes = encodeManifest(kernel, manifestOf(4, 2, 5 * MiB));
   const table: [string, number, number[], string][] = [
-    ['format', 4, [2, 0], 'THEMIS_FORMAT_NEWER'],
+    ['format', 4, [3, 0], 'THEMIS_FORMAT_NEWER'],
     ['checksum', 6, [2], 'THEMIS_STATE_CORRUPT'],
     ['matrix', 7, [2], 'THEMIS_STATE_CORRUPT'],
     ['blob', 8, [0, 0, 0, 0, 0, 0, 0, 0], 'THEMIS_STATE_CORRUPT'],

@@ -14,18 +14,18 @@ function setting(): TaskContext {
 test('a posted slab is opened once; of many, the oldest goes', () => {
   const one = setting();
   const { memory, byteLength } = Slab.allocate(65_536);
-  const opened = [1, 2, 3, 4].map((id) => one.slabOf({ id, memory, byteLength }));
+  const opened = [1, 2, 3, 4, 5, 6].map((id) => one.slabOf({ id, memory, byteLength }));
   assert.is(one.slabOf({ id: 1, memory, byteLength }), opened[0]);
   const [first, second] = opened;
   if (first !== undefined) first.bytes[5] = 7;
   assert.is(second?.bytes[5], 7, 'one memory');
-  const fifth = one.slabOf({ id: 5, memory, byteLength });
+  const seventh = one.slabOf({ id: 7, memory, byteLength });
   assert.equal(
     opened.map(({ closed }) => closed),
-    [true, false, false, false],
+    [true, false, false, false, false, false],
   );
   one.close();
-  assert.ok(fifth.closed && second?.closed);
+  assert.ok(seventh.closed && second?.closed);
 });
 
 test('coders and readers are kept', () => {

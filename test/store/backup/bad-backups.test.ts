@@ -154,8 +154,8 @@ test('a value that only one of store and copy has lost ends up in both', async (
     await db.putStream(key, Readable.from([value]));
   await db.backup(backup);
   await db.close();
-  for (const text of ['lostlost', 'longlong']) rot(folder, text);
-  rot(backup, 'film film');
+  for (const text of ['lost', 'long']) rot(folder, text);
+  rot(backup, 'film ');
   db = await open(folder, options);
   assert.is(await db.get('lost').catch(codeOf), 'THEMIS_BLOB_LOST');
   const { written, deleted } = await db.backup(backup, { onLost: () => assert.unreachable() });

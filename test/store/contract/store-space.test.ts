@@ -63,7 +63,7 @@ for (const [name, options] of Object.entries({
 }
 
 test('values on devices count in the range of their keys', async () => {
-  const db = await open(path.join(root, 'large'), { redundancy: '2+1' });
+  const db = await open(path.join(root, 'large'), { redundancy: '2+1', compression: false });
   const films = db.sublevel('films', { valueEncoding: 'buffer' });
   await films.putStream('a', Readable.from([Buffer.alloc(100 * KiB)]));
   assert.is((await films.stat('a'))?.bytes, 100 * KiB);

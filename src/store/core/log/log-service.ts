@@ -35,7 +35,6 @@ import {
   type TailLoan,
   writeSuperblock,
 } from '../../../storage/wal/index.js';
-import { findState } from '../state/state-copy.js';
 import { type JournalFound, type JournalOptions, JournalRecovery } from './journal-recovery.js';
 import { type BatchLocation, commandStream, isNeeded } from './log-terms.js';
 
@@ -59,6 +58,8 @@ export interface LogStart {
   readonly historyBytes?: number;
   /** Least size of the file that keeps space for the next open; null for no file. Default 0. */
   readonly reserveBytes?: number | null;
+  /** A plain store's state, whose size bounds that of the log's reserves. */
+  readonly statePath?: string;
   readonly acceptLoss: boolean;
   /** Reads segments without their superblock, as `acceptLoss` does. Default false. */
   readonly acceptsLostSuperblock?: boolean;
@@ -226,7 +227,7 @@ function readLog(start: LogStart, deps: LogFiles, cut: LogCut) {
     segmentBytes,
     staging: deps.staging,
     ...spaceKeeping(start, segmentBytes),
-    stateBytes: start.journals === undefined ? () => stateBytesOf(start, deps) : undefined,
+    stateBytes: () => stateBytesOf(start, deps),
     ...positionKeeping(start, deps),
     acceptLoss: start.acceptLoss,
     isExamined: start.isExamined === true,
@@ -294,10 +295,10 @@ function spaceKeeping(
   };
 }
 
-/** Bytes of a plain store's state. Infinite if it has many files, or if they cannot be listed. */
-function stateBytesOf({ directory }: LogStart, { fileSystem }: LogFiles): number {
+/** Infinite for a node, for a state of many files, and if they cannot be listed. */
+function stateBytesOf({ statePath: folder }: LogStart, { fileSystem }: LogFiles): number {
+  if (folder === undefined) return Number.POSITIVE_INFINITY;
   const measured = unlessRefused(() => {
-    const folder = findState(fileSystem, directory);
     const names = fileSystem.list(folder);
     if (names.length > measuredFilesMax) return undefined;
     return names.reduce((sum, name) => sum + (fileSystem.stat(`${folder}/${name}`)?.bytes ?? 0), 0);

@@ -4,7 +4,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
 import type { RoutedStore } from '../../../../src/cluster/router/routed-store.js';
-import { MiB, must } from '../../../../src/runtime/base/index.js';
+import { KiB, MiB, must } from '../../../../src/runtime/base/index.js';
 import { limits } from '../../../../src/runtime/config/index.js';
 import { holdProcess } from '../../../../src/runtime/io/index.js';
 import type { RepairJob } from '../../../../src/storage/blob/index.js';
@@ -75,7 +75,7 @@ for (const way of ['in its process', 'through its nodes']) {
     assert.equal(outcome(await run(asked, { kind: 'survey' })), [5, 0, 0, true]);
 
     const volume = disk.fileSystem.paths().find((path) => path.endsWith('.volume'));
-    disk.fileSystem.flipBit(must(volume, 'a node has fragments'), 3 * MiB, 4);
+    disk.fileSystem.flipBit(must(volume, 'a node has fragments'), 64 * KiB, 4);
     const scrub = await run(asked, { kind: 'scrub' });
     assert.equal(outcome(scrub), [5, 1, 0, true]);
     assert.is(scrub.job.bytes, scrub.job.bytesTotal);

@@ -6,7 +6,7 @@ import type { ClusterStore } from '../../../../src/cluster/member/embedded/clust
 import { FragmentUpkeep } from '../../../../src/cluster/replica/values/fragment-upkeep.js';
 import type { LocalFragments } from '../../../../src/cluster/replica/values/local-fragments.js';
 import { unnamedAt } from '../../../../src/cluster/router/routed-values.js';
-import { MiB, must } from '../../../../src/runtime/base/index.js';
+import { KiB, MiB, must } from '../../../../src/runtime/base/index.js';
 import { limits } from '../../../../src/runtime/config/index.js';
 import { EventLog } from '../../../../src/runtime/events/index.js';
 import {
@@ -76,7 +76,7 @@ test('a damaged fragment is found and made anew', async () => {
   await store.put(key, value);
   const volumes = disk.fileSystem.paths().filter((path) => path.endsWith('.volume'));
   const volume = must(volumes[0], 'a node has fragments');
-  disk.fileSystem.flipBit(volume, 3 * MiB, 4);
+  disk.fileSystem.flipBit(volume, 64 * KiB, 4);
   assert.ok(value.equals(must(await store.get(key), 'it is read around')));
   for (const fragments of fragmentsOf(store)) {
     const steps = upkeepOf(store, fragments, nodeClock()).scrub(must(fragments.opened, 'open'), 0);
@@ -96,7 +96,7 @@ test('a scrub that is asked for counts sound and damaged fragments', async () =>
   const store = await openOnDisk(disk, clusterOptions());
   await store.put(key, value);
   const volume = disk.fileSystem.paths().find((path) => path.endsWith('.volume'));
-  disk.fileSystem.flipBit(must(volume, 'a node has fragments'), 3 * MiB, 4);
+  disk.fileSystem.flipBit(must(volume, 'a node has fragments'), 64 * KiB, 4);
   await store.blobs.repair({ kind: 'scrub' }, () => undefined);
   assert.match(await store.metrics(), /^themis_shard_fragments_damaged_total 1$/m);
   assert.match(await store.metrics(), /^themis_shard_fragments_verified_total [1-9]/m);
