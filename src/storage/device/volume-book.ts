@@ -14,6 +14,8 @@ const someDead = 1 / 64;
 const someDeadOfSmall = 1 / 8;
 /** The garbage fraction that justifies compacting the current volume: 16 MiB. */
 const muchDead = 1 / 16;
+/** An open volume without fragments is freed sooner, since that copies nothing. */
+const deadOfEmpty = 1 / 256;
 
 export interface Volume {
   readonly number: number;
@@ -167,7 +169,7 @@ export class VolumeBook {
     const dead = deadBytesOf(volume);
     const some = this.#volumeBytes * someDead;
     const hasSomeDead = dead >= (copies === 'all' ? Math.min(some, end * someDeadOfSmall) : some);
-    if (fragments === 0) return isSealed || hasSomeDead;
+    if (fragments === 0) return isSealed || hasSomeDead || dead >= this.#volumeBytes * deadOfEmpty;
     if (copies === 'none') return false;
     if (copies === 'all') return hasSomeDead;
     // Small sealed volumes, which crashes leave, are merged as well.
