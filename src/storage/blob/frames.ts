@@ -7,7 +7,7 @@
  * The manifest has the stored length of each frame. A frame of its full length is not compressed.
  * Parity and checksums cover the stored bytes, so repair and scrub never decompress.
  */
-import { must, ThemisError } from '../../runtime/base/index.js';
+import { KiB, must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import { snappyDecompress } from '../tables/index.js';
@@ -32,7 +32,8 @@ export interface FilledStripe extends Code {
 
 /** Compression must save an eighth, of a sample and then of its frame. */
 const storedShareMax = 7 / 8;
-const sampleBytes = 4096;
+/** Long enough to hold several records, whose common parts Snappy finds. */
+const sampleBytes = 8 * KiB;
 
 /**
  * Replaces the bytes in a slot by their frames, unless those take as many blocks of the devices.

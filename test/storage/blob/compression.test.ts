@@ -116,7 +116,7 @@ withSnappy('of noise only a sample of each frame is compressed, and the slot sta
   };
   const counting = { ...kernel, snappy: { compress, decompress: () => false } };
   assert.equal([...compressStripe(counting, slab, stripe)], [...Array(4).fill(frameBytes), 5]);
-  assert.is(compressedBytes, 4 * 4096 + 5);
+  assert.is(compressedBytes, 4 * 8 * KiB + 5);
   assert.ok(before.equals(slab));
 });
 

@@ -79,7 +79,7 @@ for (const way of ['in its process', 'through its nodes']) {
     const scrub = await run(asked, { kind: 'scrub' });
     assert.equal(outcome(scrub), [5, 1, 0, true]);
     assert.is(scrub.job.bytes, scrub.job.bytesTotal);
-    assert.ok(scrub.job.bytes > 5 * 2 * value.length);
+    assert.ok(scrub.job.bytes >= (await store.space.totals()).largeBytes);
     assert.ok(scrub.progress.some(({ bytes: read, bytesTotal }) => read > 0 && read < bytesTotal));
 
     await lose(store, key, [1, 2, 3]);
