@@ -28,7 +28,7 @@
 import { alignUp, assert, readU64, viewOf, writeU64 } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
-import { nextChain, recordBytes, recordHeaderBytes, recordOffsets } from './record.js';
+import { nextChain, recordBytes, recordHeaderBytes, recordWords } from './record.js';
 
 export const batchHeaderBytes = 64;
 export const batchMagic = 0x48435442;
@@ -59,15 +59,6 @@ export interface BatchHeader extends BatchLinkage {
 }
 
 const sectorWords = limits.sectorBytes / 4;
-const recordWords = {
-  length: recordOffsets.length / 4,
-  stream: recordOffsets.stream / 4,
-  index: recordOffsets.index / 4,
-  payloadCrc: recordOffsets.payloadCrc / 4,
-  segmentTag: recordOffsets.segmentTag / 4,
-  chain: recordOffsets.chain / 4,
-  zero: recordOffsets.chain / 4 + 1,
-} as const;
 
 assert(
   new Uint8Array(new Uint32Array([1]).buffer)[0] === 1,

@@ -2,17 +2,8 @@
  * A record as recovery and the reader deliver it. One object is reused for a whole scan: it and its
  * memory are valid only during the callback.
  */
-import { recordHeaderBytes, recordOffsets } from './record.js';
+import { recordHeaderBytes, recordWords } from './record.js';
 import type { SegmentWindow } from './segment-window.js';
-
-/** Field offsets in 4-byte words. */
-const at = {
-  length: recordOffsets.length / 4,
-  kind: recordOffsets.kind / 4,
-  stream: recordOffsets.stream / 4,
-  index: recordOffsets.index / 4,
-  ballot: recordOffsets.ballot / 4,
-} as const;
 
 export class LogRecord {
   kind = 0;
@@ -41,11 +32,11 @@ export class LogRecord {
 export function fillRecord(record: LogRecord, window: SegmentWindow, start: number): void {
   const { words } = window;
   const first = start >>> 2;
-  record.payloadLength = words[first + at.length] as number;
-  record.kind = (words[first + at.kind] as number) & 0xffff;
-  record.stream = words[first + at.stream] as number;
-  record.index = longAt(words, first + at.index);
-  record.ballot = longAt(words, first + at.ballot);
+  record.payloadLength = words[first + recordWords.length] as number;
+  record.kind = (words[first + recordWords.kind] as number) & 0xffff;
+  record.stream = words[first + recordWords.stream] as number;
+  record.index = longAt(words, first + recordWords.index);
+  record.ballot = longAt(words, first + recordWords.ballot);
   record.payloadStart = start + recordHeaderBytes;
 }
 

@@ -154,10 +154,7 @@ export class LogThread implements LogInThread {
     this.#requestsSeen = Atomics.load(this.#words, logWords.requests);
     let request = port.receive();
     if (request === null) return false;
-    while (request !== null) {
-      this.#serve(request);
-      request = port.receive();
-    }
+    for (; request !== null; request = port.receive()) this.#serve(request);
     return true;
   }
 

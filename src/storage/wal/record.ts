@@ -36,6 +36,19 @@ export const recordOffsets = {
   chain: 40,
 } as const;
 
+/** Field offsets in 4-byte words. */
+export const recordWords = {
+  length: recordOffsets.length / 4,
+  kind: recordOffsets.kind / 4,
+  stream: recordOffsets.stream / 4,
+  index: recordOffsets.index / 4,
+  ballot: recordOffsets.ballot / 4,
+  payloadCrc: recordOffsets.payloadCrc / 4,
+  segmentTag: recordOffsets.segmentTag / 4,
+  chain: recordOffsets.chain / 4,
+  zero: recordOffsets.chain / 4 + 1,
+} as const;
+
 /**
  * `command`: a proposal for the state machine. `mark`: written when the log falls idle and at
  * close, so that the batch before it is proved synced; carries nothing.

@@ -13,7 +13,6 @@ import type { Kernel } from '../../runtime/kernel/index.js';
 import {
   applyMask,
   type BatchHeader,
-  type BatchLinkage,
   batchBlockBytes,
   batchHeaderBytes,
   hasZeroSector,
@@ -324,22 +323,17 @@ export class RecoveryScan {
   /** Is the bad batch an idle mark with a few wrong bytes? Every byte of one is predictable. */
   #isMark(segment: FoundSegment, loaded: LoadedBatch, position: number): boolean {
     if (!this.#linked) return false;
-    const mark = this.#marks.make(this.#markPlace(segment, position));
-    return isDamagedMark(this.#window.bytes, loaded.at, mark);
+    return isDamagedMark(this.#window.bytes, loaded.at, this.#markAt(segment, position));
   }
 
-  #markPlace(segment: FoundSegment, position: number): BatchLinkage {
-    return {
-      segmentTag: segment.tag,
-      chain: this.chain,
-      number: this.number + 1,
-      syncedPosition: position,
-    };
+  #markAt({ tag }: FoundSegment, syncedPosition: number): Uint8Array {
+    const { chain, number } = this;
+    return this.#marks.make({ segmentTag: tag, chain, number: number + 1, syncedPosition });
   }
 
   #repairMark(segment: FoundSegment, offset: number): ScanVerdict {
     const position = segment.sequence * this.#deps.segmentBytes + offset;
-    const bytes = this.#marks.make(this.#markPlace(segment, position)).slice();
+    const bytes = this.#markAt(segment, position).slice();
     this.repairs.push({ path: segment.path, offset, bytes });
     this.chain = this.#marks.chain;
     this.number += 1;

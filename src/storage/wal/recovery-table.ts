@@ -20,15 +20,6 @@
  */
 import { assert } from '../../runtime/base/index.js';
 
-export interface RecoveryInputs {
-  readonly place: 'last' | 'sealed';
-  readonly proof: 'yes' | 'no';
-  readonly unreadable: 'yes' | 'no';
-  readonly rest: 'zero' | 'nonzero';
-  readonly missing: 'yes' | 'no';
-  readonly bad: 'batch header' | 'record header' | 'payload' | 'mark';
-}
-
 export type RecoveryDecision = 'end' | 'torn' | 'repair' | 'corrupt' | 'unknown';
 
 /** Every value that each input can have. */
@@ -39,7 +30,11 @@ export const recoveryInputs = {
   rest: ['zero', 'nonzero'],
   missing: ['yes', 'no'],
   bad: ['batch header', 'record header', 'payload', 'mark'],
-} as const satisfies { readonly [K in keyof RecoveryInputs]: readonly RecoveryInputs[K][] };
+} as const;
+
+export type RecoveryInputs = {
+  readonly [K in keyof typeof recoveryInputs]: (typeof recoveryInputs)[K][number];
+};
 
 type Cell<K extends keyof RecoveryInputs> = readonly RecoveryInputs[K][];
 

@@ -5,9 +5,9 @@
  * Unreadable bytes (EIO, or a file shorter than a segment) are zero in the window and tracked as
  * unreadable. A short file has lost data, because segments have their full size before use.
  */
-import { assert, codeOf, viewOf } from '../../runtime/base/index.js';
+import { assert, codeOf, must, viewOf } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import type { FileHandle } from '../../runtime/io/index.js';
+import { type FileHandle, readWhole } from '../../runtime/io/index.js';
 import { wordsOf } from './batch.js';
 
 export class SegmentWindow {
@@ -99,14 +99,8 @@ export class SegmentWindow {
   }
 
   #readRange(at: number, offset: number, length: number): void {
-    const handle = this.#handle;
-    assert(handle !== null, 'a file is attached');
-    let done = 0;
-    while (done < length) {
-      const count = handle.read(this.bytes, at + done, length - done, offset + done);
-      if (count === 0) break;
-      done += count;
-    }
+    const handle = must(this.#handle, 'a file is attached');
+    const done = readWhole(handle, this.bytes.subarray(at), length, offset);
     this.bytes.fill(0, at + done, at + length);
   }
 }

@@ -98,17 +98,11 @@ export interface SnapshotHeader extends Identity {
 }
 
 /** A snapshot's header and the totals from its footer. */
-export interface SnapshotManifest extends SnapshotHeader {
-  readonly chunks: number;
-  readonly entries: number;
-  readonly fileBytes: number;
-  readonly stateHash: bigint;
-  /** The chain after the last chunk. */
-  readonly chain: number;
-}
+export interface SnapshotManifest extends SnapshotHeader, Omit<SnapshotFooter, 'headerCrc'> {}
 
 export interface SnapshotFooter {
   readonly headerCrc: number;
+  /** The chain after the last chunk. */
   readonly chain: number;
   readonly chunks: number;
   readonly entries: number;
