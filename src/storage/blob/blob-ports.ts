@@ -1,13 +1,5 @@
 /** The part of DeviceSet that blobs use. */
-import type {
-  DeviceGeneration,
-  DeviceSet,
-  DeviceView,
-  FragmentLocation,
-  FragmentName,
-  FragmentSpot,
-  VolumeExtent,
-} from '../device/index.js';
+import type { DeviceSet, DeviceView } from '../device/index.js';
 
 export interface BlobDeviceView
   extends Pick<DeviceView, 'number' | 'path' | 'role' | 'state' | 'isWritable' | 'isFull'> {
@@ -17,22 +9,10 @@ export interface BlobDeviceView
   readonly zone?: string | undefined;
 }
 
-/** See DeviceSet. */
-export interface BlobDevices {
+export interface BlobDevices
+  extends Pick<DeviceSet, 'startGeneration' | 'append' | 'locate' | 'readPlace' | 'visit'>,
+    Pick<DeviceSet, 'forgetBlob' | 'forgetFragment' | 'reportFault' | 'reportReadFailure'> {
   readonly devices: readonly BlobDeviceView[];
-  startGeneration(knownBlobMax: number): Promise<DeviceGeneration>;
-  append: DeviceSet['append'];
-  locate(blob: number, stripe: number, number: number): FragmentLocation | null;
-  readPlace(place: FragmentLocation): VolumeExtent;
-  forgetBlob(blob: number, stripes: number, width: number): void;
-  forgetFragment(name: FragmentName, place: FragmentSpot): boolean;
-  visit(
-    cursor: number,
-    entries: number,
-    visit: (name: FragmentName, place: FragmentLocation) => void,
-  ): number | null;
-  reportFault(device: number, error: unknown): void;
-  reportReadFailure(device: number, code: string, why: string): void;
 }
 
 export type WriteDevices = Pick<

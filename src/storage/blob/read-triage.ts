@@ -1,15 +1,12 @@
 /** Classifies the failures of a read: damaged, moved meanwhile, or lost. */
 import { ThemisError } from '../../runtime/base/index.js';
-import type { FragmentLocation } from '../device/index.js';
+import type { FragmentLocation, FragmentName } from '../device/index.js';
 import type { BlobDevices } from './blob-ports.js';
 import type { PiecePlan } from './piece-plan.js';
 import type { FragmentFinding } from './read-pieces.js';
 
 /** A fragment of a value that a read could not use. */
-export interface FragmentDamage {
-  readonly blob: number;
-  readonly stripe: number;
-  readonly number: number;
+export interface FragmentDamage extends FragmentName {
   readonly device: number;
   /** `absent`: its place holds something else; `failed`: the device could not read it. */
   readonly kind: 'damaged' | 'absent' | 'failed';

@@ -25,18 +25,16 @@ export class SlabAllocator {
   readonly #free: Extent[];
   readonly #taken = new Map<number, number>();
   #waiting: SlabWaiter[] = [];
-  #freeBytes: number;
   readonly byteLength: number;
 
   constructor(byteLength: number) {
     assert(byteLength > 0 && byteLength % limits.blockBytes === 0, 'a slab is whole pages');
     this.byteLength = byteLength;
     this.#free = [{ offset: 0, bytes: byteLength }];
-    this.#freeBytes = byteLength;
   }
 
   get freeBytes(): number {
-    return this.#freeBytes;
+    return this.#free.reduce((sum, { bytes }) => sum + bytes, 0);
   }
 
   /** Number of waiting requests. */
@@ -72,7 +70,6 @@ export class SlabAllocator {
     assert(bytes !== undefined, 'a freed slot was allocated');
     this.#taken.delete(offset);
     this.#giveBack({ offset, bytes });
-    this.#freeBytes += bytes;
     this.#serve();
   }
 
@@ -104,7 +101,6 @@ export class SlabAllocator {
       extent.bytes -= bytes;
     }
     this.#taken.set(offset, bytes);
-    this.#freeBytes -= bytes;
     return offset;
   }
 
@@ -113,16 +109,12 @@ export class SlabAllocator {
     if (at < 0) at = this.#free.length;
     const before = this.#free[at - 1];
     const after = this.#free[at];
-    const joinsBefore = before !== undefined && before.offset + before.bytes === freed.offset;
-    const joinsAfter = after !== undefined && freed.offset + freed.bytes === after.offset;
-    if (joinsBefore) {
-      before.bytes += freed.bytes + (joinsAfter ? after.bytes : 0);
-      if (joinsAfter) this.#free.splice(at, 1);
-    } else if (joinsAfter) {
-      after.offset = freed.offset;
-      after.bytes += freed.bytes;
-    } else {
-      this.#free.splice(at, 0, { ...freed });
+    if (after !== undefined && freed.offset + freed.bytes === after.offset) {
+      freed.bytes += after.bytes;
+      this.#free.splice(at, 1);
     }
+    const joinsBefore = before !== undefined && before.offset + before.bytes === freed.offset;
+    if (joinsBefore) before.bytes += freed.bytes;
+    else this.#free.splice(at, 0, freed);
   }
 }

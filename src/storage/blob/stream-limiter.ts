@@ -1,15 +1,10 @@
 /** Bounds concurrent streams; further ones wait in the order of their calls. */
-import { ThemisError } from '../../runtime/base/index.js';
+import { Deferred, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-
-interface StreamWaiter {
-  readonly begin: () => void;
-  readonly fail: (error: ThemisError) => void;
-}
 
 export class StreamLimiter {
   #running = 0;
-  readonly #waiting = new Set<StreamWaiter>();
+  readonly #waiting = new Set<Deferred>();
 
   /**
    * Resolves when the stream may start; `leave` must follow. Errors: THEMIS_OVERLOADED if too many
@@ -26,17 +21,15 @@ export class StreamLimiter {
         'there may be. Retry when some have ended.';
       throw new ThemisError('THEMIS_OVERLOADED', message);
     }
-    let abort: () => void = () => undefined;
+    const admitted = new Deferred();
+    this.#waiting.add(admitted);
+    const abort = (): void => {
+      // If the stream was just admitted, it handles the signal itself.
+      if (this.#waiting.delete(admitted)) admitted.reject(abortedStream(signal));
+    };
     try {
-      await new Promise<void>((resolve, reject) => {
-        const waiting = { begin: resolve, fail: reject };
-        this.#waiting.add(waiting);
-        abort = () => {
-          // If the stream was just admitted, it handles the signal itself.
-          if (this.#waiting.delete(waiting)) reject(abortedStream(signal));
-        };
-        signal?.addEventListener('abort', abort);
-      });
+      signal?.addEventListener('abort', abort);
+      await admitted.promise;
     } finally {
       signal?.removeEventListener('abort', abort);
     }
@@ -46,7 +39,7 @@ export class StreamLimiter {
   leave(): void {
     for (const next of this.#waiting) {
       this.#waiting.delete(next);
-      next.begin();
+      next.resolve();
       return;
     }
     this.#running -= 1;
@@ -54,7 +47,7 @@ export class StreamLimiter {
 
   /** Rejects waiting streams. */
   close(error: ThemisError): void {
-    for (const { fail } of this.#waiting) fail(error);
+    for (const { reject } of this.#waiting) reject(error);
     this.#waiting.clear();
   }
 }
