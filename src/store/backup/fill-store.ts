@@ -12,8 +12,7 @@
  * differences after 2.
  */
 import { randomUUID } from 'node:crypto';
-import type { KeyRange } from '../../runtime/base/index.js';
-import { harmless, isThemisError, ThemisError } from '../../runtime/base/index.js';
+import { harmless, isThemisError, type KeyRange, ThemisError } from '../../runtime/base/index.js';
 import { holdProcess, type Timing } from '../../runtime/io/index.js';
 import {
   asInternal,

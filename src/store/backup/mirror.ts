@@ -4,8 +4,7 @@
  */
 
 import { createHash } from 'node:crypto';
-import type { KeyRange } from '../../runtime/base/index.js';
-import { compareBytes, isBytes } from '../../runtime/base/index.js';
+import { compareBytes, isBytes, type KeyRange } from '../../runtime/base/index.js';
 import { chunksOfKey, lengthOf } from '../../storage/blob/index.js';
 import { asInternal, BlobReference, isReserved } from '../../storage/state/index.js';
 import type { DataStore } from '../contract/index.js';

@@ -1,7 +1,6 @@
 /** The entries that a backup or a restore copies. */
 
-import type { KeyRange } from '../../runtime/base/index.js';
-import { inLanes, isThemisError, must } from '../../runtime/base/index.js';
+import { eachInLanes, isThemisError, type KeyRange } from '../../runtime/base/index.js';
 import { nodeClock, nodeTimers } from '../../runtime/io/index.js';
 import { chunksOfKey } from '../../storage/blob/index.js';
 import {
@@ -191,8 +190,7 @@ export async function checkSource(
     const large = entries.flatMap(([key, value]) =>
       value instanceof BlobReference ? [{ key, value }] : [],
     );
-    await inLanes(large.length, largeAtOnce, async (index) => {
-      const { key, value } = must(large[index], 'a large value');
+    await eachInLanes(large, largeAtOnce, async ({ key, value }) => {
       const chunks = chunksOfKey(key, source.readLarge(value));
       for await (const chunk of chunks) await count(chunk.length);
     });

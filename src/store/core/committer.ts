@@ -107,13 +107,11 @@ export interface CommitterOptions {
 }
 
 export class Committer {
+  readonly #options: CommitterOptions;
   readonly #log: ReplicatedLog;
   /** The proposed operations that the state has not applied yet. */
   readonly pending: PendingIndex;
   readonly #commandBytesMax: number;
-  readonly #rejected: (error: unknown) => void;
-  readonly #expiring: (expiresMs: number) => void;
-  readonly #isStalled: (() => boolean) | undefined;
   readonly #open: OpenProposals;
   /** Writes that take or release locks. */
   readonly #ahead = new WriterQueue();
@@ -121,7 +119,6 @@ export class Committer {
   readonly #parked: ParkedWrites;
   /** Memory of all writers that wait. */
   #waitingBytes = 0;
-  readonly #waitingBytesMax: number;
   readonly #onProposed = new Waiters();
   /**
    * True while waiting writes leave their queues. That releases claims on keys, which calls
@@ -138,13 +135,10 @@ export class Committer {
   floorWrites = 0;
 
   constructor(options: CommitterOptions) {
+    this.#options = options;
     this.#log = options.log;
     this.pending = new PendingIndex(options.log.memory);
     this.#commandBytesMax = options.commandBytesMax;
-    this.#rejected = options.rejected;
-    this.#expiring = options.expiring;
-    this.#isStalled = options.isStalled;
-    this.#waitingBytesMax = options.waitingBytesMax ?? limits.writersWaitingBytesMax;
     const overdue = (session: number): void => {
       options.sessionRefused?.(session);
       for (const [at, { reject }] of this.#takeWaiting(session).entries()) {
@@ -344,7 +338,7 @@ export class Committer {
 
   #rejectAll(ofProposed: ThemisError, ofOthers: ThemisError): void {
     this.#open.rejectAll(() => {
-      this.#rejected(ofProposed);
+      this.#options.rejected(ofProposed);
       return ofProposed;
     });
     for (const { reject } of this.#onCommitted.splice(0)) reject(ofOthers);
@@ -358,7 +352,7 @@ export class Committer {
 
   #refuse(writer: WaitingWrite, error: unknown): void {
     writer.reject(error);
-    this.#rejected(error);
+    this.#options.rejected(error);
   }
 
   #room(size: WriteSize, isLocked = false): number {
@@ -390,34 +384,29 @@ export class Committer {
 
   /** Proposes a waiting write, or rejects it (on a full disk, for example). False without room. */
   #take(writer: WaitingWrite): boolean {
-    const ready = this.#reserveFor(writer);
-    if (ready === -1) return false;
-    this.#left(writer);
-    if (ready === null) return true;
-    const index = this.#propose(ready.operations, writer.bytes, ready.offset, writer.numberOf());
-    this.#open.add(index, writer.resolve, writer.reject);
-    return true;
-  }
-
-  /** Returns -1 without room, and null after rejecting the writer. */
-  #reserveFor(writer: WaitingWrite): Ready | -1 | null {
+    let offset: number;
+    let operations: readonly WriteOperation[];
     try {
-      const offset = this.#reserve(writer);
-      if (offset < 0) return -1;
-      const operations = writer.operationsAt(this.#log.proposedIndex + 1);
+      offset = this.#reserve(writer);
+      if (offset < 0) return false;
+      operations = writer.operationsAt(this.#log.proposedIndex + 1);
       const bytes = checkedBytes(operations, this.#commandBytesMax);
       assert(bytes === writer.bytes, 'operations for another index have as many bytes');
-      return { operations, offset };
     } catch (error) {
       this.#refuse(writer, error);
-      return null;
+      this.#left(writer);
+      return true;
     }
+    this.#left(writer);
+    const index = this.#propose(operations, writer.bytes, offset, writer.numberOf());
+    this.#open.add(index, writer.resolve, writer.reject);
+    return true;
   }
 
   #reserve({ bytes, count, isDelete, isPromised }: WriteSize): number {
     const isCrowded = this.pending.size + count > limits.pendingOperationsMax;
     const offset = isCrowded ? -1 : this.#log.reserve(bytes, isDelete, isPromised);
-    if (offset < 0 && this.#isStalled?.() === true) throw noSpaceForState();
+    if (offset < 0 && this.#options.isStalled?.() === true) throw noSpaceForState();
     return offset;
   }
 
@@ -436,7 +425,7 @@ export class Committer {
       const next = writeCommandOperation(memory, at, operation);
       const isExpiry = type === 'del' && expiresMs !== undefined;
       if (!isExpiry && !isWriteReceipt(key)) this.pending.add(at, index);
-      if (!isExpiry && expiresMs !== undefined) this.#expiring(expiresMs);
+      if (!isExpiry && expiresMs !== undefined) this.#options.expiring(expiresMs);
       // No transaction reads the records that stay with the shard.
       if (this.recentWrites.isRecording && !staysWithShard(key)) this.recentWrites.add(key, index);
       if (staysWithShard(key) && compareBytes(key, versionFloorKey) === 0) this.floorWrites++;
@@ -470,7 +459,8 @@ export class Committer {
 
   /** Throws THEMIS_OVERLOADED beyond the bound. */
   #wait(write: NewWrite): Promise<void> {
-    if (this.#waitingBytes + memoryOf(write) > this.#waitingBytesMax) {
+    const { waitingBytesMax = limits.writersWaitingBytesMax } = this.#options;
+    if (this.#waitingBytes + memoryOf(write) > waitingBytesMax) {
       const message =
         `${this.openWriters - this.#open.size} writes of ${this.#waitingBytes} bytes wait for ` +
         'the disk already; await some of them before you write more.';
@@ -509,12 +499,6 @@ const noNumber = (): undefined => undefined;
 
 function memoryOf({ bytes }: WriteSize): number {
   return bytes + limits.writerWaitingBytes;
-}
-
-/** The operations of a waiting writer, and the room reserved for them. */
-interface Ready {
-  readonly operations: readonly WriteOperation[];
-  readonly offset: number;
 }
 
 function leadershipLost(): ThemisError {

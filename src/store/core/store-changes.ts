@@ -238,15 +238,11 @@ const viewBytes = 96;
 class RecentCommands {
   #runs: CommandRun[] = [];
   #bytes = 0;
-  #after: number;
+  /** All commands after this version are cached. */
+  after: number;
 
   constructor(after: number) {
-    this.#after = after;
-  }
-
-  /** All commands after this version are cached. */
-  get after(): number {
-    return this.#after;
+    this.after = after;
   }
 
   /** Copies the next commands into one piece of memory; returns the bytes that they take. */
@@ -284,7 +280,7 @@ class RecentCommands {
     for (const { firstVersion, commands, bytes } of this.#runs.slice(0, -1)) {
       if (this.#bytes <= 0.75 * recentBytesMax) break;
       this.#bytes -= bytes;
-      this.#after = firstVersion + commands.length - 1;
+      this.after = firstVersion + commands.length - 1;
       dropped++;
     }
     this.#runs = this.#runs.slice(dropped);

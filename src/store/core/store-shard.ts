@@ -82,7 +82,7 @@ export class StoreShard implements TransactionShard {
     const { log, committer, reader, confirm, backend, metrics } = parts;
     this.#store = store;
     this.#deps = parts;
-    this.#openedIndex = former?.openedIndex ?? log.committedIndex;
+    this.#openedIndex = former === undefined ? log.committedIndex : former.#openedIndex;
     this.#term = former === undefined ? this.#termFromNow() : former.#term;
     this.turns =
       former?.turns ?? new LeaderTurns(committer.locks, backend.timers, () => reader.wallMs);
@@ -153,10 +153,6 @@ export class StoreShard implements TransactionShard {
 
   raiseHorizon(version: number, dueMs?: number): void {
     this.#store.horizon.raise(version, dueMs);
-  }
-
-  get openedIndex(): number {
-    return this.#openedIndex;
   }
 
   /** Replaces this object for new transactions; running ones must restart. */

@@ -286,11 +286,7 @@ export class ValueWriter {
   #toLog(operations: readonly WriteOperation[], check?: WriteCheck): Promise<void> {
     const { committer } = this.#deps;
     if (check === undefined) return committer.write(operations);
-    return must(committer.writeChecked, 'checked writes go to the log').call(
-      committer,
-      operations,
-      check,
-    );
+    return must(committer.writeChecked?.(operations, check), 'checked writes go to the log');
   }
 
   #abandon(drafts: readonly BlobDraft[]): void {

@@ -129,11 +129,7 @@ export class JournalRecovery {
 
   /** Returns the recovered state of each group, after the last record. */
   finish(damages: readonly Damage[], ballotCeiling: Ballot): JournalFound[] {
-    const groups = new Set([
-      ...this.#known.keys(),
-      ...this.#replays.keys(),
-      ...this.#broken.keys(),
-    ]);
+    const groups = new Set([...this.#known.keys(), ...this.#replays.keys()]);
     return [...groups]
       .sort((a, b) => a - b)
       .map((group) => this.#finish(group, damages, ballotCeiling));
@@ -181,9 +177,7 @@ function withSharedBlocks(recovered: RecoveredGroup): RecoveredGroup {
     frames.set(block.frames);
     free = free.subarray(length);
     leftBytes -= length;
-    const { firstIndex, count, previousBallot, previousChain, lastBallot, lastChain } = block;
-    const names = { previousBallot, previousChain, lastBallot, lastChain };
-    return new EntryBlock({ firstIndex, count, ...names, frames });
+    return new EntryBlock({ ...block, frames });
   });
   return { ...recovered, blocks };
 }

@@ -3,8 +3,7 @@
  * opens the files for each call, so an idle watch holds no file and pins no segment.
  */
 
-import type { KeyRange } from '../../../runtime/base/index.js';
-import { isThemisError } from '../../../runtime/base/index.js';
+import { isThemisError, type KeyRange } from '../../../runtime/base/index.js';
 import {
   historySequence,
   LogReader,
