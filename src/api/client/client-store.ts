@@ -9,7 +9,6 @@ import {
   givenUpSender,
   notRelayed,
   type RemoteShard,
-  sendSagaCounts,
   simultaneous,
 } from '../../network/session/index.js';
 import { groupOf, readSlots, type SlotMap, type Welcome } from '../../protocols/metadata/index.js';
@@ -153,7 +152,7 @@ export class ClientStore extends RoutedStore {
     const sagaMeter = new ReportedSagas(defineSagaMetrics(arena), timers, async (events) => {
       const all = access.nodes();
       const node = all.find(({ state }) => state !== 'closed') ?? all[0];
-      if (node !== undefined) await sendSagaCounts(node, events);
+      await node?.countSagas(events);
     });
     const ask = () => access.nodes().map((node) => node.wallClock());
     const expiryClock = new NodeClock({ clock, timers, ask });

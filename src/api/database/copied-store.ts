@@ -1,7 +1,7 @@
 /** The stores that commands copy: that of a database, or what the folder of a stopped node has. */
 import { readSurvivors } from '../../cluster/member/index.js';
 import { nodeMachine } from '../../cluster/replica/index.js';
-import { nodeClock, nodeFileSystem, nodeTimers, wholePath } from '../../runtime/io/index.js';
+import { wholePath } from '../../runtime/io/index.js';
 import {
   type BackupOptions,
   type BackupReport,
@@ -10,7 +10,7 @@ import {
 } from '../../store/backup/index.js';
 import type { PublicStore } from '../../store/contract/index.js';
 import { openedStore } from '../level/index.js';
-import { openAnyStore } from './open-any-store.js';
+import { backupPorts } from './open-any-store.js';
 import type { Themis } from './themis.js';
 
 /** The database must be open. */
@@ -31,10 +31,8 @@ export function backUpStoppedNode(
   folder: string,
   options: BackupOptions,
 ): Promise<BackupReport> {
-  const [clock, timers] = [nodeClock(), nodeTimers()];
-  const ports = { openStore: openAnyStore, fileSystem: nodeFileSystem(), clock, timers };
   const target = { folder: wholePath(folder), options: {} };
   return readStoppedNode(location, (store) => {
-    return backUp(ports, { store, location: wholePath(location) }, target, options);
+    return backUp(backupPorts(), { store, location: wholePath(location) }, target, options);
   });
 }

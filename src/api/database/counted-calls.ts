@@ -10,11 +10,6 @@ export function timedRead<T>({ calls = unmeasured }: CountingStore, read: () => 
   return calls.end(kinds.read, calls.begin(kinds.read), read());
 }
 
-/** Counts a streamed write without timing it, because its source sets the pace. */
-export function streamedWrite({ calls = unmeasured }: CountingStore, write: Promise<void>) {
-  return calls.count(kinds.write, write);
-}
-
 /** Counts a streamed read and its failure. It is not timed, because its reader sets the pace. */
 export async function* streamedRead(
   { calls = unmeasured }: CountingStore,

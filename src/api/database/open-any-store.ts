@@ -8,7 +8,8 @@ import {
   refuseInlineCommit,
   type ValidatedOptions,
 } from '../../runtime/config/index.js';
-import { nodeFileSystem, systemFailure } from '../../runtime/io/index.js';
+import { nodeClock, nodeFileSystem, nodeTimers, systemFailure } from '../../runtime/io/index.js';
+import type { BackupPorts } from '../../store/backup/index.js';
 import type { OpenStore, StoreUse } from '../../store/contract/index.js';
 import {
   checkFolderAt,
@@ -46,6 +47,12 @@ export const openAnyStore: OpenStore = async (given, use = {}) => {
   const { openArchived } = await import('./open-archived.js');
   return openArchived(options, openAnyStore, (own) => openEmbedded(own, use));
 };
+
+/** The ports of a backup or restore on this machine. */
+export function backupPorts(): BackupPorts {
+  const [fileSystem, clock, timers] = [nodeFileSystem(), nodeClock(), nodeTimers()];
+  return { openStore: openAnyStore, fileSystem, clock, timers };
+}
 
 async function openEmbedded(options: ValidatedOptions, use: StoreUse): Promise<EmbeddedStore> {
   const { location, readOnly, shared } = options;

@@ -1,18 +1,12 @@
 /** Creates or fills a store from a backup, after verifying the whole backup. */
 
-import { type KeyRange, ThemisError } from '../../runtime/base/index.js';
+import { invalid, type KeyRange, ThemisError } from '../../runtime/base/index.js';
 import {
   archiveOptionNames,
   type ThemisOptions,
   validateOptions,
 } from '../../runtime/config/index.js';
-import {
-  nodeClock,
-  nodeFileSystem,
-  nodeTimers,
-  systemFailure,
-  wholePath,
-} from '../../runtime/io/index.js';
+import { nodeFileSystem, systemFailure, wholePath } from '../../runtime/io/index.js';
 import {
   type BackupOptions,
   type BackupReport,
@@ -29,7 +23,7 @@ import {
 import { refuseHalfRestored, unfinishedRestore } from '../../store/contract/index.js';
 import { checkFolderAt, databaseOptions, inspectFolder } from '../../store/core/index.js';
 import { openedStore } from '../level/index.js';
-import { openAnyStore, refuseClusterOptions } from './open-any-store.js';
+import { backupPorts, openAnyStore, refuseClusterOptions } from './open-any-store.js';
 import { withOwnErrors } from './own-errors.js';
 import { Themis } from './themis.js';
 
@@ -123,20 +117,16 @@ export async function restoreFrom<K, V>(
   };
   const source = onLost === undefined ? whole : withoutLost(whole, leaveOut);
   const beforeFinish: BeforeFinish = async (restored) => options.beforeFinish?.(restored, lost);
-  const [clock, timers] = [nodeClock(), nodeTimers()];
+  const ports = backupPorts();
+  const { clock, timers } = ports;
   const beganMs = clock.monotonicMs();
   const pace = new Pace({ clock, timers }, options);
   try {
     await source.requireWhole?.(range ?? {});
     if (typeof target === 'string') {
-      const ports = { openStore: openAnyStore, fileSystem: nodeFileSystem(), clock, timers };
       const folder = wholePath(target);
-      const progress = await restoreToFolder(
-        ports,
-        source,
-        { folder, options: store, beforeFinish, isDryRun },
-        pace,
-      );
+      const created = { folder, options: store, beforeFinish, isDryRun };
+      const progress = await restoreToFolder(ports, source, created, pace);
       return { ...progress, folder, durationMs: clock.monotonicMs() - beganMs };
     }
     if (target.status === 'opening') await target.open({ passive: true });
@@ -150,7 +140,6 @@ export async function restoreFrom<K, V>(
 }
 
 function checkTarget(target: unknown, { store, range }: SourceRestoreOptions): void {
-  const invalid = (message: string) => new ThemisError('THEMIS_CONFIG_INVALID', message);
   if (typeof target === 'string') {
     const options = validateOptions(wholePath(target), store ?? {});
     if (options.replicas === undefined) refuseClusterOptions(options);

@@ -163,10 +163,8 @@ export function readEntry<K, V>(
     const scope = new CallbackScope(transactions, attempt, null);
     const writes = new CallbackWrites(attempt, clock, arbitration);
     const iterators = new OpenIterators();
-    return new Transaction(db, { scope, writes, iterators, isolation: 'serializable' }).getEntry(
-      kept(),
-      options,
-    );
+    const tx = new Transaction(db, { scope, writes, iterators, isolation: 'serializable' });
+    return tx.getEntry(kept(), options);
   };
   return runOwnTransaction(transactions, readingWork(run));
 }

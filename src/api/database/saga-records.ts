@@ -3,10 +3,8 @@
 import {
   openSagas,
   type SagaDatabase,
-  type SagaMeter,
   type SagaRecords,
   type SagaStatus,
-  Sagas,
 } from '../../protocols/saga/index.js';
 import {
   type Attempt,
@@ -14,7 +12,7 @@ import {
   type TransactionOperation,
 } from '../../protocols/transaction/index.js';
 import { isBytes } from '../../runtime/base/index.js';
-import { type Clock, holdProcess, systemRandom, type Timing } from '../../runtime/io/index.js';
+import type { Clock } from '../../runtime/io/index.js';
 import { pagesOf, sagaKeysStart } from '../../storage/state/index.js';
 import type { PublicStore } from '../../store/contract/index.js';
 import { levelOf, meantBy, type Sublevel, warnOfOption } from '../level/index.js';
@@ -27,25 +25,6 @@ const pageRecords = 256;
 const keyOf = (name: string): Buffer => Buffer.concat([sagaKeysStart, Buffer.from(name)]);
 
 type ListedStore = Pick<PublicStore, 'iterate' | 'whole'>;
-
-export interface SagaHome extends Timing {
-  readonly opened: () => Promise<PublicStore>;
-  readonly meter: () => SagaMeter | null;
-  /** No other process runs sagas of this database. */
-  readonly isAlone: boolean;
-}
-
-export function sagasOf<K, V>(
-  db: Sublevel<K, V>,
-  { opened, ...home }: SagaHome,
-): Sagas<Transaction<K, V>> {
-  return new Sagas({
-    ...home,
-    database: sagaDatabase(db, home.clock, opened),
-    runner: `${systemRandom().stream('saga').u32()}`,
-    hold: holdProcess,
-  });
-}
 
 export function sagaDatabase<K, V>(
   db: Sublevel<K, V>,

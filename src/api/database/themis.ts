@@ -11,9 +11,9 @@ import type {
   AbstractPutOptions,
   AbstractSublevelOptions,
 } from 'abstract-level';
-import { whenOpened } from '../../network/session/index.js';
+import { unfinishedOf } from '../../network/session/index.js';
 import type { Lease } from '../../protocols/leases/index.js';
-import type { Json, SagaDefinition, Sagas } from '../../protocols/saga/index.js';
+import { type Json, type SagaDefinition, Sagas } from '../../protocols/saga/index.js';
 import { isBytes } from '../../runtime/base/index.js';
 import {
   type EncodingOption,
@@ -23,12 +23,14 @@ import {
 } from '../../runtime/config/index.js';
 import {
   type Clock,
+  holdProcess,
   nodeClock,
-  nodeFileSystem,
   nodeTimers,
+  systemRandom,
   type Timers,
   wholePath,
 } from '../../runtime/io/index.js';
+import { kinds, unmeasured } from '../../runtime/slo/index.js';
 import type { RepairJob } from '../../storage/blob/index.js';
 import { ownKey } from '../../storage/state/index.js';
 import {
@@ -80,7 +82,7 @@ import {
   type ThemisSnapshot,
   versionOfWrite,
 } from '../level/index.js';
-import { streamedRead, streamedWrite, timedRead } from './counted-calls.js';
+import { streamedRead, timedRead } from './counted-calls.js';
 import type { Decoded } from './encodings.js';
 import type {
   EntryOptions,
@@ -89,7 +91,7 @@ import type {
   ValueEntry,
 } from './entry-methods.js';
 import { type LeaseList, type LeaseOptions, leaseList, takeLease } from './leases.js';
-import { openAnyStore } from './open-any-store.js';
+import { backupPorts, openAnyStore } from './open-any-store.js';
 import { openWatch, type SublevelWatchOptions, type WatchOptions } from './open-watch.js';
 import { withOwnErrors } from './own-errors.js';
 import {
@@ -103,7 +105,7 @@ import {
 } from './range-methods.js';
 import { type ProgressOptions, type RepairOptions, runRepair } from './repair-options.js';
 import { readEntry, timedTransaction } from './run-transaction.js';
-import { sagaDatabase, sagasOf, warnOfSagaFields } from './saga-records.js';
+import { sagaDatabase, warnOfSagaFields } from './saga-records.js';
 import {
   checkSublevel,
   type SublevelOf,
@@ -194,10 +196,9 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
         const store = this[openedStore]();
         countWrite(store.transactions)?.checkKeys([{ key: own }]);
         const set = ttlMs !== undefined && store.expiryClock?.whenSet();
-        return streamedWrite(
-          store,
-          store.putStream(own, chunks, set ? set.then(expiry) : expiry()),
-        );
+        // Not timed, because the source sets the pace.
+        const written = store.putStream(own, chunks, set ? set.then(expiry) : expiry());
+        return (store.calls ?? unmeasured).count(kinds.write, written);
       };
       await abortable<unknown>(options.signal, (sending) => {
         chunks.onEnd = sending;
@@ -244,11 +245,8 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
   approximateSize(range: RangeOptions<K>): Promise<number>;
   async approximateSize(...args: SpanArguments<K>): Promise<number> {
     const [options, from, to] = this.#span(callOptions.space, args);
-    return this[callStore](
-      options,
-      ({ space }) => space.approximateSize(from, to),
-      callOptions.space,
-    );
+    const size = ({ space }: PublicStore) => space.approximateSize(from, to);
+    return this[callStore](options, size, callOptions.space);
   }
 
   /**
@@ -367,20 +365,17 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
 
   /** Lists unfinished cross-shard transactions, and resolves them. */
   get transactions(): TransactionList {
-    return transactionList(whenOpened(() => this.#ready()));
+    return transactionList(() => this.#ready().then(unfinishedOf));
   }
 
   /** A value with its version and the time when it expires; undefined for no value. */
   getEntry(key: K, options?: EntryOptions): Promise<ValueEntry<V> | undefined> {
-    const read = (store: PublicStore) => {
+    const bounded = (store: PublicStore) => {
       const entry = readEntry({ db: this, clock: this.#clock }, store, key, optionsOf(options));
       return store.bounded?.(entry, 'read') ?? entry;
     };
-    return this[callStore](
-      options,
-      (store) => timedRead(store, () => read(store)),
-      callOptions.newest,
-    );
+    const read = (store: PublicStore) => timedRead(store, () => bounded(store));
+    return this[callStore](options, read, callOptions.newest);
   }
 
   /** `put` that resolves with the version of the value, for `ifVersion`. */
@@ -435,11 +430,8 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
   addDevice(path: string, options?: SignalOptions & { spare?: boolean }): Promise<DeviceStatus> {
     const isSpare = options?.spare === true;
     const whole = pinnedIn(this.#location, absolute(path));
-    return this[callStore](
-      options,
-      ({ blobs }) => blobs.addDevice(whole, isSpare),
-      callOptions.addDevice,
-    );
+    const add = ({ blobs }: PublicStore) => blobs.addDevice(whole, isSpare);
+    return this[callStore](options, add, callOptions.addDevice);
   }
 
   /** Replaces a device by an empty folder, and rebuilds its fragments there. */
@@ -459,23 +451,17 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
    */
   repair(options?: RepairOptions<K>): Promise<RepairJob> {
     const { key } = optionsOf(options);
-    return this[callStore](
-      options,
-      ({ blobs }) => {
-        if (key === undefined) return runRepair(blobs, { kind: 'survey' }, options);
-        return runRepair(blobs, { kind: 'key', key: ownKey(this.#encoded(key, options)) }, options);
-      },
-      callOptions.repair,
-    );
+    const repair = ({ blobs }: PublicStore) => {
+      if (key === undefined) return runRepair(blobs, { kind: 'survey' }, options);
+      return runRepair(blobs, { kind: 'key', key: ownKey(this.#encoded(key, options)) }, options);
+    };
+    return this[callStore](options, repair, callOptions.repair);
   }
 
   /** Reads and verifies all large values at full speed, and repairs damaged fragments. */
   scrub(options?: ProgressOptions): Promise<RepairJob> {
-    return this[callStore](
-      options,
-      ({ blobs }) => runRepair(blobs, { kind: 'scrub' }, options),
-      callOptions.scrub,
-    );
+    const scrub = ({ blobs }: PublicStore) => runRepair(blobs, { kind: 'scrub' }, options);
+    return this[callStore](options, scrub, callOptions.scrub);
   }
 
   /**
@@ -497,14 +483,12 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
     // An open store takes the backup's snapshot during this call.
     if (this.status === 'opening') await abortable(own.signal, () => this.#deferred());
     const { redundancy, redundancyByPrefix, kernel, coder, computeThreads } = this.#options;
-    const [fileSystem, clock, timers] = [nodeFileSystem(), nodeClock(), nodeTimers()];
-    const ports = { openStore: openAnyStore, fileSystem, clock, timers };
     const source = { store: this[openedStore](), location: wholePath(this.#location) };
     const target = {
       folder: wholePath(whole),
       options: { redundancy, redundancyByPrefix, kernel, coder, computeThreads },
     };
-    return withOwnErrors(own, (guarded) => backUp(ports, source, target, guarded));
+    return withOwnErrors(own, (guarded) => backUp(backupPorts(), source, target, guarded));
   }
 
   /**
@@ -549,10 +533,12 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
   }
 
   #sagasHere(): Sagas<Transaction<K, V>> {
-    this.#sagas ??= sagasOf(this, {
+    this.#sagas ??= new Sagas({
       clock: this.#clock,
       timers: this.#timers,
-      opened: () => this.#ready(),
+      hold: holdProcess,
+      database: sagaDatabase(this, this.#clock, () => this.#ready()),
+      runner: `${systemRandom().stream('saga').u32()}`,
       meter: () => this[currentStore]?.sagaMeter ?? null,
       // A database that cannot be created is behind a connection, and has other clients.
       isAlone: this.supports.createIfMissing && !this.#options.shared,

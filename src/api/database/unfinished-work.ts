@@ -48,10 +48,11 @@ function throwLate(error: unknown): never {
   throw new ThemisError('THEMIS_UNAVAILABLE', message, error);
 }
 
-export function transactionList(unfinished: UnfinishedTransactions): TransactionList {
+export function transactionList(opened: () => Promise<UnfinishedTransactions>): TransactionList {
+  const list = async (own?: TransactionListOptions) => (await opened()).list(own);
   return {
-    list: (options) => signalled(options, () => unfinished.list(ownOptions(options))),
-    get: (id, options) => signalled(options, () => unfinished.get(id)),
-    resolve: (id, options) => signalled(options, () => unfinished.resolve(id)),
+    list: (options) => signalled(options, () => list(ownOptions(options))),
+    get: (id, options) => signalled(options, async () => (await opened()).get(id)),
+    resolve: (id, options) => signalled(options, async () => (await opened()).resolve(id)),
   };
 }

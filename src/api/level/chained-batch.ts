@@ -42,11 +42,7 @@ class ChainedBatch extends Batch {
 
   override put(key: unknown, value: unknown, options?: object): this {
     checkWrite(this.db, callOptions.write, options);
-    try {
-      asOpen(() => super.put(key, value, options as object));
-    } catch (error) {
-      throw coded(error);
-    }
+    addOperation(() => super.put(key, value, options as object));
     const { ttlMs, expiresMs } = optionsOf<Lifetime>(options);
     this.#areTimed.push(ttlMs !== undefined || expiresMs !== undefined);
     return this;
@@ -60,11 +56,7 @@ class ChainedBatch extends Batch {
       const message = 'A chained batch deletes keys of its own level and below; use db.batch([]).';
       throw new ThemisError('THEMIS_CONFIG_INVALID', message);
     }
-    try {
-      asOpen(() => super.del(key, options as object));
-    } catch (error) {
-      throw coded(error);
-    }
+    addOperation(() => super.del(key, options as object));
     this.#areTimed.push(false);
     return this;
   }
@@ -123,6 +115,14 @@ class ChainedBatch extends Batch {
     if (isUsual && (sublevel ?? db) === db) return;
     const message = 'write takes neither encodings nor a sublevel; give them to put and del.';
     throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+  }
+}
+
+function addOperation(add: () => void): void {
+  try {
+    asOpen(add);
+  } catch (error) {
+    throw coded(error);
   }
 }
 

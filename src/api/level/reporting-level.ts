@@ -77,11 +77,8 @@ export abstract class ReportingLevel<K, V> extends StoreLevel<K, V> {
 
   /** Rates, latency and size over time, and the busiest shards. */
   usage(options?: UsageOptions & SignalOptions): Promise<UsageHistory> {
-    return this[callStore](
-      options,
-      (store) => usageOf(store, optionsOf(options)),
-      callOptions.usage,
-    );
+    const read = (store: PublicStore) => usageOf(store, optionsOf(options));
+    return this[callStore](options, read, callOptions.usage);
   }
 
   /** Slow calls with their phases, the busiest keys and clients, and each node's delays. */
@@ -94,11 +91,8 @@ export abstract class ReportingLevel<K, V> extends StoreLevel<K, V> {
    * of calls rejects with THEMIS_UNAVAILABLE until enough of them have been measured.
    */
   capacity(options?: StatedLoad & SignalOptions): Promise<CapacityReport> {
-    return this[callStore](
-      options,
-      (store) => capacityOf(store, optionsOf(options)),
-      callOptions.capacity,
-    );
+    const read = (store: PublicStore) => capacityOf(store, optionsOf(options));
+    return this[callStore](options, read, callOptions.capacity);
   }
 
   override async _open(flags: OpenFlags): Promise<void> {

@@ -3,15 +3,15 @@
  * would cut off their calls: it first serves its callers until they finish, and makes new callers
  * wait for its exit.
  */
-import { ThemisError } from '../../runtime/base/index.js';
+import { ThemisError, Waiters } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { holdProcess, nodeTimers, pause } from '../../runtime/io/index.js';
+import { holdProcess, nodeTimers, pause, within } from '../../runtime/io/index.js';
 
 const timers = nodeTimers();
 const callers = new Set<object>();
+const onNoCaller = new Waiters();
 let isCommand = false;
 let isEnding = false;
-let lastEnded: () => void = () => undefined;
 
 /** Declares that this process exits when its work is done. */
 export function declareCommand(): void {
@@ -34,7 +34,7 @@ export async function restCaller(connection: object, ms: number): Promise<null> 
 }
 
 export function removeCaller(connection: object): void {
-  if (callers.delete(connection) && callers.size === 0) lastEnded();
+  if (callers.delete(connection) && callers.size === 0) onNoCaller.wake();
 }
 
 /** Before a command closes its store: waits for its callers, for `ownerCommandMs` at most. */
@@ -42,12 +42,6 @@ export async function outlastCallers(): Promise<void> {
   isEnding = isCommand;
   if (callers.size === 0) return;
   const release = holdProcess();
-  await new Promise<void>((resolve) => {
-    const timer = timers.after(limits.ownerCommandMs, resolve);
-    lastEnded = () => {
-      timer.cancel();
-      resolve();
-    };
-  });
+  await within(timers, limits.ownerCommandMs, onNoCaller.wait());
   release();
 }

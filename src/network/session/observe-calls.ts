@@ -1,6 +1,5 @@
 /** Asks nodes for their measurements, and sends them the counts of a client. */
 
-import type { SagaCount } from '../../protocols/saga/index.js';
 import { isThemisError, must, ThemisError } from '../../runtime/base/index.js';
 import { callKinds, type Measurements, type SloQuestion } from '../../runtime/slo/index.js';
 import { inTime, type Patience } from './ask-nodes.js';
@@ -42,13 +41,6 @@ export async function askNodes(
   throw new ThemisError(code, `No node gave measurements. ${whys.join(' ')}`);
 }
 
-export async function sendSagaCounts(
-  node: RemoteNode,
-  events: readonly SagaCount[],
-): Promise<void> {
-  await node.caller().call(methods.countSagas, events);
-}
-
 /** Finds a node for the counts of GivenUpCalls. Each failure moves on to the next node. */
 export function givenUpSender(nodes: () => readonly RemoteNode[]) {
   let failures = 0;
@@ -56,12 +48,9 @@ export function givenUpSender(nodes: () => readonly RemoteNode[]) {
     const connected = nodes().filter(({ state }) => state !== 'closed');
     const among = connected.length > 0 ? connected : nodes();
     const node = must(among[failures++ % among.length], 'a cluster has a node');
-    const send = async (counts: readonly number[]): Promise<void> => {
-      await node.caller().call(methods.countGivenUp, counts);
-    };
     // A node that is starting answers other calls, but takes no counts yet.
-    await send(callKinds.map(() => 0)).catch(ignoreUncounted);
+    await node.countGivenUp(callKinds.map(() => 0)).catch(ignoreUncounted);
     failures--;
-    return send;
+    return node.countGivenUp;
   };
 }

@@ -5,7 +5,7 @@ import type { KeyRange } from '../../runtime/base/index.js';
 import { readBy } from '../../storage/state/index.js';
 import type { Cut, NodeCoordinator, TransactionCommit } from '../../store/contract/index.js';
 import type { Caller } from '../frames/index.js';
-import { type Answered, atShard, closeResource, methods } from './calls/table.js';
+import { type Answered, atShard, callOf, keepResource, methods } from './calls/table.js';
 import { RemoteCursor } from './remote-cursor.js';
 import { noSyncReads } from './remote-reads.js';
 
@@ -17,7 +17,7 @@ export function remoteCoordinator(connect: () => Caller, answered: Answered): No
       const method = transaction.ballot === undefined ? methods.commit : methods.commitUnderBallot;
       return answered((caller) => caller.call(method, transaction));
     },
-    outcomeOf: (name) => answered((caller) => caller.call(methods.commitOutcome, name)),
+    outcomeOf: callOf(answered, methods.commitOutcome),
     arbiterOf: (shard) => remoteArbiter(answered, shard),
   };
 }
@@ -37,7 +37,7 @@ export function remoteArbiter(answered: Answered, shard: number): LeaseArbitrati
 /** The node holds the cut only for this connection, so all its calls go there. */
 function remoteCut(caller: Caller, answered: Answered, range: KeyRange | null): Cut {
   const cut = caller.newResource();
-  const unpin = caller.pin();
+  const release = keepResource(caller, cut);
   return {
     taken: answered(() => caller.call(methods.openCut, cut, range)),
     getMany: (keys, keysOnly) => answered(() => caller.call(methods.readCut, cut, keys, keysOnly)),
@@ -51,9 +51,6 @@ function remoteCut(caller: Caller, answered: Answered, range: KeyRange | null): 
     places: () => answered(() => caller.call(methods.cutPlaces, cut)),
     // Not through `answered`, which would replace a lost connection.
     mustMove: async () => caller.call(methods.mustMove, cut),
-    release: () => {
-      unpin();
-      closeResource(caller, cut);
-    },
+    release,
   };
 }

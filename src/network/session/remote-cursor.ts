@@ -3,7 +3,7 @@
 import { harmless } from '../../runtime/base/index.js';
 import type { StoreCursor, StoreEntry } from '../../storage/state/index.js';
 import type { Caller } from '../frames/index.js';
-import { closeResource, methods } from './calls/table.js';
+import { keepResource, methods } from './calls/table.js';
 
 /** Reads of at least this many entries count as a scan. */
 const scanEntriesMin = 100;
@@ -14,7 +14,7 @@ export class RemoteCursor implements StoreCursor {
   readonly #caller: Caller;
   readonly #number: number;
   readonly #readsAhead: boolean;
-  readonly #unpin: () => void;
+  readonly #release: () => void;
   #target: Uint8Array | null = null;
   /** Entries that were received and not yet returned. */
   #entries: StoreEntry[] = [];
@@ -27,7 +27,7 @@ export class RemoteCursor implements StoreCursor {
     this.#caller = caller;
     this.#number = number;
     this.opened = opened;
-    this.#unpin = caller.pin();
+    this.#release = keepResource(caller, number);
     opened.catch(harmless('`nextv` awaits it'));
   }
 
@@ -62,8 +62,7 @@ export class RemoteCursor implements StoreCursor {
   }
 
   async close(): Promise<void> {
-    this.#unpin();
-    closeResource(this.#caller, this.#number);
+    this.#release();
   }
 
   #askAhead(count: number): Promise<StoreEntry[]> {

@@ -1,18 +1,11 @@
 /** Fragments of large values at a node behind a connection. */
 import { isThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { pause } from '../../runtime/io/index.js';
-import type { BlobExtent } from '../../storage/blob/index.js';
+import { pause, retrying } from '../../runtime/io/index.js';
 import type { ExpectedFragment, FragmentName } from '../../storage/device/index.js';
-import type {
-  FragmentNode,
-  RepairFence,
-  SealedBytes,
-  SealedRoom,
-} from '../../store/contract/index.js';
-import type { Caller } from '../frames/index.js';
+import type { FragmentNode, SealedBytes, SealedRoom } from '../../store/contract/index.js';
 import type { CallPolicy } from '../resilience/index.js';
-import { methods } from './calls/table.js';
+import { type Answered, callOf, methods } from './calls/table.js';
 import type { RemoteNode } from './remote-node.js';
 
 export interface RemoteFragmentsDeps {
@@ -29,6 +22,27 @@ export interface RemoteFragmentsDeps {
 export class RemoteFragments implements FragmentNode {
   readonly #deps: RemoteFragmentsDeps;
   #heardMs = Number.NEGATIVE_INFINITY;
+
+  /** Reconnects and repeats the call for `fragmentNodeSilentMs` at most. */
+  readonly #call: Answered = (work) => {
+    const { remote, policy } = this.#deps;
+    const { clock, timers } = policy;
+    const beganMs = clock.monotonicMs();
+    const failed = (error: unknown): Promise<void> => {
+      const isLost =
+        isThemisError(error, 'THEMIS_UNAVAILABLE') || isThemisError(error, 'THEMIS_CLOSED');
+      const isLate = clock.monotonicMs() - beganMs > limits.fragmentNodeSilentMs;
+      if (!isLost || isLate) throw error;
+      return pause(timers, policy.jittered(limits.rpcReconnectMs));
+    };
+    return retrying(() => work(remote.caller()), failed);
+  };
+
+  readonly find: FragmentNode['find'] = callOf(this.#call, methods.findFragments);
+  readonly verify = callOf(this.#call, methods.verifyFragments);
+  readonly remove = callOf(this.#call, methods.removeFragments);
+  readonly hasSnapshot = callOf(this.#call, methods.hasSnapshot);
+  readonly drop = callOf(this.#call, methods.dropFragment);
 
   constructor(deps: RemoteFragmentsDeps) {
     this.#deps = deps;
@@ -63,43 +77,5 @@ export class RemoteFragments implements FragmentNode {
     if (sealed?.length !== bytes) return false;
     slab.bytes.set(sealed, offset);
     return true;
-  }
-
-  find(manifests: readonly Uint8Array[], fence?: RepairFence): Promise<Uint8Array[]> {
-    return this.#call((caller) => caller.call(methods.findFragments, manifests, fence));
-  }
-
-  verify(first: number, end: number, manifest: Uint8Array): Promise<number> {
-    return this.#call((caller) => caller.call(methods.verifyFragments, first, end, manifest));
-  }
-
-  remove(blobs: readonly BlobExtent[]): Promise<void> {
-    return this.#call((caller) => caller.call(methods.removeFragments, blobs));
-  }
-
-  hasSnapshot(group: number): Promise<boolean> {
-    return this.#call((caller) => caller.call(methods.hasSnapshot, group));
-  }
-
-  drop(name: FragmentName, fence: RepairFence): Promise<void> {
-    return this.#call((caller) => caller.call(methods.dropFragment, name, fence));
-  }
-
-  /** Reconnects and repeats the call for `fragmentNodeSilentMs` at most. */
-  async #call<T>(work: (caller: Caller) => Promise<T>): Promise<T> {
-    const { remote, policy } = this.#deps;
-    const { clock, timers } = policy;
-    const beganMs = clock.monotonicMs();
-    for (;;) {
-      try {
-        return await work(remote.caller());
-      } catch (error) {
-        const isLost =
-          isThemisError(error, 'THEMIS_UNAVAILABLE') || isThemisError(error, 'THEMIS_CLOSED');
-        const isLate = clock.monotonicMs() - beganMs > limits.fragmentNodeSilentMs;
-        if (!isLost || isLate) throw error;
-      }
-      await pause(timers, policy.jittered(limits.rpcReconnectMs));
-    }
   }
 }

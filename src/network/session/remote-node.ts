@@ -5,11 +5,9 @@
 
 import type { ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import type { EventQuery, ThemisEvent } from '../../runtime/events/index.js';
 import type { FramePort, Runtime, TimerHandle } from '../../runtime/io/index.js';
-import type { ComparisonRequest, NodeReport, ShardComparison } from '../../store/contract/index.js';
 import { type Caller, callerOver } from '../frames/index.js';
-import { methods } from './calls/table.js';
+import { type Answered, callOf, methods } from './calls/table.js';
 import { releaseIn } from './node-identity.js';
 
 export interface RemoteNodeDeps extends Pick<Runtime, 'timers' | 'hold'> {
@@ -33,6 +31,18 @@ export class RemoteNode {
   #idleChecks: TimerHandle | null = null;
   #wasIdle = false;
   #isDetour = false;
+  readonly #answered: Answered = async (work) => work(this.caller());
+
+  readonly report = callOf(this.#answered, methods.report);
+  /** Rejects with THEMIS_CALL_UNKNOWN for a node of feature level 0. */
+  readonly events = callOf(this.#answered, methods.events);
+  /** The node's time in milliseconds since 1970. */
+  readonly wallClock = callOf(this.#answered, methods.wallClock);
+  readonly takeSnapshot = callOf(this.#answered, methods.takeSnapshot);
+  readonly compareReplicas = callOf(this.#answered, methods.compareReplicas);
+  readonly comparisonRequest = callOf(this.#answered, methods.comparisonRequest);
+  readonly countSagas = callOf(this.#answered, methods.countSagas);
+  readonly countGivenUp = callOf(this.#answered, methods.countGivenUp);
 
   constructor(deps: RemoteNodeDeps) {
     this.#deps = deps;
@@ -62,32 +72,6 @@ export class RemoteNode {
     });
     this.#idleChecks = this.#deps.timers.every(limits.clientIdleMs, () => this.#checkIdle());
     return caller;
-  }
-
-  async report(): Promise<NodeReport> {
-    return this.caller().call(methods.report);
-  }
-
-  /** Rejects with THEMIS_CALL_UNKNOWN for a node of feature level 0. */
-  async events(query: EventQuery): Promise<ThemisEvent[]> {
-    return this.caller().call(methods.events, query);
-  }
-
-  /** The node's time in milliseconds since 1970. */
-  async wallClock(): Promise<number> {
-    return this.caller().call(methods.wallClock);
-  }
-
-  async takeSnapshot(): Promise<void> {
-    return this.caller().call(methods.takeSnapshot);
-  }
-
-  async compareReplicas(shard: number | null): Promise<ShardComparison[]> {
-    return this.caller().call(methods.compareReplicas, shard);
-  }
-
-  async comparisonRequest(request: ComparisonRequest): Promise<unknown> {
-    return this.caller().call(methods.comparisonRequest, request);
   }
 
   close(): void {

@@ -13,10 +13,10 @@ import type {
 import type { ChangeFeed, ChangeFollower } from '../../store/watch/index.js';
 import type { Caller } from '../frames/index.js';
 import { point } from './calls/codecs.js';
-import { closeResource, methods } from './calls/table.js';
+import { closeResource, keepResource, methods } from './calls/table.js';
 import { type FeedSource, orPolling } from './legacy/watches.js';
 import { RemoteCursor } from './remote-cursor.js';
-import { SessionTransaction } from './session-transaction.js';
+import { sessionTransaction } from './session-transaction.js';
 
 /** Invariant: `#held` has no empty list, and each of its functions has pinned the connection. */
 export class RemoteReads {
@@ -31,8 +31,8 @@ export class RemoteReads {
     this.caller = caller;
     this.#group = group;
     this.space = remoteSpace(caller, group);
-    this.transactions = new RemoteTransactions({
-      begin: (budget, protocol) => new SessionTransaction(caller, group, budget, protocol),
+    this.transactions = new RemoteTransactions((budget, protocol) => {
+      return sessionTransaction(caller, group, budget, protocol);
     });
   }
 
@@ -66,7 +66,8 @@ export class RemoteReads {
   async hold(isBackup = false): Promise<number> {
     const number = this.caller.newResource();
     const version = await this.caller.call(methods.hold, this.#group, number, isBackup);
-    this.#held.set(version, [...(this.#held.get(version) ?? []), this.#keep(number)]);
+    const release = keepResource(this.caller, number);
+    this.#held.set(version, [...(this.#held.get(version) ?? []), release]);
     return version;
   }
 
@@ -87,7 +88,7 @@ export class RemoteReads {
     const number = caller.newResource();
     const paused = await caller.call(methods.pause, this.#group, number, limitMs);
     const resume = () => caller.call(methods.resume, number);
-    return { ...paused, resume, close: this.#keep(number) };
+    return { ...paused, resume, close: keepResource(caller, number) };
   }
 
   async stat(key: Uint8Array): Promise<ValueStat | undefined> {
@@ -104,15 +105,6 @@ export class RemoteReads {
       follow: () => orPolling(remoteFollower(source), source, feed),
     };
     return feed;
-  }
-
-  /** Pins the connection for a resource; the returned function closes the resource. */
-  #keep(number: number): () => void {
-    const unpin = this.caller.pin();
-    return () => {
-      unpin();
-      closeResource(this.caller, number);
-    };
   }
 }
 

@@ -43,8 +43,9 @@ export class RemoteShard implements ShardService {
   readonly group: number;
   readonly version = null;
   readonly isRemote = true;
+  readonly getSync = noSyncReads;
   readonly #node: RemoteNode;
-  #current: { readonly caller: Caller; readonly reads: RemoteReads } | null = null;
+  #current: RemoteReads | null = null;
   /** By version, the connections that hold it. */
   readonly #holders = new Map<number, RemoteReads[]>();
 
@@ -122,10 +123,6 @@ export class RemoteShard implements ShardService {
       const isGet = first !== undefined && others.length === 0 && keysOnly !== true;
       return isGet ? [await reads.get(first, at)] : reads.getMany(keys, at, keysOnly);
     });
-  }
-
-  getSync(): never {
-    return noSyncReads();
   }
 
   iterate(range: KeyRange, point: ScanPoint): StoreCursor {
@@ -218,10 +215,8 @@ export class RemoteShard implements ShardService {
 
   #reads(): RemoteReads {
     const caller = this.#node.caller();
-    if (this.#current?.caller !== caller) {
-      this.#current = { caller, reads: new RemoteReads(caller, this.group) };
-    }
-    return this.#current.reads;
+    if (this.#current?.caller !== caller) this.#current = new RemoteReads(caller, this.group);
+    return this.#current;
   }
 
   #readsAt(at: ReadPoint): RemoteReads {

@@ -87,6 +87,7 @@ export class RemoteStore implements PublicStore {
     secondsMax: 0,
   });
   readonly watches: StoreWatches;
+  readonly getSync = noSyncReads;
   readonly space: StoreSpace = {
     approximateSize: (from, to) => this.#link.ask(({ space }) => space.approximateSize(from, to)),
     compact: (from, to) => this.#link.ask(({ space }) => space.compact(from, to)),
@@ -197,10 +198,6 @@ export class RemoteStore implements PublicStore {
     const message = `A batch of ${bytes} bytes exceeds the limit of ${bytesMax}; split it.`;
     throw new ThemisError('THEMIS_BATCH_TOO_LARGE', message);
   };
-
-  getSync(): never {
-    return noSyncReads();
-  }
 
   get(key: Uint8Array, snapshot?: number): Promise<Buffer | undefined> {
     return this.#read([key], snapshot, (connection, at) => connection.get(key, at));

@@ -5,7 +5,7 @@ import { limits } from '../../runtime/config/index.js';
 import type { ValueService } from '../../store/contract/index.js';
 import { StreamSource } from '../../store/writes/index.js';
 import type { Caller } from '../frames/index.js';
-import { type Answered, closeResource, methods } from './calls/table.js';
+import { type Answered, callOf, closeResource, methods } from './calls/table.js';
 
 /** The large values of a cluster at one node. */
 export function remoteValues(answered: Answered): ValueService {
@@ -22,9 +22,7 @@ export function remoteValues(answered: Answered): ValueService {
         return Buffer.from(await staged);
       });
     },
-    keep: (manifests, areMoved) => {
-      return answered((caller) => caller.call(methods.keepValues, manifests, areMoved));
-    },
+    keep: callOf(answered, methods.keepValues),
     abandon: (manifest) => {
       const abandoned = answered((caller) => caller.call(methods.abandonValue, manifest));
       abandoned.catch(harmless('the node deletes the value later'));

@@ -17,16 +17,6 @@ export function unfinishedOf({ unfinished = nothing }: PublicStore): UnfinishedT
   return unfinished;
 }
 
-/** The unfinished transactions of a store that may still be opening. */
-export function whenOpened(opened: () => Promise<PublicStore>): UnfinishedTransactions {
-  const here = async (): Promise<UnfinishedTransactions> => unfinishedOf(await opened());
-  return {
-    list: async (options) => (await here()).list(options),
-    get: async (id) => (await here()).get(id),
-    resolve: async (id) => (await here()).resolve(id),
-  };
-}
-
 /** The unfinished transactions of a store that another process has open. */
 export function remoteUnfinished(
   ask: <Name extends QuestionName>(

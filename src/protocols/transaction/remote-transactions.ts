@@ -22,12 +22,15 @@ type BeforeCommit = (
   onVersion: OnVersion | undefined,
 ) => Promise<readonly TransactionOperation[]>;
 
+/** Begins a transaction that the leader of a shard tracks, while its callback runs here. */
+type BeginAtLeader = (budget: TransactionBudget, protocol: ProtocolName) => LeaderTransaction;
+
 export class RemoteTransactions implements Transactions {
-  readonly #transactions: ShardTransactions;
+  readonly #begin: BeginAtLeader;
   readonly #open = new Set<OpenTransaction>();
 
-  constructor(transactions: ShardTransactions) {
-    this.#transactions = transactions;
+  constructor(begin: BeginAtLeader) {
+    this.#begin = begin;
   }
 
   async run<T>(
@@ -35,7 +38,7 @@ export class RemoteTransactions implements Transactions {
     budget: TransactionBudget,
     beforeCommit?: BeforeCommit,
   ): Promise<T> {
-    const leader = this.#transactions.begin(budget, work.protocol ?? defaultProtocol);
+    const leader = this.#begin(budget, work.protocol ?? defaultProtocol);
     const transaction = new OpenTransaction(leader, beforeCommit);
     this.#open.add(transaction);
     try {
@@ -55,7 +58,7 @@ export class RemoteTransactions implements Transactions {
     for (let number = 1; ; number++) {
       const attempt = new RemoteAttempt(transaction, number);
       try {
-        const result = await Promise.race([work.run(attempt), transaction.failed]);
+        const result = await Promise.race([work.run(attempt), transaction.failed.promise]);
         attempt.endCallback();
         await work.commit(attempt);
         return result;
@@ -91,8 +94,8 @@ class RemoteAttempt extends AttemptShell {
     const missing = keys.filter((_, at) => values[at] === undefined);
     if (missing.length === 0) return values.map((value) => value ?? undefined);
     for (const key of missing) this.#reads.keys.push(nameOf(key));
-    const { values: stored, expiries } = await this.#call((leader) => {
-      return leader.getMany(this.#number, missing, keysOnly);
+    const { values: stored, expiries } = await this.#read(() => {
+      return this.#transaction.leader.getMany(this.#number, missing, keysOnly);
     });
     for (const [at, key] of missing.entries()) {
       const expiresMs = expiries[at] ?? 0;
@@ -105,7 +108,7 @@ class RemoteAttempt extends AttemptShell {
   async versionOf(key: Uint8Array): Promise<number> {
     this.checkCallback();
     this.#reads.keys.push(nameOf(key));
-    return this.#call((leader) => leader.versionOf(this.#number, key));
+    return this.#read(() => this.#transaction.leader.versionOf(this.#number, key));
   }
 
   iterate(range: KeyRange): StoreCursor {
@@ -134,10 +137,6 @@ class RemoteAttempt extends AttemptShell {
     return readBy(cursor, (count) => this.#read(() => cursor.nextv(count)));
   }
 
-  #call<T>(work: (leader: LeaderTransaction) => Promise<T>): Promise<T> {
-    return this.#read(() => work(this.#transaction.leader));
-  }
-
   async #read<T>(work: () => Promise<T>): Promise<T> {
     try {
       const result = await work();
@@ -158,26 +157,20 @@ class RemoteAttempt extends AttemptShell {
 class OpenTransaction {
   readonly leader: LeaderTransaction;
   /** Rejects when the transaction is over without success, such as by its timeout. */
-  readonly failed: Promise<never>;
+  readonly failed = new Deferred<never>();
+  failure: ThemisError | null = null;
   readonly #beforeCommit: BeforeCommit | undefined;
-  #failure: ThemisError | null = null;
-  readonly #failed = new Deferred<never>();
 
   constructor(leader: LeaderTransaction, beforeCommit: BeforeCommit | undefined) {
     this.leader = leader;
     this.#beforeCommit = beforeCommit;
-    this.failed = this.#failed.promise;
     leader.outcome.catch((error: ThemisError) => this.fail(error));
-  }
-
-  get failure(): ThemisError | null {
-    return this.#failure;
   }
 
   /** Ends the transaction, unless it is over. */
   fail(error: ThemisError): void {
-    this.#failure ??= error;
-    this.#failed.reject(error);
+    this.failure ??= error;
+    this.failed.reject(error);
   }
 
   /** Commits an attempt's writes; resolves to false if it has to run again. */
@@ -203,7 +196,7 @@ class OpenTransaction {
    * transaction.
    */
   async abort(attempt: number, error: unknown): Promise<void> {
-    if (this.#failure !== null) throw this.#failure;
+    if (this.failure !== null) throw this.failure;
     if (await this.leader.end(attempt, null)) return;
     await this.leader.outcome.catch((failure: unknown) => {
       // THEMIS_ABORTED only echoes this error; any other failure came first.
@@ -233,9 +226,4 @@ export interface LeaderTransaction {
     attempt: number,
     operations: readonly TransactionOperation[],
   ): Promise<number | null>;
-}
-
-/** Transactions that the leader of a shard tracks, while their callbacks run at the caller. */
-export interface ShardTransactions {
-  begin(budget: TransactionBudget, protocol: ProtocolName): LeaderTransaction;
 }

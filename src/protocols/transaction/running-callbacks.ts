@@ -7,10 +7,11 @@ import type { RunningAttempt } from './attempts.js';
 export class RunningCallbacks {
   readonly #timers: Timers;
   /**
-   * An array with a free list. V8 does not clear the tables that a Set outgrows: they would retain
-   * finished callbacks, and all that those refer to, until the next full collection.
+   * The function that interrupts each callback, in an array with a free list. V8 does not clear the
+   * tables that a Set outgrows: they would retain finished callbacks, and all that those refer to,
+   * until the next full collection.
    */
-  readonly #running: (RunningCallback<unknown> | null)[] = [];
+  readonly #running: (((error: ThemisError) => void) | null)[] = [];
   readonly #free: number[] = [];
 
   constructor(timers: Timers) {
@@ -19,7 +20,7 @@ export class RunningCallbacks {
 
   /** Aborts every attempt whose callback is still running. */
   interrupt(error: ThemisError): void {
-    for (const running of [...this.#running]) running?.interrupt(error);
+    for (const interrupt of [...this.#running]) interrupt?.(error);
   }
 
   /** Runs a callback until it settles, times out, or `interrupt` is called. */
@@ -31,73 +32,31 @@ export class RunningCallbacks {
     return new Promise((resolve, reject) => {
       const index = this.#free.pop() ?? this.#running.length;
       assert((this.#running[index] ?? null) === null, 'a free index has no callback');
-      const ended = (): void => {
+      let isOver = false;
+      const settle = <Outcome>(by: (outcome: Outcome) => void, outcome: Outcome): void => {
+        if (isOver) return;
+        isOver = true;
         timer.cancel();
         this.#running[index] = null;
         this.#free.push(index);
+        attempt.endCallback();
+        by(outcome);
       };
-      const running = new RunningCallback(attempt, resolve, reject, ended);
-      const timer = this.#timers.after(timeoutMs, () => running.interrupt(outOfTime(timeoutMs)));
+      const interrupt = (error: ThemisError): void => {
+        attempt.end(() => error);
+        settle(reject, error);
+      };
+      const threw = (error: unknown): void => {
+        const fail = (reason: unknown): void => settle(reject, reason);
+        if (!attempt.isOpen || attempt.conflict !== null) fail(error);
+        // The error may stem from uncommitted or inconsistent reads, so validate them first.
+        else attempt.commit([]).then(() => fail(error), fail);
+      };
+      const timer = this.#timers.after(timeoutMs, () => interrupt(outOfTime(timeoutMs)));
       // Register first: the callback may close the store synchronously.
-      this.#running[index] = running as RunningCallback<unknown>;
-      callback(attempt).then(running.returned, running.threw);
+      this.#running[index] = interrupt;
+      callback(attempt).then((result) => settle(resolve, result), threw);
     });
-  }
-}
-
-class RunningCallback<T> {
-  readonly #attempt: RunningAttempt;
-  readonly #resolve: (result: T) => void;
-  readonly #reject: (error: unknown) => void;
-  readonly #ended: () => void;
-  #isOver = false;
-
-  constructor(
-    attempt: RunningAttempt,
-    resolve: (result: T) => void,
-    reject: (error: unknown) => void,
-    ended: () => void,
-  ) {
-    this.#attempt = attempt;
-    this.#resolve = resolve;
-    this.#reject = reject;
-    this.#ended = ended;
-  }
-
-  interrupt(error: ThemisError): void {
-    this.#attempt.end(() => error);
-    this.#fail(error);
-  }
-
-  readonly returned = (result: T): void => {
-    this.#end();
-    this.#resolve(result);
-  };
-
-  readonly threw = (error: unknown): void => {
-    const { isOpen, conflict } = this.#attempt;
-    if (!isOpen || conflict !== null) {
-      this.#fail(error);
-      return;
-    }
-    // The error may stem from uncommitted or inconsistent reads, so validate them first.
-    const confirmed = this.#attempt.commit([]);
-    confirmed.then(
-      () => this.#fail(error),
-      (refusal) => this.#fail(refusal),
-    );
-  };
-
-  #fail(error: unknown): void {
-    this.#end();
-    this.#reject(error);
-  }
-
-  #end(): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
-    this.#ended();
-    this.#attempt.endCallback();
   }
 }
 

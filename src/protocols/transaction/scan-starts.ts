@@ -2,7 +2,7 @@
  * Lets the scans of an attempt begin after the keys that it has deleted. Without that, taking the
  * first key of a range n times would step over n² deleted keys.
  */
-import type { KeyRange } from '../../runtime/base/index.js';
+import { evictOldest, type KeyRange } from '../../runtime/base/index.js';
 import { isAboveRange, isBelowRange, nameOf } from './common/key-span.js';
 
 export interface ScanStart {
@@ -42,8 +42,7 @@ export class ScanStarts {
       // The scan does not see later puts.
       if (puts !== this.#puts) return;
       this.#skipped.set(id, { range, name });
-      const [oldest = id] = this.#skipped.keys();
-      if (this.#skipped.size > startsMax) this.#skipped.delete(oldest);
+      evictOldest(this.#skipped, startsMax);
     };
     return { name: this.#skipped.get(id)?.name ?? null, passed };
   }

@@ -2,8 +2,7 @@
  * An attempt's reads of one shard. All of them are at the version that was newest when the attempt
  * first used the shard. A later write to a key or range that was read is a conflict.
  */
-import type { far, HasExpired } from '../../storage/state/index.js';
-import { type KeySpan, keyOf } from './common/key-span.js';
+import type { KeySpan } from './common/key-span.js';
 import type { Reader, Reads } from './common/recent-writes.js';
 import type { TransactionShard } from './transaction-shard.js';
 
@@ -33,19 +32,6 @@ export class ShardReads implements Reads {
 
   get isEmpty(): boolean {
     return this.keys.length === 0 && this.spans.length === 0;
-  }
-
-  read(names: readonly string[], hasExpired: HasExpired, keysOnly: boolean) {
-    return this.shard.getMany(names.map(keyOf), hasExpired, keysOnly);
-  }
-
-  /** Returns the value synchronously if it is in memory; otherwise `far`. */
-  getNear(name: string, key: Uint8Array, hasExpired: HasExpired): Buffer | undefined | typeof far {
-    return this.shard.getNear(name, key, hasExpired);
-  }
-
-  versionOf(name: string, hasExpired: HasExpired): Promise<number> {
-    return this.shard.versionOf(keyOf(name), hasExpired);
   }
 
   /** Makes later reads see everything that the attempt may read; see TransactionShard. */

@@ -29,7 +29,7 @@ import {
   writtenKeys,
 } from './attempts.js';
 import { allEnded, isRefused } from './common/cross-shard-commit.js';
-import { nameOf } from './common/key-span.js';
+import { keyOf, nameOf } from './common/key-span.js';
 import type { Reads } from './common/recent-writes.js';
 import type { HeldExpiries, OnVersion } from './common/write-check.js';
 import { LocalPart } from './local-part.js';
@@ -53,7 +53,7 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
   /** Values count as expired by this time: when the callback last began to read a shard. */
   #wallMs = 0;
   /** Resolves when the conflicting locks are released. */
-  #unlocked: Promise<unknown> | null = null;
+  unlocked: Promise<unknown> | null = null;
   #beginning: Map<number, Promise<ShardReads>> | null = null;
   /** The shards that the attempt has touched, each at the version of its first use. */
   readonly #begun: ShardReads[] = [];
@@ -65,11 +65,6 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
     // Begins at the shards of the last attempt: joining them later could conflict every time.
     if (this.#isSerializable && options.heldRanges.size === 0) return;
     for (const shard of options.shardsBefore) this.#beginEarly(shard);
-  }
-
-  /** Resolves when a retry would not meet the same locks; null when it can start at once. */
-  get unlocked(): Promise<unknown> | null {
-    return this.#unlocked;
   }
 
   get readAtMs(): number {
@@ -89,7 +84,7 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
     if (begun instanceof Promise) return far;
     // Leaves the conflict to `getMany`, so that the retry locks all keys of that read.
     if (!begun.isKeyUnchanged(name)) return far;
-    const value = begun.getNear(name, key, this.#hasExpired);
+    const value = begun.shard.getNear(name, key, this.#hasExpired);
     if (value === far) return far;
     this.#track(begun, name);
     this.checkOpen();
@@ -117,7 +112,7 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
     const name = nameOf(key);
     const begun = await this.#begin(this.#shards.shardOf(key));
     this.#track(begun, name);
-    const version = await this.#read(() => begun.versionOf(name, this.#hasExpired));
+    const version = await this.#read(() => begun.shard.versionOf(keyOf(name), this.#hasExpired));
     this.#checkUnchanged(begun, { keys: [name], spans: [] });
     return version;
   }
@@ -242,7 +237,7 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
       await this.#deps.protocol.commit({ name, home, others, outlast });
     } catch (error) {
       const mayRepeat = isRefused(error) || (!isDecided && this.#isLeaderLost(error));
-      this.#unlocked ??= Promise.all(parts.map((part) => part.whenFree()));
+      this.unlocked ??= Promise.all(parts.map((part) => part.whenFree()));
       throw mayRepeat ? this.#conflicted(error) : error;
     }
   }
@@ -291,7 +286,7 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
     const begun = await this.#begin(shard);
     for (const name of names) this.#track(begun, name);
     try {
-      const values = await begun.read(names, this.#hasExpired, keysOnly);
+      const values = await begun.shard.getMany(names.map(keyOf), this.#hasExpired, keysOnly);
       this.#checkUnchanged(begun, { keys: names, spans: [] });
       return values;
     } catch (error) {
@@ -317,7 +312,7 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
   /** A key that another transaction has locked may count as written at other shards already. */
   #checkUnlocked({ shard: { locks } }: ShardReads, reads: Reads): void {
     if (locks.isReadable(reads)) return;
-    this.#unlocked = locks.whenFree({ writes: [], reads });
+    this.unlocked = locks.whenFree({ writes: [], reads });
     throw this.#conflicted();
   }
 
@@ -396,9 +391,7 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
   /** A former leader may have failed or closed its state, so any of its errors counts. */
   #isLeaderLost(error: unknown): boolean {
     if (isThemisError(error, 'THEMIS_NOT_LEADER')) return true;
-    if (!isThemisError(error)) return false;
-    for (const reads of this.#begun) if (reads.isLeaderLost) return true;
-    return false;
+    return isThemisError(error) && this.#begun.some(({ isLeaderLost }) => isLeaderLost);
   }
 
   #conflicted(cause?: unknown): ThemisError {

@@ -69,11 +69,18 @@ const noTurn: Turn = {
  * Invariants:
  * - At most `transactionsAtOnce` transactions run, and others wait only at that limit.
  * - A transaction has no slot while it waits for a turn in this process.
+ * - A turn joins the queues of all its keys at once, so turns cannot deadlock.
+ * - A turn ends after `transactionTurnMs` at the latest.
  * - The runner keeps the process alive exactly while a transaction is unfinished.
  */
 export class TransactionRunner<A extends RunningAttempt = RunningAttempt> implements Transactions {
   readonly #deps: TransactionRunnerDeps<A>;
-  readonly #turns: TransactionTurns;
+  /**
+   * Orders the retries of conflicting transactions within this process. After a conflict, a
+   * transaction takes a turn on the keys that it touched. Later turns on any of these keys wait
+   * until that turn ends, and first attempts wait before they commit.
+   */
+  readonly #turns = new KeyOrder();
   /** Transactions that wait for a free slot, in order. */
   readonly #waiting = new Set<() => void>();
   /** The same after a wait for a turn. They go first, because others wait for their keys. */
@@ -86,7 +93,6 @@ export class TransactionRunner<A extends RunningAttempt = RunningAttempt> implem
 
   constructor(options: TransactionRunnerDeps<A>) {
     this.#deps = options;
-    this.#turns = new TransactionTurns(options.timers);
     this.#callbacks = new RunningCallbacks(options.timers);
   }
 
@@ -178,6 +184,19 @@ export class TransactionRunner<A extends RunningAttempt = RunningAttempt> implem
     return wait.finally(() => this.#enter(this.#returning));
   }
 
+  /** Resolves when the transaction has its turn in this process, with the function that ends it. */
+  async #takeOwnTurn(names: readonly string[]): Promise<() => void> {
+    const before = this.#turns.before(names);
+    const { promise: ended, resolve: end } = new Deferred();
+    this.#turns.enter(names, ended);
+    await before;
+    const timer = this.#deps.timers.after(limits.transactionTurnMs, end);
+    return () => {
+      timer.cancel();
+      end();
+    };
+  }
+
   /** Waits for the turn of a transaction that met a conflict. */
   async #takeTurn(before: A, number: number, retry: RetryState): Promise<Turn> {
     await before.unlocked;
@@ -185,7 +204,7 @@ export class TransactionRunner<A extends RunningAttempt = RunningAttempt> implem
     // Ascending order prevents deadlock.
     const ascending = [...touched].sort(([a], [b]) => a - b);
     const shardsBefore = ascending.map(([shard]) => shard);
-    const end = await this.#withoutSlot(this.#turns.take(keysOf(touched)));
+    const end = await this.#withoutSlot(this.#takeOwnTurn(keysOf(touched)));
     // As values expire, a scan with a limit advances in its range.
     const contested = retry.isExpiring ? before.unfinished() : before.contested();
     const heldRanges = retry.isExpiring ? rangesOf(touched, contested) : noRanges;
@@ -267,44 +286,4 @@ function attemptsExhausted(attempts: number, retry: RetryState, cause: ThemisErr
     : `Other writes conflicted in each of ${attempts} attempts; the transaction wrote nothing. ` +
       'Retry, or let it read less and end sooner. Inside of it, write through it only.';
   return new ThemisError('THEMIS_TRANSACTION_CONFLICT', message, cause);
-}
-
-/**
- * Orders the retries of conflicting transactions within this process. After a conflict, a
- * transaction takes a turn on the keys that it touched. Later turns on any of these keys wait until
- * that turn ends, and first attempts wait before they commit.
- *
- * Invariants:
- * - A turn joins the queues of all its keys at once, so turns cannot deadlock.
- * - A turn ends after `transactionTurnMs` at the latest.
- */
-class TransactionTurns {
-  readonly #timers: Timers;
-  readonly #order = new KeyOrder();
-
-  constructor(timers: Timers) {
-    this.#timers = timers;
-  }
-
-  get isEmpty(): boolean {
-    return this.#order.isEmpty;
-  }
-
-  /** Resolves when earlier turns on these keys have ended; null when there is none. */
-  before(names: readonly string[]): Promise<unknown> | null {
-    return this.#order.before(names);
-  }
-
-  /** Resolves when it is this transaction's turn, with the function that ends it. */
-  async take(names: readonly string[]): Promise<() => void> {
-    const before = this.#order.before(names);
-    const { promise: ended, resolve: end } = new Deferred();
-    this.#order.enter(names, ended);
-    await before;
-    const timer = this.#timers.after(limits.transactionTurnMs, end);
-    return () => {
-      timer.cancel();
-      end();
-    };
-  }
 }

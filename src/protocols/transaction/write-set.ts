@@ -29,25 +29,13 @@ export class WriteSet {
   /** Copies the bytes. Throws THEMIS_BATCH_TOO_LARGE. */
   add(operation: TransactionOperation): void {
     const name = nameOf(operation.key);
-    const key = Buffer.from(operation.key);
-    const own: TransactionOperation =
-      operation.type === 'del'
-        ? { type: 'del', key }
-        : {
-            type: 'put',
-            key,
-            value: Buffer.from(operation.value),
-            expiresMs: operation.expiresMs,
-          };
+    const own = copied(operation);
     const before = this.#operations.get(name);
     this.#bytes += bytesOf(own) - (before === undefined ? 0 : bytesOf(before));
     this.#operations.set(name, own);
     this.#order?.unsorted.add(name);
-    if (
-      this.#operations.size <= limits.batchOperationsMax &&
-      this.#bytes <= limits.transactionBytesMax
-    )
-      return;
+    const isFew = this.#operations.size <= limits.batchOperationsMax;
+    if (isFew && this.#bytes <= limits.transactionBytesMax) return;
     throw new ThemisError(
       'THEMIS_BATCH_TOO_LARGE',
       `A transaction writes at most ${limits.batchOperationsMax} keys and ` +
@@ -84,6 +72,12 @@ export class WriteSet {
     this.#order = { sorted, unsorted: new Set() };
     return sorted.cursor(range);
   }
+}
+
+function copied(operation: TransactionOperation): TransactionOperation {
+  const key = Buffer.from(operation.key);
+  if (operation.type === 'del') return { type: 'del', key };
+  return { type: 'put', key, value: Buffer.from(operation.value), expiresMs: operation.expiresMs };
 }
 
 function bytesOf(operation: TransactionOperation): number {

@@ -11,8 +11,13 @@
  */
 
 import { isInRange, keyOf, nameOf } from '../../protocols/transaction/index.js';
-import type { KeyRange } from '../../runtime/base/index.js';
-import { assert, compareBytes, Deferred, type ThemisError } from '../../runtime/base/index.js';
+import {
+  assert,
+  compareBytes,
+  Deferred,
+  type KeyRange,
+  type ThemisError,
+} from '../../runtime/base/index.js';
 import type { TimerHandle } from '../../runtime/io/index.js';
 
 /**

@@ -14,8 +14,7 @@
  */
 
 import { isInRange, nameOf } from '../../protocols/transaction/index.js';
-import type { KeyRange } from '../../runtime/base/index.js';
-import { assert, ThemisError, Waiters } from '../../runtime/base/index.js';
+import { assert, type KeyRange, ThemisError, Waiters } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { type Timers, within } from '../../runtime/io/index.js';
 import { type Latch, Latches, type LatchMode } from './latches.js';

@@ -30,11 +30,12 @@ const readBefore = new WeakSet<ChunkIterator>();
 export class StreamSource {
   /** The value is written only while this restore has the store: see RestoreFences. */
   readonly restoreOwner: string | undefined;
+  /** The caller's signal, which aborts the write. */
+  readonly signal: AbortSignal | undefined;
   /** Called at the end of the stream, before the value is written. Throws to prevent that. */
   onEnd: (() => void) | null = null;
   readonly #source: Chunks;
   readonly #iterator: ChunkIterator;
-  readonly #signal: AbortSignal | undefined;
   readonly #bytesMax: number;
   /** True when the stream was read before, perhaps to its end. */
   readonly #wasRead: boolean;
@@ -54,15 +55,10 @@ export class StreamSource {
     if (source instanceof Readable) source.on('error', () => undefined);
     this.#source = source;
     this.#iterator = iteratorOf(source);
-    this.#signal = signal;
+    this.signal = signal;
     this.#bytesMax = bytesMax ?? Number.POSITIVE_INFINITY;
     this.#wasRead = Readable.isDisturbed(source as Readable) || readBefore.has(this.#iterator);
     readBefore.add(this.#iterator);
-  }
-
-  /** The caller's signal, which aborts the write. */
-  get signal(): AbortSignal | undefined {
-    return this.#signal;
   }
 
   /**
@@ -119,7 +115,7 @@ export class StreamSource {
 
   async #read(): Promise<IteratorResult<unknown>> {
     this.#isSuspected = false;
-    const signal = this.#signal;
+    const { signal } = this;
     if (signal?.aborted) throw abortedStream(signal);
     const abort = (): void => this.#reject?.(abortedStream(signal));
     signal?.addEventListener('abort', abort);

@@ -15,10 +15,9 @@ import {
   RemoteNode,
   RemoteShard,
   RemoteStore,
-  sendSagaCounts,
 } from '../../../src/network/session/index.js';
 import { RelayedPort } from '../../../src/network/session/relayed-port.js';
-import { SessionTransaction } from '../../../src/network/session/session-transaction.js';
+import { sessionTransaction } from '../../../src/network/session/session-transaction.js';
 import { DirectLink } from '../../../src/network/session/store-link.js';
 import { holdProcess, nodeClock } from '../../../src/runtime/io/index.js';
 import { asInternal, BlobReference, type StoreCursor } from '../../../src/storage/state/index.js';
@@ -231,7 +230,7 @@ const nodeSteps: Steps = {
   observe: () => askNodes([node], { sums: [60], slotSeconds: 0 }, { timers }),
   'observe calls': () =>
     askNodes([node], { sums: [], slotSeconds: 0, withCalls: true }, { timers }),
-  'count sagas': () => sendSagaCounts(node, [['called', 'running', true]]),
+  'count sagas': () => node.countSagas([['called', 'running', true]]),
   'count abandoned calls': () => givenUpSender(() => [node])(),
   relay: async () => {
     const port = new RelayedPort(node.caller(), 2);
@@ -273,7 +272,7 @@ const storeSteps: Steps = {
   'lease of a store': () => store.arbitration.statusOf('job'),
   transaction: async () => {
     const budget = { timeoutMs: 2_000, attemptsMax: 3 };
-    const leader = new SessionTransaction(caller, 0, budget, 'percolator');
+    const leader = sessionTransaction(caller, 0, budget, 'percolator');
     const read = [await leader.getMany(1, keys), await leader.versionOf(1, b('a'))];
     const scanned = await scan(await leader.iterate(1, range));
     const ends = [await leader.end(1, null), await leader.end(2, operations)];
@@ -324,12 +323,7 @@ const versionSteps: Steps = {
     return answers;
   },
   'end an attempt for the version': async () => {
-    const leader = new SessionTransaction(
-      caller,
-      0,
-      { timeoutMs: 2_000, attemptsMax: 3 },
-      'two-phase',
-    );
+    const leader = sessionTransaction(caller, 0, { timeoutMs: 2_000, attemptsMax: 3 }, 'two-phase');
     return [await leader.endForVersion(1, operations), await leader.endForVersion(2, operations)];
   },
 };

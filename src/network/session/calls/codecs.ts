@@ -18,6 +18,8 @@ import {
   fields,
   flag,
   jsonBody,
+  kindsOf,
+  lastBytes,
   listOf,
   orNull,
   retainable,
@@ -415,18 +417,11 @@ export const byteRange: Codec<ByteRange> = {
   },
 };
 
-const repairKind = oneOf(['survey', 'scrub', 'key'], 'The kind of repair is unknown.');
-
-export const repairRequest: Codec<RepairRequest> = {
-  write: (body, request) => {
-    repairKind.write(body, request.kind);
-    if (request.kind === 'key') body.rest(request.key);
-  },
-  read: (body) => {
-    const kind = repairKind.read(body);
-    return kind === 'key' ? { kind, key: Buffer.from(body.rest()) } : { kind };
-  },
-};
+export const repairRequest = kindsOf<RepairRequest>(
+  { survey: {}, scrub: {}, key: { key: lastBytes } },
+  0,
+  () => malformed('The kind of repair is unknown.'),
+);
 
 export const repairStep = oneOf(repairSteps, 'The step of the repair is unknown.');
 export const repairPlace = fields({ after: varint, value: varint, stripes: varint });

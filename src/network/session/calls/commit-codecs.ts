@@ -1,6 +1,5 @@
 /** Arguments and answers of transactions as bytes. */
 
-import type { TrackedValues } from '../../../protocols/transaction/index.js';
 import {
   type CommandOperation,
   type CommitRequest,
@@ -14,6 +13,7 @@ import {
   type Reads,
   type ShardPart,
   type TrackedRead,
+  type TrackedValues,
   type TrackRequest,
   type ValueRead,
   type VersionedReads,

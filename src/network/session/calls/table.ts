@@ -349,7 +349,15 @@ export function handlersOf(handlers: TableHandlers<typeof methods>): Handlers {
 /** Runs work on the current connection, and translates the error when that is lost. */
 export type Answered = <T>(work: (caller: Caller) => Promise<T>) => Promise<T>;
 
-/** Turns a row whose first argument is a shard into a function of its other arguments. */
+/** Turns a row into a function of its arguments. */
+export function callOf<Takes extends ArgumentCodecs, Read>(
+  answered: Answered,
+  method: TableCall<Takes, Read>,
+): (...asked: SentArguments<Takes>) => Promise<Read> {
+  return (...asked) => answered((caller) => caller.call(method, ...asked));
+}
+
+/** Turns a row whose first argument is a shard or a resource into a function of its other arguments. */
 export type AtShard = <Takes extends ArgumentCodecs, Read>(
   method: TableCall<readonly [Codec<number>, ...Takes], Read>,
 ) => (...asked: SentArguments<Takes>) => Promise<Read>;
@@ -364,4 +372,13 @@ export function atShard(answered: Answered, group: number): AtShard {
 export function closeResource(caller: Caller, number: number): void {
   if (caller.ended !== null) return;
   caller.call(methods.close, number).catch(harmless('the end of the connection closes it'));
+}
+
+/** Pins the connection for a resource; the returned function closes the resource. */
+export function keepResource(caller: Caller, number: number): () => void {
+  const unpin = caller.pin();
+  return () => {
+    unpin();
+    closeResource(caller, number);
+  };
 }
