@@ -6,7 +6,7 @@
  * goes before everything that waits for that update, which rules out deadlocks.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { assert, Deferred, ThemisError } from '../../runtime/base/index.js';
+import { assert, Deferred, invalid } from '../../runtime/base/index.js';
 
 /** Names of keys, or `all` for an iterator. */
 type CallKeys = readonly string[] | 'all';
@@ -145,6 +145,5 @@ function checkNoCycle(
 ): void {
   const passed = queue[placeIn(queue, blocked)];
   if (passed?.state !== 'running' || owners.includes(passed)) return;
-  const message = "Two updates of a transaction use each other's keys; await one, then the other.";
-  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+  throw invalid("Two updates of a transaction use each other's keys; await one, then the other.");
 }

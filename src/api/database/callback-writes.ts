@@ -11,7 +11,7 @@ import {
   type TransactionOperation,
   type VersionRead,
 } from '../../protocols/transaction/index.js';
-import { assert, type KeyRange, ThemisError, Waiters } from '../../runtime/base/index.js';
+import { assert, invalid, type KeyRange, Waiters } from '../../runtime/base/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import { checkUserKey, pagesOf } from '../../storage/state/index.js';
 import { checkKey, copyOf } from '../../store/writes/index.js';
@@ -90,7 +90,7 @@ export class CallbackWrites {
       if (this.#isOver) throw endedError();
       const options: object = checkWrite(level, call, givenOptions, given);
       if (!Array.isArray(given)) {
-        throw new ThemisError('THEMIS_CONFIG_INVALID', 'The operations of a batch are an array.');
+        throw invalid('The operations of a batch are an array.');
       }
       // A batch may have no operation to carry its lease.
       this.requireLease(options);

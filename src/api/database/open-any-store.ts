@@ -2,7 +2,7 @@
  * Opens what the options ask for, or what the folder holds: one log, or a cluster in this process.
  */
 
-import { isThemisError, ThemisError } from '../../runtime/base/index.js';
+import { invalid, isThemisError, type ThemisError } from '../../runtime/base/index.js';
 import {
   archiveOptionNames,
   refuseInlineCommit,
@@ -26,8 +26,7 @@ import { serveFolder } from './served-folder.js';
 export function checkOpen(options: ValidatedOptions): void {
   const { readOnly, archive, shared, replicas } = options;
   if (readOnly && archive !== undefined) {
-    const message = 'archive is given with readOnly; only a store that is written has an archive.';
-    throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+    throw invalid('archive is given with readOnly; only a store that is written has an archive.');
   }
   if (shared && replicas !== undefined) throw sharedWithReplicas();
   if (shared) refuseClusterOptions(options);
@@ -35,8 +34,7 @@ export function checkOpen(options: ValidatedOptions): void {
 
 function sharedWithReplicas(): ThemisError {
   const advice = 'Run it as nodes instead, to which each process connects.';
-  const message = `shared is only for a store without replicas. ${advice}`;
-  return new ThemisError('THEMIS_CONFIG_INVALID', message);
+  return invalid(`shared is only for a store without replicas. ${advice}`);
 }
 
 export const openAnyStore: OpenStore = async (given, use = {}) => {
@@ -102,6 +100,5 @@ export function refuseClusterOptions(options: ValidatedOptions): void {
   const name = clusterOptionNames.find((one) => options[one] !== undefined);
   if (name === undefined && !isForced) return;
   const what = isForced ? 'recovery is "unsafe-recover"' : `${name} is given`;
-  const message = `${what} without replicas; only a cluster has that.`;
-  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+  throw invalid(`${what} without replicas; only a cluster has that.`);
 }

@@ -10,7 +10,7 @@ import {
   readingWork,
   type TransactionOperation,
 } from '../../protocols/transaction/index.js';
-import { codeOf, ThemisError } from '../../runtime/base/index.js';
+import { codeOf, invalid } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import { kinds, unmeasured } from '../../runtime/slo/index.js';
@@ -172,8 +172,7 @@ export function readEntry<K, V>(
 /** Throws THEMIS_CONFIG_INVALID. */
 function checkedCall<K, V, T>({ callback, options: given }: TransactionCall<K, V, T>) {
   if (typeof callback !== 'function') {
-    const message = 'The first argument of transaction() is a function that gets the transaction.';
-    throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+    throw invalid('The first argument of transaction() is a function that gets the transaction.');
   }
   const updated: SoleUpdate | undefined = Reflect.get(callback, soleUpdate);
   const options =
@@ -193,13 +192,12 @@ function checkedProtocol({
 }: TransactionOptions): ProtocolName {
   if (typeof protocol !== 'string' || !Object.hasOwn(commitProtocols, protocol)) {
     const names = Object.keys(commitProtocols).join(' or ');
-    const message = `protocol is ${String(protocol)}; give ${names}.`;
-    throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+    throw invalid(`protocol is ${String(protocol)}; give ${names}.`);
   }
   const given = commitProtocols[protocol].isolation;
   if (isolation === undefined || isolation === given) return protocol;
   const message =
     `isolation is ${String(isolation)}, and the protocol ${protocol} gives ${given}. Two-phase ` +
     'commit gives serializable transactions, percolator those with snapshot isolation.';
-  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+  throw invalid(message);
 }

@@ -11,7 +11,7 @@ import {
   AbstractSublevel,
   type AbstractSublevelOptions,
 } from 'abstract-level';
-import { harmless, ThemisError } from '../../runtime/base/index.js';
+import { harmless, invalid } from '../../runtime/base/index.js';
 import type { EncodingOption } from '../../runtime/config/index.js';
 import { queueMicrotask } from '../../runtime/io/index.js';
 import type { ValueStat } from '../../store/contract/index.js';
@@ -381,8 +381,7 @@ export function checkSublevel<T extends object>(
 ): Partial<T> {
   const names = [name].flat();
   if (names.length === 0 || names.some((one) => typeof one !== 'string')) {
-    const message = 'The name of a sublevel is a string, or an array of strings; give String(id).';
-    throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+    throw invalid('The name of a sublevel is a string, or an array of strings; give String(id).');
   }
   return callOptions.sublevel.check(options, !Reflect.get(parent.hooks.newsub, 'noop'));
 }

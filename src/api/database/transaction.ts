@@ -18,7 +18,7 @@ import type {
   AbstractValueIteratorOptions,
 } from 'abstract-level';
 import { type Attempt, type Isolation, nameOf } from '../../protocols/transaction/index.js';
-import { harmless, type KeyRange, must, ThemisError } from '../../runtime/base/index.js';
+import { harmless, invalid, type KeyRange, must } from '../../runtime/base/index.js';
 import { checkUserKey, far, type StoreCursor } from '../../storage/state/index.js';
 import { WaitingCursor } from '../../store/scans/index.js';
 import type { Lifetime } from '../../store/writes/index.js';
@@ -295,8 +295,7 @@ export class Transaction<K = string, V = string> {
     call?: PendingCall,
   ): Promise<T> {
     if (typeof change !== 'function') {
-      const message = 'The second argument of update() is a function that returns the new value.';
-      throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+      throw invalid('The second argument of update() is a function that returns the new value.');
     }
     this.#run.writes.requireLease(options);
     const old = await this.#resuming(this.#get(key(), options));

@@ -1,7 +1,7 @@
 /** A chained batch whose `write` gives its options to the operations, as `db.batch` does. */
 
 import { AbstractChainedBatch } from 'abstract-level';
-import { ThemisError } from '../../runtime/base/index.js';
+import { invalid } from '../../runtime/base/index.js';
 import type { Lifetime } from '../../store/writes/index.js';
 import { overDefaults } from './batch-defaults.js';
 import { isSameEncoding } from './built-in-encodings.js';
@@ -53,8 +53,7 @@ class ChainedBatch extends Batch {
     const { sublevel } = checkWrite(this.db, callOptions.del, optionsOf(options));
     // abstract-level would give the key the prefixes of both levels.
     if (sublevel && !isWithin(levelIn(this.db, { sublevel }), this.db)) {
-      const message = 'A chained batch deletes keys of its own level and below; use db.batch([]).';
-      throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+      throw invalid('A chained batch deletes keys of its own level and below; use db.batch([]).');
     }
     addOperation(() => super.del(key, options as object));
     this.#areTimed.push(false);
@@ -113,8 +112,7 @@ class ChainedBatch extends Batch {
       isSameEncoding(db.keyEncoding(keyEncoding as 'utf8'), db.keyEncoding()) &&
       isSameEncoding(db.valueEncoding(valueEncoding as 'utf8'), db.valueEncoding());
     if (isUsual && (sublevel ?? db) === db) return;
-    const message = 'write takes neither encodings nor a sublevel; give them to put and del.';
-    throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+    throw invalid('write takes neither encodings nor a sublevel; give them to put and del.');
   }
 }
 

@@ -6,7 +6,7 @@ import type {
   TransactionOperation,
   VersionRead,
 } from '../../protocols/transaction/index.js';
-import { ThemisError } from '../../runtime/base/index.js';
+import { invalid, type ThemisError } from '../../runtime/base/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import { checkUserKey } from '../../storage/state/index.js';
 import { checkKey, expiryOf, type Lifetime, stoppedClock } from '../../store/writes/index.js';
@@ -86,6 +86,5 @@ function withSignal(
 }
 
 export function foreignSublevel(): ThemisError {
-  const message = 'The sublevel is one of another database; a call works within one.';
-  return new ThemisError('THEMIS_CONFIG_INVALID', message);
+  return invalid('The sublevel is one of another database; a call works within one.');
 }

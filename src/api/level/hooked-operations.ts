@@ -4,7 +4,7 @@
  * defers calls while a sublevel opens, and emits `write` before the commit is known.
  */
 import type { Transcoder } from 'abstract-level';
-import { ThemisError } from '../../runtime/base/index.js';
+import { invalid, ThemisError } from '../../runtime/base/index.js';
 import { overDefaults } from './batch-defaults.js';
 import type { EncodedOperation } from './checked-write.js';
 import {
@@ -98,8 +98,7 @@ class LevelPass {
   #checked(operation: OpenOperation): OpenOperation {
     const { type } = operation;
     if (type !== 'put' && type !== 'del') {
-      const message = `The type of an operation is ${String(type)}; give put or del.`;
-      throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+      throw invalid(`The type of an operation is ${String(type)}; give put or del.`);
     }
     const level = levelIn(this.#level, operation);
     present(operation.key, 'key');

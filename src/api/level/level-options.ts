@@ -1,7 +1,7 @@
 /** The options that abstract-level passes to the private API, after it encoded keys and ranges. */
 import type { AbstractSnapshot } from 'abstract-level';
 import type { Attempt } from '../../protocols/transaction/index.js';
-import { type KeyRange, ThemisError } from '../../runtime/base/index.js';
+import { invalid, type KeyRange } from '../../runtime/base/index.js';
 import type { ByteRange } from '../../storage/blob/index.js';
 import type { Lifetime, SourceOptions } from '../../store/writes/index.js';
 import type { FormOptions } from './entry-form.js';
@@ -42,7 +42,7 @@ export interface IteratorOptions extends KeyRange, ReadOptions, FormOptions {
 export function openVersion(snapshot: ReadOptions['snapshot'], store: object): number | undefined {
   if (snapshot === undefined || snapshot === null) return undefined;
   if (!(snapshot instanceof ThemisSnapshot)) {
-    throw new ThemisError('THEMIS_CONFIG_INVALID', 'snapshot is none; give one of db.snapshot().');
+    throw invalid('snapshot is none; give one of db.snapshot().');
   }
   snapshot.ref();
   snapshot.unref();
@@ -57,5 +57,5 @@ export function checkStreamEncoding(level: AnyLevel, options: object): void {
   const encoding = level.valueEncoding(Reflect.get(options, 'valueEncoding') as 'utf8');
   if (encoding === level.valueEncoding() || rawEncodings.has(encoding.commonName)) return;
   const message = `valueEncoding is ${encoding.commonName}; a stream carries the stored bytes. Leave it out.`;
-  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+  throw invalid(message);
 }

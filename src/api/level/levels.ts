@@ -1,7 +1,7 @@
 /** A database and its sublevels: finds the level that a call names, and encodes its keys. */
 
 import { AbstractLevel, type Transcoder } from 'abstract-level';
-import { bufferOf, isBytes, ThemisError, utf8Bytes } from '../../runtime/base/index.js';
+import { bufferOf, invalid, isBytes, ThemisError, utf8Bytes } from '../../runtime/base/index.js';
 import { foreignSublevel } from './checked-write.js';
 import { coded } from './coded-errors.js';
 import type { SignalOptions } from './signals.js';
@@ -25,8 +25,7 @@ export interface KeyOptions extends SignalOptions {
 /** Throws THEMIS_CONFIG_INVALID if it is not a sublevel. */
 export function levelOf<K, V>(sublevel: Sublevel<K, V>): AbstractLevel<Uint8Array, K, V> {
   if (sublevel instanceof AbstractLevel) return sublevel;
-  const message = 'That is no sublevel; give what db.sublevel(name) returned.';
-  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+  throw invalid('That is no sublevel; give what db.sublevel(name) returned.');
 }
 
 /** The sublevel of the options, or else `level`. Throws THEMIS_CONFIG_INVALID. */

@@ -1,7 +1,7 @@
 /** The option `signal`: it ends the wait for any call, and stops a write that was not sent yet. */
 import { Readable } from 'node:stream';
 import { isRefused } from '../../protocols/transaction/index.js';
-import { harmless, ThemisError } from '../../runtime/base/index.js';
+import { harmless, invalid, ThemisError } from '../../runtime/base/index.js';
 
 export interface SignalOptions {
   /**
@@ -59,8 +59,7 @@ export function checkIteratorSignal(signal: AbortSignal | null | undefined): voi
 }
 
 function notASignal(): ThemisError {
-  const message = 'The option signal is no AbortSignal; give that of an AbortController.';
-  return new ThemisError('THEMIS_CONFIG_INVALID', message);
+  return invalid('The option signal is no AbortSignal; give that of an AbortController.');
 }
 
 /** Starts the work unless the signal has fired, and stops waiting for it when it fires. */

@@ -1,6 +1,6 @@
 /** An explicit snapshot: reads at the version that was committed when it was taken. */
 import { AbstractSnapshot } from 'abstract-level';
-import { ThemisError } from '../../runtime/base/index.js';
+import { invalid } from '../../runtime/base/index.js';
 import type { PublicStore } from '../../store/contract/index.js';
 import type { SnapshotPin } from '../../store/scans/index.js';
 
@@ -45,8 +45,7 @@ export class ThemisSnapshot extends Snapshot {
   versionIn(store: object): number {
     this.#pin.check();
     if (store === this.#store) return this.version;
-    const message = 'The snapshot is of another database, or from before a close; take a new one.';
-    throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+    throw invalid('The snapshot is of another database, or from before a close; take a new one.');
   }
 
   async _close(): Promise<void> {

@@ -13,7 +13,7 @@ import {
 import { outlastCallers } from '../../network/session/index.js';
 import { HeldLeases } from '../../protocols/leases/index.js';
 import type { TransactionOperation } from '../../protocols/transaction/index.js';
-import { codeOf, ThemisError } from '../../runtime/base/index.js';
+import { codeOf, invalid, ThemisError } from '../../runtime/base/index.js';
 import { optionTable, type ThemisOptions } from '../../runtime/config/index.js';
 import { type Clock, holdProcess, nodeTimers, type Timing } from '../../runtime/io/index.js';
 import { type CallTimer, kinds, unmeasured } from '../../runtime/slo/index.js';
@@ -461,6 +461,5 @@ function refuseOtherOptions(constructed: ThemisOptions, merged: ThemisOptions): 
     return !isDeepStrictEqual(merged[name], constructed[name]);
   });
   if (other === undefined) return;
-  const message = `db.open() cannot change ${other.name}; give it when you create the database.`;
-  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+  throw invalid(`db.open() cannot change ${other.name}; give it when you create the database.`);
 }

@@ -6,7 +6,7 @@ import {
   TransactionRunner,
   type TransactionShards,
 } from '../../protocols/transaction/index.js';
-import { isThemisError, ThemisError } from '../../runtime/base/index.js';
+import { isThemisError, malformed, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Runtime } from '../../runtime/io/index.js';
 import type { StoreCursor } from '../../storage/state/index.js';
@@ -107,7 +107,7 @@ function scanHandlers(serviceAt: ServiceAt, calls: ServedCalls): Handlers {
     openRanges: async (_, number, request) => {
       const { led } = request;
       if (led.length === 0 || new Set(led.map(({ shard }) => shard)).size < led.length) {
-        throw new ThemisError('THEMIS_MESSAGE_INVALID', 'A scan names each of its shards once.');
+        throw malformed('A scan names each of its shards once.');
       }
       const { cursor, ...opened } = await openRanges(serviceAt, request, calls.pins.memory);
       return { ...opened, ...(await firstPage(calls, number, cursor, request)) };

@@ -1,5 +1,5 @@
 /** Answers the calls about values that travel in chunks, and about the fragments of large values. */
-import { harmless, ThemisError, Waiters } from '../../runtime/base/index.js';
+import { harmless, malformed, ThemisError, Waiters } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { ServedFragments, ValueService } from '../../store/contract/index.js';
 import type { Handlers, Resource, Resources } from '../frames/index.js';
@@ -105,8 +105,7 @@ export class ArrivingValue implements Resource, AsyncIterable<Uint8Array> {
       return Promise.resolve();
     }
     if (this.#chunks.length > limits.streamWindowChunks) {
-      const message = 'Chunks of a value came before the ones before them were taken.';
-      throw new ThemisError('THEMIS_MESSAGE_INVALID', message);
+      throw malformed('Chunks of a value came before the ones before them were taken.');
     }
     return new Promise((taken) => {
       this.#chunks.push({ bytes, taken });

@@ -1,5 +1,5 @@
 /** Answers the calls of watches. */
-import { ThemisError } from '../../runtime/base/index.js';
+import { invalid, malformed } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { ShardService } from '../../store/contract/index.js';
 import type {
@@ -85,12 +85,11 @@ class ServedFollower implements Resource {
 
   #check({ removed, added }: SpanEdit): void {
     if (this.#state === 'asked') {
-      throw new ThemisError('THEMIS_MESSAGE_INVALID', 'The follower has a pending call already.');
+      throw malformed('The follower has a pending call already.');
     }
     for (const number of removed) this.#spans.delete(number);
     for (const { number } of added) this.#spans.add(number);
     if (this.#spans.size <= limits.watchesMax) return;
-    const message = `More than ${limits.watchesMax} watches of this client wait; close some.`;
-    throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+    throw invalid(`More than ${limits.watchesMax} watches of this client wait; close some.`);
   }
 }

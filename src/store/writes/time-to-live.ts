@@ -3,7 +3,7 @@
  * time, so every replica deletes the same values.
  */
 import { inspect } from 'node:util';
-import { ThemisError } from '../../runtime/base/index.js';
+import { invalid } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import { expiresMsMax } from '../../storage/state/index.js';
@@ -43,7 +43,7 @@ export function checkTtl(ttlMs: unknown): asserts ttlMs is number | undefined {
   const message =
     `ttlMs is ${shown(ttlMs)}; it must be a number of milliseconds above 0 and up to ` +
     `${limits.ttlMsMax}. Give Infinity for a value that does not expire.`;
-  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+  throw invalid(message);
 }
 
 /** When a value expires that is written now; undefined for never. Throws THEMIS_CONFIG_INVALID. */
@@ -63,7 +63,7 @@ export function expiryOf(
     ? 'Both ttlMs and expiresMs are given; leave one of them out.'
     : `expiresMs is ${shown(expiresMs)}; it must be a whole number of milliseconds since 1970, ` +
       'such as date.getTime(), and not before 1973.';
-  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+  throw invalid(message);
 }
 
 /** A clock that stays at its first reading, so that the values of one write expire together. */

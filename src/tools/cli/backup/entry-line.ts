@@ -133,6 +133,7 @@ function bytesOf(line: string, fields: Record<string, unknown>, name: 'key' | 'v
   return bytes;
 }
 
-function wrong(what: string): ThemisError {
+/** `what` continues the sentence "line 4 ...". */
+export function wrong(what: string): ThemisError {
   return new ThemisError('THEMIS_USAGE', what);
 }

@@ -3,7 +3,7 @@
  * `--resume` skips that many lines, but only if their digest matches.
  */
 import { createHash } from 'node:crypto';
-import { ThemisError } from '../../../runtime/base/index.js';
+import { invalid, type ThemisError } from '../../../runtime/base/index.js';
 import { localKeysStart } from '../../../storage/state/index.js';
 import type { PublicStore } from '../../../store/contract/index.js';
 
@@ -67,5 +67,5 @@ function otherInput({ lines }: ImportPosition): ThemisError {
   const message =
     `The first ${lines} lines are not those that the interrupted import stored; nothing was ` +
     'written. Import without --resume.';
-  return new ThemisError('THEMIS_CONFIG_INVALID', message);
+  return invalid(message);
 }

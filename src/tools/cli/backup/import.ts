@@ -9,7 +9,7 @@ import type { Answer, CommandContext } from '../common/command.js';
 import { fileSource, stdinSource } from '../common/value-source.js';
 import { asBytes, throwIfAborted, withStore } from '../common/with-store.js';
 import { plural } from '../text/units-text.js';
-import { type EntryLine, parseEntryLine } from './entry-line.js';
+import { type EntryLine, parseEntryLine, wrong } from './entry-line.js';
 import { ImportProgress } from './import-progress.js';
 import { type TextLine, textLines } from './text-lines.js';
 
@@ -80,17 +80,12 @@ class Importer {
     let [isExport, isEnded] = [false, false];
     for (let line = await this.#next(); line !== null; line = await this.#next()) {
       throwIfAborted(this.#signal);
-      if (isEnded) throw new ThemisError('THEMIS_USAGE', 'follows the end of the export');
+      if (isEnded) throw wrong('follows the end of the export');
       if (line.kind === 'entry') await this.#add(line);
       else if (line.kind === 'header') isExport = true;
       else isEnded = this.#checkedEnd(line.entries);
     }
-    if (isExport && !isEnded) {
-      throw new ThemisError(
-        'THEMIS_USAGE',
-        'is the last one, but the export went on: it is cut off',
-      );
-    }
+    if (isExport && !isEnded) throw wrong('is the last one, but the export went on: it is cut off');
     if (this.#line === 0) {
       const message = 'the input is empty; if it comes from a command, that may have failed';
       throw new ThemisError('THEMIS_USAGE', message);
@@ -105,15 +100,14 @@ class Importer {
       return null;
     }
     this.#line = value.number;
-    if (value.kind === 'unreadable') throw new ThemisError('THEMIS_USAGE', value.fault);
+    if (value.kind === 'unreadable') throw wrong(value.fault);
     this.#progress.add(value.text);
     return parseEntryLine(value.text);
   }
 
   #checkedEnd(entries: number): true {
     if (entries === this.#entries) return true;
-    const message = `says that there are ${entries} entries, but ${this.#entries} came`;
-    throw new ThemisError('THEMIS_USAGE', message);
+    throw wrong(`says that there are ${entries} entries, but ${this.#entries} came`);
   }
 
   async #add(entry: ImportedEntry): Promise<void> {
@@ -163,7 +157,7 @@ class Importer {
     while (part.more) {
       const next = await this.#next();
       if (next?.kind !== 'entry' || !next.key.equals(first.key)) {
-        throw new ThemisError('THEMIS_USAGE', 'does not go on with the value of the line before');
+        throw wrong('does not go on with the value of the line before');
       }
       part = next;
       yield part.value;
