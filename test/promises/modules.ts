@@ -52,7 +52,7 @@ function stall(ms: number): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 }
 
-const leftOf = (db: Themis, name: string) => db.keys({ prefix: `!$queue{${name}}!` }).all();
+const leftOf = (db: Themis, name: string) => db.keys({ prefix: `!$$queue{${name}}!` }).all();
 
 export const queues: Topic = {
   'a job is added with its transaction, or not at all': async ({ db, prefix, keys }) => {
@@ -140,7 +140,7 @@ export const queues: Topic = {
   'a job that outlasts its claim runs once, and a stop waits for it': alone(async (trial) => {
     const { db, prefix } = trial;
     const queue = openQueue<number>(db, prefix, { claimMs: 100, attemptsMax: 1 });
-    const slots = db.sublevel([`$queue{${prefix}}`, 'slots']);
+    const slots = db.sublevel([`$$queue{${prefix}}`, 'slots']);
     const release = gate();
     let runs = 0;
     const handle = async () => {
@@ -248,6 +248,7 @@ export const queues: Topic = {
       ].map((schedule) => () => queue.schedule('a', wrong(schedule), 1)),
       () => queue.work(() => 1, { concurrency: 0 }),
       () => queue.work(wrong(undefined)),
+      () => queue.work(() => 1, { signal: wrong(new AbortController()) }),
       () => queue.work(() => 1, wrong(AbortSignal.abort())),
     ];
     for (const [at, mistake] of mistakes.entries())

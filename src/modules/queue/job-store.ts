@@ -1,5 +1,5 @@
 /**
- * The keys of a queue `q`, in the sublevel `$queue{q}`, whose braces keep it in one shard.
+ * The keys of a queue `q`, in the sublevel `$$queue{q}`, whose braces keep it in one shard.
  *
  *   sublevel  key                                    value
  *   states    [id]                                   JobState, as JSON
@@ -44,7 +44,7 @@ export class JobStore {
 
   constructor(db: AnyDatabase, name: string) {
     const level = <K, V>(part: string, keyEncoding: string, valueEncoding: unknown) => {
-      return db.sublevel<K, V>([`$queue{${name}}`, part], { keyEncoding, valueEncoding } as object);
+      return db.sublevel<K, V>([`$$queue{${name}}`, part], { keyEncoding, valueEncoding } as object);
     };
     this.states = level('states', 'tuple', 'json');
     this.data = level('data', 'tuple', cborEncoding);

@@ -1,7 +1,7 @@
 /** A queue: its calls for producers and operators, and the start of workers. */
 import { randomUUID } from 'node:crypto';
 import type { SublevelOf, Transactional } from '../../api/database/index.js';
-import { shown } from '../../api/level/index.js';
+import { checkSignal, shown } from '../../api/level/index.js';
 import { invalid } from '../../runtime/base/index.js';
 import { globalTiming } from '../../runtime/io/index.js';
 import {
@@ -85,6 +85,8 @@ export function openQueue<Data = unknown>(
     async work(handle, workOptions) {
       const { concurrency = 1, signal } = optionsAmong(workOptions, ['concurrency', 'signal']);
       wholeNumber('concurrency', concurrency, 1, 1_000);
+      if (signal?.aborted) return;
+      checkSignal(signal);
       if (typeof handle !== 'function') throw invalid('work takes a function that runs a job.');
       return new QueueWorker({ store, policy, runningHere, handle, concurrency, signal }).run();
     },
