@@ -153,9 +153,9 @@ testFaults(
     const { appliedIndex, committedIndex } = await db.info();
     assert.ok(appliedIndex < committedIndex, 'some writes wait in the log');
     const found = await db.keys({ gte: '~' }).all();
-    // The refused write may have been logged.
+    // The outcome of the last write is unknown: it may commit at any time.
     assert.equal(found.slice(0, acknowledged.length), acknowledged);
-    assert.is(await db.count({ gte: '~' }), found.length);
+    assert.is(await db.count({ gte: '~', lte: acknowledged.at(-1) }), acknowledged.length);
     assert.is(await db.keys().all().then(String, codeOf), 'THEMIS_RANGE_DAMAGED');
     await db.close();
   },

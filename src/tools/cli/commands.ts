@@ -126,7 +126,6 @@ const scan = storeCommand('scan', async () => (await import('./scan.js')).run, {
   ],
   examples: [
     { line: 'themis scan --dir ./data --prefix user/ --limit 10', what: 'the first ten users' },
-    { line: 'themis scan --dir ./data --reverse --limit 1', what: 'the last entry' },
     { line: 'themis scan --dir ./data --keys-only | wc -l', what: 'count the keys' },
     { line: `themis scan --dir ./data --prefix '!orders!tuple["ada"]'`, what: 'tuple keys' },
     { line: 'themis scan --dir ./data -o json', what: 'one JSON object a line' },

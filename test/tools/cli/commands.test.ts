@@ -19,6 +19,7 @@ test('the commands of the manual are there', () => {
     cert: 'init issue revoke show',
     chaos: 'list run',
     cluster: 'events leave recover replicas status stay',
+    collection: 'check export import list',
     device: 'add list remove replace',
     lease: 'list show',
     node: 'drain fence',
