@@ -147,6 +147,44 @@ export const collections: Topic = {
     }
   },
 
+  'an update neither transforms twice nor loses the fields of a newer schema': async ({
+    db,
+    prefix,
+  }) => {
+    const newer = await db.collection(prefix, { key: ['id'] });
+    const record = { id: 1, name: 'a', added: 'kept', lines: [{ sku: 's', added: 'kept' }] };
+    await newer.put(record);
+    const lines = z.array(z.object({ sku: z.string() }));
+    const schema = z.object({ id: z.number(), name: z.string().trim(), lines });
+    const older = await db.collection(prefix, { schema, key: ['id'] });
+    await older.update([1], (old) => ({ ...old, name: ' b ', stray: 'stripped' }));
+    const marking = schema.extend({ name: z.string().transform((name) => `${name}!`) });
+    const transforming = await db.collection(prefix, { schema: marking, key: ['id'] });
+    const { code, hints } = await errorOf(transforming.update([1], (old) => old));
+    assert.equal([code, hints.fields], ['THEMIS_RECORD_INVALID', ['name']]);
+    assert.equal(await newer.get([1]), { ...record, name: 'b' });
+  },
+
+  'a query in a transaction does not see the writes after its call': async (trial) => {
+    const orders = await openOrders(trial);
+    const before = times(260, (id) => order(id));
+    await orders.putMany(before);
+    await trial.db.transaction(async (tx) => {
+      const own = tx.in(orders);
+      const [first] = await Promise.all([
+        own.by('byCustomer').page({ limit: 2 }),
+        own.put(order(1)),
+      ]);
+      const seen: Order[] = [];
+      for await (const one of own.by('byCustomer').values()) {
+        if (seen.push(one) > 1) continue;
+        await own.putMany([order(257, 'ada', { cents: 1n }), order(258, 'bob')]);
+        await own.del([259]);
+      }
+      assert.equal([first.records, seen], [before.slice(0, 2), before]);
+    });
+  },
+
   'bounds may have only the first fields': async (trial) => {
     const orders = await openOrders(trial);
     await orders.putMany([
@@ -390,6 +428,9 @@ export const collections: Topic = {
       [1, 2].map((id) => ({ id, owner: wrong<string>(id === 1 ? {} : 'o'), code: 'c', tags: [] })),
     );
     await refused(taken, openItems(db, prefix, { byCode: itemIndexes.byCode }));
+    const indexes = { fits: ['id'], byCode: itemIndexes.byCode } as const;
+    await refused(taken, db.collection(prefix, { key: ['id'], indexes }));
+    assert.equal(await db.keys({ prefix: `!$${prefix}$` }).all(), []);
     assert.match(
       (await errorOf(openItems(db, prefix, { byOwner: ['owner'] }))).message,
       'tuple[1]',

@@ -26,7 +26,7 @@ import { checkUnique, entriesOf, holdersOf, type IndexEntry } from './writes.js'
 export const recordsPerStep = 256;
 
 export interface BuildOptions extends SignalOptions {
-  readonly onProgress?: ((progress: IndexProgress) => void) | undefined;
+  readonly onProgress?: ((progress: IndexProgress) => unknown) | undefined;
 }
 
 /** The records up to the key `after`, in base64, have their entries. */
@@ -56,11 +56,12 @@ export class IndexBuilds {
       });
       const indexes = bytes === undefined ? [] : definitionIn(layout, bytes).indexes;
       const found = wanted.flatMap((shape) => this.#matching(indexes, shape) ?? []);
-      const unready = found.find(({ state }) => state !== 'ready');
+      const dropping = found.find(({ state }) => state === 'dropping');
+      const building = found.filter(({ state }) => state === 'building');
       if (bytes === undefined || found.length < wanted.length) await this.#add(wanted);
-      else if (unready === undefined) return found;
-      else if (unready.state === 'dropping') await this.drop(unready);
-      else await this.#build(unready);
+      else if (dropping !== undefined) await this.drop(dropping);
+      else if (building.length > 0) await this.#build(building);
+      else return found;
     }
   }
 
@@ -114,7 +115,19 @@ export class IndexBuilds {
     });
   }
 
-  async #build(index: StoredIndex): Promise<void> {
+  /** No index becomes ready before the records are known to fit all. */
+  async #build(indexes: readonly StoredIndex[]): Promise<void> {
+    for (const index of indexes) {
+      await this.#fill(index).catch((error: unknown) => this.#abandon(indexes, error));
+    }
+    for (const index of indexes) await this.#endBuild(index, 'ready');
+  }
+
+  #endBuild(index: StoredIndex, state: 'ready' | 'dropping'): Promise<boolean> {
+    return this.#step(index, 'building', (tx) => this.#setState(tx, index, state));
+  }
+
+  async #fill(index: StoredIndex): Promise<void> {
     const progressKey = this.#layout.progressKey(index.name);
     // If this is the progress of a later index of the name, no step below has an effect.
     const saved = await this.#db.get(progressKey, asBuffers);
@@ -134,20 +147,21 @@ export class IndexBuilds {
         isOwn &&= await this.#step(index, 'building', async (tx) => {
           await this.#addEntries(tx, index, some);
           await tx.put(progressKey, Buffer.from(JSON.stringify(next)), asBuffers);
-        }).catch((error: unknown) => this.#abandon(index, error));
+        });
         position = next;
-        this.#options.onProgress?.({ index: index.name, records });
+        await this.#options.onProgress?.({ index: index.name, records });
       });
     }
-    await this.#step(index, 'building', (tx) => this.#setState(tx, index, 'ready'));
   }
 
   /** An index that can never be ready must not go on refusing writes. */
-  async #abandon(index: StoredIndex, error: unknown): Promise<never> {
+  async #abandon(indexes: readonly StoredIndex[], error: unknown): Promise<never> {
     const isFinal =
       isThemisError(error, 'THEMIS_UNIQUE_CONFLICT') ||
       isThemisError(error, 'THEMIS_RECORD_INVALID');
-    if (isFinal) await this.drop(index);
+    for (const index of isFinal ? indexes : []) {
+      if (await this.#endBuild(index, 'dropping')) await this.drop(index);
+    }
     throw error;
   }
 

@@ -1,6 +1,6 @@
 /** Reads of ranges, by the key or by an index. */
-import type { AbstractSnapshot } from 'abstract-level';
-import { shown } from '../../api/level/index.js';
+import type { AbstractIterator, AbstractSnapshot } from 'abstract-level';
+import { shown, tuplesFrom } from '../../api/level/index.js';
 import { invalid } from '../../runtime/base/index.js';
 import { optionsAmong, wholeNumber } from '../common/index.js';
 import {
@@ -10,7 +10,7 @@ import {
   definitionIn,
   type StoredIndex,
 } from './definition.js';
-import { type CollectionLayout, type Fields, hasStampOf, recordIn } from './layout.js';
+import { asBuffers, type CollectionLayout, type Fields, hasStampOf, recordIn } from './layout.js';
 import {
   afterCursor,
   boundNames,
@@ -24,6 +24,7 @@ import type { CollectionIndex, PageOptions, QueryOptions, QueryPage } from './ty
 export type CollectionReader = ByteDatabase | ByteTransaction;
 type GivenQuery = PageOptions<readonly unknown[]>;
 type ByteEntry = readonly [key: Buffer, value: Buffer];
+type RecordIterator = AbstractIterator<unknown, Buffer, Buffer>;
 
 export const readNames = ['snapshot', 'signal'];
 const countNames = [...boundNames, ...readNames];
@@ -81,10 +82,11 @@ export class SortedRecords implements CollectionIndex<Fields, readonly unknown[]
         : afterCursor(this.sorting, whole, reverse, options.cursor);
     // One entry more shows whether a page follows.
     const range = Object.assign(readOptions(options), { gte, lt, reverse, limit: limit + 1 });
+    await using earlier = this.#recordsAsOfNow();
     const entries = await this.#reader.iterator(range).all();
     const last = entries.length > limit ? entries[limit - 1] : undefined;
     if (last !== undefined) entries.pop();
-    const records = await this.#recordsOf(entries, options);
+    const records = await this.#recordsOf(entries, options, earlier);
     if (records.length < entries.length) {
       await using snapshot = this.#snapshotFor(options);
       if (snapshot !== null) return await this.page({ ...options, snapshot });
@@ -97,11 +99,12 @@ export class SortedRecords implements CollectionIndex<Fields, readonly unknown[]
     const range = { ...spanOfBounds(this.sorting, checked), reverse: isReverse(checked) };
     await using snapshot = this.#snapshotFor(checked);
     const options = snapshot === null ? checked : { ...checked, snapshot };
+    await using earlier = this.#recordsAsOfNow();
     await using iterator = this.#reader.iterator({ ...readOptions(options), ...range });
     for (;;) {
       const entries = await iterator.nextv(recordsAtOnce);
       // Also for no entries: the index may have been dropped.
-      yield* await this.#recordsOf(entries, options);
+      yield* await this.#recordsOf(entries, options, earlier);
       if (entries.length === 0) return;
     }
   }
@@ -110,7 +113,7 @@ export class SortedRecords implements CollectionIndex<Fields, readonly unknown[]
     const options = optionsAmong(given, countNames);
     const span = spanOfBounds(this.sorting, options);
     const count = await this.#reader.count({ ...readOptions(options), ...span });
-    await this.#recordsOf([], options);
+    await this.#recordsOf([], options, null);
     return count;
   }
 
@@ -131,10 +134,25 @@ export class SortedRecords implements CollectionIndex<Fields, readonly unknown[]
   }
 
   /**
-   * Leaves out the entries whose record has changed or expired since the scan. Throws
+   * A transaction has no snapshots, but its iterators do not see its later writes. This one is read
+   * only for a record that the transaction changes during a query.
+   */
+  #recordsAsOfNow(): RecordIterator | null {
+    const reader = this.#reader;
+    if (this.#index === null || 'snapshot' in reader) return null;
+    const [gte, lt] = tuplesFrom([], this.#layout.records);
+    return reader.iterator({ ...asBuffers, gte, lt });
+  }
+
+  /**
+   * Leaves out an entry whose record has changed since the scan, and is not in `earlier`. Throws
    * THEMIS_COLLECTION_CHANGED unless the index is still ready, and so was whole during the scan.
    */
-  async #recordsOf(entries: readonly ByteEntry[], options: QueryOptions): Promise<Fields[]> {
+  async #recordsOf(
+    entries: readonly ByteEntry[],
+    options: QueryOptions,
+    earlier: RecordIterator | null,
+  ): Promise<Fields[]> {
     const [layout, index] = [this.#layout, this.#index];
     if (index === null) return entries.map(([key, value]) => recordIn(value, key));
     const keys = entries.map(([, pointer]) => layout.keyAt(pointer));
@@ -150,10 +168,15 @@ export class SortedRecords implements CollectionIndex<Fields, readonly unknown[]
       );
     }
     const records: Fields[] = [];
-    entries.forEach(([, pointer], at) => {
-      const value = values[at];
-      if (hasStampOf(pointer, value)) records.push(recordIn(value, keys[at] as Buffer));
-    });
+    for (const [at, key] of keys.entries()) {
+      const [, pointer] = entries[at] as ByteEntry;
+      let value = values[at];
+      if (earlier !== null && !hasStampOf(pointer, value)) {
+        earlier.seek(key);
+        value = (await earlier.nextv(1))[0]?.[1];
+      }
+      if (hasStampOf(pointer, value)) records.push(recordIn(value, key));
+    }
     return records;
   }
 }

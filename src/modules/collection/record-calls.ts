@@ -24,6 +24,7 @@ import {
   spanOfBounds,
   wholeKey,
 } from './ranges.js';
+import { outputOf, outputOfUpdate } from './schema.js';
 import type {
   QueryOptions,
   RecordEntry,
@@ -119,7 +120,7 @@ export class RecordCalls extends SortedRecords {
       const [key, terms] = [wholeKey(this.sorting, parts), termsOf(options)];
       if (typeof change !== 'function')
         throw invalid('update takes a function that returns the new record.');
-      const { layout } = this.#opened;
+      const { layout, schema } = this.#opened;
       const run = async (tx: ByteTransaction): Promise<Fields | undefined> => {
         const old = await tx.getEntry(key, asBuffers);
         // Deleting the absent record checks the version.
@@ -127,7 +128,8 @@ export class RecordCalls extends SortedRecords {
           return terms.version === undefined
             ? undefined
             : void (await writeChanges(tx, layout, [{ key }], terms));
-        const stored = await this.#stored(await change(recordIn(old.value, key)));
+        const record = recordIn(old.value, key);
+        const stored = layout.stored(await outputOfUpdate(schema, record, await change(record)));
         if (!stored.key.equals(key)) {
           throw invalidRecord(
             'has another key after its update; use del and put in a transaction.',
@@ -222,21 +224,6 @@ export class RecordCalls extends SortedRecords {
     void Promise.allSettled([later]);
     return later;
   }
-}
-
-/** Throws THEMIS_RECORD_INVALID, whose `cause` has the schema's issues. */
-function outputOf(result: SchemaResult<unknown>): unknown {
-  if (result.issues === undefined) return result.value;
-  const paths = Array.from(result.issues, ({ path = [] }) => {
-    return Array.from(path, (step) => String(typeof step === 'object' ? step.key : step));
-  });
-  const fields = [...new Set(paths.flatMap((path) => path.slice(0, 1)))];
-  const where = paths[0]?.length ? ` at ${paths[0].join('.')}` : '';
-  throw invalidRecord(
-    `fails its schema${where}: ${result.issues[0]?.message}`,
-    fields,
-    result.issues,
-  );
 }
 
 /** Throws THEMIS_CONFIG_INVALID, also for `ifVersion: undefined`, which would be no condition. */

@@ -156,7 +156,7 @@ export function checkUnique(
     const message =
       `The record ${quotedKey(owner)} has the same ${fields.join(' and ')} as ` +
       `${quotedKey(holder)}, and the index ${index.name} of ${layout.name} is unique. ` +
-      'Change or delete one of them.';
+      'Change or delete one of them, or drop the index.';
     throw new ThemisError('THEMIS_UNIQUE_CONFLICT', message, undefined, { fields });
   }
 }

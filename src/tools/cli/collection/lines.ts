@@ -87,7 +87,9 @@ async function storeLines(
       const { $collection, $records, $expiresMs, ...fields } = await atLine(line.number, () => {
         if (line.kind === 'unreadable') throw new ThemisError('THEMIS_USAGE', line.fault);
         characters += line.text.length;
-        return parseObject(line.text);
+        const fields = parseObject(line.text);
+        checkIntegers(line.text);
+        return fields;
       });
       const definition = () => storedDefinition(store, name).then(({ key }) => ({ key }));
       collection ??= await openCollection(
@@ -110,6 +112,17 @@ async function storeLines(
   if (collection !== undefined && !lacksEnd) return records;
   const message = `the input is empty or cut off; ${plural(records, 'record')} stored`;
   throw new ThemisError('THEMIS_USAGE', message);
+}
+
+/** `JSON.parse` rounds a long integer, and two ids could become one. */
+function checkIntegers(text: string): void {
+  if (!/\d{16}/.test(text)) return;
+  const bare = text.replace(/\\./g, '').replace(/"[^"]*"/g, '');
+  for (const [digits] of bare.matchAll(/(?<![\d.])\d{16,}(?![\d.eE])/g)) {
+    if (String(Number(digits)) === digits) continue;
+    const message = `${digits} is too long for a number; write it as {"$bigint": "${digits}"}`;
+    throw new ThemisError('THEMIS_USAGE', message);
+  }
 }
 
 /** Records with one expiry share a commit. After a refusal, single writes find the line. */
