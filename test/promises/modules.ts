@@ -225,6 +225,37 @@ export const queues: Topic = {
     },
   ),
 
+  'a change of a schedule keeps an owed run, repeats none, and replaces no job': async (trial) => {
+    const queue = openQueue<string>(trial.db, trial.prefix);
+    await queue.add('job', { id: 'job' });
+    await refused('THEMIS_CONFIG_INVALID', queue.schedule('job', { everyMs: hourMs }, 'no'));
+    await queue.schedule('report', { everyMs: 2 ** 42 }, 'first');
+    await queue.schedule('report', { cron: '0 0 29 2 *' }, 'owed');
+    const done: string[] = [];
+    const worker = startWorker(trial, queue, ({ data }) => done.push(data));
+    await until('two have run', () => done.length === 2);
+    await worker.close();
+    await queue.schedule('report', { everyMs: 2 ** 42 }, 'repeated');
+    await queue.add('last', { priority: -1 });
+    startWorker(trial, queue, ({ data }) => done.push(data));
+    await until('the last has run', () => done.includes('last'));
+    assert.equal(done, ['job', 'owed', 'last']);
+  },
+
+  'each failure of an id is listed': async (trial) => {
+    const queue = openQueue<string>(trial.db, trial.prefix, { attemptsMax: 1 });
+    startWorker(trial, queue, () => Promise.reject(failure('NO')));
+    for (const data of ['first', 'second']) {
+      await queue.add(data, { id: 'a' });
+      await emptied(queue);
+    }
+    const failed = await queue.failed.values().all();
+    assert.equal(
+      failed.map(({ data }) => data),
+      ['first', 'second'],
+    );
+  },
+
   'mistakes are refused': async ({ db, prefix }) => {
     const queue = openQueue(db, prefix);
     const mistakes: (() => unknown)[] = [
@@ -288,6 +319,17 @@ export const adapters: Topic = {
     );
     await sessions.set('a', { cookie: { expires: new Date(0) } });
     await until('it has expired', async () => (await sessions.get('a')) === undefined);
+  },
+
+  'a slow request does not undo the age that another has saved': async (trial) => {
+    const sessions = sessionsOf(trial);
+    const remembered = { cookie: { originalMaxAge: 100 * hourMs }, user: 'ada' };
+    await sessions.set('a', remembered);
+    await sessions.touch('a', { cookie: { originalMaxAge: hourMs } });
+    assert.equal(await sessions.get('a'), remembered);
+    const shortened = { ...remembered, cookie: { originalMaxAge: hourMs } };
+    await sessions.touch('a', shortened);
+    assert.equal(await sessions.get('a'), shortened);
   },
 
   "the store for Express is one of express-session's": async ({ db }) => {

@@ -1,4 +1,5 @@
 /** "Streams" of docs/learn/LARGE-VALUES.md. */
+import { Blob } from 'node:buffer';
 import { PassThrough, Readable } from 'node:stream';
 import { buffer, text } from 'node:stream/consumers';
 import * as assert from 'uvu/assert';

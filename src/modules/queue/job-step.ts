@@ -1,6 +1,5 @@
 /** One commit of a worker: it settles ended jobs, renews its claims, and claims further jobs. */
 import {
-  failedId,
   idIn,
   isSameSlot,
   type JobSlot,
@@ -52,11 +51,13 @@ export interface WorkerStepResult {
 
 const retryMsMax = 3_600_000;
 
+/** Once `isLate`, it stops looking for jobs that no other worker has taken. */
 export async function takeStep(
   tx: JobTransaction,
   store: JobStore,
   { attemptsMax, retryMs, claimMs }: QueuePolicy,
   { claim, nowMs, ended, renewed, due, ready, wanted }: WorkerStep,
+  isLate: () => boolean,
 ): Promise<WorkerStepResult> {
   const statesOf = async <T>(items: readonly T[], idOf: (item: T) => string) => {
     const keys = items.map((item): [string] => [idOf(item)]);
@@ -72,7 +73,7 @@ export async function takeStep(
       // A success counts even if its claim has expired.
       if (old?.token === state.token && old.dueMs === state.dueMs)
         await store.end(tx, id, old, nowMs);
-      else await withdrawFailure(tx, store, failedId(id, state), state.token);
+      else await store.withdrawFailure(tx, id, state);
     } else if (old !== undefined && old.claim === state.claim) {
       const delayMs = Math.min(
         retryMs * 2 ** Math.min(old.attempts - 1, 32),
@@ -98,7 +99,7 @@ export async function takeStep(
 
   const claimed: ClaimedJob[] = [];
   let tried = 0;
-  while (claimed.length < wanted && tried < ready.length) {
+  while (claimed.length < wanted && tried < ready.length && (tried === 0 || !isLate())) {
     const some = ready.slice(tried, tried + wanted - claimed.length);
     tried += some.length;
     for (const [id, old, slot] of await statesOf(some, idIn)) {
@@ -115,9 +116,4 @@ export async function takeStep(
     }
   }
   return { claimed, lost, tried };
-}
-
-async function withdrawFailure(tx: JobTransaction, store: JobStore, id: string, token: string) {
-  const failed = tx.in(store.failed);
-  if ((await failed.get(id))?.token === token) await failed.del(id);
 }

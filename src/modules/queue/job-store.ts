@@ -44,7 +44,10 @@ export class JobStore {
 
   constructor(db: AnyDatabase, name: string) {
     const level = <K, V>(part: string, keyEncoding: string, valueEncoding: unknown) => {
-      return db.sublevel<K, V>([`$$queue{${name}}`, part], { keyEncoding, valueEncoding } as object);
+      return db.sublevel<K, V>([`$$queue{${name}}`, part], {
+        keyEncoding,
+        valueEncoding,
+      } as object);
     };
     this.states = level('states', 'tuple', 'json');
     this.data = level('data', 'tuple', cborEncoding);
@@ -112,8 +115,9 @@ export class JobStore {
   ): Promise<void> {
     const [, data] = (await tx.in(this.data).get([id])) ?? [];
     const { token, attempts, priority } = old;
+    const [first, second] = failedIds(id, old);
     const failed = {
-      id: failedId(id, old),
+      id: (await tx.in(this.failed).has(first)) ? second : first,
       data,
       attempts,
       priority,
@@ -124,10 +128,20 @@ export class JobStore {
     await tx.in(this.failed).put(failed.id, failed);
     await this.end(tx, id, old, nowMs);
   }
+
+  /** For a job that has ended well after its claim had expired. */
+  async withdrawFailure(tx: JobTransaction, id: string, state: JobState): Promise<void> {
+    const failed = tx.in(this.failed);
+    for (const one of await failed.getMany(failedIds(id, state))) {
+      if (one?.token === state.token) await failed.del(one.id);
+    }
+  }
 }
 
-export function failedId(id: string, { schedule, dueMs }: JobState): string {
-  return schedule === undefined ? id : `${id}@${new Date(dueMs).toISOString()}`;
+/** The id in `failed`, and the one that it gets if an earlier failure has that. */
+function failedIds(id: string, { schedule, dueMs, token }: JobState): [string, string] {
+  const first = schedule === undefined ? id : `${id}@${new Date(dueMs).toISOString()}`;
+  return [first, `${first}@${token}`];
 }
 
 export function slotAt(ms: number, id: string): JobSlot {

@@ -14,7 +14,7 @@ import {
 } from '../common/index.js';
 import type { ClaimedJob } from './job-step.js';
 import { JobStore, type JobTransaction } from './job-store.js';
-import { checkedSchedule, firstDueMs, type Schedule } from './schedule.js';
+import { checkedSchedule, firstDueMs, nextDueMs, type Schedule } from './schedule.js';
 import type { AddOptions, FailedJob, QueueJob, QueueOptions, WorkOptions } from './types.js';
 import { QueueWorker } from './worker.js';
 
@@ -74,11 +74,11 @@ export function openQueue<Data = unknown>(
   const store = new JobStore(db, name);
   const runningHere = new Set<ClaimedJob>();
   return {
-    ...queueCalls(store, async (prepare) => store.states.transaction(prepare())),
-    // No job has the empty key.
+    ...queueCalls(store, async (_, prepare) => store.states.transaction(prepare())),
+    // No slot has a key of one part. Calls for different ids do not wait for each other.
     inTransaction: (tx) =>
-      queueCalls(store, (prepare) =>
-        joinTransaction(tx.in(store.slots), [], () => ({ run: prepare() })),
+      queueCalls(store, (id, prepare) =>
+        joinTransaction(tx.in(store.slots), [isId(id) ? id : ''], () => ({ run: prepare() })),
       ),
     failed: store.failed as SublevelOf<unknown, string, FailedJob<Data>>,
     count: () => store.states.count(),
@@ -94,16 +94,17 @@ export function openQueue<Data = unknown>(
 }
 
 /** `prepare` checks and copies the arguments at the call, and returns the work of the transaction. */
-type JobWriter = <T>(prepare: () => (tx: JobTransaction) => Promise<T>) => Promise<T>;
+type JobWriter = <T>(id: unknown, prepare: () => (tx: JobTransaction) => Promise<T>) => Promise<T>;
 
 function queueCalls<Data>(store: JobStore, write: JobWriter): QueueCalls<Data> {
   const { clock } = globalTiming();
   const stateOf = (tx: JobTransaction, id: string) => tx.in(store.states).get([id]);
   return {
-    add: (data, given) =>
-      write(() => {
+    add(data, given) {
+      const id = given?.id ?? randomUUID();
+      return write(id, () => {
         const options = optionsAmong(given, ['id', 'delayMs', 'dueMs', 'priority']);
-        const [id, nowMs] = [checkedId(options.id ?? randomUUID()), clock.wallMs()];
+        const nowMs = clock.wallMs();
         if (options.delayMs !== undefined && options.dueMs !== undefined) {
           throw invalid('delayMs is beside dueMs; give only one of them.');
         }
@@ -114,37 +115,44 @@ function queueCalls<Data>(store: JobStore, write: JobWriter): QueueCalls<Data> {
           dueMs: wholeNumber('dueMs', dueMs, 0, timeMsMax),
           priority: wholeNumber('priority', options.priority ?? 0, -priorityMax, priorityMax),
         };
-        const add = store.adding(id, job, copyOfData(data), nowMs);
+        const add = store.adding(checkedId(id), job, copyOfData(data), nowMs);
         return async (tx) => {
           const isNew = options.id === undefined || (await stateOf(tx, id)) === undefined;
           if (isNew) await add(tx);
           return { id, isNew };
         };
-      }),
+      });
+    },
 
     schedule: (id, given, data) =>
-      write(() => {
-        const [own, nowMs] = [copyOfData(data), clock.wallMs()];
-        const schedule = checkedSchedule(given, nowMs);
-        const add = store.adding(
-          checkedId(id),
-          { dueMs: firstDueMs(schedule, nowMs), priority: 0, schedule },
-          own,
-          nowMs,
-        );
+      write(id, () => {
+        const [own, schedule] = [copyOfData(data), checkedSchedule(given, clock.wallMs())];
         return async (tx) => {
-          const old = await stateOf(tx, id);
+          const [old, nowMs] = [await stateOf(tx, checkedId(id)), clock.wallMs()];
+          if (old !== undefined && old.schedule === undefined) {
+            throw invalid(
+              `A job has the id ${shown(id)}; give the schedule another, or remove it.`,
+            );
+          }
           const isSame = JSON.stringify(old?.schedule) === JSON.stringify(schedule);
-          if (old === undefined || !(isSame || old.claim !== undefined))
-            return void (await add(tx, old));
-          // The job keeps its time, or its running worker.
+          if (old === undefined || !(isSame || old.dueMs <= nowMs || old.attempts > 0)) {
+            // Only a new schedule runs for the current period.
+            const dueMs = Number((old === undefined ? firstDueMs : nextDueMs)(schedule, nowMs));
+            return void (await store.adding(
+              id,
+              { dueMs, priority: 0, schedule },
+              own,
+              nowMs,
+            )(tx, old));
+          }
+          // The job keeps its time, or the run that it owes.
           await tx.in(store.data).put([id], [old.token, own]);
           await tx.in(store.states).put([id], { ...old, schedule });
         };
       }),
 
     remove: (id) =>
-      write(() => async (tx) => {
+      write(id, () => async (tx) => {
         const [old, hasFailed] = [
           await stateOf(tx, checkedId(id)),
           await tx.in(store.failed).has(id),
@@ -155,7 +163,7 @@ function queueCalls<Data>(store: JobStore, write: JobWriter): QueueCalls<Data> {
       }),
 
     retry: (id) =>
-      write(() => async (tx) => {
+      write(id, () => async (tx) => {
         const [job, nowMs] = [await tx.in(store.failed).get(checkedId(id)), clock.wallMs()];
         if (job === undefined || (await stateOf(tx, id)) !== undefined) return false;
         await tx.in(store.failed).del(id);
@@ -165,8 +173,12 @@ function queueCalls<Data>(store: JobStore, write: JobWriter): QueueCalls<Data> {
   };
 }
 
+function isId(id: unknown): id is string {
+  return typeof id === 'string' && id.length > 0 && id.length <= 1_000;
+}
+
 function checkedId(id: unknown): string {
-  if (typeof id === 'string' && id.length > 0 && id.length <= 1_000) return id;
+  if (isId(id)) return id;
   throw invalid(`The id of a job is ${shown(id)}; give a string of 1 to 1,000 characters.`);
 }
 

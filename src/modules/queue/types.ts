@@ -1,5 +1,6 @@
 /** The public types of queues. */
 
+/** These apply where `work` is called. */
 export interface QueueOptions {
   /** How often a job may run before it counts as failed. Default 5. */
   readonly attemptsMax?: number | undefined;
@@ -38,7 +39,10 @@ export interface QueueJob<Data> {
 }
 
 export interface FailedJob<Data> {
-  /** For a run of a schedule: its id, `@`, and the time when the run was due. */
+  /**
+   * For a run of a schedule: its id, `@`, and the time when the run was due. If an earlier failure
+   * has the id, `@` and the token follow.
+   */
   readonly id: string;
   readonly data: Data;
   readonly attempts: number;

@@ -10,8 +10,9 @@ import {
   type QueuePolicy,
   takeStep,
   type WorkerStep,
+  type WorkerStepResult,
 } from './job-step.js';
-import { idIn, type JobSlot, type JobStore } from './job-store.js';
+import { idIn, type JobSlot, type JobState, type JobStore } from './job-store.js';
 import type { QueueJob } from './types.js';
 
 export interface WorkerSetting {
@@ -104,30 +105,73 @@ export class QueueWorker {
   }
 
   async #step(): Promise<void> {
-    const { store, policy, runningHere } = this.#setting;
+    const { runningHere } = this.#setting;
     const [wanted, ended] = [this.#free, this.#ended.splice(0)];
     try {
       const plan = await this.#plan(wanted, ended);
       if (ended.length + plan.renewed.length + plan.due.length + plan.ready.length === 0) return;
-      const commit = () => store.states.transaction((tx) => takeStep(tx, store, policy, plan));
-      const { claimed, lost, tried } = await this.#throughOutage(commit);
-      this.#ready = this.#ready.slice(tried);
-      if (plan.due.length > 0) this.#notice(firstSlot);
+      const { claimed, lost } = await this.#commit(plan);
       for (const job of lost) this.#running.get(job)?.abort();
-      const keys = claimed.map(({ id }): [string] => [id]);
-      const payloads =
-        keys.length === 0 ? [] : await this.#throughOutage(() => store.data.getMany(keys));
-      claimed.forEach((job, at) => {
-        const [token, data] = payloads[at] ?? [];
-        // Otherwise the job was removed after its claim.
-        if (token === job.state.token) void this.#runJob(job, data);
-      });
+      await this.#begin(claimed, plan.nowMs);
     } finally {
       for (const { job } of ended) {
         this.#running.delete(job);
         runningHere.delete(job);
       }
     }
+  }
+
+  /**
+   * Invariant: a worker competes with others for a tenth of `claimMs` at most. So one that loses
+   * every race still settles and renews its own jobs in time.
+   */
+  async #commit(plan: WorkerStep): Promise<WorkerStepResult> {
+    const { store, policy } = this.#setting;
+    let [commits, runs] = [0, 0];
+    // After an unknown outcome, a step has to find all the claims that it may have made.
+    const isLate = () => commits === 1 && this.#msSince(plan.nowMs) > policy.claimMs / 10;
+    const result = await this.#throughOutage(() => {
+      commits++;
+      return store.states.transaction((tx) => {
+        const step = ++runs > 1 && isLate() ? { ...plan, due: [], ready: [] } : plan;
+        return takeStep(tx, store, policy, step, isLate);
+      });
+    });
+    const wasLate = isLate();
+    this.#ready = wasLate ? [] : this.#ready.slice(result.tried);
+    if (wasLate) this.#dueMs = 0;
+    if (wasLate || plan.due.length > 0) this.#notice(firstSlot);
+    return result;
+  }
+
+  /** A job may block the event loop as it begins, and others may then have taken the rest. */
+  async #begin(claimed: readonly ClaimedJob[], claimedMs: number): Promise<void> {
+    if (claimed.length === 0) return;
+    const { store, policy, runningHere } = this.#setting;
+    const keys = claimed.map(({ id }): [string] => [id]);
+    for (const job of claimed) runningHere.add(job);
+    try {
+      const payloads = await this.#throughOutage(() => store.data.getMany(keys));
+      let [states, checkedMs] = [
+        claimed.map(({ state }): JobState | undefined => state),
+        claimedMs,
+      ];
+      for (const [at, job] of claimed.entries()) {
+        if (this.#msSince(checkedMs) > policy.claimMs / 2) {
+          states = await this.#throughOutage(() => store.states.getMany(keys));
+          checkedMs = this.#timing.clock.wallMs();
+        }
+        const [token, data] = payloads[at] ?? [];
+        const isOwn = token === job.state.token && states[at]?.claim === job.state.claim;
+        if (isOwn) void this.#runJob(job, data);
+      }
+    } finally {
+      for (const job of claimed) if (!this.#running.has(job)) runningHere.delete(job);
+    }
+  }
+
+  #msSince(ms: number): number {
+    return this.#timing.clock.wallMs() - ms;
   }
 
   async #plan(wanted: number, ended: readonly EndedJob[]): Promise<WorkerStep> {
@@ -189,10 +233,9 @@ export class QueueWorker {
   }
 
   async #runJob(job: ClaimedJob, data: unknown): Promise<void> {
-    const { handle, runningHere } = this.#setting;
+    const { handle } = this.#setting;
     const [lost, { attempts, dueMs }] = [new AbortController(), job.state];
     this.#running.set(job, lost);
-    runningHere.add(job);
     let error: string | null = null;
     try {
       await handle({ id: job.id, data: data as never, attempts, dueMs, signal: lost.signal });

@@ -1,4 +1,5 @@
 /** Sessions as JSON with a TTL. After a logout the id has the value `false` for a day. */
+import { isDeepStrictEqual } from 'node:util';
 import { globalTiming, queueMicrotask } from '../../runtime/io/index.js';
 import { type AnyDatabase, checkName, optionsAmong, wholeNumber } from '../common/index.js';
 
@@ -11,7 +12,10 @@ export interface SessionStoreOptions {
 
 /** The fields that the store reads. */
 interface StoredSession {
-  readonly cookie?: { readonly expires?: Date | string | null | undefined };
+  readonly cookie?: {
+    readonly expires?: Date | string | null | undefined;
+    readonly originalMaxAge?: number | null;
+  };
   readonly __fastifySessionMetadata?: { readonly generation?: string };
 }
 
@@ -89,10 +93,7 @@ export function sessionStore(db: AnyDatabase, options?: SessionStoreOptions): Se
       ),
     destroy: (id, callback) => answer(sessions.put(id, false, { ttlMs: dayMs }), callback),
     touch(id, session, callback) {
-      answer(
-        write(id, session, (old, { cookie }) => old && { ...old, ...(cookie && { cookie }) }),
-        callback,
-      );
+      answer(write(id, session, touched), callback);
     },
     compareAndSet(id, generation, session, callback) {
       const replace = (old: StoredSession | undefined, own: StoredSession): StoredSession => {
@@ -105,6 +106,16 @@ export function sessionStore(db: AnyDatabase, options?: SessionStoreOptions): Se
       answer(write(id, session, replace), callback);
     },
   };
+}
+
+/** Express touches only a session that its request has not changed, apart from the cookie. */
+function touched(old: StoredSession | undefined, own: StoredSession): StoredSession | undefined {
+  const { cookie } = own;
+  if (old === undefined || cookie === undefined) return old;
+  const renewed = { ...old, cookie };
+  const hasSameAge = old.cookie?.originalMaxAge === cookie.originalMaxAge;
+  // Otherwise another request has saved it meanwhile, with another age: "remember me".
+  return hasSameAge || isDeepStrictEqual(renewed, own) ? renewed : undefined;
 }
 
 /** A failure that has no callback becomes a warning of the process. */
