@@ -147,22 +147,41 @@ export const collections: Topic = {
     }
   },
 
-  'an update neither transforms twice nor loses the fields of a newer schema': async ({
+  'an update neither transforms a stored value again, nor loses an unknown field': async ({
     db,
     prefix,
   }) => {
     const newer = await db.collection(prefix, { key: ['id'] });
-    const record = { id: 1, name: 'a', added: 'kept', lines: [{ sku: 's', added: 'kept' }] };
-    await newer.put(record);
+    const record = { id: 1, name: 'a', cents: 300, lines: [{ sku: 's', tax: 7 }] };
+    const base = z.object({ id: z.number(), name: z.string().trim() });
+    const cents = z.number().transform((whole) => whole * 100);
     const lines = z.array(z.object({ sku: z.string() }));
-    const schema = z.object({ id: z.number(), name: z.string().trim(), lines });
-    const older = await db.collection(prefix, { schema, key: ['id'] });
-    await older.update([1], (old) => ({ ...old, name: ' b ', stray: 'stripped' }));
-    const marking = schema.extend({ name: z.string().transform((name) => `${name}!`) });
-    const transforming = await db.collection(prefix, { schema: marking, key: ['id'] });
-    const { code, hints } = await errorOf(transforming.update([1], (old) => old));
-    assert.equal([code, hints.fields], ['THEMIS_RECORD_INVALID', ['name']]);
-    assert.equal(await newer.get([1]), { ...record, name: 'b' });
+    const variants = z.discriminatedUnion('name', [
+      base.extend({ name: z.literal('a'), cents: z.number() }),
+      base.extend({ name: z.literal('b') }),
+    ]);
+    const dated = base.extend({ cents, at: z.string().transform((text) => new Date(text)) });
+    const renamed = { ...record, name: 'b' };
+    // The schema, what the function changes, and the stored record or the refused field.
+    const rows: [z.ZodType, object, object | string][] = [
+      [base, { name: ' b ', stray: 1 }, renamed],
+      [base.extend({ cents, lines }), { name: 'b' }, renamed],
+      [base.extend({ added: z.number().default(1) }), {}, { ...record, added: 1 }],
+      [variants, { name: 'b' }, { id: 1, name: 'b', lines: record.lines }],
+      [base.extend({ cents }), { cents: 301 }, 'cents'],
+      [dated, { at: '2030' }, 'cents'],
+      [base.extend({ lines }), { lines: [...record.lines, { sku: 't' }] }, 'lines'],
+      [base, { cents: 'unchecked' }, 'cents'],
+    ];
+    for (const [schema, changes, wanted] of rows) {
+      await newer.put(record);
+      const older = await db.collection(prefix, {
+        schema: wrong<typeof base>(schema),
+        key: ['id'],
+      });
+      const updated = older.update([1], (old) => Object.assign(old, changes));
+      assert.equal(await updated.catch((error: ThemisError) => error.hints.fields?.[0]), wanted);
+    }
   },
 
   'a query in a transaction does not see the writes after its call': async (trial) => {

@@ -128,8 +128,8 @@ export class RecordCalls extends SortedRecords {
           return terms.version === undefined
             ? undefined
             : void (await writeChanges(tx, layout, [{ key }], terms));
-        const record = recordIn(old.value, key);
-        const stored = layout.stored(await outputOfUpdate(schema, record, await change(record)));
+        const record = () => recordIn(old.value, key);
+        const stored = layout.stored(await outputOfUpdate(schema, record, await change(record())));
         if (!stored.key.equals(key)) {
           throw invalidRecord(
             'has another key after its update; use del and put in a transaction.',

@@ -19,48 +19,45 @@ export function outputOf(result: SchemaResult<unknown>): unknown {
 }
 
 /**
- * The record that an update stores. Its function has got the schema's output and returns it as
- * input, perhaps with fields of a newer release of the program. Throws THEMIS_RECORD_INVALID.
+ * The record that an update stores. Its function returns stored values as the schema's input, which
+ * a transform would change again, and an older schema would strip. So each stored field is compared
+ * with what the schema makes of the stored record. Throws THEMIS_RECORD_INVALID.
  */
 export async function outputOfUpdate(
   schema: StandardSchema<unknown> | undefined,
-  old: Fields,
-  input: unknown,
+  stored: () => Fields,
+  given: unknown,
 ): Promise<unknown> {
-  if (input === undefined)
+  if (given === undefined)
     throw invalidRecord("is undefined; return it from update's function.", []);
-  if (schema === undefined) return input;
-  const output = outputOf(await schema['~standard'].validate(input));
-  if (isDeepStrictEqual(output, input)) return output;
-  const again = await schema['~standard'].validate(output);
-  if (again.issues !== undefined || isDeepStrictEqual(again.value, output)) {
-    return withUnknownFields(output, input, old);
+  if (schema === undefined) return given;
+  const checked = outputOf(await schema['~standard'].validate(given));
+  if (hasAllOf(checked, given)) return checked;
+  const [old, input, output] = [stored(), Object(given), { ...Object(checked) }];
+  const unchanged = await schema['~standard'].validate(stored());
+  // Null if the stored record is no valid input.
+  const base: Fields | null = unchanged.issues === undefined ? Object(unchanged.value) : null;
+  for (const [field, value] of Object.entries(old)) {
+    if (hasAllOf(output[field], input[field])) continue;
+    const isKept = isDeepStrictEqual(input[field], value);
+    if (base === null ? !isKept : hasAllOf(base[field], value)) continue;
+    if (isKept && isDeepStrictEqual(output[field], base?.[field])) output[field] = value;
+    else {
+      const advice = 'Use getEntry and put, or a schema that leaves stored values as they are.';
+      throw invalidRecord(`has a stored ${field} that its schema would alter. ${advice}`, [field]);
+    }
   }
-  const [once, twice] = [Object(output), Object(again.value)];
-  throw invalidRecord(
-    'would be transformed by its schema again in each update; transform it before put instead.',
-    Object.keys(once).filter((field) => !isDeepStrictEqual(once[field], twice[field])),
-  );
+  return output;
 }
 
-/** Puts back the stored fields that the update has kept and the schema has stripped. */
-function withUnknownFields(output: unknown, input: unknown, old: unknown): unknown {
-  if (Array.isArray(output) && Array.isArray(input) && Array.isArray(old)) {
-    if (output.length !== input.length) return output;
-    // An element that has moved is still the same object.
-    const stored = new Set(old);
-    return output.map((one, at) =>
-      withUnknownFields(one, input[at], stored.has(input[at]) ? input[at] : old[at]),
-    );
+/** Whether `output` differs from `input` only by further fields, such as defaults. */
+function hasAllOf(output: unknown, input: unknown): boolean {
+  if (output === input || input === undefined) return true;
+  if (Array.isArray(output) && Array.isArray(input)) {
+    return output.length === input.length && input.every((one, at) => hasAllOf(output[at], one));
   }
-  if (!hasFields(output) || !hasFields(input) || !hasFields(old)) return output;
-  const whole = { ...output };
-  for (const field of Object.keys(input).filter((name) => Object.hasOwn(old, name))) {
-    whole[field] = Object.hasOwn(output, field)
-      ? withUnknownFields(output[field], input[field], old[field])
-      : input[field];
-  }
-  return whole;
+  if (!hasFields(output) || !hasFields(input)) return isDeepStrictEqual(output, input);
+  return Object.keys(input).every((field) => hasAllOf(output[field], input[field]));
 }
 
 /** True for a plain object of any realm. */
