@@ -79,12 +79,14 @@ async function* storedEntries(
   options: ReadEncodings,
 ) {
   const root = rootOf(level) as AnyLevel;
+  // The methods of the class make no spans.
+  const { iterator, get } = Object.getPrototypeOf(root) as AnyLevel;
   if (keys === null) {
     const range = { ...storedRange(level, options), limit: searchedEntriesMax, ...asBytes };
-    yield* root.iterator<Uint8Array, Uint8Array>(range);
+    yield* (iterator<Uint8Array, Uint8Array>).call(root, range);
   }
   for (const key of keys ?? []) {
     const stored = storedKey(level, key, options.keyEncoding);
-    yield [stored, await root.get<Uint8Array, Uint8Array>(stored, asBytes)] as const;
+    yield [stored, await (get<Uint8Array, Uint8Array>).call(root, stored, asBytes)] as const;
   }
 }

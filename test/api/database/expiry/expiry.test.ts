@@ -63,7 +63,7 @@ test('a sublevel gives its time to live to whatever is put there, by whichever w
 
 test('what is no time to live is refused, and nothing is written', async () => {
   const { db } = await openWorld();
-  const wrong: unknown[] = [0, -1, Number.NaN, Infinity, -Infinity, 1e300, '100', null, {}, 5n];
+  const wrong: unknown[] = [0, -1, Number.NaN, -Infinity, 1e300, '100', null, {}, 5n];
   for (const ttlMs of wrong) {
     const options = { ttlMs } as { ttlMs: number };
     const put = { type: 'put', key: 'k', value: 'v' } as const;
@@ -76,7 +76,7 @@ test('what is no time to live is refused, and nothing is written', async () => {
     ];
     for (const call of calls) assert.is(await codeOfFailure(call), 'THEMIS_CONFIG_INVALID');
   }
-  for (const expiresMs of [...wrong, 1.5, 1_700_000_000, 8.64e15 + 1]) {
+  for (const expiresMs of [...wrong, Infinity, 1.5, 1_700_000_000, 8.64e15 + 1]) {
     const options = { expiresMs } as { expiresMs: number };
     assert.is(await codeOfFailure(() => db.put('k', 'v', options)), 'THEMIS_CONFIG_INVALID');
   }

@@ -27,14 +27,15 @@ const reads: Record<string, [call: Call, result: unknown]> = {
   has: [({ db }) => db.has('a'), true],
   hasMany: [({ db }) => db.hasMany(['a', 'c']), [true, false]],
   stat: [async ({ db }) => (await db.stat('a'))?.bytes, 1],
-  count: [({ db }) => db.count(), 2],
-  keys: [({ db }) => db.keys().all(), ['a', 'b']],
-  values: [({ db }) => db.values().all(), ['1', '2']],
-  iterator: [({ db }) => db.iterator({ limit: 1 }).all(), [['a', '1']]],
+  count: [({ db }) => db.count({ gte: 'a' }), 2],
+  keys: [({ db }) => db.keys({ gte: 'a' }).all(), ['a', 'b']],
+  values: [({ db }) => db.values({ gte: 'a' }).all(), ['1', '2']],
+  iterator: [({ db }) => db.iterator({ gte: 'a', limit: 1 }).all(), [['a', '1']]],
   snapshot: [({ db }) => db.get('a', { snapshot: db.snapshot() }), '1'],
   sublevel: [({ db }) => db.sublevel('s').get('a'), undefined],
   transaction: [({ db }) => db.transaction((tx) => tx.getMany(['a', 'b'])), ['1', '2']],
   update: [({ db }) => db.update('a', () => undefined), undefined],
+  collection: [async ({ db }) => (await db.collection('old', { key: ['id'] })).count(), 0],
   transactions: [async ({ db }) => [...(await db.transactions.list())], []],
   leases: [({ db }) => Promise.all([db.leases.list(), db.leases.get('l')]), [[], undefined]],
   saga: [({ db }) => db.saga('order', 'done', { id: 'done' }), { charge: 'charged' }],
@@ -74,6 +75,7 @@ const refused: Record<string, Call> = {
   clear: ({ db }) => db.clear({ gte: 'x' }),
   transaction: ({ db }) => db.transaction((tx) => tx.put('a', '2')),
   update: ({ db }) => db.update('a', () => '2'),
+  'a new collection': ({ db }) => db.collection('new', { key: ['id'] }),
   'transactions.resolve': ({ db }) => db.transactions.resolve('id'),
   lease: ({ db }) => db.lease('l'),
   'a new saga': ({ db }) => db.saga('order', 'new', { id: 'new' }),
@@ -93,6 +95,7 @@ async function prepare(folder: string, options: ThemisOptions): Promise<string> 
   const db = await open(folder, { ...options, segmentBytes: 1 << 20 });
   const since = await db.watch().started();
   await db.batch().put('a', '1').put('b', '2').write();
+  await db.collection('old', { key: ['id'] });
   const called = new Waiters();
   const run = ({ input }: { input: unknown }) => {
     if (input === 'done') return 'charged';
