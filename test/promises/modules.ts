@@ -242,13 +242,14 @@ export const queues: Topic = {
     assert.equal(done, ['job', 'owed', 'last']);
   },
 
-  'each failure of an id is listed': async (trial) => {
+  'each failure of an id is listed, and remove spares them': async (trial) => {
     const queue = openQueue<string>(trial.db, trial.prefix, { attemptsMax: 1 });
     startWorker(trial, queue, () => Promise.reject(failure('NO')));
     for (const data of ['first', 'second']) {
       await queue.add(data, { id: 'a' });
       await emptied(queue);
     }
+    assert.is(await queue.remove('a'), false);
     const failed = await queue.failed.values().all();
     assert.equal(
       failed.map(({ data }) => data),

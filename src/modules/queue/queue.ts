@@ -23,21 +23,21 @@ export interface QueueCalls<Data> {
   /** Adds a job, whose data may be whatever a record may. `isNew` is false if its id was taken. */
   add(data: Data, options?: AddOptions): Promise<{ id: string; isNew: boolean }>;
   /**
-   * Adds or changes a job that recurs. Every process may call this at its start. Runs never
-   * overlap, and one run makes up for all that were missed.
+   * Adds or changes a job that recurs. Every process may call this at its start. A run follows
+   * the end of the one before, and makes up for all that were missed.
    */
   schedule(id: string, schedule: Schedule, data: Data): Promise<void>;
-  /** Removes a job, a schedule or a failed job. Resolves with whether there was one. */
+  /** Removes a job or a schedule, but none of `failed`. Resolves with whether there was one. */
   remove(id: string): Promise<boolean>;
   /** Adds a failed job again. False if there is none, or another job has its id. */
   retry(id: string): Promise<boolean>;
 }
 
 export interface Queue<Data> extends QueueCalls<Data>, Transactional<QueueCalls<Data>> {
-  /** The jobs that have used up their attempts, by id. They stay until `retry` or `remove`. */
+  /** The jobs that have used up their attempts, by id. They stay until `retry` or `del`. */
   readonly failed: Pick<
     SublevelOf<unknown, string, FailedJob<Data>>,
-    'get' | 'values' | 'count' | 'clear'
+    'get' | 'values' | 'count' | 'del' | 'clear'
   >;
   /** The number of jobs that wait or run, and of schedules. */
   count(): Promise<number>;
@@ -153,13 +153,9 @@ function queueCalls<Data>(store: JobStore, write: JobWriter): QueueCalls<Data> {
 
     remove: (id) =>
       write(id, () => async (tx) => {
-        const [old, hasFailed] = [
-          await stateOf(tx, checkedId(id)),
-          await tx.in(store.failed).has(id),
-        ];
+        const old = await stateOf(tx, checkedId(id));
         if (old !== undefined) await store.delete(tx, id, old);
-        if (hasFailed) await tx.in(store.failed).del(id);
-        return old !== undefined || hasFailed;
+        return old !== undefined;
       }),
 
     retry: (id) =>

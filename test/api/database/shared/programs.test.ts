@@ -7,6 +7,7 @@ import { Registry } from 'prom-client';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open } from '../../../../src/index.js';
+import { limits } from '../../../../src/runtime/config/index.js';
 import { codeOfFailure } from '../../../fixtures/failures.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
 
@@ -63,6 +64,25 @@ test('an idle owner hands over to a busy handle', async () => {
   const { length } = (await idle.get('a')) ?? '';
   await Promise.all([idle.close(), busy.close()]);
   assert.is(length, count);
+});
+
+test('an owner with an open transaction is not idle', async () => {
+  const folder = temporaryFolder();
+  const owner = await open(folder, options);
+  const busy = await open(folder, options);
+  const endMs = performance.now() + 2 * limits.sharedReports * limits.sharedVersionMs;
+  const writing = async () => {
+    while (performance.now() < endMs) await busy.put('a', '1');
+  };
+  const written = writing();
+  let runs = 0;
+  await owner.transaction(async (tx) => {
+    runs++;
+    await written;
+    await tx.put('b', '1');
+  });
+  await Promise.all([owner.close(), busy.close()]);
+  assert.is(runs, 1);
 });
 
 (process.geteuid?.() === 0 ? test : test.skip)(
