@@ -10,6 +10,8 @@ process.dlopen = (_, path) => {
 };
 process.on('worker', () => used.add('a thread'));
 const { openMemory } = await import('../../../../src/index.js');
+// The first open loads further modules.
+await (await openMemory()).close();
 
 // From here on: loading the package reads its own files.
 for (const [name, call] of Object.entries(fs)) {
