@@ -12,8 +12,10 @@
  */
 import { randomUUID } from 'node:crypto';
 import type { SublevelOf, Transaction } from '../../api/database/index.js';
+import { shown } from '../../api/level/index.js';
+import { invalid } from '../../runtime/base/index.js';
 import { type AnyDatabase, cborEncoding } from '../common/index.js';
-import { nextDueMs, type Schedule } from './schedule.js';
+import { firstDueMs, nextDueMs, type Schedule } from './schedule.js';
 import type { FailedJob } from './types.js';
 
 export type JobSlot = readonly (string | number)[];
@@ -67,6 +69,30 @@ export class JobStore {
         this.move(tx, id, old, state),
       ]);
     };
+  }
+
+  /** Adds or changes a schedule. Throws THEMIS_CONFIG_INVALID if a single job has the id. */
+  async schedule(
+    tx: JobTransaction,
+    id: string,
+    schedule: Schedule,
+    data: unknown,
+    nowMs: number,
+  ): Promise<void> {
+    const old = await tx.in(this.states).get([id]);
+    if (old !== undefined && old.schedule === undefined) {
+      throw invalid(`A job has the id ${shown(id)}; give the schedule another, or remove it.`);
+    }
+    const isSame = JSON.stringify(old?.schedule) === JSON.stringify(schedule);
+    if (old !== undefined && (isSame || old.dueMs <= nowMs || old.attempts > 0)) {
+      // The job keeps its time, or the run that it owes.
+      await tx.in(this.data).put([id], [old.token, data]);
+      await tx.in(this.states).put([id], { ...old, schedule });
+      return;
+    }
+    // Only a new schedule runs for the current period.
+    const dueMs = Number((old === undefined ? firstDueMs : nextDueMs)(schedule, nowMs));
+    await this.adding(id, { dueMs, priority: 0, schedule }, data, nowMs)(tx, old);
   }
 
   move(

@@ -14,7 +14,7 @@ import {
 } from '../common/index.js';
 import type { ClaimedJob } from './job-step.js';
 import { JobStore, type JobTransaction } from './job-store.js';
-import { checkedSchedule, firstDueMs, nextDueMs, type Schedule } from './schedule.js';
+import { checkedSchedule, type Schedule } from './schedule.js';
 import type { AddOptions, FailedJob, QueueJob, QueueOptions, WorkOptions } from './types.js';
 import { QueueWorker } from './worker.js';
 
@@ -128,26 +128,7 @@ function queueCalls<Data>(store: JobStore, write: JobWriter): QueueCalls<Data> {
       write(id, () => {
         const [own, schedule] = [copyOfData(data), checkedSchedule(given, clock.wallMs())];
         return async (tx) => {
-          const [old, nowMs] = [await stateOf(tx, checkedId(id)), clock.wallMs()];
-          if (old !== undefined && old.schedule === undefined) {
-            throw invalid(
-              `A job has the id ${shown(id)}; give the schedule another, or remove it.`,
-            );
-          }
-          const isSame = JSON.stringify(old?.schedule) === JSON.stringify(schedule);
-          if (old === undefined || !(isSame || old.dueMs <= nowMs || old.attempts > 0)) {
-            // Only a new schedule runs for the current period.
-            const dueMs = Number((old === undefined ? firstDueMs : nextDueMs)(schedule, nowMs));
-            return void (await store.adding(
-              id,
-              { dueMs, priority: 0, schedule },
-              own,
-              nowMs,
-            )(tx, old));
-          }
-          // The job keeps its time, or the run that it owes.
-          await tx.in(store.data).put([id], [old.token, own]);
-          await tx.in(store.states).put([id], { ...old, schedule });
+          await store.schedule(tx, checkedId(id), schedule, own, clock.wallMs());
         };
       }),
 
