@@ -119,7 +119,8 @@ test('unknown options are refused with what was probably meant', () => {
       `${typed}, given in the options, is not an option. Did you mean ${meant}?`,
     );
   }
-  assert.match(attempt('xyz', 1).refused ?? '', 'Options are location, ');
+  assert.match(attempt('xyz', 1).refused ?? '', 'OPTIONS.md lists the options');
+  assert.match(attempt('cacheSize', 1).refused ?? '', 'Did you mean cacheBytes?');
 });
 
 test('a missing location is refused', () => {
