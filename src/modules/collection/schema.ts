@@ -1,5 +1,6 @@
 /** Checks records with a Standard Schema. */
 import { isDeepStrictEqual } from 'node:util';
+import { hasFields } from '../common/index.js';
 import { type Fields, invalidRecord } from './layout.js';
 import type { SchemaResult, StandardSchema } from './types.js';
 
@@ -58,10 +59,4 @@ function hasAllOf(output: unknown, input: unknown): boolean {
   }
   if (!hasFields(output) || !hasFields(input)) return isDeepStrictEqual(output, input);
   return Object.keys(input).every((field) => hasAllOf(output[field], input[field]));
-}
-
-/** True for a plain object of any realm. */
-function hasFields(value: unknown): value is Fields {
-  if (typeof value !== 'object' || value === null) return false;
-  return Object.getPrototypeOf(Object.getPrototypeOf(value) ?? value) === null;
 }

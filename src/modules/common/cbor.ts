@@ -52,8 +52,7 @@ function storable(value: unknown, path: PropertyKey[] = []): unknown {
   if (typeof value !== 'object' || value === null) return value;
   if (path.length > depthMax) throw unstorable(path.slice(0, 3), 'has a cycle, or is too deep');
   if (Array.isArray(value)) return Array.from(value, (one, at) => member(one, path, at));
-  const prototype = Object.getPrototypeOf(value);
-  if (prototype === null || Object.getPrototypeOf(prototype) === null) return fields(value, path);
+  if (hasFields(value)) return fields(value, path);
   if (isBytes(value)) return new Uint8Array(value.buffer, value.byteOffset, value.length);
   if (types.isSet(value)) return new Set(storable([...value], path) as unknown[]);
   if (types.isMap(value)) return new Map(storable([...value], path) as [unknown, unknown][]);
@@ -61,6 +60,13 @@ function storable(value: unknown, path: PropertyKey[] = []): unknown {
   const ms = types.isDate(value) ? value.getTime() : Number.NaN;
   if (Math.round((ms / 1000) * 1000) === ms) return new Date(ms);
   throw noData(path, value);
+}
+
+/** True for a plain object of any realm. */
+export function hasFields(value: unknown): value is Readonly<Record<string, unknown>> {
+  if (typeof value !== 'object' || value === null) return false;
+  const prototype = Object.getPrototypeOf(value);
+  return prototype === null || Object.getPrototypeOf(prototype) === null;
 }
 
 function member(value: unknown, path: PropertyKey[], name: PropertyKey): unknown {

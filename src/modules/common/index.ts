@@ -3,5 +3,5 @@
  * Invariants: a value that the encoding accepts is decoded as an equal one.
  */
 export { type AnyDatabase, checkName, optionsAmong, wholeNumber } from './arguments.js';
-export { cborEncoding } from './cbor.js';
+export { cborEncoding, hasFields } from './cbor.js';
 export { joinTransaction } from './join-transaction.js';
