@@ -9,13 +9,16 @@
 #include <cstring>
 #include <vector>
 
-#include "table/merger.h"
+#include "util/coding.h"
 
 namespace themis::store {
 
 using leveldb::Slice;
 
 namespace {
+
+// The sequence number and type that follow the user's key.
+constexpr size_t kTagBytes = 8;
 
 // Entries that a scan passes over, deleted and replaced ones included, before it gives up. The
 // cache of ranges keeps what a thread then reads, so the head of a queue is not searched each time.
@@ -101,14 +104,78 @@ class Held {
   const WithoutWaiting without_waiting_;
 };
 
-std::unique_ptr<leveldb::Iterator> iterator_of(const Parts& parts,
-                                               const leveldb::Comparator& order) {
-  std::vector<leveldb::Iterator*> all = {parts.memtable->NewIterator()};
-  if (parts.full_memtable != nullptr) all.push_back(parts.full_memtable->NewIterator());
-  parts.tables->AddIterators(Store::options(), &all);
-  return std::unique_ptr<leveldb::Iterator>(
-      leveldb::NewMergingIterator(&order, all.data(), static_cast<int>(all.size())));
+// InternalKeyComparator over bytewise keys, without its virtual calls.
+bool precedes(Slice one, Slice other) {
+  const int order = leveldb::ExtractUserKey(one).compare(leveldb::ExtractUserKey(other));
+  if (order != 0) return order < 0;
+  return leveldb::DecodeFixed64(one.data() + one.size() - kTagBytes) >
+         leveldb::DecodeFixed64(other.data() + other.size() - kTagBytes);
 }
+
+// The entries of all parts from one end of a range on. LevelDB's MergingIterator compares all parts
+// at each step, and seeks each twice to go backwards. Here the parts stay sorted by their next key,
+// and as neighbours mostly lie in one table, a step takes one comparison.
+class Merged {
+ public:
+  Merged(const Parts& parts, const Range& range) : is_reverse_(range.is_reverse) {
+    all_.push_back(parts.memtable->NewIterator());
+    if (parts.full_memtable != nullptr) all_.push_back(parts.full_memtable->NewIterator());
+    parts.tables->AddIterators(Store::options(), &all_);
+    const leveldb::LookupKey start(is_reverse_ ? range.to : range.from, leveldb::kMaxSequenceNumber);
+    const bool has_start = !is_reverse_ || range.has_end;
+    heads_.reserve(all_.size());
+    for (leveldb::Iterator* part : all_) {
+      if (has_start) part->Seek(start.internal_key());
+      if (is_reverse_) has_start && part->Valid() ? part->Prev() : part->SeekToLast();
+      heads_.push_back({part, Slice()});
+      settle();
+    }
+  }
+  ~Merged() {
+    for (leveldb::Iterator* part : all_) delete part;
+  }
+  Merged(const Merged&) = delete;
+  void operator=(const Merged&) = delete;
+
+  bool has_entry() const { return !heads_.empty(); }
+  Slice key() const { return heads_.back().key; }
+  Slice value() const { return heads_.back().part->value(); }
+  void step() {
+    is_reverse_ ? heads_.back().part->Prev() : heads_.back().part->Next();
+    settle();
+  }
+  // A part passes over a block that it cannot read.
+  bool is_whole() const {
+    const auto is_ok = [](const leveldb::Iterator* part) { return part->status().ok(); };
+    return !has_short_key_ && std::all_of(all_.begin(), all_.end(), is_ok);
+  }
+
+ private:
+  struct Head {
+    leveldb::Iterator* part;
+    Slice key;
+  };
+
+  // Sorts in the last part, which has moved.
+  void settle() {
+    Head& moved = heads_.back();
+    if (!moved.part->Valid()) return heads_.pop_back();
+    moved.key = moved.part->key();
+    if (moved.key.size() < kTagBytes) {
+      has_short_key_ = true;
+      return heads_.pop_back();
+    }
+    for (size_t at = heads_.size() - 1; at > 0; at--) {
+      if (precedes(heads_[at].key, heads_[at - 1].key) != is_reverse_) break;
+      std::swap(heads_[at], heads_[at - 1]);
+    }
+  }
+
+  const bool is_reverse_;
+  std::vector<leveldb::Iterator*> all_;
+  std::vector<Head> heads_;  // the parts that have entries left; the next entry is in the last
+  bool has_short_key_ = false;
+};
 
 // Entries in the caller's memory, with room kept for the end of the range.
 class Page {
@@ -149,13 +216,12 @@ class Page {
 enum class Stop { kEnd, kFull, kFar };
 
 // The versions of a key follow each other, the newest first.
-Stop fill_forwards(leveldb::Iterator& all, leveldb::SequenceNumber sequence, const Range& range,
+Stop fill_forwards(Merged& all, leveldb::SequenceNumber sequence, const Range& range,
                    size_t count, Page& page, std::string& next) {
   Slice last;
   std::string deleted;
   bool has_last = false;
-  all.Seek(leveldb::LookupKey(range.from, sequence).internal_key());
-  for (size_t steps = steps_for(count); all.Valid(); all.Next()) {
+  for (size_t steps = steps_for(count); all.has_entry(); all.step()) {
     leveldb::ParsedInternalKey key;
     if (steps-- == 0 || !leveldb::ParseInternalKey(all.key(), &key)) return Stop::kFar;
     if (range.has_end && key.user_key.compare(range.to) >= 0) break;
@@ -176,20 +242,12 @@ Stop fill_forwards(leveldb::Iterator& all, leveldb::SequenceNumber sequence, con
   return Stop::kEnd;
 }
 
-void seek_below(leveldb::Iterator& all, const Range& range) {
-  if (range.has_end) {
-    all.Seek(leveldb::LookupKey(range.to, leveldb::kMaxSequenceNumber).internal_key());
-  }
-  range.has_end && all.Valid() ? all.Prev() : all.SeekToLast();
-}
-
 // Backwards the oldest version of a key comes first, so each later one replaces it in the page.
-Stop fill_backwards(leveldb::Iterator& all, leveldb::SequenceNumber sequence, const Range& range,
+Stop fill_backwards(Merged& all, leveldb::SequenceNumber sequence, const Range& range,
                     size_t count, Page& page, std::string& next) {
   size_t start = 0, entries = 0;  // of the page without the key `next`
   bool has_next = false;
-  seek_below(all, range);
-  for (size_t steps = steps_for(count); all.Valid(); all.Prev()) {
+  for (size_t steps = steps_for(count); all.has_entry(); all.step()) {
     leveldb::ParsedInternalKey key;
     if (steps-- == 0 || !leveldb::ParseInternalKey(all.key(), &key)) return Stop::kFar;
     if (key.user_key.compare(range.from) < 0) break;
@@ -244,13 +302,12 @@ size_t peek_entries(const Snapshot& snapshot, Range& range, size_t count, char* 
   const Held held(snapshot.store());
   if (!held.is_held() || capacity < kHeaderBytes) return 0;
   const auto sequence = static_cast<const leveldb::SnapshotImpl*>(snapshot.at())->number_;
-  const leveldb::InternalKeyComparator order(leveldb::BytewiseComparator());
-  const std::unique_ptr<leveldb::Iterator> all = iterator_of(held.parts, order);
+  Merged all(held.parts, range);
   Page page(memory, capacity);
   std::string next;
-  const Stop stop = (range.is_reverse ? fill_backwards : fill_forwards)(*all, sequence, range,
-                                                                        count, page, next);
-  const bool is_whole = !WithoutWaiting::has_given_up() && all->status().ok();
+  const auto fill = range.is_reverse ? fill_backwards : fill_forwards;
+  const Stop stop = fill(all, sequence, range, count, page, next);
+  const bool is_whole = !WithoutWaiting::has_given_up() && all.is_whole();
   if (stop == Stop::kFar || !is_whole) return 0;
   if (stop == Stop::kEnd) {
     page.end();

@@ -36,10 +36,11 @@ const longPageShare = 1 / 8;
 const creditMax = 1_000;
 const addedWithoutCredit = 1 / 8;
 /**
- * Adding a range that was peeked costs as much as the peek, and a hit saves only part of one. So it
- * takes the credit of several hits, and of many if it evicts pages. A refused peek earns a little.
+ * Adding a range that was peeked costs as much as the peek, and a hit saves only part of one. It is
+ * free while the cache has room, so that an index that fits ends up in it. Once it evicts pages, it
+ * takes the credit of many hits, and a refused peek earns a little.
  */
-const peekedCredit = { withRoom: 4, whenFull: 32, refused: 1 / 32 } as const;
+const peekedCredit = { whenFull: 32, refused: 1 / 32 } as const;
 const fullShare = 7 / 8;
 /**
  * Updating pages can double the cost of a write, and the page of an empty range absorbs every new
@@ -115,8 +116,8 @@ export class RangeCache {
 
   /** Whether to `add` a range that was read on the event loop; charges what `add` does not. */
   admitsPeeked(): boolean {
-    const { withRoom, whenFull, refused } = peekedCredit;
-    const price = this.#bytes < this.#bytesMax * fullShare ? withRoom : whenFull;
+    const { whenFull, refused } = peekedCredit;
+    const price = this.#bytes < this.#bytesMax * fullShare ? 0 : whenFull;
     const isAdmitted = this.#credit >= price;
     this.#credit += isAdmitted ? 1 - price : refused;
     return isAdmitted;

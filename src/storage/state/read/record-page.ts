@@ -27,91 +27,106 @@ import {
 import type { EntryForm, FormedEntry } from '../records/store-cursor.js';
 import type { HasExpired } from '../records/stored-value.js';
 
-/** Where the user key and the record of an entry lie. The key ends after the record's crc. */
-interface RecordBounds {
-  readonly keyAt: number;
-  readonly recordAt: number;
-  readonly end: number;
-  /** Signed, because V8 heap-allocates numbers of 2^31 and above. */
-  readonly crc: number;
-  readonly version: number;
+/** The entries of the newest page, by their number. An object for each would double a count. */
+let columns = columnsFor(0);
+
+function columnsFor(entries: number) {
+  return {
+    /** For the kernel: where the user key begins, and the bytes from there to the value's end. */
+    ranges: new Uint32Array(2 * entries),
+    /** The key ends after the crc of this record. */
+    recordAts: new Uint32Array(entries),
+    versions: new Float64Array(entries),
+    storedCrcs: new Uint32Array(entries),
+    crcs: new Uint32Array(entries),
+  };
 }
 
-/** Arguments of the kernel, shared by all pages. */
-let ranges = new Uint32Array(0);
-let crcs = new Uint32Array(0);
-
+/** Valid until the next page is made. */
 export class RecordPage {
   readonly #packed: Buffer;
-  readonly #bounds: RecordBounds[] = [];
+  #count = 0;
 
   /** Changes `packed`. Throws THEMIS_STATE_CORRUPT. */
   constructor(kernel: Kernel, packed: Buffer) {
     this.#packed = packed;
+    if (packed.length === 0) return;
     const view = viewOf(packed);
-    for (let at = 0; at < packed.length; ) {
-      const bounds = joinKeyAndRecord(packed, view, at);
-      this.#bounds.push(bounds);
-      at = bounds.end;
+    const count = entriesIn(view);
+    if (columns.crcs.length < count) columns = columnsFor(2 * count);
+    for (let at = 0; at < packed.length; ) at = joinKeyAndRecord(packed, view, at, this.#count++);
+    const { ranges, storedCrcs, crcs } = columns;
+    kernel.crc32cRanges(packed, ranges, this.#count, crcs);
+    for (let entry = 0; entry < this.#count; entry++) {
+      if (crcs[entry] !== storedCrcs[entry]) throw corrupt('a record', this.#recordOf(entry)[0]);
     }
-    this.#verify(kernel);
-    for (const bounds of this.#bounds) zeroHeaders(view, bounds);
   }
 
-  /** The records by user key, without crc and version. They share the memory of the page. */
+  /** The records by user key, without their crc. They share the memory of the page. */
   records(): KeyValueEntry[] {
-    return this.#bounds.map((bounds) => {
-      return [this.#keyOf(bounds), this.#packed.subarray(bounds.recordAt, bounds.end)];
-    });
+    return Array.from({ length: this.#count }, (_, entry) => this.#recordOf(entry));
   }
 
   /** Copies of the entries that a reader at the version sees. */
   entries(version: number, hasExpired: HasExpired, form: EntryForm): FormedEntry[] {
     const packed = this.#packed;
+    const { ranges, recordAts, versions } = columns;
+    if (form.values === 'string') this.#zeroHeaders();
     const page = new PageEntries(packed, packed.length, form);
     const entries: FormedEntry[] = [];
-    for (const { keyAt, recordAt, end, version: written } of this.#bounds) {
-      if (written > version) continue;
+    for (let at = 0; at < this.#count; at++) {
+      if ((versions[at] as number) > version) continue;
+      const keyAt = ranges[2 * at] as number;
+      const recordAt = recordAts[at] as number;
+      const end = keyAt + (ranges[2 * at + 1] as number);
       const kind = kindOfRecord(packed, recordAt);
-      const valueAt = recordAt + currentHeaderBytes;
-      const entry = page.entry(kind, keyAt, recordAt + crcBytes, valueAt, end);
+      const entry = page.entry(
+        kind,
+        keyAt,
+        recordAt + crcBytes,
+        recordAt + currentHeaderBytes,
+        end,
+      );
       if (!isExpired(entry, hasExpired)) entries.push(entry);
     }
     return entries;
   }
 
-  #keyOf({ keyAt, recordAt }: RecordBounds): Buffer {
-    return this.#packed.subarray(keyAt, recordAt + crcBytes);
+  #recordOf(entry: number): KeyValueEntry {
+    const keyAt = columns.ranges[2 * entry] as number;
+    const recordAt = columns.recordAts[entry] as number;
+    const end = keyAt + (columns.ranges[2 * entry + 1] as number);
+    return [
+      this.#packed.subarray(keyAt, recordAt + crcBytes),
+      this.#packed.subarray(recordAt, end),
+    ];
   }
 
-  #verify(kernel: Kernel): void {
-    const all = this.#bounds;
-    if (all.length === 0) return;
-    if (crcs.length < all.length) {
-      crcs = new Uint32Array(2 * all.length);
-      ranges = new Uint32Array(2 * crcs.length);
+  /** Zeroes the 12 bytes before each key and the 7 of its version; `fill` would take longer. */
+  #zeroHeaders(): void {
+    const view = viewOf(this.#packed);
+    for (let entry = 0; entry < this.#count; entry++) {
+      const keyAt = columns.ranges[2 * entry] as number;
+      const versionAt = (columns.recordAts[entry] as number) + crcBytes;
+      view.setInt32(keyAt - 12, 0);
+      view.setInt32(keyAt - 8, 0);
+      view.setInt32(keyAt - 4, 0);
+      view.setInt32(versionAt, 0);
+      view.setInt32(versionAt + 3, 0);
     }
-    all.forEach(({ keyAt, end }, at) => {
-      ranges[2 * at] = keyAt;
-      ranges[2 * at + 1] = end - keyAt;
-    });
-    kernel.crc32cRanges(this.#packed, ranges, all.length, crcs);
-    const damaged = all.find(({ crc }, at) => crc !== ((crcs[at] as number) | 0));
-    if (damaged !== undefined) throw corrupt('a record', this.#keyOf(damaged));
   }
 }
 
-/** Zeroes the 12 bytes before the key and the 7 of the version; `fill` would take longer. */
-function zeroHeaders(view: DataView, { keyAt, recordAt }: RecordBounds): void {
-  view.setInt32(keyAt - 12, 0);
-  view.setInt32(keyAt - 8, 0);
-  view.setInt32(keyAt - 4, 0);
-  view.setInt32(recordAt + crcBytes, 0);
-  view.setInt32(recordAt + crcBytes + 3, 0);
+function entriesIn(packed: DataView): number {
+  let count = 0;
+  for (let at = 0; at < packed.byteLength; count++) {
+    at += packedHeaderBytes + packed.getUint32(at, true) + packed.getUint32(at + 4, true);
+  }
+  return count;
 }
 
-/** Moves the key of the entry at an offset over the crc of its record. */
-function joinKeyAndRecord(packed: Buffer, view: DataView, at: number): RecordBounds {
+/** Moves the key of the entry at an offset over the crc of its record. Returns the entry's end. */
+function joinKeyAndRecord(packed: Buffer, view: DataView, at: number, entry: number): number {
   const storedAt = at + packedHeaderBytes;
   const recordAt = storedAt + view.getUint32(at, true);
   const end = recordAt + view.getUint32(at + 4, true);
@@ -119,10 +134,13 @@ function joinKeyAndRecord(packed: Buffer, view: DataView, at: number): RecordBou
   if (end - recordAt < currentHeaderBytes) {
     throw corrupt('a record', packed.subarray(keyAt, recordAt));
   }
-  const crc = view.getInt32(recordAt, true);
+  columns.storedCrcs[entry] = view.getInt32(recordAt, true);
   let left = recordAt;
   for (; left - 4 >= keyAt; left -= 4) view.setInt32(left, view.getInt32(left - 4, true), true);
   while (left-- > keyAt) packed[left + crcBytes] = packed[left] as number;
-  const version = recordVersion(packed, recordAt);
-  return { keyAt: keyAt + crcBytes, recordAt, end, crc, version };
+  columns.ranges[2 * entry] = keyAt + crcBytes;
+  columns.ranges[2 * entry + 1] = end - keyAt - crcBytes;
+  columns.recordAts[entry] = recordAt;
+  columns.versions[entry] = recordVersion(packed, recordAt);
+  return end;
 }

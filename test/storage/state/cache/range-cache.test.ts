@@ -165,7 +165,7 @@ test('ranges that nobody reads again are added now and then, and all once they a
   assert.is(added(true), 800);
 });
 
-test('peeked ranges that nobody reads again are seldom added, and less so to a full cache', () => {
+test('peeked ranges that nobody reads again are added while there is room, and then seldom', () => {
   const added = (bytesMax: number): number[] => {
     const cache = new RangeCache(bytesMax);
     let next = 0;
@@ -179,9 +179,8 @@ test('peeked ranges that nobody reads again are seldom added, and less so to a f
       return next - before;
     });
   };
-  const [[first = 0, later = 0], [, whenFull = 0]] = [added(1 << 24), added(1 << 15)];
-  assert.ok(first >= 250 && first < 300, `${first} of the first 1,000`);
-  assert.ok(later > 50 && later < 100, `${later} of 10,000`);
+  const [withRoom, [, whenFull = 0]] = [added(1 << 24), added(1 << 15)];
+  assert.equal(withRoom, [1_000, 10_000]);
   assert.ok(whenFull > 0 && whenFull < 15, `${whenFull} of 10,000 when full`);
 });
 
