@@ -29,6 +29,7 @@ export {
   checkStreamEncoding,
   openVersion,
   type PutStreamOptions,
+  readsApart,
   type StreamOptions,
 } from './level-options.js';
 export {

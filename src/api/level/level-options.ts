@@ -9,7 +9,11 @@ import type { AnyLevel, KeyOptions } from './levels.js';
 import type { SignalOptions } from './signals.js';
 import { ThemisSnapshot } from './snapshot.js';
 
+/** An option of `getMany`: the caller does not need the values of one point in time. */
+export const readsApart = Symbol('readsApart');
+
 export interface ReadOptions extends SignalOptions {
+  readonly [readsApart]?: boolean;
   /** The transaction that reads. */
   readonly transaction?: Attempt;
   /** An explicit snapshot; reads see its version. */

@@ -29,7 +29,12 @@ import { entryFormOf, takesStrings } from './entry-form.js';
 import { directPut, guardCalls, passedCalls, stringGets } from './guarded-calls.js';
 import { ThemisIterator } from './iterator.js';
 import type { levelManifest } from './level-manifest.js';
-import type { ClearOptions, IteratorOptions, ReadOptions } from './level-options.js';
+import {
+  type ClearOptions,
+  type IteratorOptions,
+  type ReadOptions,
+  readsApart,
+} from './level-options.js';
 import { type AnyLevel, isObserved, storedKey, storedValue } from './levels.js';
 import { KeyIterator, ValueIterator } from './part-iterators.js';
 import { countWrite } from './repeated-runs.js';
@@ -266,7 +271,9 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
       if (options.transaction !== undefined) return options.transaction.getMany(own);
       const { store, calls } = this.#opened();
       const version = options.snapshot?.versionIn(store);
-      return calls.end(read, calls.begin(read), store.getMany(own, version), own);
+      const beganMs = calls.begin(read);
+      const apart = options[readsApart] && version === undefined ? store.getEach?.(own) : null;
+      return calls.end(read, beganMs, apart ?? store.getMany(own, version), own);
     });
   }
 

@@ -56,6 +56,7 @@ import { routedTransactions, writeBlind } from './routed-transactions.js';
 import { RoutedValues, unnamedAt, wholeOf } from './routed-values.js';
 import type { ShardLeader } from './shard-leader.js';
 import { type Route, type RouteDeps, type RoutedShards, routeOf } from './shard-route.js';
+import { readByShard } from './shards-cut.js';
 import { SilentShards } from './silent-shards.js';
 import { WaitingBatches } from './waiting-batches.js';
 
@@ -252,6 +253,10 @@ export class RoutedStore implements DataStore {
 
   getMany(keys: readonly Uint8Array[], snapshot?: number): Promise<(Buffer | undefined)[]> {
     return this.#reads.getMany(keys, snapshot);
+  }
+
+  getEach(keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]> {
+    return readByShard(keys, this.#places, (_, own) => this.getMany(own));
   }
 
   async hasMany(keys: readonly Uint8Array[], snapshot?: number): Promise<boolean[]> {

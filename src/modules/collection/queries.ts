@@ -1,6 +1,6 @@
 /** Reads of ranges, by the key or by an index. */
 import type { AbstractIterator, AbstractSnapshot } from 'abstract-level';
-import { shown, tuplesFrom } from '../../api/level/index.js';
+import { readsApart, shown, tuplesFrom } from '../../api/level/index.js';
 import { invalid } from '../../runtime/base/index.js';
 import { optionsAmong, wholeNumber } from '../common/index.js';
 import {
@@ -156,10 +156,9 @@ export class SortedRecords implements CollectionIndex<Fields, readonly unknown[]
     const [layout, index] = [this.#layout, this.#index];
     if (index === null) return entries.map(([key, value]) => recordIn(value, key));
     const keys = entries.map(([, pointer]) => layout.keyAt(pointer));
-    const values = await this.#reader.getMany(
-      [...keys, layout.definitionKey],
-      readOptions(options),
-    );
+    // The stamps show whether the records are of the scan's point in time.
+    const apart = Object.assign(readOptions(options), { [readsApart]: true });
+    const values = await this.#reader.getMany([...keys, layout.definitionKey], apart);
     const { indexes } = definitionIn(layout, values.pop());
     if (!indexes.some(({ id, state }) => id === index.id && state === 'ready')) {
       throw definitionChanged(

@@ -54,6 +54,8 @@ export interface PublicStore extends Observable {
    */
   getString?(key: Uint8Array): EncodedValue | Promise<EncodedValue>;
   getMany(keys: readonly Uint8Array[], snapshot?: number): Promise<(Buffer | undefined)[]>;
+  /** `getMany` without the round that makes it one point in time; absent without shards. */
+  getEach?(keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]>;
   /** Throws THEMIS_KEY_NOT_FOUND. */
   getStream(
     key: Uint8Array,

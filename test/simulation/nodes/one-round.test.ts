@@ -1,7 +1,9 @@
 /** Commits at a node that leads all their shards: their cost, their limits, and crashes. */
 import { test as anyTest } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Themis } from '../../../src/index.js';
+import type { Collection, Themis } from '../../../src/index.js';
+import { openCollection } from '../../../src/modules/collection/index.js';
+import { CallCheck } from '../../../src/network/session/session-guard.js';
 import { Participant } from '../../../src/protocols/transaction/participant/participant.js';
 import { codeOf } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
@@ -21,6 +23,26 @@ test('a transfer over two shards takes 3 syncs and 4 packets, and a scan one cal
   assert.is(scan.calls, 1);
   // The node may ask another node whether a restore is unfinished.
   assert.ok(connect.calls <= 2, JSON.stringify(connect));
+});
+
+test('a page of an index takes two rounds: a scan, and one read at each shard', async () => {
+  await onNodes(3, 4, ({ db, answer }) => {
+    const definition = { key: ['id'], indexes: { byOwner: ['owner'] } };
+    const opened = answer(() => openCollection(db, 'items', definition));
+    const items = opened as Collection<object, [number], typeof definition.indexes>;
+    answer(() => items.putMany(Array.from({ length: 40 }, (_, id) => ({ id, owner: 'ada' }))));
+    const page = () => answer(() => items.by('byOwner').page({ limit: 20 }));
+    page();
+    let calls = 0;
+    const end = spyOn(CallCheck.prototype, 'check', () => calls++);
+    try {
+      assert.is(page().records.length, 20);
+      // One more call closes the scan, and is not awaited.
+      assert.ok(calls <= 1 + 4 + 1, `${calls} calls`);
+    } finally {
+      end();
+    }
+  });
 });
 
 test('only a transaction whose write locks cover its reads commits in one round', async () => {
