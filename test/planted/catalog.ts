@@ -1,6 +1,7 @@
 /** The planted bugs that a test or the simulator must catch; chaos-bugs.ts has the others. */
 import { archiveBugs } from './archive-bugs.js';
 import { plantedBugs } from './bugs.js';
+import { collectionBugs } from './collection-bugs.js';
 import { consensusBugs } from './consensus-bugs.js';
 import { engineBugs } from './engine-bugs.js';
 import { expiryBugs } from './expiry-bugs.js';
@@ -28,6 +29,7 @@ export const testedBugs = [
   ...votingBugs,
   ...fiveBugs,
   ...expiryBugs,
+  ...collectionBugs,
 ];
 
 export const simulatedBugs = [

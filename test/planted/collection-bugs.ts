@@ -1,0 +1,26 @@
+/** Bugs of collections: indexes that differ from their records, and pages of two points in time. */
+import type { PlantedBug } from './run-planted.js';
+
+const test = 'test/promises/plain.test.js';
+const filter = '^collections: (a page sees|an index is built beside)';
+
+export const collectionBugs: readonly PlantedBug[] = [
+  {
+    name: 'a write keeps only the indexes that are ready',
+    file: 'src/modules/collection/writes.js',
+    find: `state !== 'dropping'`,
+    replace: `state === 'ready'`,
+    test,
+    filter,
+    expects: 'collections: an index is built beside a release that does not know it',
+  },
+  {
+    name: 'a page takes a record that was written after its entry',
+    file: 'src/modules/collection/queries.js',
+    find: 'if (hasStampOf(pointer, value))',
+    replace: 'if (value !== undefined)',
+    test: 'test/promises/connect.test.js',
+    filter,
+    expects: 'collections: a page sees one point in time',
+  },
+];
