@@ -4,7 +4,7 @@
  * and a store starts several threads. `dist/src` stays as the compiler wrote it.
  *
  * The package is CommonJS: both `import` and `require` load it, and a process never has two copies
- * of the engine.
+ * of the engine. Each entry is a few lines that load its code through code-cache.cjs.
  */
 import {
   appendFileSync,
@@ -12,16 +12,19 @@ import {
   mkdirSync,
   readdirSync,
   readFileSync,
+  renameSync,
   rmSync,
   writeFileSync,
 } from 'node:fs';
-import { dirname, join, relative, resolve } from 'node:path';
+import { basename, dirname, join, relative, resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { build, transform } from 'esbuild';
 import { importsOf, loadedBy, sourceOf } from './direct-imports.mjs';
 
 const target = 'node20.19';
 const folder = 'dist/bundle';
-const threads = ['compute', 'device', 'log', 'preparation', 'state'];
+const pools = ['compute', 'device', 'preparation'];
+const threads = [...pools, 'log', 'state'];
 /** The entry points `themis-engine/<name>`. */
 const modules = ['keyv', 'queue', 'session'];
 const benchmarks = [
@@ -30,7 +33,7 @@ const benchmarks = [
   ...['cost/child', 'rpc/child', 'cluster/child', 'cluster/node-child', 'txn/child'],
   ...['defaults/child', 'size/child', 'soak/child', 'wal/themis-log-thread'],
 ];
-const { dependencies } = JSON.parse(readFileSync('package.json', 'utf8'));
+const { dependencies, version } = JSON.parse(readFileSync('package.json', 'utf8'));
 const shared = {
   bundle: true,
   // All other imports are bundled into the package.
@@ -39,6 +42,17 @@ const shared = {
   target,
   outdir: folder,
   logLevel: 'warning',
+};
+const limitNames = Object.keys(await import(pathToFileURL('dist/src/runtime/config/limits.js')));
+/** Makes `limits` a plain object. As a namespace it has hundreds of getters to define and to call. */
+const plainLimits = {
+  name: 'plain-limits',
+  setup: ({ onLoad }) => {
+    onLoad({ filter: /runtime[\\/]config[\\/]index\.js$/ }, ({ path }) => {
+      const plain = `import { ${limitNames} } from './limits.js'; export const limits = { ${limitNames} };`;
+      return { contents: sourceOf(path).replace(/^export \* as limits .*$/m, plain) };
+    });
+  },
 };
 /** Drops the packages and modules that a thread does not use, but would load at its start. */
 const usedImportsOnly = {
@@ -90,7 +104,8 @@ const lateStringWidth = {
   },
 };
 const strict = "'use strict';";
-const moduleUrl = `${strict} const moduleUrl = require('node:url').pathToFileURL(__filename).href;`;
+const ownFile = "__filename.replace(/\\.code\\.cjs$/, '.cjs')";
+const moduleUrl = `${strict} const moduleUrl = require('node:url').pathToFileURL(${ownFile}).href;`;
 
 /**
  * Writes parts that import each other; esbuild splits ES modules only, and converts them after.
@@ -102,7 +117,7 @@ async function writeSplit(entryPoints) {
     entryPoints,
     format: 'esm',
     splitting: true,
-    plugins: [fewParts, lateStringWidth],
+    plugins: [plainLimits, fewParts, lateStringWidth],
     // The unused parts of the AWS SDK can be dropped from its ES modules only.
     mainFields: ['module', 'main'],
     // The SDK warns that later versions need a newer Node.js, but users cannot replace this one.
@@ -111,9 +126,14 @@ async function writeSplit(entryPoints) {
     write: false,
     metafile: true,
   });
+  const own = Object.keys(metafile.inputs).filter((path) => path.startsWith('dist/'));
+  const variables = own.flatMap(
+    (path) => sourceOf(resolve(path)).match(/(?<=^export let )\w+/gm) ?? [],
+  );
   for (const { path, text } of outputFiles) {
+    const isOwn = !text.includes('node_modules/');
     const banner = text.includes('import.meta.url') ? moduleUrl : strict;
-    const { code } = await transform(text, {
+    const { code } = await transform(withoutImportCalls(text), {
       format: 'cjs',
       define: { 'import.meta.url': 'moduleUrl' },
       platform: 'node',
@@ -121,7 +141,7 @@ async function writeSplit(entryPoints) {
       banner,
     });
     mkdirSync(dirname(path), { recursive: true });
-    writeFileSync(path, withDirectExports(code));
+    writeFileSync(path, withLateBuiltins(withDirectExports(code, isOwn ? variables : null)));
   }
   const inputs = [...Object.keys(metafile.inputs), ...(await writeConsolePage())];
   writeLicenses(inputs.filter((path) => path.includes('node_modules/')));
@@ -171,31 +191,91 @@ function writeLicenses(files) {
  * their output, so the file that explains how to mark this package external is an ES module, and
  * is imported first.
  */
-async function writeImportEntries(namesOf) {
-  await build({
-    ...shared,
-    format: 'esm',
-    entryPoints: ['dist/src/runtime/io/process/package-folder.js'],
-  });
+function writeImportEntries(namesOf) {
+  const message =
+    'themis-engine was bundled into this program, but needs its own files. Mark it as external: ' +
+    '--external:themis-engine for esbuild, "externals" for webpack, "external" for rollup.';
+  const error = `Object.assign(new Error('${message}'), { code: 'THEMIS_CONFIG_INVALID' })`;
+  const check = `if (!import.meta.url?.includes('/${folder}/external.js')) throw ${error};\n`;
+  writeFileSync(join(folder, 'external.js'), check);
   for (const entry of ['index', ...modules]) {
     const exported = `export { ${namesOf(entry).join(', ')} } from './${entry}.cjs';`;
-    writeFileSync(join(folder, `${entry}.js`), `import './package-folder.js';\n${exported}\n`);
+    writeFileSync(join(folder, `${entry}.js`), `import './external.js';\n${exported}\n`);
   }
 }
 
 /**
- * esbuild exports a copy whose getters look each name up in the original. V8 cannot compile that
- * away: it took a tenth of the event loop's time for a put.
+ * Moves the code of an entry aside, and puts its loader there. Jest, bundlers and tracers follow
+ * the plain `require`. Node.js reads the names for `import` from the line that never runs.
  */
-function withDirectExports(code) {
+function writeLoader(entry, names) {
+  const path = join(folder, `${entry}.cjs`);
+  const code = `./${basename(entry)}.code.cjs`;
+  renameSync(path, join(dirname(path), code));
+  const lines = [
+    strict,
+    `const cache = require('./${'../'.repeat(entry.split('/').length - 1)}code-cache.cjs');`,
+    'const isCached = cache.isUsable(module);',
+    `module.exports = isCached ? cache.load(__filename.slice(0, -3) + 'code.cjs') : require('${code}');`,
+    `0 && (module.exports = { ${names.join(', ')} });`,
+    // The tasks of a pool differ too much to wait for a typical one.
+    ...(pools.some((name) => entry === `workers/${name}`) ? ['cache.save();'] : []),
+  ];
+  writeFileSync(path, `${lines.join('\n')}\n`);
+}
+
+/** CommonJS, so that the command starts without Node's loader of ES modules. */
+function writeCommand() {
+  const text = `#!/usr/bin/env node
+function printsVersion([word, ...rest]) {
+  if (rest.length > 0 || (word !== '--version' && word !== '-V')) return false;
+  try {
+    return require('node:fs').writeSync(1, '${version}\\n') > 0;
+  } catch {
+    // The whole program waits for the output, or reports its error.
+    return false;
+  }
+}
+if (!printsVersion(process.argv.slice(2))) require('./main.cjs');
+`;
+  writeFileSync(join(folder, 'admin/cli/package.json'), '{ "type": "commonjs" }\n');
+  writeFileSync(join(folder, 'admin/cli/main.js'), text);
+}
+
+/** `import()` would start the loader of ES modules, scan the file for exports and skip the cache. */
+function withoutImportCalls(text) {
+  const call = /\bimport\(("(?:\.\.?\/[^"]+\.cjs|prom-client)")\)/g;
+  return text.replace(call, 'Promise.resolve().then(() => require($1))');
+}
+
+/** Loads the larger modules of Node.js at their first use; the proxy then replaces itself. */
+function withLateBuiltins(code) {
+  const line = /^var (\w+) = (require\("node:(?:crypto|child_process|fs\/promises)"\));$/gm;
+  return code.replace(line, 'var $1 = new Proxy({}, { get: (_, name) => ($1 = $2)[name] });');
+}
+
+/**
+ * esbuild exports a copy whose getters look each name up in the original. V8 cannot compile that
+ * away: it took a tenth of the event loop's time for a put. Even defining the getters is slow, so
+ * our own code exports plain values, except for its `variables`. Null: other packages' code.
+ */
+function withDirectExports(code, variables) {
   const copied = 'module.exports = __toCommonJS(stdin_exports);';
   // A file that only runs exports nothing.
   if (!code.includes('__toCommonJS')) return code;
+  const [getters, list] = /^__export\d*\(stdin_exports, \{\n([^;]*)\n\}\);$/m.exec(code) ?? [];
   if (!code.includes(copied)) throw new Error('esbuild writes exports in another way');
-  return code.replace(
-    copied,
-    'module.exports = __defProp(stdin_exports, "__esModule", { value: true });',
-  );
+  // `__esm` wraps a module that assigns its exports at its first use.
+  if (list === undefined || variables === null || code.includes('__esm(')) {
+    const original = '__defProp(stdin_exports, "__esModule", { value: true })';
+    return code.replace(copied, `module.exports = ${original};`);
+  }
+  const fields = list.replace(/(\S+): \(\) => ([^,\n]+)/g, (_, name, value) => {
+    const isVariable = variables.some((one) => value.includes(one));
+    return isVariable ? `get ${name}() { return ${value}; }` : `${name}: ${value}`;
+  });
+  const rest = code.replace(getters, '').replace(copied, '');
+  return `${rest}module.exports = __defProp({\n${fields}\n}, "__esModule", { value: true });\n`;
 }
 
 /** Copies the declarations that those of the public API refer to. */
@@ -225,30 +305,35 @@ function namesForTracers() {
 }
 
 // Names of shared parts change with their contents.
-rmSync(folder, { recursive: true, force: true });
+for (const path of [folder, 'dist/cache']) rmSync(path, { recursive: true, force: true });
 copyTypes(['dist/src/index.d.ts', ...modules.map((name) => `dist/src/modules/${name}/index.d.ts`)]);
 writeFileSync(join(folder, 'types', 'package.json'), '{ "type": "commonjs" }\n');
-const forThreads = { ...shared, outbase: 'dist', plugins: [usedImportsOnly] };
+const forThreads = { ...shared, outbase: 'dist', plugins: [plainLimits, usedImportsOnly] };
 // CommonJS, so that a thread starts without Node's loader of ES modules.
-await build({
+const { outputFiles } = await build({
   ...forThreads,
   format: 'cjs',
   outExtension: { '.js': '.cjs' },
   banner: { js: moduleUrl },
   define: { 'import.meta.url': 'moduleUrl' },
   entryPoints: threads.map((name) => `dist/workers/${name}.js`),
+  write: false,
 });
+mkdirSync(join(folder, 'workers'));
+for (const { path, text } of outputFiles) writeFileSync(path, withLateBuiltins(text));
 await build({ ...forThreads, format: 'esm', entryPoints: ['dist/workers/faults.js'] });
-const namesOf = await writeSplit({
+const entries = {
   index: library,
   ...Object.fromEntries(modules.map((name) => [name, `dist/src/modules/${name}/index.js`])),
   'admin/cli/main': command,
   // This thread runs a whole store, so it shares the parts of the library.
   'workers/owner': 'dist/workers/owner.js',
   ...Object.fromEntries(benchmarks.map((name) => [`bench/${name}`, `dist/bench/${name}.js`])),
-});
-await writeImportEntries(namesOf);
+};
+const namesOf = await writeSplit(entries);
+copyFileSync('workers/code-cache.cjs', join(folder, 'code-cache.cjs'));
+for (const entry of Object.keys(entries)) writeLoader(entry, namesOf(entry));
+for (const name of threads) writeLoader(`workers/${name}`, ['run']);
+writeImportEntries(namesOf);
 appendFileSync(join(folder, 'index.cjs'), namesForTracers());
-// CommonJS, so that the command starts without Node's loader of ES modules.
-writeFileSync(join(folder, 'admin/cli/package.json'), '{ "type": "commonjs" }\n');
-writeFileSync(join(folder, 'admin/cli/main.js'), "#!/usr/bin/env node\nrequire('./main.cjs');\n");
+writeCommand();

@@ -6,6 +6,9 @@ import { readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 
 const named = /^(import|export) \{([^}]*)\} from ['"](\.[^'"]*)['"];$/gm;
+/** `(await import(path)).name`, and `{ name } = await import(path)`. */
+const late =
+  /(?<=\{ (\w+) \} = await )import\(['"](\.[^'"]*)['"]\)|import\(['"](\.[^'"]*)['"]\)(?=\)\.(\w+))/g;
 const sources = new Map();
 
 /** The pairs of the name in the other module and the name in this one. */
@@ -33,8 +36,13 @@ export function sourceOf(file) {
     });
     return lines.join('\n');
   });
-  sources.set(file, text);
-  return text;
+  const direct = text.replace(late, (call, before, destructured, selected, after) => {
+    const name = before ?? after;
+    const [from, inner] = origin(resolve(dirname(file), destructured ?? selected), name);
+    return inner === name ? `import('${from}')` : call;
+  });
+  sources.set(file, direct);
+  return direct;
 }
 
 /**

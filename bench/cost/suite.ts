@@ -26,6 +26,7 @@ import {
 import { measureDisk } from './disk.js';
 import { measureObjectives } from './objectives.js';
 import { type Cost, type CostRun, type Engine, engines } from './run.js';
+import { measureStarts } from './start.js';
 
 export interface CostSuiteOptions extends SuiteOptions {
   /** How many stores are opened one after the other. */
@@ -40,7 +41,14 @@ type Workload = (typeof workloads)[number];
 export async function runCostSuite(options: CostSuiteOptions): Promise<SuiteResult> {
   const result = emptyResult();
   const costs = new Map<string, Cost[]>();
-  for (const workload of chosenOf([...workloads, 'slo', 'disk'], options.workloads, workloads)) {
+  const usual = [...workloads, 'start'] as const;
+  for (const workload of chosenOf([...usual, 'slo', 'disk'], options.workloads, usual)) {
+    if (workload === 'start') {
+      const { rows, verdicts } = await measureStarts(options);
+      result.rows.push(...rows);
+      result.verdicts.push(...verdicts);
+      continue;
+    }
     if (workload === 'slo') {
       result.notes.push(...(await measureObjectives(options.folder)));
       continue;
@@ -116,7 +124,7 @@ function verdictsOn(costs: ReadonlyMap<string, readonly Cost[]>, options: CostSu
   return [
     judge('disk for one record', 'create', [1, 'MiB'], ({ diskBytes }) => diskBytes / MiB),
     judge('open, put, close: CPU', 'create', [20, 'ms'], ({ cpuMs }) => cpuMs / stores),
-    judge('the same store again: CPU', 'reopen', [20, 'ms'], ({ cpuMs }) => cpuMs / stores),
+    judge('the same store again: CPU', 'reopen', [10, 'ms'], ({ cpuMs }) => cpuMs / stores),
     judge('memory of an open store', 'keep', [2, 'MiB'], ({ rssMiB }) => rssMiB / keptStores),
     judge(`for ${keptStores} more stores`, 'keep', [8, 'threads'], ({ threads }) => threads ?? 0),
     judge(`${keptStores} idle stores: CPU`, 'keep', [1, 'ms/s'], ({ idleCpuMs }) => idleCpuMs),

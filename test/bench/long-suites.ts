@@ -30,12 +30,12 @@ test('consensus runs one voter, three replicas, and three with one dead or slow'
 
 test('cost opens stores of Themis and of classic-level, and judges what they take', async () => {
   const report = await runBench({ ...tiny, suite: 'cost' });
-  const workloads = ['create', 'reopen', 'processes', 'keep'];
+  const workloads = ['create', 'reopen', 'processes', 'keep', 'short program', 'themis get'];
   assert.equal(
     report.rows.map((row) => [row.workload, row.contestant]),
-    workloads.flatMap((name) => [
+    [...workloads, 'themis --version'].flatMap((name) => [
       [name, 'themis'],
-      [name, 'classic-level'],
+      [name, workloads.includes(name) ? 'classic-level' : 'empty Node.js'],
     ]),
   );
   const disk = report.verdicts.find(({ check }) => check === 'disk for one record');

@@ -8,6 +8,7 @@ import { mkdirSync, mkdtempSync, readdirSync, realpathSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { crc32 } from 'node:zlib';
 import { build } from 'esbuild';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -117,6 +118,19 @@ test('a bundle that took the package in says how to leave it out', async () => {
 test('the command runs', () => {
   const help = run(join(consumer, 'node_modules', '.bin', 'themis'), ['--help'], consumer);
   assert.match(help, /demo/);
+  const version = run(join(consumer, 'node_modules', '.bin', 'themis'), ['--version'], consumer);
+  assert.match(version, /^\d+\.\d+\.\d+\S*\n$/);
+});
+
+test('the programs above have cached the code of library, command and threads', () => {
+  const dist = realpathSync(join(consumer, 'node_modules', 'themis-engine', 'dist'));
+  const cached = readdirSync(join(dist, 'cache'), { recursive: true, encoding: 'utf8' });
+  const isCached = (entry: string) => {
+    const name = crc32(join(dist, 'bundle', `${entry}.code.cjs`)).toString(16);
+    return cached.some((path) => path.endsWith(name));
+  };
+  const entries = ['index', 'admin/cli/main', 'workers/log', 'workers/state'];
+  assert.equal(entries.filter(isCached), entries);
 });
 
 test('works from TypeScript, with every declaration checked', () => {

@@ -42,7 +42,6 @@ export { readinessOf } from './observe/node-checks.js';
 export type { NodeProcess } from './start/node-process.js';
 export { startNodeOn } from './start/start-node-on.js';
 export {
-  needsMigration,
   nodeFolder,
   readCluster,
 } from './stopped/cluster-folder.js';

@@ -12,6 +12,7 @@ export { createThreadPool, type ThreadPool } from './thread-pool.js';
 export {
   answerRequests,
   createThreadPort,
+  saveCompiledCode,
   type ThreadPort,
   type ThreadRequest,
 } from './thread-port.js';

@@ -2,6 +2,7 @@
  * The worker's end of a resident thread's port. The worker polls for requests between batches,
  * without an event loop tick, and answers them by number.
  */
+import { channel } from 'node:diagnostics_channel';
 import { type MessagePort, receiveMessageOnPort } from 'node:worker_threads';
 import { failure, type Outcome, outcomeOf } from './outcome.js';
 
@@ -20,6 +21,11 @@ export interface ThreadPort {
   refuse(request: ThreadRequest, error: unknown): void;
   /** Sends an event without a request: to a part's listener, or to that of the whole thread. */
   report(event: unknown, part?: number): void;
+}
+
+/** Has workers/code-cache.cjs save this thread's compiled code, if that is not cached yet. */
+export function saveCompiledCode(): void {
+  channel('themis:warm').publish(null);
 }
 
 export function createThreadPort(port: MessagePort): ThreadPort {

@@ -35,8 +35,8 @@ export {
   wholePaths,
 } from './database-options.js';
 export {
-  hasOlderVersion,
   identityIn,
+  needsMigration,
   openFolder,
   prepareFolder,
   requireWritable,

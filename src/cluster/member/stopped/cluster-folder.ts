@@ -27,11 +27,10 @@ import {
   type NodeMembership,
   type NodeStart,
 } from '../../../protocols/metadata/index.js';
-import { bufferOf, codeOf, readU64, viewOf, writeU64 } from '../../../runtime/base/index.js';
+import { bufferOf, readU64, viewOf, writeU64 } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import type { FileSystem } from '../../../runtime/io/index.js';
 import type { BlockFormat } from '../../../runtime/kernel/index.js';
-import { clusterName, hasOlderVersion, isNodeName, memberName } from '../../../store/core/index.js';
+import { clusterName, memberName } from '../../../store/core/index.js';
 import { type ClusterPorts, readBlock, writeBlock } from '../../replica/index.js';
 
 const clusterFormat: BlockFormat = { magic: 'THEMISCL', version: 2 };
@@ -90,22 +89,6 @@ export function nodeName(node: number): string {
 
 export function nodeFolder(location: string, node: number): string {
   return `${location}/${nodeName(node)}`;
-}
-
-/** Whether an open that writes would migrate this store, with or without replicas. */
-export function needsMigration(fileSystem: FileSystem, location: string): boolean {
-  try {
-    const nodes = fileSystem
-      .list(location)
-      .filter(isNodeName)
-      .map((name) => `${location}/${name}`);
-    if (nodes.some((node) => fileSystem.stat(`${node}/${memberName}`) !== null)) return true;
-    return [location, ...nodes].some((folder) => hasOlderVersion(fileSystem, folder));
-  } catch (error) {
-    // The open reports a folder that cannot be read.
-    if (codeOf(error) === undefined) throw error;
-    return false;
-  }
 }
 
 /** Null when the file is missing or damaged. Throws THEMIS_FORMAT_NEWER. */

@@ -17,7 +17,14 @@
  * crash leaves none or a whole one; a damaged copy is repaired from the other.
  */
 
-import { bufferOf, isZero, readU64, viewOf, writeU64 } from '../../../runtime/base/index.js';
+import {
+  bufferOf,
+  codeOf,
+  isZero,
+  readU64,
+  viewOf,
+  writeU64,
+} from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import {
   deadLink,
@@ -42,7 +49,7 @@ import {
 import { isSound, writeTwin } from '../../../storage/device/index.js';
 import { type Identity, identityBytes, releaseReserve } from '../../../storage/wal/index.js';
 import { checkFolderAt, type FolderFlags, invalidFolder, unusable } from './folder-doors.js';
-import { identityName, subfolders } from './folder-kind.js';
+import { identityName, isNodeName, memberName, subfolders } from './folder-kind.js';
 
 const format: BlockFormat = { magic: 'THEMISID', version: 2 };
 const firstFormat: BlockFormat = { ...format, version: 1 };
@@ -120,10 +127,26 @@ export function identityIn(
 }
 
 /** Whether an open that writes would raise the folder's version. Verifies nothing. */
-export function hasOlderVersion(fileSystem: FileSystem, location: string): boolean {
+function hasOlderVersion(fileSystem: FileSystem, location: string): boolean {
   const path = `${location}/${identityName}`;
   const bytes = fileSystem.stat(path)?.kind === 'file' ? readSmallFile(fileSystem, path) : null;
   return bytes?.length === copies * limits.blockBytes && bytes.readUInt32LE(8) < format.version;
+}
+
+/** Whether an open that writes would migrate this store, with or without replicas. */
+export function needsMigration(fileSystem: FileSystem, location: string): boolean {
+  try {
+    const nodes = fileSystem
+      .list(location)
+      .filter(isNodeName)
+      .map((name) => `${location}/${name}`);
+    if (nodes.some((node) => fileSystem.stat(`${node}/${memberName}`) !== null)) return true;
+    return [location, ...nodes].some((folder) => hasOlderVersion(fileSystem, folder));
+  } catch (error) {
+    // The open reports a folder that cannot be read.
+    if (codeOf(error) === undefined) throw error;
+    return false;
+  }
 }
 
 function refuseDeadLinks(fileSystem: FileSystem, location: string, names: readonly string[]): void {

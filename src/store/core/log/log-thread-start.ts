@@ -16,6 +16,7 @@ import {
   type Outcome,
   outcomeOf,
   failure as packed,
+  saveCompiledCode,
   type ThreadPort,
   type ThreadRequest,
 } from '../../../runtime/pool/index.js';
@@ -129,6 +130,7 @@ class ServedLogs {
     });
     this.#served.set(part, { log, writer, requests: [] });
     this.#logs.add(log);
+    saveCompiledCode();
     return report;
   }
 

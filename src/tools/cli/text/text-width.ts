@@ -55,6 +55,7 @@ export function pad(text: string, width: number, align: 'left' | 'right' = 'left
  */
 export function printable(bytes: Uint8Array): string {
   const text = new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytes);
+  if (/^[ -[\]-~]*$/.test(text)) return text;
   if (!text.includes('\ufffd') && !text.startsWith('\ufeff')) {
     emojiOrHidden ??= new RegExp(
       '(\\p{RGI_Emoji})|[\\p{Control}\\p{Format}\\u2028\\u2029\\\\]',

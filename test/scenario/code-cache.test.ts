@@ -1,0 +1,57 @@
+/** The loader of the bundle runs the code that is on disk, whatever its cache holds. */
+import { execFileSync } from 'node:child_process';
+import fs from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { packageFolder } from '../../src/runtime/io/index.js';
+import { temporaryFolder } from '../fixtures/temporary-folder.js';
+
+/** A package with the loader and one module. */
+function tinyPackage() {
+  const root = temporaryFolder();
+  const [bundle, cache] = [join(root, 'bundle'), join(root, 'cache')];
+  fs.mkdirSync(bundle);
+  fs.copyFileSync(join(packageFolder, 'workers/code-cache.cjs'), join(bundle, 'code-cache.cjs'));
+  const main = `const loaded = require('./code-cache.cjs').load(require.resolve('./word.cjs'));
+    process.stdout.write(loaded === require('./word.cjs') ? loaded() : 'loaded twice');`;
+  fs.writeFileSync(join(bundle, 'main.cjs'), main);
+  const write = (word: string) =>
+    fs.writeFileSync(join(bundle, 'word.cjs'), `module.exports = () => '${word}';`);
+  write('apple');
+  const run = () => execFileSync(process.execPath, [join(bundle, 'main.cjs')]).toString();
+  return { cache, write, run };
+}
+
+test('a cache is used until its source changes or its bytes are damaged', () => {
+  const { cache, write, run } = tinyPackage();
+  assert.is(run(), 'apple');
+  const file = join(cache, fs.readdirSync(cache, { recursive: true, encoding: 'utf8' })[1] ?? '');
+  fs.utimesSync(file, 0, 0);
+  assert.equal([run(), fs.statSync(file).mtimeMs], ['apple', 0]);
+  // V8 itself would accept both: it compares only the length of the source.
+  write('melon');
+  assert.is(run(), 'melon');
+  const saved = fs.readFileSync(file, 'latin1');
+  assert.match(saved, 'melon');
+  fs.writeFileSync(file, saved.replace('melon', 'lemon'), 'latin1');
+  assert.is(run(), 'melon');
+  fs.truncateSync(file, 0);
+  assert.is(run(), 'melon');
+});
+
+test('a cache that cannot be written is no error, and old ones are deleted', () => {
+  const { cache, run } = tinyPackage();
+  fs.writeFileSync(cache, '');
+  assert.is(run(), 'apple');
+  fs.rmSync(cache);
+  for (let age = 1; age <= 9; age++) {
+    fs.mkdirSync(join(cache, `${age}`), { recursive: true });
+    fs.utimesSync(join(cache, `${age}`), 0, 100 - age);
+  }
+  assert.is(run(), 'apple');
+  const kept = fs.readdirSync(cache).map((name) => name[0]);
+  assert.is(kept.sort().join(''), '1234567v');
+});
+
+test.run();

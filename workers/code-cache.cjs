@@ -1,0 +1,139 @@
+/**
+ * Loads the bundle and its dependencies through V8's code cache; shipped as it is, beside them.
+ * Compiling is half of the work of a start, and every thread repeats it.
+ *
+ * A thread that had to compile a file saves the bytecode in the package's `dist/cache`, which is
+ * as trusted as the code itself. A cache that is absent, damaged, outdated or not writable only
+ * costs time. V8 checks neither the bytes of a cache nor the text of its source, so each file
+ * begins with the CRC32 of both. That also detects a torn write.
+ */
+'use strict';
+const { subscribe } = require('node:diagnostics_channel');
+const fs = require('node:fs');
+const Module = require('node:module');
+const { dirname, join } = require('node:path');
+const { runInThisContext, Script } = require('node:vm');
+const { crc32 } = require('node:zlib');
+
+/** Each version of Node.js and each set of V8 flags needs a folder; the oldest ones are deleted. */
+const foldersMax = 8;
+/** V8's header of a cache begins with hashes of its version and flags. */
+const versionBytes = 20;
+const checksumBytes = 4;
+/** Node.js supports `import()` only in code that it has compiled itself. */
+const dynamicImport = /^(?!\s*(?:\/?\*|\/\/)).*\bimport\(/m;
+
+const loaded = new WeakSet();
+/** The files that were compiled from their text, until their caches are saved. */
+const unsaved = [];
+let folder = null;
+
+/** False under Jest, Vitest, bundlers and other runtimes, which load modules in their own way. */
+function isUsable(entry) {
+  const { NODE_DISABLE_COMPILE_CACHE: isDisabled, NODE_V8_COVERAGE: isCovered } = process.env;
+  if (isDisabled || isCovered || process.versions.bun || process.versions.deno) return false;
+  return entry instanceof Module && runInThisContext('Object') === Object;
+}
+
+function chooseFolder() {
+  const header = new Script('').createCachedData().subarray(0, versionBytes);
+  // The bytecode contains the paths of its files, for stack traces.
+  const hash = crc32(__dirname, crc32(header)).toString(16);
+  process.once('exit', save);
+  // A worker thread ends without that event.
+  subscribe('themis:warm', save);
+  return join(__dirname, '..', 'cache', `${process.version}-${process.arch}-${hash}`);
+}
+
+/** `require` for the absolute path of a file. Both share `require.cache`. */
+function load(file) {
+  const known = require.cache[file];
+  if (loaded.has(known)) return known.exports;
+  const run = known === undefined && /\.c?js$/.test(file) ? compile(file) : null;
+  if (run === null) return require(file);
+  const loading = new Module(file);
+  loading.filename = file;
+  require.cache[file] = loading;
+  loaded.add(loading);
+  try {
+    run.call(loading.exports, loading.exports, requireIn(file), loading, file, dirname(file));
+  } catch (error) {
+    delete require.cache[file];
+    throw error;
+  }
+  loading.loaded = true;
+  return loading.exports;
+}
+
+function requireIn(file) {
+  let native = null;
+  const resolve = (name, options) => {
+    native ??= Module.createRequire(file);
+    return native.resolve(name, options);
+  };
+  const requireCached = (name) => {
+    if (Module.isBuiltin(name)) return require(name);
+    // Node's resolver takes longer than loading a small file.
+    const path = /^\.\.?\/.*\w$/.test(name) ? join(file, '..', name) : null;
+    const script = path === null || /\.c?js$/.test(path) ? path : `${path}.js`;
+    return load(script !== null && fs.existsSync(script) ? script : resolve(name));
+  };
+  return Object.assign(requireCached, { resolve, cache: require.cache, main: require.main });
+}
+
+/** The function of a CommonJS module, or null for a file that Node.js must load. */
+function compile(file) {
+  folder ??= chooseFolder();
+  const bytes = fs.readFileSync(file);
+  const text = bytes.toString().replace(/^#!/, '//');
+  const path = join(folder, crc32(file).toString(16));
+  const sourceCrc = crc32(bytes);
+  const cachedData = read(path, sourceCrc);
+  if (cachedData === undefined && text.includes('import(') && dynamicImport.test(text)) return null;
+  const head = '(function (exports, require, module, __filename, __dirname) {\n';
+  let script;
+  try {
+    script = new Script(`${head}${text}\n})`, { filename: file, lineOffset: -1, cachedData });
+  } catch {
+    // An ES module, or a syntax error that Node.js reports better.
+    return null;
+  }
+  if (script.cachedDataRejected !== false) unsaved.push({ script, path, sourceCrc });
+  return script.runInThisContext();
+}
+
+function read(path, sourceCrc) {
+  try {
+    if (!fs.existsSync(path)) return undefined;
+    const bytes = fs.readFileSync(path);
+    const data = bytes.subarray(checksumBytes);
+    return bytes.readUInt32LE(0) === crc32(data, sourceCrc) ? data : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** Saves the functions that have run so far, so it is called late. */
+function save() {
+  const files = unsaved.splice(0);
+  if (files.length === 0) return;
+  try {
+    if (fs.mkdirSync(folder, { recursive: true, mode: 0o755 }) !== undefined) deleteOldFolders();
+    fs.accessSync(folder, fs.constants.W_OK);
+    for (const { script, path, sourceCrc } of files) {
+      const bytes = Buffer.concat([Buffer.alloc(checksumBytes), script.createCachedData()]);
+      bytes.writeUInt32LE(crc32(bytes.subarray(checksumBytes), sourceCrc));
+      fs.writeFileSync(path, bytes, { mode: 0o644 });
+    }
+  } catch {
+    // The package is read-only, or its disk is full.
+  }
+}
+
+function deleteOldFolders() {
+  const paths = fs.readdirSync(dirname(folder)).map((name) => join(dirname(folder), name));
+  const newestFirst = paths.sort((a, b) => fs.statSync(b).mtimeMs - fs.statSync(a).mtimeMs);
+  for (const path of newestFirst.slice(foldersMax)) fs.rmSync(path, { recursive: true });
+}
+
+module.exports = { isUsable, load, save };
