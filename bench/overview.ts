@@ -4,7 +4,7 @@
  * since Themis depends on it.
  */
 import type { SuiteResult } from './harness/index.js';
-import { type KvSuiteOptions, loadPeer, runKvSuite } from './kv/index.js';
+import { type KvSuiteOptions, loadPeer, packagesOf, runKvSuite } from './kv/index.js';
 
 const workloads = ['fillsync', 'readrandom', 'seekrandom'] as const;
 /** A measurement starts a process, opens a store and closes it beside its window. */
@@ -19,7 +19,7 @@ export async function runOverview(options: KvSuiteOptions): Promise<SuiteResult>
     })),
   );
   const contestants = found.filter(({ isThere }) => isThere).map(({ name }) => name);
-  const missing = found.filter(({ isThere }) => !isThere).map(({ name }) => name);
+  const missing = packagesOf(found.filter(({ isThere }) => !isThere).map(({ name }) => name));
   const writers = options.writers ?? [1, 64];
   // Only writes are measured with each size of values.
   const points = writers.length * (workloads.length - 1 + options.valueBytes.length);

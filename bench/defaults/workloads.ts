@@ -17,7 +17,7 @@ export interface DefaultsWorkload {
   readonly measurements: readonly Measurement[];
 }
 
-const always = [themisName, 'lmdb', 'better-sqlite3-tuned'];
+const always = [themisName, 'lmdb', 'better-sqlite3-tuned', 'rocksdb-js'];
 const readers = [...always, 'better-sqlite3', 'classic-level'];
 const transactors = [...always, 'lmdb-blocking', 'better-sqlite3-group'];
 

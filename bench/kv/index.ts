@@ -4,7 +4,7 @@
  */
 export { keyBytes, keyOf, Shuffle, stampedKey, stringKey, ValueSource } from './data.js';
 export type { Encoding, LoadedPeer, Peer, PeerEntry, PeerModule } from './peer.js';
-export { loadPeer, peerNames, themisName } from './peers.js';
+export { loadPeer, packagesOf, peerNames, themisName } from './peers.js';
 export { loadKv, moduleOf, runKv } from './run.js';
 export { type KvSuiteOptions, runKvSuite } from './suite.js';
 export { inlineName, patient, themisPeerOf } from './themis.js';

@@ -19,7 +19,17 @@ export const peerNames = [
   'lmdb',
   'better-sqlite3',
   'better-sqlite3-group',
+  'rocksdb-js',
 ] as const;
+
+const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
+const runsRocksDb = major >= 24 || (major === 22 && minor >= 18);
+
+/** The npm packages of those peers that this Node.js can run. */
+export function packagesOf(names: readonly string[]): string[] {
+  const rocksDb = runsRocksDb ? ['@harperfast/rocksdb-js'] : [];
+  return names.flatMap((name) => (name === 'rocksdb-js' ? rocksDb : name));
+}
 
 /** Peers with other than their default settings; they run when they are named. */
 const tunedPeerNames = ['lmdb-blocking', 'better-sqlite3-tuned'];
@@ -35,6 +45,10 @@ export async function loadPeer(
   if (!names.includes(name)) {
     const known = names.join(', ');
     throw new ThemisError('THEMIS_USAGE', `No peer is called ${name}; choose among ${known}`);
+  }
+  if (name === 'rocksdb-js' && !runsRocksDb) {
+    const why = `it does not run on Node.js ${process.versions.node}`;
+    return skipped(name, why, `use 22.18 or 24, where ${remedy}`);
   }
   const file = path.join(folder, `${name}.mjs`);
   if (!fs.existsSync(file)) return skipped(name, `${file} does not exist`);
