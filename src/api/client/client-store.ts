@@ -144,11 +144,7 @@ export class ClientStore extends RoutedStore {
     const { kernel, clock, timers, hold, view, policy, arena, timeoutMs } = deps;
     const timeout = timeoutMs === undefined ? null : new CallTimeout(timers, timeoutMs);
     const services = (shard: number): RemoteShard[] => access.services(shard);
-    const replicas = {
-      newest: () => view.newest,
-      replicasOf: (group: number) => access.replicas(group),
-    };
-    const readNear = deps.near && nearReads(deps.near, replicas);
+    const readNear = deps.near && nearReads(deps.near, access);
     const sagaMeter = new ReportedSagas(defineSagaMetrics(arena), timers, async (events) => {
       const all = access.nodes();
       const node = all.find(({ state }) => state !== 'closed') ?? all[0];

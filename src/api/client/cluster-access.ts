@@ -3,6 +3,7 @@
  * with each. It needs no leader. `connect`, the command line and the console build on it.
  */
 
+import type { KnownCluster } from '../../network/rpc/index.js';
 import { type Dial, identityOf, RpcClient } from '../../network/rpc/index.js';
 import { CertificateFolder } from '../../network/security/index.js';
 import {
@@ -25,12 +26,10 @@ import { type BackgroundFiles, type Timing, within } from '../../runtime/io/inde
 import type { Measurements, SloQuestion } from '../../runtime/slo/index.js';
 import type { ClusterReport } from '../../store/contract/index.js';
 import { reportOf } from './cluster-report.js';
-import type { ClusterDescription } from './cluster-tracker.js';
-import type { NearReplica } from './near-reads.js';
 
 export interface ClusterAccessDeps extends Omit<NodeTableDeps, 'clusterId' | 'forwards' | 'mesh'> {
   /** The newest known list of nodes and shards. */
-  readonly cluster: () => ClusterDescription;
+  readonly cluster: () => KnownCluster;
   /** The addresses that the caller configured, or that its source of nodes lists now. */
   readonly given: () => readonly string[];
 }
@@ -41,24 +40,16 @@ export interface ChannelDeps extends Timing {
   readonly dial?: Dial | undefined;
 }
 
-/** The channels to the nodes of a cluster, and the certificates that they use. */
-export interface ClusterChannels {
-  readonly client: RpcClient;
-  /** Null: plaintext. */
-  readonly certificates: CertificateFolder | null;
-  readonly sessions: Pick<ClusterAccessDeps, 'openSession' | 'identify' | 'slackMs'>;
-  close(): void;
-}
-
 /**
- * `path` is the folder of certificates, or null for plaintext. The kind `any` also accepts the
- * certificate of a node. Throws THEMIS_CERTIFICATE_INVALID.
+ * The channels to the nodes of a cluster, and the certificates that they use. `path` is their
+ * folder, or null for plaintext. The kind `any` also accepts the certificate of a node.
+ * Throws THEMIS_CERTIFICATE_INVALID.
  */
 export async function openChannels(
   path: string | null,
   kind: 'client' | 'any',
   { clock, timers, files, dial }: ChannelDeps,
-): Promise<ClusterChannels> {
+) {
   const certificates =
     path === null ? null : await CertificateFolder.open({ path, kind, files, clock, timers });
   const client = new RpcClient({ certificates, timers, dial });
@@ -66,8 +57,8 @@ export async function openChannels(
     client,
     certificates,
     sessions: {
-      openSession: (address) => client.shared(address).openSession(),
-      identify: (address) => identityOf(client.shared(address)),
+      openSession: (address: string) => client.shared(address).openSession(),
+      identify: (address: string) => identityOf(client.shared(address)),
       slackMs: () => client.slackMs,
     },
     close() {
@@ -101,6 +92,11 @@ export class ClusterAccess {
     });
   }
 
+  /** A new object after each change of the cluster, so identity detects changes. */
+  get cluster(): KnownCluster {
+    return this.#deps.cluster();
+  }
+
   /** With forwards, the listed addresses may be out of reach. */
   get hasForwards(): boolean {
     return this.#table.hasForwards;
@@ -112,7 +108,7 @@ export class ClusterAccess {
   }
 
   /** The replicas of a group; one at every node if the list has no record of the group. */
-  replicas(group: number): NearReplica[] {
+  replicas(group: number): { readonly zone: string; readonly service: RemoteShard }[] {
     const { nodes, shards } = this.#deps.cluster();
     const members = shards.find(({ shard }) => shard === groupOf(group))?.nodes;
     return nodes

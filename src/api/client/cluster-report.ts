@@ -1,5 +1,6 @@
 /** Status and health of a cluster, assembled from the reports of its nodes. */
 
+import type { KnownCluster } from '../../network/rpc/index.js';
 import type {
   ClusterReport,
   GroupStatus,
@@ -7,19 +8,15 @@ import type {
   StoreStatus,
 } from '../../store/contract/index.js';
 import type { OldestSnapshot } from '../../store/scans/index.js';
-import type { ClusterDescription } from './cluster-tracker.js';
 
-export function reportOf(
-  cluster: ClusterDescription,
-  answers: readonly NodeAnswer[],
-): ClusterReport {
-  const nodes = cluster.nodes.flatMap(({ state = 'ACTIVE', incarnation = 1, ...record }) => {
+export function reportOf(cluster: KnownCluster, answers: readonly NodeAnswer[]): ClusterReport {
+  const nodes = cluster.nodes.flatMap(({ state, incarnation, ...record }) => {
     const answer = answers.find(({ node }) => node === record.node);
     return answer === undefined ? [] : [{ ...record, state, incarnation, ...answer }];
   });
   const shards = cluster.shards.map(({ shard, nodes, slots }) => {
-    const count = slots?.reduce((sum, { first, last }) => sum + last - first + 1, 0);
-    return { shard, nodes, slots: count ?? 1 };
+    const count = slots.reduce((sum, { first, last }) => sum + last - first + 1, 0);
+    return { shard, nodes, slots: count };
   });
   return { kind: 'cluster', nodes, shards };
 }

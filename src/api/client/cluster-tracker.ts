@@ -1,36 +1,15 @@
 /** The nodes of a cluster, from the newest description that a node has sent. */
 
-import type { NodeState, Welcome } from '../../protocols/metadata/index.js';
+import type { KnownCluster } from '../../network/rpc/index.js';
 import { assert, isThemisError, type ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { TimerHandle, Timers } from '../../runtime/io/index.js';
 
-/** A node's description of its cluster. */
-export interface ClusterDescription {
-  /** Grows with every change. */
-  readonly revision: number;
-  readonly clusterId: string;
-  readonly nodes: readonly {
-    readonly node: number;
-    readonly address: string;
-    readonly zone: string;
-    readonly state?: NodeState;
-    readonly incarnation?: number;
-  }[];
-  readonly shards: readonly {
-    readonly shard: number;
-    readonly nodes: readonly number[];
-    readonly slots?: readonly { readonly first: number; readonly last: number }[];
-  }[];
-  /** Only in the first description, from a node of feature level 2. */
-  readonly welcome?: Welcome;
-}
-
 export interface ClusterTrackerDeps {
   readonly timers: Timers;
   /** Asks any node; after the first answer, any node of the same cluster. */
-  readonly describe: () => Promise<ClusterDescription>;
-  readonly changed: (description: ClusterDescription) => void;
+  readonly describe: () => Promise<KnownCluster>;
+  readonly changed: (description: KnownCluster) => void;
 }
 
 /** Invariants: the revision only rises, the cluster id stays, and one query runs at a time. */
@@ -38,7 +17,7 @@ export class ClusterTracker {
   readonly #deps: ClusterTrackerDeps;
   readonly #regular: TimerHandle;
   #asking: Promise<ThemisError | null> | null = null;
-  #newest: ClusterDescription;
+  #newest: KnownCluster;
   #isRefreshing = false;
   #isClosed = false;
 
@@ -47,7 +26,7 @@ export class ClusterTracker {
     return new ClusterTracker(deps, await deps.describe());
   }
 
-  private constructor(deps: ClusterTrackerDeps, newest: ClusterDescription) {
+  private constructor(deps: ClusterTrackerDeps, newest: KnownCluster) {
     this.#deps = deps;
     this.#newest = newest;
     deps.changed(newest);
@@ -55,7 +34,7 @@ export class ClusterTracker {
     this.#regular = deps.timers.every(limits.clientDescribeEveryMs, () => this.refresh());
   }
 
-  get newest(): ClusterDescription {
+  get newest(): KnownCluster {
     return this.#newest;
   }
 

@@ -3,11 +3,12 @@
 import { peerName, type ShardLeader, VersionProofs } from '../../cluster/router/index.js';
 import { Balancer } from '../../network/discovery/index.js';
 import { Deadline, type PeerCalls } from '../../network/resilience/index.js';
+import type { KnownCluster } from '../../network/rpc/index.js';
 import type { RemoteShard } from '../../network/session/index.js';
 import { isThemisError, must } from '../../runtime/base/index.js';
 import { type BalancerName, limits } from '../../runtime/config/index.js';
 import type { Runtime } from '../../runtime/io/index.js';
-import type { ClusterDescription } from './cluster-tracker.js';
+import type { ClusterAccess } from './cluster-access.js';
 
 export interface NearReadsDeps extends Pick<Runtime, 'clock' | 'random'> {
   readonly maxStalenessMs: number;
@@ -17,77 +18,58 @@ export interface NearReadsDeps extends Pick<Runtime, 'clock' | 'random'> {
   readonly calls: PeerCalls;
 }
 
-export interface NearReplica {
-  readonly zone: string;
-  readonly service: RemoteShard;
-}
-
-export interface ReplicaSource {
-  /** Returns a new object after each change of the cluster, so identity detects changes. */
-  readonly newest: () => ClusterDescription;
-  readonly replicasOf: (group: number) => readonly NearReplica[];
-}
+type NearRead = (
+  keys: readonly Uint8Array[],
+  keysOnly?: boolean,
+) => Promise<(Buffer | undefined)[]>;
 
 /** An answer includes every write that was acknowledged `maxStalenessMs` before the call. */
-export function nearReads(deps: NearReadsDeps, replicas: ReplicaSource) {
-  const shards = new Map<number, NearShard>();
+export function nearReads(deps: NearReadsDeps, access: ClusterAccess) {
+  const shards = new Map<number, NearRead>();
   return (leader: ShardLeader, keys: readonly Uint8Array[], keysOnly?: boolean) => {
-    let shard = shards.get(leader.group);
-    if (shard === undefined) {
-      shard = new NearShard(deps, replicas, leader);
-      shards.set(leader.group, shard);
+    let read = shards.get(leader.group);
+    if (read === undefined) {
+      read = nearShard(deps, access, leader);
+      shards.set(leader.group, read);
     }
-    return shard.getMany(keys, keysOnly);
+    return read(keys, keysOnly);
   };
 }
 
-/** Invariant: `#services` has every replica that the balancer can choose. */
-class NearShard {
-  readonly #deps: NearReadsDeps;
-  readonly #replicas: ReplicaSource;
-  readonly #leader: ShardLeader;
-  readonly #balancer: Balancer;
-  readonly #services = new Map<string, RemoteShard>();
-  #seen: ClusterDescription | null = null;
-  readonly #proofs: VersionProofs;
+/** Invariant: `services` has every replica that the balancer can choose. */
+function nearShard(deps: NearReadsDeps, access: ClusterAccess, leader: ShardLeader): NearRead {
+  const { balancer: name, zone, clock, random, calls, maxStalenessMs } = deps;
+  const proofs = new VersionProofs(leader, clock);
+  const stream = random.stream(`replicas of ${leader.group}`);
+  const balancer = new Balancer({ name, zone, clock, random: stream });
+  const services = new Map<string, RemoteShard>();
+  let seen: KnownCluster | null = null;
 
-  constructor(deps: NearReadsDeps, replicas: ReplicaSource, leader: ShardLeader) {
-    const { balancer: name, zone, clock, random } = deps;
-    this.#deps = deps;
-    this.#replicas = replicas;
-    this.#leader = leader;
-    this.#proofs = new VersionProofs(leader, clock);
-    const stream = random.stream(`replicas of ${leader.group}`);
-    this.#balancer = new Balancer({ name, zone, clock, random: stream });
-  }
+  const followReplicas = (): void => {
+    if (access.cluster === seen) return;
+    seen = access.cluster;
+    const replicas = access.replicas(leader.group).map((replica) => {
+      return { ...replica, address: peerName(replica.service) };
+    });
+    balancer.update(replicas);
+    for (const { address, service } of replicas) services.set(address, service);
+  };
 
-  async getMany(keys: readonly Uint8Array[], keysOnly?: boolean): Promise<(Buffer | undefined)[]> {
-    const at = await this.#proofs.within(this.#deps.maxStalenessMs);
-    this.#followReplicas();
-    const { calls, clock } = this.#deps;
+  return async (keys, keysOnly) => {
+    const at = await proofs.within(maxStalenessMs);
+    followReplicas();
     try {
       return await calls.run({
-        deadline: Deadline.after(clock, limits.nearReadMs),
-        peers: this.#balancer,
+        deadline: new Deadline(clock, limits.nearReadMs),
+        peers: balancer,
         send: async ({ peer }) => {
-          const service = must(this.#services.get(peer), 'it was chosen among them');
+          const service = must(services.get(peer), 'it was chosen among them');
           return service.getMany(keys, at, keysOnly);
         },
       });
     } catch (error) {
       if (!isThemisError(error) || !error.retryable) throw error;
-      return this.#leader.read((service) => service.getMany(keys, { kind: 'newest' }, keysOnly));
+      return leader.read((service) => service.getMany(keys, { kind: 'newest' }, keysOnly));
     }
-  }
-
-  #followReplicas(): void {
-    const newest = this.#replicas.newest();
-    if (newest === this.#seen) return;
-    this.#seen = newest;
-    const replicas = this.#replicas.replicasOf(this.#leader.group).map((replica) => {
-      return { ...replica, address: peerName(replica.service) };
-    });
-    this.#balancer.update(replicas);
-    for (const { address, service } of replicas) this.#services.set(address, service);
-  }
+  };
 }

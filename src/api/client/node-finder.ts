@@ -12,10 +12,10 @@ import {
   resolverOf,
 } from '../../network/discovery/index.js';
 import { CallAttempt, Deadline, type PeerCalls } from '../../network/resilience/index.js';
+import type { KnownCluster } from '../../network/rpc/index.js';
 import { hostPortOf, isLoopback, isThemisError, ThemisError } from '../../runtime/base/index.js';
 import { type BalancerName, limits } from '../../runtime/config/index.js';
 import { type Runtime, within } from '../../runtime/io/index.js';
-import type { ClusterDescription } from './cluster-tracker.js';
 
 export interface NodeFinderDeps extends ResolverDeps, Omit<Runtime, 'hold'> {
   /** Addresses of nodes, or one source of them (discovery/resolver-of.ts). */
@@ -25,7 +25,7 @@ export interface NodeFinderDeps extends ResolverDeps, Omit<Runtime, 'hold'> {
   readonly zone: string | null;
   readonly isEncrypted: boolean;
   readonly peers: PeerCalls;
-  readonly ask: (address: string, signal: AbortSignal) => Promise<ClusterDescription>;
+  readonly ask: (address: string, signal: AbortSignal) => Promise<KnownCluster>;
 }
 
 /** The last error of each address that was asked; null if it has not answered. */
@@ -39,7 +39,7 @@ export class NodeFinder {
   #given: readonly Endpoint[] = [];
   /** The given addresses and those that the cluster lists. */
   #addresses: readonly string[] = [];
-  #cluster: ClusterDescription | null = null;
+  #cluster: KnownCluster | null = null;
   #isClosed = false;
 
   /** Throws THEMIS_CONFIG_INVALID. */
@@ -74,16 +74,16 @@ export class NodeFinder {
   }
 
   /** Adds this cluster's nodes to the addresses, and from now on refuses other clusters. */
-  update(cluster: ClusterDescription): void {
+  update(cluster: KnownCluster): void {
     this.#cluster = cluster;
     this.#updateAddresses();
   }
 
   /** Rejects as PeerCalls does. */
-  async describe(): Promise<ClusterDescription> {
+  async describe(): Promise<KnownCluster> {
     const { peers, clock } = this.#deps;
     const asked: AskedAddresses = new Map();
-    const deadline = Deadline.after(clock, limits.clientDescribeMs);
+    const deadline = new Deadline(clock, limits.clientDescribeMs);
     const usual = peers.run({
       deadline,
       peers: this.#balancer,
@@ -108,10 +108,10 @@ export class NodeFinder {
    * client does so when a node refuses its certificate, since each node has its own trust files.
    */
   async #orAnyOther(
-    usual: Promise<ClusterDescription>,
+    usual: Promise<KnownCluster>,
     asked: AskedAddresses,
     deadline: Deadline,
-  ): Promise<ClusterDescription> {
+  ): Promise<KnownCluster> {
     const { timers } = this.#deps;
     const isNew = this.#cluster === null;
     const first = isNew ? within(timers, 2 * limits.firstHedgeMs, usual, () => null) : usual;
@@ -135,10 +135,7 @@ export class NodeFinder {
     }
   }
 
-  async #askNoting(
-    { peer, signal }: CallAttempt,
-    asked: AskedAddresses,
-  ): Promise<ClusterDescription> {
+  async #askNoting({ peer, signal }: CallAttempt, asked: AskedAddresses): Promise<KnownCluster> {
     asked.set(peer, null);
     try {
       return await this.#ask(peer, signal);
@@ -148,7 +145,7 @@ export class NodeFinder {
     }
   }
 
-  async #ask(address: string, signal: AbortSignal): Promise<ClusterDescription> {
+  async #ask(address: string, signal: AbortSignal): Promise<KnownCluster> {
     if (this.#isClosed) throw new ThemisError('THEMIS_CLOSED', 'The client was closed.');
     if (!this.#deps.isEncrypted) checkLoopback(address);
     const found = await this.#askUntilAccepted(address, signal);
@@ -157,7 +154,7 @@ export class NodeFinder {
   }
 
   /** A given address may be a load balancer, which leads each new connection to another node. */
-  async #askUntilAccepted(address: string, signal: AbortSignal): Promise<ClusterDescription> {
+  async #askUntilAccepted(address: string, signal: AbortSignal): Promise<KnownCluster> {
     const { given } = this;
     for (let left = given.includes(address) ? limits.refusedTriesMax / given.length : 1; ; left--) {
       try {

@@ -3,9 +3,8 @@
 import type { KnownCluster, RpcClient } from '../../network/rpc/index.js';
 import { checkCluster } from '../../network/session/index.js';
 import { isThemisError, messageOf, ThemisError } from '../../runtime/base/index.js';
-import type { EventQuery, ThemisEvent } from '../../runtime/events/index.js';
+import type { EventQuery } from '../../runtime/events/index.js';
 import { holdProcess, nodeBackgroundFiles, nodeClock, nodeTimers } from '../../runtime/io/index.js';
-import type { Observable } from '../../runtime/slo/index.js';
 import type { Health } from '../../store/contract/index.js';
 import { judge } from '../../store/health/index.js';
 import type { ChannelDeps, ClusterAccess } from './cluster-access.js';
@@ -57,20 +56,11 @@ export async function reachCluster(
   return reached;
 }
 
-export interface ObservedCluster extends Observable {
-  /** The addresses that the endpoints resolved to at the start. */
-  readonly given: readonly string[];
-  /** Uses the last known list of nodes if no node answers. */
-  health(): Promise<Health>;
-  events(query: EventQuery): Promise<ThemisEvent[]>;
-  close(): Promise<void>;
-}
-
 /** Follows a cluster as its nodes change. `endpoints`: as for `connect`. Throws `noAnswer`. */
 export async function observeCluster(
   endpoints: string | readonly string[],
   options: Pick<ConnectOptions, 'certificates' | 'insecure'>,
-): Promise<ObservedCluster> {
+) {
   const places = validateConnectOptions(endpoints, options);
   const { clusterAt } = await import('../../network/rpc/index.js');
   const { addressesAt } = await import('../../network/discovery/index.js');
@@ -92,13 +82,14 @@ export async function observeCluster(
   const reached = await reachCluster(given, { certificates, describe, files, clock, timers });
   const { access, client } = reached;
   return {
+    /** The addresses that the endpoints resolved to at the start. */
     given,
-    async health() {
+    /** Uses the last known list of nodes if no node answers. */
+    async health(): Promise<Health> {
       reached.cluster = await describe(client, reached.cluster);
       return judge(await access.report());
     },
-    events: async (query) => (await access.events(query)).events,
-    observe: (question) => access.observe(question),
+    events: async (query: EventQuery) => (await access.events(query)).events,
     close: async () => reached.close(),
   };
 }

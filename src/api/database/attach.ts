@@ -1,6 +1,6 @@
 /** Uses a store through the process that has it open. */
 
-import { type Caller, callerOver } from '../../network/frames/index.js';
+import { Caller } from '../../network/frames/index.js';
 import { ask, DirectLink, greetOwner, RemoteStore } from '../../network/session/index.js';
 import { isThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
@@ -39,7 +39,7 @@ export async function attach(folder: string): Promise<Themis | Unattached> {
   try {
     const port = await connectTo(folder);
     if (port === null) return 'silent';
-    caller = callerOver(port, { timers, hold: holdProcess });
+    caller = new Caller(port, { timers, hold: holdProcess });
     const { isCommand, ageMs, storeId } = await greetOwner(caller);
     isAnswered = true;
     const restMs = limits.ownerCommandMs - ageMs;

@@ -6,8 +6,10 @@
  *   key    reserved prefix | "{" tag "}" | SHA-256 of the first key and the idempotency key
  *   value  SHA-256 of the request
  */
+
 import { createHash } from 'node:crypto';
 import type { RoutedStore } from '../../cluster/router/index.js';
+import type { RequestedWrite } from '../../network/rpc/index.js';
 import { slotOf } from '../../protocols/metadata/index.js';
 import type { VersionRead } from '../../protocols/transaction/index.js';
 import { bufferOf, isThemisError, malformed } from '../../runtime/base/index.js';
@@ -16,7 +18,7 @@ import type { Clock } from '../../runtime/io/index.js';
 import { portableKernel } from '../../runtime/kernel/index.js';
 import { requestKeysStart } from '../../storage/state/index.js';
 import { type Fencing, writeUnder } from '../level/index.js';
-import { type RequestedWrite, writesOf } from './requested-writes.js';
+import { writesOf } from './requested-writes.js';
 
 export interface IdempotentRequest {
   readonly idempotencyKey: string;

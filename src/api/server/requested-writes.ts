@@ -1,21 +1,11 @@
 /** Converts the keys and writes of gRPC clients to the store's types. */
 
+import type { RequestedWrite } from '../../network/rpc/index.js';
 import type { TransactionOperation } from '../../protocols/transaction/index.js';
 import { malformed } from '../../runtime/base/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import { checkUserKey } from '../../storage/state/index.js';
 import { checkedWrite, type EncodedOperation } from '../level/index.js';
-
-/** As in protos/themis/v1/common.proto. */
-export interface RequestedWrite {
-  readonly operation?:
-    | { readonly $case: 'delete'; readonly value: Buffer }
-    | {
-        readonly $case: 'put';
-        readonly value: { readonly key: Buffer; readonly value: Buffer; readonly ttlMs: number };
-      }
-    | undefined;
-}
 
 /** Throws THEMIS_MESSAGE_INVALID, and as `checkedWrite` does. */
 export function writesOf(

@@ -1,6 +1,7 @@
 /** ShardingService over the store of a cluster; any node answers any call. */
 
 import type { NodeData } from '../../cluster/member/index.js';
+import type { RequestedWrite } from '../../network/rpc/index.js';
 import { peerText, type ShardingHandlers } from '../../network/rpc/index.js';
 import { bufferOf, isBytes, type KeyRange, must } from '../../runtime/base/index.js';
 import type { Clock, Timers } from '../../runtime/io/index.js';
@@ -8,7 +9,7 @@ import { valueOfKey } from '../../storage/blob/index.js';
 import { ownRange } from '../../storage/state/index.js';
 import { PinnedCursor } from '../../store/scans/index.js';
 import { writeOnce } from './idempotent-write.js';
-import { checkedKey, type RequestedWrite, writesOf } from './requested-writes.js';
+import { checkedKey, writesOf } from './requested-writes.js';
 import { watchAnswers } from './watch-answers.js';
 import { WatchedLeaders } from './watched-leaders.js';
 

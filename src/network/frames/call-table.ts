@@ -10,7 +10,6 @@ import {
   jsonBody,
 } from '../../runtime/codec/index.js';
 import type { PendingAnswer } from './answerer.js';
-import type { MethodNumber } from './message.js';
 
 /** An answer is a body, which may be empty, or no body at all: the message `done`. */
 export interface AnswerCodec<Read, Written = Read> {
@@ -32,7 +31,7 @@ type ReceivedArguments<Takes extends ArgumentCodecs> = {
 };
 
 export interface TableCall<Takes extends ArgumentCodecs, Read, Written = never> {
-  readonly number: MethodNumber;
+  readonly number: number;
   readonly takes: Takes;
   readonly gives: AnswerCodec<Read, Written>;
   /** See Caller.write. A function decides by the arguments. */
@@ -45,7 +44,7 @@ export interface TableCall<Takes extends ArgumentCodecs, Read, Written = never> 
 
 /** Begins a call; the reader is valid until the handler returns. */
 export type Handler = (body: BodyReader) => PendingAnswer;
-export type Handlers = Readonly<Record<MethodNumber, Handler>>;
+export type Handlers = Readonly<Record<number, Handler>>;
 
 /** Handlers with decoded arguments, by the names of their rows. */
 export type TableHandlers<Table> = {
@@ -60,7 +59,7 @@ export type TableHandlers<Table> = {
 
 /** A handler that throws synchronously is answered before any later call. */
 export function servedCalls<Table>(table: Table, handlers: TableHandlers<Table>): Handlers {
-  const served: Record<MethodNumber, Handler> = {};
+  const served: Record<number, Handler> = {};
   for (const name of Object.keys(handlers) as (keyof Table)[]) {
     const { number, takes, gives } = table[name] as TableCall<ArgumentCodecs, unknown, unknown>;
     const handler = handlers[name] as (...asked: unknown[]) => unknown;

@@ -8,14 +8,14 @@ import type { BodyReader, BodyWriter } from '../../runtime/codec/index.js';
 import { limits } from '../../runtime/config/index.js';
 import {
   EventLoopHold,
-  type EventLoopHoldDeps,
   type FramePort,
   RunDeadline,
+  type Runtime,
   type Timers,
 } from '../../runtime/io/index.js';
 import type { ArgumentCodecs, SentArguments, TableCall } from './call-table.js';
 import { Connection, type ConnectionDeps } from './connection.js';
-import { kinds, type MethodNumber, readError } from './message.js';
+import { kinds, readError } from './message.js';
 
 /** Reads an answer; `null` for a call that succeeded without a result. */
 type Decode<T> = (body: BodyReader | null) => T;
@@ -28,13 +28,11 @@ export interface PeerRelease {
   readonly level: number;
 }
 
-export interface CallerDeps extends ConnectionDeps {
+export interface CallerDeps extends ConnectionDeps, Pick<Runtime, 'hold'> {
   /** Reads the release from the greeting of the other end. */
-  readonly releaseIn?: ((greeting: BodyReader | null) => PeerRelease) | undefined;
+  readonly releaseIn?: (greeting: BodyReader | null) => PeerRelease;
   /** Translates the error that ends the connection. */
   readonly endedAs?: (error: ThemisError) => ThemisError;
-  /** Runs at every call, to keep the process alive until the answer. */
-  readonly keep: () => void;
 }
 
 interface OpenCall {
@@ -54,7 +52,8 @@ const nothing: Decode<void> = () => undefined;
  */
 export class Caller {
   readonly #connection: Connection;
-  readonly #keep: () => void;
+  /** Keeps the process alive until all calls are answered. */
+  readonly #hold: EventLoopHold;
   readonly #timers: Timers;
   readonly #open = new OpenCalls<OpenCall>();
   /** Called when the connection ends, with the reason. */
@@ -66,8 +65,9 @@ export class Caller {
   #ended: ThemisError | null = null;
 
   constructor(port: FramePort, deps: CallerDeps) {
-    this.#keep = deps.keep;
-    this.#timers = deps.timers;
+    const { timers, hold } = deps;
+    this.#hold = new EventLoopHold({ timers, hold, isAsked: () => this.openCalls > 0 });
+    this.#timers = timers;
     const listener = {
       greeted: (greeting: BodyReader | null) => {
         this.#peer = deps.releaseIn?.(greeting) ?? null;
@@ -138,7 +138,7 @@ export class Caller {
    * Begins a call: its arguments are written next, and then `read` or `write` is called. Throws the
    * error that ended the connection, and THEMIS_OVERLOADED.
    */
-  begin(method: MethodNumber): BodyWriter {
+  begin(method: number): BodyWriter {
     if (this.#ended !== null) throw this.#ended;
     const { out } = this.#connection;
     if (
@@ -209,9 +209,9 @@ export class Caller {
     this.#connection.close(new ThemisError('THEMIS_CLOSED', 'The store was closed.'));
   }
 
-  #begin(method: MethodNumber): BodyWriter {
+  #begin(method: number): BodyWriter {
     if (this.#ended !== null) throw this.#ended;
-    this.#keep();
+    this.#hold.keep();
     do this.#next = (this.#next + 1) >>> 0;
     while (this.#open.get(this.#next) !== undefined);
     const body = this.#connection.out.begin(kinds.call, this.#next);
@@ -262,21 +262,7 @@ export class Caller {
   }
 }
 
-/** Calls over a connection; the process stays alive until they are answered. */
-export function callerOver(
-  port: FramePort,
-  loop: Pick<EventLoopHoldDeps, 'timers' | 'hold'>,
-  releaseIn?: CallerDeps['releaseIn'],
-  others?: Pick<CallerDeps, 'endedAs' | 'partBytesMax'>,
-): Caller {
-  const isAsked = (): boolean => caller.openCalls > 0;
-  const hold = new EventLoopHold({ ...loop, isAsked });
-  const keep = (): void => hold.keep();
-  const caller = new Caller(port, { ...others, timers: loop.timers, keep, releaseIn });
-  return caller;
-}
-
-export function unknownCall(version: string, method: MethodNumber): ThemisError {
+export function unknownCall(version: string, method: number): ThemisError {
   const text = `This node runs Themis ${version}, which has no call ${method}`;
   return new ThemisError('THEMIS_CALL_UNKNOWN', `${text}; upgrade it, or use an older client.`);
 }

@@ -29,7 +29,7 @@ export {
   type TableCall,
   type TableHandlers,
 } from './call-table.js';
-export { Caller, callerOver, OpenCalls, type PeerRelease, unknownCall } from './caller.js';
+export { Caller, OpenCalls, type PeerRelease, unknownCall } from './caller.js';
 export { greetingOf } from './connection.js';
 export { readError, writeError } from './message.js';
 export { RefusedCalls } from './refused-calls.js';

@@ -35,9 +35,6 @@ export const mark = 0x53_4d_48_54;
 /** The protocol versions that this release supports. Version 1 was JSON. */
 export const protocols = { oldest: 2, newest: 2 } as const;
 
-/** The method of a call; the answering end defines the methods. */
-export type MethodNumber = number;
-
 export function writeError(out: BodyWriter, error: unknown): void {
   const isOurs = isThemisError(error);
   out.text(isOurs ? error.code : 'THEMIS_ASSERTION');

@@ -204,7 +204,7 @@ export class FrameOutbox {
   }
 }
 
-function messageFrame(kind: number, number: number, body: Uint8Array): Uint8Array {
+export function messageFrame(kind: number, number: number, body: Uint8Array): Uint8Array {
   const frame = new BodyWriter(headBytes + body.length);
   frame.u32(body.length);
   frame.u8(kind);

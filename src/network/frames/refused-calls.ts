@@ -1,8 +1,10 @@
 /** Filters calls out of frames on their way to another end, and makes their failure messages. */
+
 import type { ThemisError } from '../../runtime/base/index.js';
-import { type BodyReader, BodyWriter, bodyReader } from '../../runtime/codec/index.js';
+import { type BodyReader, BodyWriter, bodyOf, bodyReader } from '../../runtime/codec/index.js';
 import { checkForm } from './connection.js';
 import { headBytes, kinds, writeError } from './message.js';
+import { messageFrame } from './outbox.js';
 
 /** Invariant: all parts of a call pass, or none of them; the first part decides. */
 export class RefusedCalls {
@@ -30,17 +32,11 @@ export class RefusedCalls {
       if (kind === kinds.part) this.#inParts.set(number, refusal);
       else if (kind === kinds.call) this.#inParts.delete(number);
       if (refusal === null) passed.rest(frame.subarray(at, end));
-      else if (kind === kinds.call) writeFailure(failures, number, refusal);
+      else if (kind === kinds.call) {
+        const failure = bodyOf((body) => writeError(body, refusal));
+        failures.rest(messageFrame(kinds.failure, number, failure));
+      }
     }
     return { passed: passed.view(), failures: failures.view() };
   }
-}
-
-function writeFailure(out: BodyWriter, number: number, error: ThemisError): void {
-  const start = out.at;
-  out.u32(0);
-  out.u8(kinds.failure);
-  out.u32(number);
-  writeError(out, error);
-  out.setU32(start, out.at - start - headBytes);
 }

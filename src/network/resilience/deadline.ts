@@ -5,13 +5,9 @@ export class Deadline {
   readonly #clock: Clock;
   readonly #atMs: number;
 
-  private constructor(clock: Clock, atMs: number) {
+  constructor(clock: Clock, delayMs: number) {
     this.#clock = clock;
-    this.#atMs = atMs;
-  }
-
-  static after(clock: Clock, delayMs: number): Deadline {
-    return new Deadline(clock, clock.monotonicMs() + delayMs);
+    this.#atMs = clock.monotonicMs() + delayMs;
   }
 
   /** Remaining time, never below 0. */

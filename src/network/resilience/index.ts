@@ -20,5 +20,5 @@ export type { CallOutcome } from './breaker.js';
 export { CallPolicy } from './call-policy.js';
 export { Deadline } from './deadline.js';
 export { LatencyWindow } from './latency-window.js';
-export { type LoadLimit, LoadShare, SharedLoad, SilenceWatch } from './load-limit.js';
+export { type LoadLimit, LoadShare, type SharedLoad, SilenceWatch } from './load-limit.js';
 export { PeerCalls, type PeerChoice } from './peer-calls.js';

@@ -276,14 +276,10 @@ export class QueueTrend {
  * like a LoadLimit, but never if there are only a few clients, and never the calls of a burst. Such
  * clients detect overload with their own LoadLimit.
  */
-export class SharedLoad {
+export interface SharedLoad {
   readonly limit: LoadLimit;
   /** Clients with calls that the limit counts. */
-  clients = 0;
-
-  constructor(limit: LoadLimit) {
-    this.limit = limit;
-  }
+  clients: number;
 }
 
 /** The calls of one client in a shared queue. */

@@ -12,13 +12,12 @@
  */
 import { ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { pause } from '../../runtime/io/index.js';
+import { pause, type TimerHandle } from '../../runtime/io/index.js';
 import { CallAttempt } from './attempt.js';
 import type { CallOutcome } from './breaker.js';
 import { finalFailure, isRepeatable, outcomeOf, retryAfterMs } from './call-failure.js';
 import type { CallPolicy } from './call-policy.js';
 import type { Deadline } from './deadline.js';
-import { hedge, type Sent } from './hedge.js';
 import { LatencyWindow } from './latency-window.js';
 import { SilentPeers } from './silent-peers.js';
 
@@ -42,8 +41,11 @@ export interface PeerCall<T> {
   readonly send: (attempt: CallAttempt) => Promise<T>;
 }
 
-interface SentTo<T> extends Sent<T> {
+interface Sent<T> {
   readonly peer: string;
+  readonly answer: Promise<T>;
+  /** Called when the answer is no longer needed. */
+  abort(): void;
 }
 
 export class PeerCalls {
@@ -92,18 +94,53 @@ export class PeerCalls {
     }
   }
 
+  /**
+   * Also sends the read to a second peer when the first one is unusually late; the first answer
+   * wins. Rejects when everything that was sent has failed, with the last error.
+   */
   #tryOnce<T>(call: PeerCall<T>, tried: Set<string>): Promise<T> {
     const first = this.#send(call, tried, true);
     if (first === null) {
       const message = 'No node takes calls now; check that the nodes run, then retry.';
       return Promise.reject(new ThemisError('THEMIS_UNAVAILABLE', message));
     }
-    return hedge(this.#policy.timers, {
-      first,
-      delayMs: this.#readLatency.percentileMs,
-      sendSecond: (isRepeated) => this.#sendSecond(call, tried, first.peer, isRepeated),
-      repeatMs: this.#silenceMs,
-      ended: (winner) => this.#policy.metrics.hedges[winner === 'second' ? 'won' : 'lost'].inc(),
+    const { timers, metrics } = this.#policy;
+    const repeatMs = Math.ceil(this.#silenceMs);
+    return new Promise<T>((resolve, reject) => {
+      let second: Sent<T> | null = null;
+      let underWay = 1;
+      const won = (winner: 'first' | 'second', answer: T): void => {
+        timer.cancel();
+        if (underWay === 0) return;
+        underWay = 0;
+        resolve(answer);
+        if (second === null) return;
+        (winner === 'first' ? second : first).abort();
+        metrics.hedges[winner === 'second' ? 'won' : 'lost'].inc();
+      };
+      const failed = (error: unknown): void => {
+        timer.cancel();
+        if (underWay === 0) return;
+        underWay--;
+        if (underWay > 0) return;
+        reject(error);
+        if (second !== null) metrics.hedges.lost.inc();
+      };
+      const hedge = (isRepeated: boolean): void => {
+        second = this.#sendSecond(call, tried, first.peer, isRepeated);
+        // There is no second peer yet, or no budget for it.
+        if (second === null) {
+          timer = timers.after(repeatMs, () => hedge(true));
+          return;
+        }
+        underWay++;
+        second.answer.then((answer) => won('second', answer), failed);
+      };
+      // Wait one more timer turn, for an answer that arrived while the event loop was busy.
+      let timer: TimerHandle = timers.after(Math.ceil(this.#readLatency.percentileMs), () => {
+        timer = timers.after(1, () => hedge(false));
+      });
+      first.answer.then((answer) => won('first', answer), failed);
     });
   }
 
@@ -130,9 +167,9 @@ export class PeerCalls {
   }
 
   /** Sends to an untried peer. If there is none, `mayRepeat` also allows a silent or tried peer. */
-  #send<T>(call: PeerCall<T>, tried: Set<string>, mayRepeat: boolean): SentTo<T> | null {
+  #send<T>(call: PeerCall<T>, tried: Set<string>, mayRepeat: boolean): Sent<T> | null {
     const { peers } = call;
-    const sendBy = (avoided: Set<string>, isLastResort: boolean): SentTo<T> | null => {
+    const sendBy = (avoided: Set<string>, isLastResort: boolean): Sent<T> | null => {
       for (;;) {
         const peer = peers.choose(avoided);
         if (peer === null) return null;
@@ -152,7 +189,7 @@ export class PeerCalls {
     return sendBy(new Set(tried), false) ?? sendBy(new Set(), false) ?? sendBy(new Set(), true);
   }
 
-  #sendTo<T>(call: PeerCall<T>, peer: string, settled: (outcome: CallOutcome) => void): SentTo<T> {
+  #sendTo<T>(call: PeerCall<T>, peer: string, settled: (outcome: CallOutcome) => void): Sent<T> {
     const { deadline, peers, send } = call;
     const beganMs = this.#policy.clock.monotonicMs();
     const attempt = new CallAttempt(peer, deadline);

@@ -4,31 +4,22 @@
  */
 
 import { ThemisError } from '../../runtime/base/index.js';
+import { BodyWriter } from '../../runtime/codec/index.js';
 import { type FramePort, noListener } from '../../runtime/io/index.js';
 
 /** Field 1, length-delimited. */
 const tag = 0x0a;
+/** The tag, and the room that BodyWriter wants for a varint. */
+const headBytesMax = 11;
 
 export function encodeBytesMessage(parts: readonly Uint8Array[]): Uint8Array {
-  let size = 0;
-  for (const { length } of parts) size += 1 + varintBytes(length) + length;
-  const message = Buffer.allocUnsafe(size);
-  let at = 0;
+  const size = parts.reduce((sum, { length }) => sum + headBytesMax + length, 0);
+  const message = new BodyWriter(Buffer.allocUnsafe(size));
   for (const part of parts) {
-    message[at++] = tag;
-    let rest = part.length;
-    for (; rest > 0x7f; rest >>>= 7) message[at++] = (rest & 0x7f) | 0x80;
-    message[at++] = rest;
-    message.set(part, at);
-    at += part.length;
+    message.u8(tag);
+    message.blob(part);
   }
-  return message;
-}
-
-function varintBytes(value: number): number {
-  let bytes = 1;
-  for (let rest = value; rest > 0x7f; rest >>>= 7) bytes++;
-  return bytes;
+  return message.view();
 }
 
 /** Views of the message. Throws THEMIS_MESSAGE_INVALID for anything else in it. */

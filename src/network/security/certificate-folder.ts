@@ -25,7 +25,7 @@ import {
   readOwnFiles,
   readRevoked,
 } from './folder-files.js';
-import { type CertificateIdentity, identityText } from './identity.js';
+import { identityText } from './identity.js';
 import { IdentityMap } from './identity-map.js';
 import { type Material, materialAt, readMaterial, readTrust, type Trust } from './material.js';
 import { checkPeer, type VerifiedPeer } from './peer-check.js';
@@ -36,13 +36,6 @@ import { RevokedList } from './revoked-list.js';
 export interface CertificateFolderOptions extends CertificateSource, Timing {
   /** Called once for each certificate of a connected client that expires soon. */
   readonly clientExpires?: (sentence: string) => void;
-}
-
-export interface AdmittedPeer {
-  readonly identity: CertificateIdentity;
-  /** If the chain has expired, calls `lost` at once and throws THEMIS_UNAUTHENTICATED. */
-  readonly checkExpiry: () => void;
-  readonly release: () => void;
 }
 
 interface Adopted {
@@ -135,7 +128,7 @@ export class CertificateFolder {
    * As `identify`, and calls `lost` when the peer is no longer acceptable as the same identity,
    * until `release` is called. `host` tells processes with one identity apart.
    */
-  admit(presented: Chain, lost: PeerLost, host = 'an unknown host'): AdmittedPeer {
+  admit(presented: Chain, lost: PeerLost, host = 'an unknown host') {
     const verified = this.identify(presented);
     const { identity } = verified;
     let { expiresMs } = verified;
@@ -147,6 +140,7 @@ export class CertificateFolder {
         : null;
     return {
       identity,
+      /** If the chain has expired, calls `lost` at once and throws THEMIS_UNAUTHENTICATED. */
       checkExpiry: () => {
         const nowMs = this.#options.clock.wallMs();
         if (nowMs < expiresMs) return;

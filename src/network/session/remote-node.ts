@@ -6,7 +6,7 @@
 import type { ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { FramePort, Runtime, TimerHandle } from '../../runtime/io/index.js';
-import { type Caller, callerOver } from '../frames/index.js';
+import { Caller } from '../frames/index.js';
 import { type Answered, callOf, methods } from './calls/table.js';
 import { releaseIn } from './node-identity.js';
 
@@ -63,14 +63,15 @@ export class RemoteNode {
     this.#wasIdle = false;
     if (this.#isDetour && this.#isIdle) this.close();
     if (this.#caller !== null && this.#caller.ended === null) return this.#caller;
-    const caller = callerOver(this.#deps.connect(), this.#deps, releaseIn);
+    const { connect, timers, hold } = this.#deps;
+    const caller = new Caller(connect(), { timers, hold, releaseIn });
     this.#caller = caller;
     caller.onEnd((error) => {
       if (this.#caller !== caller) return;
       this.#detach();
       this.#deps.lost(error);
     });
-    this.#idleChecks = this.#deps.timers.every(limits.clientIdleMs, () => this.#checkIdle());
+    this.#idleChecks = timers.every(limits.clientIdleMs, () => this.#checkIdle());
     return caller;
   }
 

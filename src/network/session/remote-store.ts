@@ -50,7 +50,12 @@ import { remoteArbiter } from './remote-coordinator.js';
 import { noSyncReads, type RemoteReads } from './remote-reads.js';
 import { begunChunks, sendChunks } from './remote-values.js';
 import type { ReadScope, StoreLink } from './store-link.js';
-import type { Greeting, QuestionName, StoreQuestions } from './store-questions.js';
+import type {
+  Greeting,
+  QuestionAnswer,
+  QuestionArgument,
+  QuestionName,
+} from './store-questions.js';
 import { remoteUnfinished } from './unfinished-of.js';
 
 const newest: ReadPoint = { kind: 'newest' };
@@ -114,7 +119,10 @@ export class RemoteStore implements PublicStore {
     this.order = link.order;
     this.transactions = link.transactions;
     this.arbitration = remoteArbiter((call) => link.ask(({ caller }) => call(caller)), 0);
-    this.unfinished = remoteUnfinished((name, argument) => this.#ask(name, argument));
+    this.unfinished = remoteUnfinished(
+      (options) => this.#ask('unfinished', options),
+      (id) => this.#ask('resolveTransaction', { id }),
+    );
     // With shards, watches share no feed: the other end chooses the shard by the range of a call.
     const all = link.hasOneLog ? this.#watchesOf({}, storeId) : null;
     this.watches = {
@@ -352,11 +360,11 @@ export class RemoteStore implements PublicStore {
     throw new ThemisError('THEMIS_CLOSED', 'The snapshot was closed; take another one.');
   }
 
-  #ask<Name extends QuestionName>(name: Name, argument: StoreQuestions[Name]['argument']) {
+  #ask<Name extends QuestionName>(name: Name, argument: QuestionArgument<Name>) {
     return this.#link.ask(({ caller }) => ask(caller, name, argument));
   }
 
-  #askOnce<Name extends QuestionName>(name: Name, argument: StoreQuestions[Name]['argument']) {
+  #askOnce<Name extends QuestionName>(name: Name, argument: QuestionArgument<Name>) {
     return this.#link.once(({ caller }) => ask(caller, name, argument));
   }
 }
@@ -387,9 +395,9 @@ function repair(
 export async function ask<Name extends QuestionName>(
   caller: Caller,
   name: Name,
-  argument: StoreQuestions[Name]['argument'],
-): Promise<StoreQuestions[Name]['answer']> {
-  return caller.call(methods.ask, { name, argument }) as Promise<StoreQuestions[Name]['answer']>;
+  argument: QuestionArgument<Name>,
+): Promise<QuestionAnswer<Name>> {
+  return caller.call(methods.ask, { name, argument }) as Promise<QuestionAnswer<Name>>;
 }
 
 /** Closes the connection and throws THEMIS_DEADLINE_EXCEEDED if the owner does not answer. */

@@ -2,22 +2,19 @@
 
 import { addSagaCounts } from '../../protocols/saga/index.js';
 import { ThemisError, Waiters } from '../../runtime/base/index.js';
-import { checkEventQuery } from '../../runtime/events/index.js';
 import { type FramePort, nodeTimers, packageVersion } from '../../runtime/io/index.js';
-import { checkedQuestion } from '../../runtime/slo/index.js';
 import type { RepairJob } from '../../storage/blob/index.js';
 import { BlobReference, omittedValues } from '../../storage/state/index.js';
-import { dropHistoryOf, type PublicStore, type ScanPoint } from '../../store/contract/index.js';
+import type { PublicStore, ScanPoint } from '../../store/contract/index.js';
 import { pinnedChunks } from '../../store/scans/index.js';
 import { StreamSource } from '../../store/writes/index.js';
 import { Answerer, type Handlers, type Resource } from '../frames/index.js';
 import { handlersOf, methods } from './calls/table.js';
-import { greetCaller, removeCaller, restCaller } from './command-callers.js';
+import { removeCaller } from './command-callers.js';
 import { countedStore, type ServedStore } from './counted-store.js';
 import { ServedCalls, type ServedShard } from './served-calls.js';
 import { ArrivingValue, ServedValue } from './served-values.js';
-import type { QuestionName, SharedOwner, StoreQuestions } from './store-questions.js';
-import { answerUnfinished, unfinishedOf } from './unfinished-of.js';
+import { type QuestionName, questions, type SharedOwner } from './store-questions.js';
 
 const timers = nodeTimers();
 
@@ -144,51 +141,6 @@ function valueHandlers(store: ServedStore, calls: ServedCalls): Handlers {
     },
   });
 }
-
-const questions: {
-  readonly [Name in QuestionName]: (
-    store: PublicStore,
-    argument: StoreQuestions[Name]['argument'],
-    connection: { readonly port: FramePort; readonly owner: SharedOwner | undefined },
-  ) => Promise<StoreQuestions[Name]['answer']>;
-} = {
-  greet: async (store, { isReader }, { port, owner }) => {
-    const { storeId } = store.watches;
-    const own = { version: packageVersion(), process: process.pid, storeId };
-    if (owner === undefined) return { ...own, ...greetCaller(port) };
-    const { version } = await store.changes({});
-    // The handles of every release wait for the end of a command.
-    const isCommand = isReader !== true && owner.yieldsToWriter();
-    return { ...own, isCommand, ageMs: 0, sharing: { ...owner.sharing, version } };
-  },
-  busy: async (_, { isOwn }, { port, owner }) => {
-    owner?.noteBusy(port, isOwn);
-    return null;
-  },
-  rest: (_, { ms }, { port }) => restCaller(port, ms),
-  status: async (store) => store.status(),
-  health: async (store) => store.health(),
-  events: (store, query) => store.events(checkEventQuery(query)),
-  metrics: (store) => store.metrics(),
-  observe: (store, question) => {
-    return store.observe({ ...checkedQuestion(question), withCalls: question.withCalls === true });
-  },
-  takeSnapshot: async (store) => {
-    await store.takeSnapshot();
-    return null;
-  },
-  dropHistory: (store) => dropHistoryOf(store).then(() => null),
-  compareReplicas: async (store, { shard }) => (await store.compareReplicas?.(shard)) ?? [],
-  blobs: async ({ blobs: { inUse, devices } }) => ({ inUse, devices }),
-  addDevice: ({ blobs }, { path, isSpare }) => blobs.addDevice(path, isSpare),
-  replaceDevice: ({ blobs }, { device, path }) => blobs.replaceDevice(device, path),
-  removeDevice: async ({ blobs }, { device }) => {
-    await blobs.removeDevice(device);
-    return null;
-  },
-  unfinished: answerUnfinished,
-  resolveTransaction: (store, { id }) => unfinishedOf(store).resolve(id),
-};
 
 /** Progress of a repair. The repair continues when its caller is gone. */
 class RepairProgressFeed implements Resource {

@@ -37,7 +37,7 @@ import {
   type PendingAnswer,
   unknownCall,
 } from '../frames/index.js';
-import { type CallPolicy, LoadShare, SharedLoad } from '../resilience/index.js';
+import { type CallPolicy, LoadShare, type SharedLoad } from '../resilience/index.js';
 import { handlersOf, methodOf, methods } from './calls/table.js';
 import { type NodeIdentity, nodeGreeting } from './node-identity.js';
 import { ServedCalls } from './served-calls.js';
@@ -301,8 +301,10 @@ export class NodeLoad {
   }
 
   #queueOf(queue: number, name: string): SharedLoad {
-    const load =
-      this.#queues.get(queue) ?? new SharedLoad(this.#policy.newLimit(name, () => undefined));
+    const load = this.#queues.get(queue) ?? {
+      limit: this.#policy.newLimit(name, () => undefined),
+      clients: 0,
+    };
     this.#queues.set(queue, load);
     return load;
   }

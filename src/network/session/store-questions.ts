@@ -1,18 +1,11 @@
 /** Rare calls about a whole store. They share the method `ask`, and travel as JSON. */
 
-import type {
-  TransactionListOptions,
-  TransactionOutcome,
-  TransactionStatus,
-} from '../../protocols/transaction/index.js';
-import type { EventQuery, ThemisEvent } from '../../runtime/events/index.js';
-import type { Measurements, SloQuestion } from '../../runtime/slo/index.js';
-import type {
-  DeviceStatus,
-  Health,
-  ShardComparison,
-  StoreStatus,
-} from '../../store/contract/index.js';
+import { checkEventQuery, type EventQuery } from '../../runtime/events/index.js';
+import { type FramePort, packageVersion } from '../../runtime/io/index.js';
+import { checkedQuestion, type SloQuestion } from '../../runtime/slo/index.js';
+import { dropHistoryOf, type PublicStore } from '../../store/contract/index.js';
+import { greetCaller, restCaller } from './command-callers.js';
+import { answerUnfinished, unfinishedOf } from './unfinished-of.js';
 
 export interface Greeting {
   /** The package version. */
@@ -46,38 +39,64 @@ export interface SharedOwner {
   noteBusy(connection: object, isOwn: boolean): void;
 }
 
-interface BlobsAnswer {
-  readonly inUse: boolean;
-  readonly devices: readonly DeviceStatus[];
-}
+type QuestionHandler = (
+  store: PublicStore,
+  argument: never,
+  connection: { readonly port: FramePort; readonly owner: SharedOwner | undefined },
+) => Promise<unknown>;
 
-type Question<Argument, Answer> = { readonly argument: Argument; readonly answer: Answer };
-type Nothing = Readonly<Record<string, never>>;
-
-export interface StoreQuestions {
-  greet: Question<{ readonly isReader?: boolean }, Greeting>;
+/** The argument and the answer of each handler travel as they are: released ones never change. */
+export const questions = {
+  greet: async (
+    store,
+    { isReader }: { isReader?: boolean },
+    { port, owner },
+  ): Promise<Greeting> => {
+    const { storeId } = store.watches;
+    const own = { version: packageVersion(), process: process.pid, storeId };
+    if (owner === undefined) return { ...own, ...greetCaller(port) };
+    const { version } = await store.changes({});
+    // The handles of every release wait for the end of a command.
+    const isCommand = isReader !== true && owner.yieldsToWriter();
+    return { ...own, isCommand, ageMs: 0, sharing: { ...owner.sharing, version } };
+  },
   /** A shared handle has made calls. `isOwn`: it is the handle of the owner. */
-  busy: Question<{ readonly isOwn: boolean }, null>;
+  busy: async (_, { isOwn }: { isOwn: boolean }, { port, owner }) => {
+    owner?.noteBusy(port, isOwn);
+    return null;
+  },
   /** Answers after this delay, unless the process is ending. */
-  rest: Question<{ readonly ms: number }, null>;
-  status: Question<Nothing, StoreStatus>;
-  health: Question<Nothing, Health>;
-  events: Question<EventQuery, ThemisEvent[]>;
-  metrics: Question<Nothing, string>;
-  observe: Question<SloQuestion, Measurements>;
-  takeSnapshot: Question<Nothing, null>;
-  dropHistory: Question<Nothing, null>;
-  compareReplicas: Question<{ readonly shard: number | null }, ShardComparison[]>;
-  blobs: Question<Nothing, BlobsAnswer>;
-  addDevice: Question<{ readonly path: string; readonly isSpare: boolean }, DeviceStatus>;
-  replaceDevice: Question<{ readonly device: number; readonly path: string }, DeviceStatus>;
-  removeDevice: Question<{ readonly device: number }, null>;
-  /** Release 0.1.0b sends no `allowEmpty`; to it and from it, the answer is a complete array. */
-  unfinished: Question<
-    TransactionListOptions,
-    TransactionStatus[] | { transactions: TransactionStatus[]; missingShards: readonly number[] }
-  >;
-  resolveTransaction: Question<{ readonly id: string }, TransactionOutcome>;
-}
+  rest: (_, { ms }: { ms: number }, { port }) => restCaller(port, ms),
+  status: async (store) => store.status(),
+  health: async (store) => store.health(),
+  events: (store, query: EventQuery) => store.events(checkEventQuery(query)),
+  metrics: (store) => store.metrics(),
+  observe: (store, question: SloQuestion) => {
+    return store.observe({ ...checkedQuestion(question), withCalls: question.withCalls === true });
+  },
+  takeSnapshot: (store) => store.takeSnapshot().then(() => null),
+  dropHistory: (store) => dropHistoryOf(store).then(() => null),
+  compareReplicas: async (store, { shard }: { shard: number | null }) =>
+    (await store.compareReplicas?.(shard)) ?? [],
+  blobs: async ({ blobs: { inUse, devices } }) => ({ inUse, devices }),
+  addDevice: ({ blobs }, { path, isSpare }: { path: string; isSpare: boolean }) =>
+    blobs.addDevice(path, isSpare),
+  replaceDevice: ({ blobs }, { device, path }: { device: number; path: string }) =>
+    blobs.replaceDevice(device, path),
+  removeDevice: async ({ blobs }, { device }: { device: number }) => {
+    await blobs.removeDevice(device);
+    return null;
+  },
+  unfinished: answerUnfinished,
+  resolveTransaction: (store, { id }: { id: string }) => unfinishedOf(store).resolve(id),
+} satisfies Record<string, QuestionHandler>;
 
-export type QuestionName = keyof StoreQuestions;
+export type QuestionName = keyof typeof questions;
+/** An empty object for a handler that takes no argument. */
+export type QuestionArgument<Name extends QuestionName> =
+  Parameters<(typeof questions)[Name]> extends [unknown, infer Argument, ...unknown[]]
+    ? Argument
+    : Record<string, never>;
+export type QuestionAnswer<Name extends QuestionName> = Awaited<
+  ReturnType<(typeof questions)[Name]>
+>;

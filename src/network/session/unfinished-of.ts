@@ -9,7 +9,6 @@ import {
 } from '../../protocols/transaction/index.js';
 import { ThemisError } from '../../runtime/base/index.js';
 import type { PublicStore } from '../../store/contract/index.js';
-import type { QuestionName, StoreQuestions } from './store-questions.js';
 
 const nothing = unfinishedOver(async () => new Map());
 
@@ -19,13 +18,11 @@ export function unfinishedOf({ unfinished = nothing }: PublicStore): UnfinishedT
 
 /** The unfinished transactions of a store that another process has open. */
 export function remoteUnfinished(
-  ask: <Name extends QuestionName>(
-    name: Name,
-    argument: StoreQuestions[Name]['argument'],
-  ) => Promise<StoreQuestions[Name]['answer']>,
+  ask: (options: TransactionListOptions) => ReturnType<typeof answerUnfinished>,
+  resolve: UnfinishedTransactions['resolve'],
 ): UnfinishedTransactions {
   const list = async (options?: TransactionListOptions): Promise<TransactionListing> => {
-    const answer = await ask('unfinished', { allowEmpty: options?.allowEmpty === true });
+    const answer = await ask({ allowEmpty: options?.allowEmpty === true });
     if (Array.isArray(answer)) return listingOf(answer);
     return listingOf(answer.transactions, answer.missingShards);
   };
@@ -37,14 +34,12 @@ export function remoteUnfinished(
       if (found === undefined) requireComplete(listing);
       return found;
     },
-    resolve: (id) => ask('resolveTransaction', { id }),
+    resolve,
   };
 }
 
-export async function answerUnfinished(
-  store: PublicStore,
-  { allowEmpty }: TransactionListOptions,
-): Promise<StoreQuestions['unfinished']['answer']> {
+/** Release 0.1.0b sends no `allowEmpty`; to it and from it, the answer is a complete array. */
+export async function answerUnfinished(store: PublicStore, { allowEmpty }: TransactionListOptions) {
   const transactions = await unfinishedOf(store).list({ allowEmpty });
   if (allowEmpty !== undefined) return { transactions, missingShards: transactions.missingShards };
   requireComplete(transactions);

@@ -1,16 +1,15 @@
 /** A client whose sessions and description of the cluster come from a test. */
+
 import { ClientStore, type ClientStoreDeps } from '../../../src/api/client/client-store.js';
-import {
-  type ClusterDescription,
-  ClusterTracker,
-} from '../../../src/api/client/cluster-tracker.js';
+import { ClusterTracker } from '../../../src/api/client/cluster-tracker.js';
 import { CallPolicy } from '../../../src/network/resilience/index.js';
+import type { KnownCluster } from '../../../src/network/rpc/index.js';
 import { holdProcess, nodeClock, nodeTimers, systemRandom } from '../../../src/runtime/io/index.js';
 import { loadKernel } from '../../../src/runtime/kernel/index.js';
 import { MetricsArena } from '../../../src/runtime/telemetry/index.js';
 
 export async function clientOver(
-  describe: () => ClusterDescription,
+  describe: () => KnownCluster,
   deps: Pick<ClientStoreDeps, 'openSession'> & Partial<ClientStoreDeps>,
 ): Promise<ClientStore> {
   const [clock, timers, arena] = [nodeClock(), nodeTimers(), new MetricsArena()];

@@ -1,17 +1,18 @@
 /** A new client finds the one address that answers among many, in virtual time. */
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { ClusterDescription } from '../../../src/api/client/cluster-tracker.js';
 import { NodeFinder } from '../../../src/api/client/node-finder.js';
 import { thisMachine } from '../../../src/api/client/open-client-store.js';
 import { CallPolicy, PeerCalls } from '../../../src/network/resilience/index.js';
+import type { KnownCluster } from '../../../src/network/rpc/index.js';
 import { codeOf, messageOf, ThemisError } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import { seededRandom } from '../../../src/runtime/io/index.js';
 import { MetricsArena } from '../../../src/runtime/telemetry/index.js';
 import { VirtualTime } from '../../network/resilience/virtual-time.js';
 
-type Answer = () => Promise<ClusterDescription>;
+type Answer = () => Promise<KnownCluster>;
 
 const places = Array.from({ length: limits.endpointsMax }, (_, at) => `127.0.0.1:${at + 1}`);
 const described: Answer = async () => ({ revision: 1, clusterId: 'a', nodes: [], shards: [] });

@@ -16,7 +16,13 @@ import { VirtualTime } from '../../network/resilience/virtual-time.js';
 type ServedNodeDeps = ConstructorParameters<typeof ServedNode>[0];
 
 const numbers = [1, 2, 3];
-const records = numbers.map((node) => ({ node, address: `${node}`, zone: 'a' }));
+const records = numbers.map((node) => ({
+  node,
+  incarnation: 1,
+  address: `${node}`,
+  zone: 'a',
+  state: 'ACTIVE' as const,
+}));
 const hold = () => () => undefined;
 
 function unused(): never {

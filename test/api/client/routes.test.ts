@@ -167,7 +167,9 @@ test('a route through a load balancer is opened again after a refusal', async ()
 test('the silence of one route does not hide the refusal on another', async () => {
   for (const [errors, code, text] of failures) {
     const [time, left] = [new VirtualTime(), [...errors]];
-    const records = [{ node: 1, address: 'listed', zone: '' }];
+    const records = [
+      { node: 1, incarnation: 1, address: 'listed', zone: '', state: 'ACTIVE' as const },
+    ];
     const nodes = new ClusterAccess({
       clock: time.clock,
       timers: time.timers,

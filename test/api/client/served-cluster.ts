@@ -1,10 +1,10 @@
 /** A cluster of three nodes in memory that clients reach over connections in memory. */
 
 import type { ClientStore } from '../../../src/api/client/client-store.js';
-import type { ClusterDescription } from '../../../src/api/client/cluster-tracker.js';
 import type { ClusterStore } from '../../../src/cluster/member/embedded/cluster-store.js';
 import { RoutedStore } from '../../../src/cluster/router/index.js';
 import { CallPolicy } from '../../../src/network/resilience/index.js';
+import type { KnownCluster } from '../../../src/network/rpc/index.js';
 import {
   noGuard,
   RemoteNode,
@@ -120,11 +120,21 @@ export async function serveCluster(
     });
   });
   const shards = cluster.numbers.filter((group) => group > 0);
-  const description: ClusterDescription = {
+  const description: KnownCluster = {
     revision: 1,
     clusterId: 'a',
-    nodes: [1, 2, 3].map((node) => ({ node, address: `node-${node}`, zone: 'a' })),
-    shards: shards.map((shard) => ({ shard, nodes: [1, 2, 3] })),
+    nodes: [1, 2, 3].map((node) => ({
+      node,
+      incarnation: 1,
+      address: `node-${node}`,
+      zone: 'a',
+      state: 'ACTIVE' as const,
+    })),
+    shards: shards.map((shard) => ({
+      shard,
+      nodes: [1, 2, 3],
+      slots: [{ first: shard, last: shard }],
+    })),
   };
   const connect: ServedCluster['connect'] = async (
     linkTo = () => setImmediate,

@@ -8,7 +8,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { RemoteThemis } from '../../../src/api/database/index.js';
 import { Themis } from '../../../src/api/database/themis.js';
-import { callerOver } from '../../../src/network/frames/index.js';
+import { Caller } from '../../../src/network/frames/index.js';
 import { RemoteStore } from '../../../src/network/session/remote-store.js';
 import { serveStore } from '../../../src/network/session/serve-store.js';
 import { DirectLink } from '../../../src/network/session/store-link.js';
@@ -241,7 +241,7 @@ test('a backup takes as long as it takes, also from another process', async () =
   await store.put(bytes('a'), bytes('1'));
   const [near, far] = memoryFramePorts({ defer: setImmediate });
   serveStore(store, far);
-  const caller = callerOver(near, { timers: nodeTimers(), hold: holdProcess });
+  const caller = new Caller(near, { timers: nodeTimers(), hold: holdProcess });
   const remote = new RemoteStore(new DirectLink(caller));
   const snapshot = remote.acquireSnapshot();
   assert.is(await remote.get(bytes('b'), snapshot), undefined);

@@ -8,7 +8,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { opened, RemoteThemis } from '../../../src/api/database/index.js';
 import type { Themis } from '../../../src/index.js';
-import { callerOver } from '../../../src/network/frames/index.js';
+import { Caller } from '../../../src/network/frames/index.js';
 import { RemoteStore, serveStore } from '../../../src/network/session/index.js';
 import { DirectLink } from '../../../src/network/session/store-link.js';
 import { codeOf } from '../../../src/runtime/base/index.js';
@@ -210,7 +210,7 @@ const forms: Record<string, () => Promise<Form>> = {
     const { store: owner } = await openOn(newMachine(), onDevices);
     const [near, far] = memoryFramePorts({ defer: setImmediate });
     serveStore(owner, far);
-    const caller = callerOver(near, { timers: nodeTimers(), hold: holdProcess });
+    const caller = new Caller(near, { timers: nodeTimers(), hold: holdProcess });
     return {
       store: new RemoteStore(new DirectLink(caller)),
       largeBytes: 2_000,

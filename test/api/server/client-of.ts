@@ -1,13 +1,13 @@
 /** A client of the nodes of a world, with a router of its own. */
 
 import type { ClientStore } from '../../../src/api/client/client-store.js';
-import type { ClusterDescription } from '../../../src/api/client/cluster-tracker.js';
 import type { RunningNode } from '../../../src/cluster/member/index.js';
+import type { KnownCluster } from '../../../src/network/rpc/index.js';
 import { must } from '../../../src/runtime/base/index.js';
 import type { NodeWorld } from '../../cluster/member/node-world.js';
 import { clientOver } from '../client/client-over.js';
 
-export function descriptionBy(node: RunningNode): ClusterDescription {
+export function descriptionBy(node: RunningNode): KnownCluster {
   const { clusterId, nodes, shards } = node.status();
   const members = shards.map(({ shard, members: own }) => ({ shard, nodes: own }));
   return { revision: 1, clusterId: must(clusterId, 'it has joined'), nodes, shards: members };

@@ -53,7 +53,7 @@ class World {
   };
 
   call(timeoutMs = 5_000): Promise<string> {
-    const deadline = Deadline.after(this.time.clock, timeoutMs);
+    const deadline = new Deadline(this.time.clock, timeoutMs);
     const send = (attempt: CallAttempt): Promise<string> => this.#answer(attempt);
     return this.calls.run({ deadline, peers: this.peers, send });
   }
@@ -109,7 +109,7 @@ test('a peer that asks for a pause gets it', async () => {
     throw new ThemisError('THEMIS_OVERLOADED', 'busy', undefined, { retryAfterMs: 700 });
   };
   world.behaviours.set('a', 'hang');
-  const deadline = Deadline.after(clock, 1_000);
+  const deadline = new Deadline(clock, 1_000);
   await world.time.until(world.calls.run({ deadline, peers: world.peers, send }));
   const pauseMs = (sentMs[1] as number) - (sentMs[0] as number);
   assert.ok(pauseMs >= 700 && pauseMs <= 800, String(pauseMs));

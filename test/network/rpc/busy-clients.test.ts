@@ -50,7 +50,7 @@ test('a busy client keeps its connection until the node is silent', async () => 
 test('its questions are answered', async () => {
   for (const sliceMs of slicesMs) {
     const { loop, channel } = served();
-    const attempt = new CallAttempt('a:1', Deadline.after(loop.clock, limits.clientDescribeMs));
+    const attempt = new CallAttempt('a:1', new Deadline(loop.clock, limits.clientDescribeMs));
     const outcome = attempt.run(loop.timers, () => statusOf(channel)).then(() => 'ok', codeOf);
     await loop.run(10, sliceMs);
     assert.is(await outcome, 'ok', `slices of ${sliceMs} ms`);

@@ -6,7 +6,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { callerOver } from '../../../src/network/frames/index.js';
+import { Caller } from '../../../src/network/frames/index.js';
 import { methods } from '../../../src/network/session/calls/table.js';
 import {
   askNodes,
@@ -35,7 +35,7 @@ const connect = () => recorder.connect(serveNode);
 const node = new RemoteNode({ ...loop, number: 1, connect, lost: () => undefined });
 const shard = new RemoteShard(node, 130);
 const { commits, coordinator, moves, values } = shard;
-const caller = callerOver(recorder.connect(stubbedStore(recorder)), loop);
+const caller = new Caller(recorder.connect(stubbedStore(recorder)), loop);
 const store = new RemoteStore(new DirectLink(caller));
 const policy = { clock: nodeClock(), timers } as never;
 const peer = { isLeaving: false, lossMark: () => '', isHeard: () => true };

@@ -5,11 +5,13 @@
  *
  * Calls that need a role are audited with their outcome, refusals included.
  */
+
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { type AuditEntry, rolesFor } from '../../../network/security/index.js';
 import {
   errorCodes,
+  escapedCharacter,
   isThemisError,
   messageOf,
   type StatusName,
@@ -136,9 +138,7 @@ function errorReply(error: unknown): HttpReply {
 }
 
 function jsonReply(status: number, value: unknown): HttpReply {
-  const body = JSON.stringify(value).replace(unsafe, (character) => {
-    return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
-  });
+  const body = JSON.stringify(value).replace(unsafe, escapedCharacter);
   const headers = { 'Cache-Control': 'no-store', 'X-Content-Type-Options': 'nosniff' };
   return { status, type: 'application/json', body: `${body}\n`, headers };
 }

@@ -13,6 +13,7 @@ import type { RpcClient } from './rpc-client.js';
 
 const inTime = { timeoutMs: limits.metadataCallMs, followsLink: true };
 
+/** A node's description of its cluster. */
 export interface KnownCluster {
   /** Grows with every change. */
   readonly revision: number;
@@ -20,6 +21,7 @@ export interface KnownCluster {
   readonly clusterId: string;
   readonly nodes: readonly NodeRecord[];
   readonly shards: readonly Shard[];
+  /** Only on request, from a node of feature level 2. */
   readonly welcome?: Welcome;
 }
 

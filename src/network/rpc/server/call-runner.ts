@@ -13,11 +13,10 @@ import {
 import { statusOf } from '../error-status.js';
 import type { CallStatus, ServerStream, ServerStreamListener } from '../server-stream.js';
 import { timeoutMsOf } from './grpc-timeout.js';
-import { ListRun } from './list-run.js';
 import type { Method } from './method.js';
+import { RequestRun } from './request-run.js';
 import { Roster } from './roster.js';
 import { overloaded, ServerCall, type ServerCallDeps } from './server-call.js';
-import { UnaryRun } from './unary-run.js';
 
 export interface Interceptor {
   /** Throws to refuse a call before anything was done for it. */
@@ -135,22 +134,15 @@ function endsByItself(method: Method | undefined): boolean {
 }
 
 function start(method: Method, stream: ServerStream, call: ServerCall): void {
-  switch (method.kind) {
-    case 'unary':
-      stream.listener = new UnaryRun(method, call);
-      break;
-    case 'list':
-    case 'feed':
-      stream.listener = new ListRun(method, call);
-      break;
-    case 'port': {
-      stream.messageBytesMax = method.messageBytesMax;
-      stream.accept();
-      const port = new StreamPort(stream, call);
-      stream.listener = port;
-      method.run(port, call);
-    }
+  if (method.kind !== 'port') {
+    stream.listener = new RequestRun(method, call);
+    return;
   }
+  stream.messageBytesMax = method.messageBytesMax;
+  stream.accept();
+  const port = new StreamPort(stream, call);
+  stream.listener = port;
+  method.run(port, call);
 }
 
 function unknownCall(path: string): ThemisError {

@@ -162,7 +162,7 @@ async function changeAt(
 ): Promise<void> {
   const { nodes } = reached.cluster;
   const addresses = nodes.map(({ address }) => address);
-  const deadline = Deadline.after(clock, limits.leaderWaitMs);
+  const deadline = new Deadline(clock, limits.leaderWaitMs);
   for (;;) {
     throwIfAborted(signal);
     try {

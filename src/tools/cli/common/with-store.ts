@@ -121,7 +121,7 @@ async function openOrAttach(
   flags: FolderUse,
 ): Promise<Themis> {
   const { clock } = context.environment;
-  let deadline = Deadline.after(clock, limits.folderWaitMs);
+  let deadline = new Deadline(clock, limits.folderWaitMs);
   for (let { readOnly } = flags; ; ) {
     try {
       return await opened(context, folder, { ...flags, readOnly });
@@ -131,7 +131,7 @@ async function openOrAttach(
       if (typeof store === 'object') return store;
       // A process that opened the store with readOnly serves no calls, but admits other readers.
       if (store === 'silent' && flags.isReading) readOnly = true;
-      if (store === 'ended') deadline = Deadline.after(clock, limits.folderWaitMs);
+      if (store === 'ended') deadline = new Deadline(clock, limits.folderWaitMs);
       if (deadline.isPassed) throw unanswered(folder, error);
     }
   }

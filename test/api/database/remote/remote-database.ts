@@ -2,7 +2,7 @@
 
 import { RemoteThemis } from '../../../../src/api/database/remote-themis.js';
 import type { Themis, ThemisOptions } from '../../../../src/index.js';
-import { callerOver } from '../../../../src/network/frames/index.js';
+import { Caller } from '../../../../src/network/frames/index.js';
 import { RemoteStore } from '../../../../src/network/session/remote-store.js';
 import { serveStore } from '../../../../src/network/session/serve-store.js';
 import { DirectLink } from '../../../../src/network/session/store-link.js';
@@ -22,7 +22,7 @@ export function remoteDatabase(
     const store = await openStore(validated);
     const [near, far] = await connect();
     serveStore(store, far);
-    const caller = callerOver(near, { timers: nodeTimers(), hold: holdProcess });
+    const caller = new Caller(near, { timers: nodeTimers(), hold: holdProcess });
     const remote = new RemoteStore(new DirectLink(caller));
     const disconnect = remote.close.bind(remote);
     remote.close = async () => {

@@ -1,16 +1,24 @@
-/** A call with one request and one answer. */
-import { isThemisError, messageOf, ThemisError } from '../../../runtime/base/index.js';
+/** A call with one request and one answer, or a list of answers. */
+import {
+  isBytes,
+  isThemisError,
+  messageOf,
+  ThemisError,
+  Waiters,
+} from '../../../runtime/base/index.js';
 import type { ServerStreamListener } from '../server-stream.js';
 import type { MethodOf } from './method.js';
 import type { ServerCall } from './server-call.js';
 
-export class UnaryRun implements ServerStreamListener {
-  readonly #method: MethodOf<'unary'>;
+export class RequestRun implements ServerStreamListener {
+  readonly #method: MethodOf<'unary' | 'list' | 'feed'>;
   readonly #call: ServerCall;
   #request: Buffer | null = null;
   #isRunning = false;
+  /** Wakes the handler of a list when there is room for the next answer. */
+  #room: Waiters | null = null;
 
-  constructor(method: MethodOf<'unary'>, call: ServerCall) {
+  constructor(method: MethodOf<'unary' | 'list' | 'feed'>, call: ServerCall) {
     this.#method = method;
     this.#call = call;
   }
@@ -30,12 +38,15 @@ export class UnaryRun implements ServerStreamListener {
         (bytes) => this.#answer(bytes),
         (error) => this.#call.fail(error),
       );
-    } else this.#answer(response);
+    } else if (isBytes(response)) this.#answer(response);
+    else this.#list(response).catch((error) => this.#call.fail(error));
   }
 
-  drained(): void {}
+  drained(): void {
+    this.#room?.wake();
+  }
 
-  /** A running handler cannot be stopped, so the call's outcome is reported as unknown. */
+  /** A running unary handler cannot be stopped, so the call's outcome is reported as unknown. */
   failed(error: unknown): void {
     if (this.#isRunning && !isThemisError(error, 'THEMIS_ABORTED')) {
       const message = `${messageOf(error)} The call had begun, and may have taken effect.`;
@@ -48,8 +59,19 @@ export class UnaryRun implements ServerStreamListener {
     this.#call.send(response);
     this.#call.succeed();
   }
+
+  /** The answers are made only as fast as the client reads them. */
+  async #list(responses: AsyncIterable<Uint8Array>): Promise<void> {
+    this.#room = new Waiters();
+    this.#call.onEnd = () => this.drained();
+    for await (const response of responses) {
+      if (this.#call.hasEnded) return;
+      if (!this.#call.send(response)) await this.#room.wait();
+    }
+    this.#call.succeed();
+  }
 }
 
-export function wrongCount(count: string): ThemisError {
+function wrongCount(count: string): ThemisError {
   return new ThemisError('THEMIS_MESSAGE_INVALID', `The call takes one message; ${count} came.`);
 }
