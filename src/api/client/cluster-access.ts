@@ -3,8 +3,7 @@
  * with each. It needs no leader. `connect`, the command line and the console build on it.
  */
 
-import type { KnownCluster } from '../../network/rpc/index.js';
-import { type Dial, identityOf, RpcClient } from '../../network/rpc/index.js';
+import { type Dial, identityOf, type KnownCluster, RpcClient } from '../../network/rpc/index.js';
 import { CertificateFolder } from '../../network/security/index.js';
 import {
   askEvents,

@@ -18,13 +18,14 @@ export interface NearReadsDeps extends Pick<Runtime, 'clock' | 'random'> {
   readonly calls: PeerCalls;
 }
 
+type ReplicaSource = Pick<ClusterAccess, 'cluster' | 'replicas'>;
 type NearRead = (
   keys: readonly Uint8Array[],
   keysOnly?: boolean,
 ) => Promise<(Buffer | undefined)[]>;
 
 /** An answer includes every write that was acknowledged `maxStalenessMs` before the call. */
-export function nearReads(deps: NearReadsDeps, access: ClusterAccess) {
+export function nearReads(deps: NearReadsDeps, access: ReplicaSource) {
   const shards = new Map<number, NearRead>();
   return (leader: ShardLeader, keys: readonly Uint8Array[], keysOnly?: boolean) => {
     let read = shards.get(leader.group);
@@ -37,7 +38,7 @@ export function nearReads(deps: NearReadsDeps, access: ClusterAccess) {
 }
 
 /** Invariant: `services` has every replica that the balancer can choose. */
-function nearShard(deps: NearReadsDeps, access: ClusterAccess, leader: ShardLeader): NearRead {
+function nearShard(deps: NearReadsDeps, access: ReplicaSource, leader: ShardLeader): NearRead {
   const { balancer: name, zone, clock, random, calls, maxStalenessMs } = deps;
   const proofs = new VersionProofs(leader, clock);
   const stream = random.stream(`replicas of ${leader.group}`);

@@ -6,7 +6,6 @@
  *   key    reserved prefix | "{" tag "}" | SHA-256 of the first key and the idempotency key
  *   value  SHA-256 of the request
  */
-
 import { createHash } from 'node:crypto';
 import type { RoutedStore } from '../../cluster/router/index.js';
 import type { RequestedWrite } from '../../network/rpc/index.js';

@@ -1,8 +1,7 @@
 /** ShardingService over the store of a cluster; any node answers any call. */
 
 import type { NodeData } from '../../cluster/member/index.js';
-import type { RequestedWrite } from '../../network/rpc/index.js';
-import { peerText, type ShardingHandlers } from '../../network/rpc/index.js';
+import { peerText, type RequestedWrite, type ShardingHandlers } from '../../network/rpc/index.js';
 import { bufferOf, isBytes, type KeyRange, must } from '../../runtime/base/index.js';
 import type { Clock, Timers } from '../../runtime/io/index.js';
 import { valueOfKey } from '../../storage/blob/index.js';

@@ -1,5 +1,4 @@
 /** Filters calls out of frames on their way to another end, and makes their failure messages. */
-
 import type { ThemisError } from '../../runtime/base/index.js';
 import { type BodyReader, BodyWriter, bodyOf, bodyReader } from '../../runtime/codec/index.js';
 import { checkForm } from './connection.js';

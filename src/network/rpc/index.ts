@@ -12,7 +12,7 @@
  * - Handlers and callers do not depend on the transport. grpc-js is loaded by `import()` alone.
  * - Received data is bounded before it is buffered.
  *
- * May import: base, config, io, telemetry, kernel, resilience, security, discovery.
+ * May import: base, config, io, telemetry, kernel, codec, resilience, security, discovery.
  */
 
 export {

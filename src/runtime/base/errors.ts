@@ -185,6 +185,11 @@ export function invalid(message: string): ThemisError {
   return new ThemisError('THEMIS_CONFIG_INVALID', message);
 }
 
+/** For a command line, or an input of a command, that cannot be understood. */
+export function usageError(message: string, cause?: unknown): ThemisError {
+  return new ThemisError('THEMIS_USAGE', message, cause);
+}
+
 /** For a message of a peer that cannot be read. */
 export function malformed(message: string): ThemisError {
   return new ThemisError('THEMIS_MESSAGE_INVALID', message);

@@ -36,6 +36,7 @@ export {
   messageOf,
   type StatusName,
   ThemisError,
+  usageError,
   wasInterrupted,
 } from './errors.js';
 export { escapedCharacter, escapedLine, steeringCharacters } from './escaped-line.js';

@@ -25,20 +25,19 @@ const identityBytes = 16;
 export class CopiedValues {
   readonly #fileSystem: FileSystem;
   readonly #path: string;
-  readonly #sources: Map<number, string>;
+  readonly #sources = new Map<number, string>();
   #added: string[] = [];
   #completeAt: number | null = null;
 
-  private constructor(fileSystem: FileSystem, path: string, sources: Map<number, string>) {
+  private constructor(fileSystem: FileSystem, path: string) {
     this.#fileSystem = fileSystem;
     this.#path = path;
-    this.#sources = sources;
   }
 
   /** Reads or creates the file of a folder. Throws THEMIS_FORMAT_NEWER and system errors. */
   static open(fileSystem: FileSystem, folder: string): CopiedValues {
     const path = `${folder}/${backupName}`;
-    const copied = new CopiedValues(fileSystem, path, new Map());
+    const copied = new CopiedValues(fileSystem, path);
     if (fileSystem.stat(path) === null) {
       fileSystem.open(path, { access: 'read-write', create: true }).close();
       copied.#added.push(JSON.stringify(header));

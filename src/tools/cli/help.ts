@@ -22,7 +22,7 @@ const enginePage = 'themis help engine';
 /** Purpose, examples and the command's own flags come first. */
 export function commandHelp(command: Command): string {
   const { path, summary, about, arguments: words, examples, exits } = command;
-  const flags = command.flags.filter((flag) => flag.hidden !== true && !engineFlags.includes(flag));
+  const flags = command.flags.filter((flag) => !engineFlags.includes(flag));
   const engine = command.flags.filter((flag) => engineFlags.includes(flag));
   const example = flags[0] ?? globalFlags[0];
   return page(`themis ${[...path, ...words.map(argumentText), '[flags]'].join(' ')}`, [

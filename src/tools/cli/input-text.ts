@@ -1,6 +1,6 @@
 /** Words of the command line that are not UTF-8. */
 import { isUtf8 } from 'node:buffer';
-import { ThemisError } from '../../runtime/base/index.js';
+import { usageError } from '../../runtime/base/index.js';
 import type { FileSystem } from '../../runtime/io/index.js';
 import { readWholeFile } from './common/read-file.js';
 
@@ -17,8 +17,7 @@ export function checkWords(words: readonly string[], fileSystem: FileSystem): vo
   if (word === undefined) return;
   const isKnown = fileSystem.stat(commandLinePath) !== null;
   if (isKnown && isUtf8(readWholeFile(fileSystem, commandLinePath))) return;
-  throw new ThemisError(
-    'THEMIS_USAGE',
+  throw usageError(
     `${JSON.stringify(word)} is not UTF-8; give a key with --key-encoding hex, a value on stdin`,
   );
 }

@@ -18,7 +18,6 @@ import {
   nodeFileSystem,
   nodeTimers,
   packageVersion,
-  seededRandom,
 } from '../../runtime/io/index.js';
 import { commands } from './commands.js';
 import type { CommandEnvironment } from './common/command.js';
@@ -34,7 +33,6 @@ const environment: CommandEnvironment = {
   clock: nodeClock(),
   timers: nodeTimers(),
   fileSystem,
-  random: seededRandom,
   // Read at its first use: a command that needs no input must not touch a closed stdin.
   get stdin() {
     return process.stdin;

@@ -12,11 +12,11 @@
  */
 import { resolve } from 'node:path';
 import { CommanderError, Option, Command as Parser } from 'commander';
-import { must, ThemisError } from '../../runtime/base/index.js';
+import { must, usageError } from '../../runtime/base/index.js';
 import type { Command, CommandEnvironment } from './common/command.js';
 import { type ExitCode, exitCodeOf, exitCodes } from './common/exit-codes.js';
 import { environmentName, type Flag, flagSyntax, readParsed } from './common/flag.js';
-import { globalFlags } from './common/global-flags.js';
+import { configFlag, globalFlags } from './common/global-flags.js';
 import {
   readSettingsFile,
   refuseVariables,
@@ -100,10 +100,6 @@ async function runCall(
 
 function settingsOf(input: ProgramInput, { command, flags: given }: Invocation): Settings {
   const { env, fileSystem, workingFolder } = input.environment;
-  const configFlag = must(
-    globalFlags.find((flag) => flag.key === 'config'),
-    'the flag --config',
-  );
   const fromFlag = given['config'];
   const path = typeof fromFlag === 'string' ? fromFlag : env[environmentName(configFlag)];
   const hasFile = path !== undefined && path !== '';
@@ -121,7 +117,7 @@ function settingsOf(input: ProgramInput, { command, flags: given }: Invocation):
 
 function allFlags(commands: readonly Command[]): Flag[] {
   const own = commands.filter((one) => one.isHidden !== true).flatMap((one) => one.flags);
-  return [...globalFlags.filter((flag) => flag.key !== 'config'), ...own];
+  return [...globalFlags.filter((flag) => flag !== configFlag), ...own];
 }
 
 /** Before the settings are resolved, only flags and environment select the error format. */
@@ -154,7 +150,7 @@ function parse(input: ProgramInput): Invocation | null {
   } catch (error) {
     if (!(error instanceof CommanderError)) throw error;
     if (error.exitCode === 0) return null;
-    throw new ThemisError('THEMIS_USAGE', usageMessage(error, wordsOf(input), input.commands));
+    throw usageError(usageMessage(error, wordsOf(input), input.commands));
   }
 }
 
@@ -225,11 +221,7 @@ function prepared(parser: Parser, input: ProgramInput, formatHelp: () => string)
 }
 
 function addFlags(parser: Parser, flags: readonly Flag[]): void {
-  for (const flag of flags) {
-    const option = new Option(flagSyntax(flag));
-    // Flags that are hidden are not suggested for misspelled ones.
-    parser.addOption(flag.hidden === true ? option.hideHelp() : option);
-  }
+  for (const flag of flags) parser.addOption(new Option(flagSyntax(flag)));
 }
 
 function callOf(command: Command, parser: Parser, program: Parser): Invocation {
@@ -243,8 +235,7 @@ function callOf(command: Command, parser: Parser, program: Parser): Invocation {
     const word = words[i];
     if (word === undefined || argument.choices === undefined) continue;
     if (argument.choices.includes(word)) continue;
-    throw new ThemisError(
-      'THEMIS_USAGE',
+    throw usageError(
       `<${argument.name}> is one of ${argument.choices.join(', ')}, not "${word}"` +
         didYouMean(word, argument.choices),
     );

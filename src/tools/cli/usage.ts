@@ -1,6 +1,6 @@
 /** Errors of a command line, with the command that was probably meant. */
 import type { CommanderError } from 'commander';
-import { ThemisError } from '../../runtime/base/index.js';
+import { usageError } from '../../runtime/base/index.js';
 import { nearestWord } from '../../runtime/config/index.js';
 import type { Command } from './common/command.js';
 
@@ -51,7 +51,7 @@ export function checkTopic(topic: readonly string[], commands: readonly Command[
   const unknown = topic[wrong];
   if (unknown === undefined || unknown.startsWith('-')) return;
   const group = wrong === 0 ? null : (topic[0] ?? null);
-  throw new ThemisError('THEMIS_USAGE', unknownCommand(unknown, group, paths));
+  throw usageError(unknownCommand(unknown, group, paths));
 }
 
 function startsWith(path: readonly string[], topic: readonly string[], length: number): boolean {

@@ -2,7 +2,7 @@
 
 import type { Themis } from '../../api/database/index.js';
 import { isRecordKey, recordJson } from '../../modules/collection/index.js';
-import { isBytes, ThemisError } from '../../runtime/base/index.js';
+import { isBytes, usageError } from '../../runtime/base/index.js';
 import type { Answer, CommandContext } from './common/command.js';
 import { decodeText, encodeBytes, isTextEncoding } from './common/encoding.js';
 import { keyNotFound, namedKey, statOf } from './common/key-argument.js';
@@ -35,7 +35,7 @@ function givenValue(context: CommandContext): Uint8Array | ValueInput {
   const word = context.words[1];
   const file = context.settings.text('file');
   if (word !== undefined && file !== null) {
-    throw new ThemisError('THEMIS_USAGE', 'give either a value or --file, not both');
+    throw usageError('give either a value or --file, not both');
   }
   const name = context.settings.text('encoding') ?? 'utf8';
   if (word !== undefined) {
@@ -93,8 +93,7 @@ async function textOf(
   bytes: number,
 ): Promise<string> {
   if (bytes > textBytesMax) {
-    const message = `the value has ${bytesText(bytes)}, too much to print; use themis object get`;
-    throw new ThemisError('THEMIS_USAGE', message);
+    throw usageError(`the value has ${bytesText(bytes)}, too much to print; use themis object get`);
   }
   const value = await store.get<Uint8Array, Uint8Array>(key, asBytes);
   // It may have been deleted, or have expired, since its size was read.
@@ -112,8 +111,7 @@ async function textOf(
 function checkedUtf8(value: Uint8Array, word: string): string {
   const { text, encoding } = encodeBytes(value, 'utf8');
   if (encoding === 'utf8') return text;
-  throw new ThemisError(
-    'THEMIS_USAGE',
+  throw usageError(
     `the value of ${JSON.stringify(word)} is not UTF-8; use --encoding raw, hex or base64`,
   );
 }

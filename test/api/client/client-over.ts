@@ -1,5 +1,4 @@
 /** A client whose sessions and description of the cluster come from a test. */
-
 import { ClientStore, type ClientStoreDeps } from '../../../src/api/client/client-store.js';
 import { ClusterTracker } from '../../../src/api/client/cluster-tracker.js';
 import { CallPolicy } from '../../../src/network/resilience/index.js';

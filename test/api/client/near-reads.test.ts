@@ -113,7 +113,12 @@ test('without a leader, a read waits for one once', async () => {
   const calls = new PeerCalls(policy, holdProcess);
   const readNear = nearReads(
     { maxStalenessMs: 1_000, balancer: 'power-of-two', zone: null, clock, random, calls },
-    { newest: () => assert.unreachable('no replica is asked') as never, replicasOf: () => [] },
+    {
+      get cluster() {
+        return assert.unreachable('no replica is asked') as never;
+      },
+      replicas: () => [],
+    },
   );
   let waits = 0;
   const services = () => [];

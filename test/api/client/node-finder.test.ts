@@ -1,5 +1,4 @@
 /** A new client finds the one address that answers among many, in virtual time. */
-
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { NodeFinder } from '../../../src/api/client/node-finder.js';

@@ -9,7 +9,11 @@ import { clientOver } from '../client/client-over.js';
 
 export function descriptionBy(node: RunningNode): KnownCluster {
   const { clusterId, nodes, shards } = node.status();
-  const members = shards.map(({ shard, members: own }) => ({ shard, nodes: own }));
+  const members = shards.map(({ shard, members: own }) => ({
+    shard,
+    nodes: [...own],
+    slots: [{ first: shard, last: shard }],
+  }));
   return { revision: 1, clusterId: must(clusterId, 'it has joined'), nodes, shards: members };
 }
 

@@ -53,7 +53,7 @@ test('every command teaches: a paragraph, examples that call it, exit codes', as
       );
     }
     for (const flag of [...globalFlags, ...command.flags]) {
-      const isShown = flag.hidden !== true && !engineFlags.includes(flag);
+      const isShown = !engineFlags.includes(flag);
       assert.is(out.includes(`\n  ${flagSyntax(flag)}`), isShown, `${name} ${flag.key}`);
     }
     for (const line of out.split('\n')) assert.ok(textWidth(line) <= 80, line);

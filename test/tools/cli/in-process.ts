@@ -112,7 +112,6 @@ export class Machine {
         clock: options.clock ?? nodeClock(),
         timers: nodeTimers(),
         fileSystem: this.files,
-        random: seededRandom,
         stdin: (async function* () {
           yield* chunks;
         })(),

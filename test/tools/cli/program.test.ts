@@ -184,10 +184,7 @@ test('typing errors are met with a suggestion', async () => {
 });
 
 test('the settings of a file reach the command, and unknown ones are refused', async () => {
-  const flags = [
-    { key: 'limit', kind: 'text', placeholder: 'n', description: '' },
-    { key: 'round', kind: 'text', placeholder: 'n', description: '', hidden: true },
-  ] as const;
+  const flags = [{ key: 'limit', kind: 'text', placeholder: 'n', description: '' }] as const;
   const show: RunCommand = async ({ settings, terminal }) => {
     await terminal.write(`${settings.text('limit')} ${settings.text('dir')}`);
     return 0;

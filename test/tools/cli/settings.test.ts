@@ -118,14 +118,14 @@ test('the file may hold settings of other commands, and they are checked too', (
 test('a setting that is needed says all three ways to give it', () => {
   const message = 'THEMIS_USAGE: --dir is needed (or THEMIS_DIR, or "dir" in --config)';
   assert.is(
-    failure(() => resolve({}).requiredText('dir', flags)),
+    failure(() => resolve({}).requiredText(dir)),
     message,
   );
   assert.is(
-    failure(() => resolve({ flags: { dir: '' } }).requiredText('dir', flags)),
+    failure(() => resolve({ flags: { dir: '' } }).requiredText(dir)),
     message,
   );
-  assert.is(resolve({ flags: { dir: 'x' } }).requiredText('dir', flags), 'x');
+  assert.is(resolve({ flags: { dir: 'x' } }).requiredText(dir), 'x');
 });
 
 test('settings can be handed to another process as words', () => {

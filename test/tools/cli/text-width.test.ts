@@ -80,7 +80,7 @@ test('wrap keeps all words in order and within the width where words allow it', 
 
 test('a table may have more rows than a call has arguments', () => {
   const rows = new Array<string[]>(200_000).fill(['a']);
-  assert.is(renderTable([{ title: 'T' }], rows).length, 2 * (rows.length + 1));
+  assert.is(renderTable(['T'], rows).length, 2 * (rows.length + 1));
 });
 
 test.run();

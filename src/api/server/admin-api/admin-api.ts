@@ -5,7 +5,6 @@
  *
  * Calls that need a role are audited with their outcome, refusals included.
  */
-
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { type AuditEntry, rolesFor } from '../../../network/security/index.js';

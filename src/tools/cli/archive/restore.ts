@@ -6,7 +6,12 @@ import {
   storeOf,
   type Themis,
 } from '../../../api/database/index.js';
-import { type KeyRange, ThemisError, untilAborted } from '../../../runtime/base/index.js';
+import {
+  type KeyRange,
+  ThemisError,
+  untilAborted,
+  usageError,
+} from '../../../runtime/base/index.js';
 import { isUrl } from '../../../runtime/config/index.js';
 import { userRange } from '../../../storage/state/index.js';
 import {
@@ -123,7 +128,7 @@ function rangeOfPrefix(context: CommandContext): KeyRange | null {
   const word = context.settings.text('prefix');
   if (word === null) return null;
   // An unset shell variable must not replace every key.
-  if (word === '') throw new ThemisError('THEMIS_USAGE', '--prefix is empty');
+  if (word === '') throw usageError('--prefix is empty');
   const gte = keyOf(context, word);
   const lt = afterPrefix(gte);
   return userRange(lt === undefined ? { gte } : { gte, lt });

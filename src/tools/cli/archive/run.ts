@@ -1,5 +1,5 @@
 /** themis archive status, verify and release. */
-import { ThemisError } from '../../../runtime/base/index.js';
+import { usageError } from '../../../runtime/base/index.js';
 import { isUrl } from '../../../runtime/config/index.js';
 import { holdProcess } from '../../../runtime/io/index.js';
 import {
@@ -92,8 +92,7 @@ function maxAgeOf({ settings }: CommandContext): number {
   const text = settings.text('maxAge');
   const ms = text === null ? Number.POSITIVE_INFINITY : ageMsOf(text);
   if (ms !== null) return ms;
-  const message = `--max-age is ${JSON.stringify(text)}; write an age such as 90s, 5m or 2h`;
-  throw new ThemisError('THEMIS_USAGE', message);
+  throw usageError(`--max-age is ${JSON.stringify(text)}; write an age such as 90s, 5m or 2h`);
 }
 
 /** A moment in the future would pass the check long after its store has stopped. */

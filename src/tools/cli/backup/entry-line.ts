@@ -11,7 +11,7 @@
  * Lines that people write need neither the first nor the last, and may have any JSON as a value.
  */
 import { isUtf8 } from 'node:buffer';
-import { bufferOf, messageOf, must, ThemisError } from '../../../runtime/base/index.js';
+import { bufferOf, messageOf, must, ThemisError, usageError } from '../../../runtime/base/index.js';
 import { checkUserKey } from '../../../storage/state/index.js';
 import { checkKey, isTime } from '../../../store/writes/index.js';
 import { memberText } from './json-member.js';
@@ -135,5 +135,5 @@ function bytesOf(line: string, fields: Record<string, unknown>, name: 'key' | 'v
 
 /** `what` continues the sentence "line 4 ...". */
 export function wrong(what: string): ThemisError {
-  return new ThemisError('THEMIS_USAGE', what);
+  return usageError(what);
 }

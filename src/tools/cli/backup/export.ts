@@ -23,7 +23,7 @@ import { type EntryMarks, entryText, exportHeader } from './entry-line.js';
 
 export async function run(context: CommandContext): Promise<void> {
   const range = userRange(rangeOf(context));
-  const write = (store: CopiedStore) => new Exporter(context, store, range).run();
+  const write = (store: CopiedStore) => exportRange(context, store, range);
   const node = stoppedNodeOf(context);
   const written =
     node === null ? readStore(context, (db) => write(storeOf(db))) : readStoppedNode(node, write);
@@ -36,95 +36,89 @@ function restOf(range: KeyRange, key: Uint8Array): KeyRange {
   return range.reverse === true ? { ...range, lt: key } : { ...upwards, gt: key };
 }
 
-class Exporter {
-  readonly #context: CommandContext;
-  readonly #store: CopiedStore;
+/** If the node that holds the snapshot fails, the export continues from a new snapshot. */
+async function exportRange(
+  context: CommandContext,
+  store: CopiedStore,
+  range: KeyRange,
+): Promise<void> {
+  const { terminal, signal, settings, environment } = context;
+  const { onLost } = lostListener(context);
+  const limit = settings.number('limit') ?? Infinity;
   /** The keys that are not written yet. */
-  #range: KeyRange;
-  #entries = 0;
+  let rest = range;
+  let written = 0;
+  /** The entries that were written before the current snapshot. */
+  let before = 0;
   /** Number of snapshots from which entries were written. */
-  #moments = 0;
+  let moments = 0;
 
-  constructor(context: CommandContext, store: CopiedStore, range: KeyRange) {
-    this.#context = context;
-    this.#store = store;
-    this.#range = range;
-  }
-
-  /** If the node that holds the snapshot fails, the export continues from a new snapshot. */
-  async run(): Promise<void> {
-    const { terminal, signal, environment } = this.#context;
-    const { clock, timers } = environment;
-    const outages = { clock, timers, check: () => throwIfAborted(signal) };
-    refuseHalfRestored(await repeated(outages, () => unfinishedRestore(this.#store)));
-    await terminal.write(`${JSON.stringify(exportHeader)}\n`);
-    let before = 0;
-    await repeated({ ...outages, hasAdvanced: () => this.#entries > before }, async () => {
-      before = this.#entries;
-      const held = new HeldSource(this.#store);
-      try {
-        await this.#writeRest(sourceOfStore(this.#store, '', held.version));
-      } finally {
-        held.release();
-      }
-    });
-    const moments = this.#moments > 1 ? { moments: this.#moments } : {};
-    await terminal.write(`${JSON.stringify({ entries: this.#entries, ...moments })}\n`);
-  }
-
-  async #writeRest(whole: RestoreSource): Promise<void> {
-    const { terminal, signal, settings } = this.#context;
-    const { onLost } = lostListener(this.#context);
+  const writeRest = async (whole: RestoreSource): Promise<void> => {
     const source = onLost === undefined ? whole : withoutLost(whole, onLost);
-    const first = this.#entries;
-    const limit = settings.number('limit') ?? Infinity;
-    const cursor = source.iterate(this.#range);
+    const cursor = source.iterate(rest);
     const limited = readBy(cursor, async (count) => {
-      return this.#entries < limit ? cursor.nextv(Math.min(count, limit - this.#entries)) : [];
+      return written < limit ? cursor.nextv(Math.min(count, limit - written)) : [];
     });
     await new EntryReader(limited, async (entries) => {
-      if (this.#entries === first && ++this.#moments > 1) {
+      if (written === before && ++moments > 1) {
         terminal.note(
-          `note: a node was lost; after ${first} entries, the export is of a later point in time\n`,
+          `note: a node was lost; after ${before} entries, the export is of a later point in time\n`,
         );
       }
       for (const [key, value, expiresMs] of entries) {
         throwIfAborted(signal);
         if (value instanceof BlobReference) {
-          await this.#writeLarge(key, chunksOfKey(key, source.readLarge(value)), expiresMs);
+          await writeLarge(context, key, chunksOfKey(key, source.readLarge(value)), expiresMs);
         } else await terminal.write(entryText(key, value, { expiresMs }));
-        this.#entries++;
-        this.#range = restOf(this.#range, key);
+        written++;
+        rest = restOf(rest, key);
       }
     }).readAll();
-  }
+  };
 
-  /** Writes a large value in parts, one per line. */
-  async #writeLarge(
-    key: Uint8Array,
-    chunks: AsyncIterable<Uint8Array>,
-    expiresMs: number | undefined,
-  ): Promise<void> {
-    const { terminal, signal } = this.#context;
-    let marks: EntryMarks = { expiresMs };
-    let part: Buffer | null = null;
-    let isBegun = false;
+  const { clock, timers } = environment;
+  const outages = { clock, timers, check: () => throwIfAborted(signal) };
+  refuseHalfRestored(await repeated(outages, () => unfinishedRestore(store)));
+  await terminal.write(`${JSON.stringify(exportHeader)}\n`);
+  await repeated({ ...outages, hasAdvanced: () => written > before }, async () => {
+    before = written;
+    const held = new HeldSource(store);
     try {
-      for await (const chunk of chunks) {
-        throwIfAborted(signal);
-        if (part !== null) {
-          isBegun = true;
-          await terminal.write(entryText(key, part, { ...marks, more: true }));
-          marks = {};
-        }
-        part = Buffer.from(chunk);
-      }
-    } catch (error) {
-      if (!isBegun || !isOutage(error, 'copy')) throw error;
-      // A new snapshot may have another value under the key.
-      const message = `The export broke off within a large value (${error.message}). Repeat it.`;
-      throw new ThemisError('THEMIS_IO', message, error);
+      await writeRest(sourceOfStore(store, '', held.version));
+    } finally {
+      held.release();
     }
-    await terminal.write(entryText(key, part ?? Buffer.alloc(0), marks));
+  });
+  await terminal.write(
+    `${JSON.stringify({ entries: written, ...(moments > 1 && { moments }) })}\n`,
+  );
+}
+
+/** Writes a large value in parts, one per line. */
+async function writeLarge(
+  { terminal, signal }: CommandContext,
+  key: Uint8Array,
+  chunks: AsyncIterable<Uint8Array>,
+  expiresMs: number | undefined,
+): Promise<void> {
+  let marks: EntryMarks = { expiresMs };
+  let part: Buffer | null = null;
+  let isBegun = false;
+  try {
+    for await (const chunk of chunks) {
+      throwIfAborted(signal);
+      if (part !== null) {
+        isBegun = true;
+        await terminal.write(entryText(key, part, { ...marks, more: true }));
+        marks = {};
+      }
+      part = Buffer.from(chunk);
+    }
+  } catch (error) {
+    if (!isBegun || !isOutage(error, 'copy')) throw error;
+    // A new snapshot may have another value under the key.
+    const message = `The export broke off within a large value (${error.message}). Repeat it.`;
+    throw new ThemisError('THEMIS_IO', message, error);
   }
+  await terminal.write(entryText(key, part ?? Buffer.alloc(0), marks));
 }

@@ -1,7 +1,7 @@
 /** themis import [file]: stores entries from lines of JSON. */
 
 import { storeOf, type Themis } from '../../../api/database/index.js';
-import { isThemisError, KiB, ThemisError } from '../../../runtime/base/index.js';
+import { isThemisError, KiB, ThemisError, usageError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { type OutageDeps, repeated } from '../../../store/backup/index.js';
 import { inFittingBatches } from '../../../store/writes/index.js';
@@ -87,8 +87,7 @@ class Importer {
     }
     if (isExport && !isEnded) throw wrong('is the last one, but the export went on: it is cut off');
     if (this.#line === 0) {
-      const message = 'the input is empty; if it comes from a command, that may have failed';
-      throw new ThemisError('THEMIS_USAGE', message);
+      throw usageError('the input is empty; if it comes from a command, that may have failed');
     }
     await this.#flush();
   }

@@ -1,7 +1,7 @@
 /** themis restore <backup>, into a new folder or into a cluster. */
 
 import { type RestoreOptions, restore, type Themis } from '../../../api/database/index.js';
-import { ThemisError } from '../../../runtime/base/index.js';
+import { ThemisError, usageError } from '../../../runtime/base/index.js';
 import { archiveOptionNames } from '../../../runtime/config/index.js';
 import { giveToOwner } from '../../../runtime/io/index.js';
 import type { BackupReport } from '../../../store/backup/index.js';
@@ -57,7 +57,7 @@ function withoutOwnArchive(context: CommandContext, isLive: boolean): CommandCon
     settings.source('archiveRetentionSeconds') === 'flag'
   ) {
     const message = 'give the settings of an archive when the restored store is opened or started';
-    throw new ThemisError('THEMIS_USAGE', message);
+    throw usageError(message);
   }
   return { ...context, settings: settings.without(archiveOptionNames) };
 }

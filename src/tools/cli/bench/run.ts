@@ -4,7 +4,7 @@
  */
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { codeOf, ThemisError } from '../../../runtime/base/index.js';
+import { codeOf, ThemisError, usageError } from '../../../runtime/base/index.js';
 import { packageFolder } from '../../../runtime/io/index.js';
 import type { CommandContext } from '../common/command.js';
 import { type ExitCode, exitCodes } from '../common/exit-codes.js';
@@ -61,7 +61,7 @@ async function load(): Promise<Benchmarks> {
   const loaded: object = await import(entry.href).catch((error: unknown) => {
     if (codeOf(error) !== 'ERR_MODULE_NOT_FOUND') throw error;
     const advice = 'clone the repository and run npm ci there';
-    throw new ThemisError('THEMIS_USAGE', `the benchmarks are not installed; ${advice}`, error);
+    throw usageError(`the benchmarks are not installed; ${advice}`, error);
   });
   const names = ['parseBenchArguments', 'runBench', 'renderReport'];
   if (names.every((name) => typeof Reflect.get(loaded, name) === 'function')) {

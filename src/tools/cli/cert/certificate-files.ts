@@ -2,7 +2,7 @@
 import type { X509Certificate } from 'node:crypto';
 import { join } from 'node:path';
 import { certificatesIn, identityOf } from '../../../network/security/index.js';
-import { decodeFileText, must, ThemisError } from '../../../runtime/base/index.js';
+import { decodeFileText, must, usageError } from '../../../runtime/base/index.js';
 import type { FileSystem } from '../../../runtime/io/index.js';
 import { absolute } from '../common/absolute.js';
 import type { CommandContext } from '../common/command.js';
@@ -30,7 +30,7 @@ export function checkAbsent(
   const paths = names.map((name) => join(folder, name));
   const taken = paths.find((path) => context.environment.fileSystem.stat(path) !== null);
   if (taken === undefined || context.settings.isOn('overwrite')) return;
-  throw new ThemisError('THEMIS_USAGE', `${taken} exists; --overwrite replaces it`);
+  throw usageError(`${taken} exists; --overwrite replaces it`);
 }
 
 export function writeFiles(

@@ -12,7 +12,13 @@ import {
   subjectNamesOf,
   urisOf,
 } from '../../../network/security/index.js';
-import { isThemisError, messageOf, must, ThemisError } from '../../../runtime/base/index.js';
+import {
+  isThemisError,
+  messageOf,
+  must,
+  ThemisError,
+  usageError,
+} from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { SystemError } from '../../../runtime/io/index.js';
 import { absolute } from '../common/absolute.js';
@@ -87,7 +93,7 @@ function identityIn({ words, settings }: CommandContext, cluster: string): Certi
 function roleOf(text: string): Role {
   const role = roles.find((one) => one === text.trim());
   if (role !== undefined) return role;
-  throw new ThemisError('THEMIS_USAGE', `--roles: "${text}" is none of ${roles.join(', ')}`);
+  throw usageError(`--roles: "${text}" is none of ${roles.join(', ')}`);
 }
 
 /** `4`, `1,3` or `1-9`. */
@@ -101,7 +107,7 @@ function numbersIn(text: string): number[] {
   });
   if (numbers.length <= numbersMax && !numbers.includes(Number.NaN)) return numbers;
   const example = `give up to ${numbersMax} numbers from 1 to ${limits.nodeNumberMax}, such as 4 or 1-9`;
-  throw new ThemisError('THEMIS_USAGE', `"${text}" names no nodes; ${example}`);
+  throw usageError(`"${text}" names no nodes; ${example}`);
 }
 
 const dayMs = 24 * 60 * 60 * 1000;
@@ -142,7 +148,7 @@ function issueFor(
   const { certificate, key } = issueCertificate(request, authority);
   if (identityOf(new X509Certificate(certificate)) === null) {
     const advice = 'use small letters, digits and hyphens, and numbers from 1 on';
-    throw new ThemisError('THEMIS_USAGE', `"${request.name}" cannot be a name; ${advice}`);
+    throw usageError(`"${request.name}" cannot be a name; ${advice}`);
   }
   return { certificate, key };
 }
@@ -192,5 +198,5 @@ function hostsIn(text: string): string[] {
   const hosts = text.split(',').map((host) => host.trim());
   const wrong = hosts.find((host) => isIP(host) === 0 && !hostPattern.test(host));
   if (wrong === undefined) return hosts;
-  throw new ThemisError('THEMIS_USAGE', `--hosts: "${wrong}" is no host name and no address`);
+  throw usageError(`--hosts: "${wrong}" is no host name and no address`);
 }

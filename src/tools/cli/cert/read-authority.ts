@@ -2,7 +2,7 @@
 import { createPrivateKey, type KeyObject } from 'node:crypto';
 import { join } from 'node:path';
 import { Authorities, endOf, isRoot } from '../../../network/security/index.js';
-import { ThemisError } from '../../../runtime/base/index.js';
+import { ThemisError, usageError } from '../../../runtime/base/index.js';
 import { absolute } from '../common/absolute.js';
 import type { CommandContext } from '../common/command.js';
 import { readText } from './certificate-files.js';
@@ -38,7 +38,7 @@ function keyIn(context: CommandContext, path: string, key: string): KeyObject {
   const isEncrypted = key.includes('ENCRYPTED');
   if (isEncrypted !== (file !== null)) {
     const why = isEncrypted ? 'is encrypted; give' : 'is not encrypted; leave out';
-    throw new ThemisError('THEMIS_USAGE', `${path} ${why} --passphrase-file`);
+    throw usageError(`${path} ${why} --passphrase-file`);
   }
   const text = file === null ? '' : required(context, absolute(context, file), 'correct the path');
   try {
@@ -54,7 +54,7 @@ function keyIn(context: CommandContext, path: string, key: string): KeyObject {
 function required({ environment }: CommandContext, path: string, advice: string): string {
   const text = readText(environment.fileSystem, path);
   if (text !== null) return text;
-  throw new ThemisError('THEMIS_USAGE', `${path} is missing; ${advice}`);
+  throw usageError(`${path} is missing; ${advice}`);
 }
 
 function invalid(why: string): ThemisError {

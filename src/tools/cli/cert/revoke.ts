@@ -9,7 +9,7 @@ import {
   revocationIn,
   revokedTooLong,
 } from '../../../network/security/index.js';
-import { messageOf, ThemisError } from '../../../runtime/base/index.js';
+import { messageOf, ThemisError, usageError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { absolute } from '../common/absolute.js';
 import type { Answer, CommandContext } from '../common/command.js';
@@ -70,7 +70,7 @@ function revokedBy(context: CommandContext, folder: string, word: string): Revok
       );
       return { serial, entry: serial, holder: '', authorities };
     }
-    throw new ThemisError('THEMIS_USAGE', `${word} is no file, and no serial number`);
+    throw usageError(`${word} is no file, and no serial number`);
   }
   const certificate = parsed(word, text);
   checkChain(word, certificate, text);
@@ -96,14 +96,14 @@ function checkChain(word: string, first: X509Certificate, text: string): void {
   if (others.length === 0) return;
   const serials = [first, ...others].map(({ serialNumber }) => serialNumber).join(', ');
   const message = `Nothing was revoked: ${word} has several certificates that are no chain (${serials}); give each in a file of its own.`;
-  throw new ThemisError('THEMIS_USAGE', message);
+  throw usageError(message);
 }
 
 function parsed(word: string, text: string): X509Certificate {
   try {
     return new X509Certificate(text);
   } catch (error) {
-    throw new ThemisError('THEMIS_USAGE', `${word} is no certificate (${messageOf(error)})`, error);
+    throw usageError(`${word} is no certificate (${messageOf(error)})`, error);
   }
 }
 

@@ -5,7 +5,7 @@ import {
   type HolderKind,
   identityText,
 } from '../../../network/security/index.js';
-import { isThemisError, ThemisError } from '../../../runtime/base/index.js';
+import { isThemisError, usageError } from '../../../runtime/base/index.js';
 import { backgroundFilesOver } from '../../../runtime/io/index.js';
 import type { Answer, CommandContext } from '../common/command.js';
 import { exitCodes } from '../common/exit-codes.js';
@@ -34,7 +34,7 @@ export async function run(context: CommandContext): Promise<Answer> {
   if (has('tls') && kinds.length < 2) kinds.push(otherKinds[kinds[0] ?? 'any']);
   if (kinds.length === 0) {
     const message = `${path} has no node.crt, client.crt or tls.crt`;
-    throw new ThemisError('THEMIS_USAGE', `${message}; "themis cert init" makes certificates`);
+    throw usageError(`${message}; "themis cert init" makes certificates`);
   }
   const shown = await Promise.all(
     kinds.map((kind) => inspect(context, path, kind, `${has(kind) ? kind : 'tls'}.crt`)),

@@ -1,7 +1,7 @@
 /** Turns the arguments and flags of `themis chaos run` into runs, validating all of them first. */
 import { join } from 'node:path';
 import type { ProtocolName } from '../../../protocols/transaction/index.js';
-import { must, ThemisError } from '../../../runtime/base/index.js';
+import { must, usageError } from '../../../runtime/base/index.js';
 import { systemRandom } from '../../../runtime/io/index.js';
 import {
   type ChaosSettings,
@@ -26,32 +26,34 @@ export function scenariosOf({ words, settings }: CommandContext): readonly Liste
   const [name] = words;
   const isAll = settings.isOn('all');
   const isGiven = (key: string): boolean => settings.source(key) === 'flag';
-  if (name !== undefined && isAll) throw usage('name a scenario or give --all, not both');
+  if (name !== undefined && isAll) throw usageError('name a scenario or give --all, not both');
   if (name === undefined && !isAll) {
-    if (isGiven('from')) throw usage('--from is for the scenario rolling-upgrade');
+    if (isGiven('from')) throw usageError('--from is for the scenario rolling-upgrade');
     if (settings.list('endpoints').length > 0) return null;
-    throw usage('name a scenario of themis chaos list, or give --all or --endpoints');
+    throw usageError('name a scenario of themis chaos list, or give --all or --endpoints');
   }
   const foreign = ['endpoints', 'certs', 'insecure'].find(isGiven);
   if (foreign !== undefined) {
-    throw usage(`a scenario starts a cluster of its own; leave out the scenario, or --${foreign}`);
+    throw usageError(
+      `a scenario starts a cluster of its own; leave out the scenario, or --${foreign}`,
+    );
   }
   const hasRelease = settings.text('from') !== null;
   if (isAll) return chaosScenarios.filter(({ isUpgrade }) => hasRelease || !isUpgrade);
   const scenario = chaosScenarios.find((one) => one.name === name);
   if (scenario === undefined) {
     const names = chaosScenarios.map((one) => one.name);
-    throw usage(
+    throw usageError(
       `there is no scenario "${name}"${didYouMean(`${name}`, names)}; see themis chaos list`,
     );
   }
   if (scenario.isUpgrade && !hasRelease) {
-    throw usage(`${name} needs --from <folder>, an installed package of the earlier release`);
+    throw usageError(`${name} needs --from <folder>, an installed package of the earlier release`);
   }
   if (!scenario.isUpgrade && isGiven('from'))
-    throw usage(`--from is for rolling-upgrade, not ${name}`);
+    throw usageError(`--from is for rolling-upgrade, not ${name}`);
   const unfit = scenario.without?.find((one) => settings.list('workloads').includes(one));
-  if (unfit !== undefined) throw usage(`the workload ${unfit} cannot run in ${name}`);
+  if (unfit !== undefined) throw usageError(`the workload ${unfit} cannot run in ${name}`);
   return [scenario];
 }
 
@@ -77,7 +79,9 @@ export function releaseOf(context: CommandContext): ThemisProgram | null {
   if (folder === null) return null;
   const main = join(absolute(context, folder), 'dist/bundle/admin/cli/main.js');
   if (kindOfFolder(environment.fileSystem, main) === 'file') return [environment.self[0], main];
-  throw usage(`--from names no package of Themis, such as node_modules/themis-engine: no ${main}`);
+  throw usageError(
+    `--from names no package of Themis, such as node_modules/themis-engine: no ${main}`,
+  );
 }
 
 /** Availability is measured by `writes`, and `watch` follows the lists. */
@@ -85,12 +89,8 @@ function workloadsOf(names: readonly string[]): readonly WorkloadName[] {
   const known: readonly string[] = workloadNames;
   const unknown = names.find((name) => !known.includes(name));
   if (unknown !== undefined) {
-    throw usage(`there is no workload "${unknown}"; there are ${known.join(', ')}`);
+    throw usageError(`there is no workload "${unknown}"; there are ${known.join(', ')}`);
   }
   const wanted = [...names, 'writes', ...(names.includes('watch') ? ['lists'] : [])];
   return workloadNames.filter((name) => names.length === 0 || wanted.includes(name));
-}
-
-function usage(message: string): ThemisError {
-  return new ThemisError('THEMIS_USAGE', message);
 }

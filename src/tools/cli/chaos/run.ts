@@ -2,7 +2,7 @@
 
 import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
-import { isThemisError, messageOf, must, ThemisError } from '../../../runtime/base/index.js';
+import { isThemisError, messageOf, must, usageError } from '../../../runtime/base/index.js';
 import {
   type ChaosDeps,
   type ChaosReport,
@@ -139,11 +139,11 @@ export function runClient({ words, environment, terminal }: CommandContext): Pro
 function checkWritable({ environment: { fileSystem } }: CommandContext, page: string): void {
   try {
     const kind = fileSystem.stat(page)?.kind ?? 'file';
-    if (kind !== 'file') throw new ThemisError('THEMIS_USAGE', 'it is no regular file');
+    if (kind !== 'file') throw usageError('it is no regular file');
     openTarget(fileSystem, page).close();
   } catch (error) {
     const message = `${page} cannot be written (${messageOf(error)}); name another file by --page`;
-    throw new ThemisError('THEMIS_USAGE', message, error);
+    throw usageError(message, error);
   }
 }
 

@@ -1,5 +1,5 @@
 /** The commands that change nodes, shards or replicas. The nodes carry them out. */
-import { isThemisError, ThemisError } from '../../../runtime/base/index.js';
+import { isThemisError, ThemisError, usageError } from '../../../runtime/base/index.js';
 import { judge } from '../../../store/health/index.js';
 import type { Answer, CommandContext } from '../common/command.js';
 import { changeCluster, drainNode, fenceNode, readReport } from './read.js';
@@ -10,7 +10,7 @@ export async function run(context: CommandContext): Promise<Answer> {
     const number = /^\d{1,5}$/.test(word) ? Number(word) : 0;
     if (number > 0) return number;
     const name = command.arguments[i]?.name;
-    throw new ThemisError('THEMIS_USAGE', `<${name}> is a number from 1 on, not "${word}"`);
+    throw usageError(`<${name}> is a number from 1 on, not "${word}"`);
   });
   if (command.path.at(-1) === 'fence') return fence(context, first);
   if (command.path.at(-1) === 'drain') return drain(context, first);

@@ -1,6 +1,6 @@
 /** themis shard compare: has the replicas compared, and names the keys that differ. */
 import { storeOf } from '../../../api/database/index.js';
-import { ThemisError, untilAborted } from '../../../runtime/base/index.js';
+import { untilAborted, usageError } from '../../../runtime/base/index.js';
 import type { ShardComparison } from '../../../store/contract/index.js';
 import { differenceText } from '../../../store/health/index.js';
 import type { Answer, CommandContext } from '../common/command.js';
@@ -13,7 +13,7 @@ import { compareAtNodes } from './read.js';
 export async function run(context: CommandContext): Promise<Answer> {
   const [word] = context.words;
   if (word !== undefined && !/^\d{1,5}$/.test(word)) {
-    throw new ThemisError('THEMIS_USAGE', `<shard> is a number from 0 on, not "${word}"`);
+    throw usageError(`<shard> is a number from 0 on, not "${word}"`);
   }
   const shard = word === undefined ? null : Number(word);
   // The folder of a node supplies its address as `endpoints`.
@@ -24,7 +24,7 @@ export async function run(context: CommandContext): Promise<Answer> {
       )
     : await compareAtNodes(context, shard);
   if (shards.length === 0) {
-    throw new ThemisError('THEMIS_USAGE', 'this store has no replicas; themis doctor checks it');
+    throw usageError('this store has no replicas; themis doctor checks it');
   }
   const has = (result: string): boolean => shards.some((one) => one.result === result);
   const otherwise = has('incomplete') ? exitCodes.failure : exitCodes.ok;

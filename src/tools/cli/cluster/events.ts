@@ -1,5 +1,5 @@
 /** themis cluster events: the recent events of all nodes that answer, or of an embedded store. */
-import { isoTimeOf, ThemisError } from '../../../runtime/base/index.js';
+import { isoTimeOf, usageError } from '../../../runtime/base/index.js';
 import type { EventLevel, ThemisEvent } from '../../../runtime/events/index.js';
 import type { Answer, CommandContext } from '../common/command.js';
 import { readStore } from '../common/with-store.js';
@@ -38,7 +38,7 @@ function sinceOf({ settings, environment }: CommandContext): number | undefined 
   const time = isoTimeOf(text);
   if (time?.hasZone) return time.ms;
   const advice = 'write an age such as 30m, or a time with its zone such as 2026-06-01T12:00Z';
-  throw new ThemisError('THEMIS_USAGE', `--since is ${JSON.stringify(text)}; ${advice}`);
+  throw usageError(`--since is ${JSON.stringify(text)}; ${advice}`);
 }
 
 function eventTable(events: readonly ThemisEvent[]): string {

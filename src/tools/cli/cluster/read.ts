@@ -22,6 +22,7 @@ import {
   must,
   ThemisError,
   untilAborted,
+  usageError,
 } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { backgroundFilesOver, pause } from '../../../runtime/io/index.js';
@@ -268,14 +269,14 @@ async function addressesOf({ settings, environment }: CommandContext): Promise<s
     : settings.list('endpoints');
   if (endpoints.length === 0) {
     const message = '--endpoints is needed; or name the folder of a node on this machine by --dir';
-    throw new ThemisError('THEMIS_USAGE', message);
+    throw usageError(message);
   }
   for (const endpoint of endpoints) {
     const address = hostPortOf(endpoint);
     const isAllowed = address !== null && (!settings.isOn('insecure') || isLoopback(address.host));
     if (isAllowed) continue;
     const problem = address === null ? 'is no host:port' : 'needs --certs: it is another machine';
-    throw new ThemisError('THEMIS_USAGE', `${JSON.stringify(endpoint)} in --endpoints ${problem}`);
+    throw usageError(`${JSON.stringify(endpoint)} in --endpoints ${problem}`);
   }
   return endpoints;
 }

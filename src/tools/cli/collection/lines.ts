@@ -18,6 +18,7 @@ import {
   MiB,
   ThemisError,
   toTagged,
+  usageError,
 } from '../../../runtime/base/index.js';
 import { inFittingBatches } from '../../../store/writes/index.js';
 import { parseObject } from '../backup/entry-line.js';
@@ -85,7 +86,7 @@ async function storeLines(
   try {
     for await (const line of lines) {
       const { $collection, $records, $expiresMs, ...fields } = await atLine(line.number, () => {
-        if (line.kind === 'unreadable') throw new ThemisError('THEMIS_USAGE', line.fault);
+        if (line.kind === 'unreadable') throw usageError(line.fault);
         characters += line.text.length;
         const fields = parseObject(line.text);
         checkIntegers(line.text);
@@ -110,8 +111,7 @@ async function storeLines(
     await flush();
   }
   if (collection !== undefined && !lacksEnd) return records;
-  const message = `the input is empty or cut off; ${plural(records, 'record')} stored`;
-  throw new ThemisError('THEMIS_USAGE', message);
+  throw usageError(`the input is empty or cut off; ${plural(records, 'record')} stored`);
 }
 
 /** `JSON.parse` rounds a long integer, and two ids could become one. */
@@ -120,8 +120,7 @@ function checkIntegers(text: string): void {
   const bare = text.replace(/\\./g, '').replace(/"[^"]*"/g, '');
   for (const [digits] of bare.matchAll(/(?<![\d.])\d{16,}(?![\d.eE])/g)) {
     if (String(Number(digits)) === digits) continue;
-    const message = `${digits} is too long for a number; write it as {"$bigint": "${digits}"}`;
-    throw new ThemisError('THEMIS_USAGE', message);
+    throw usageError(`${digits} is too long for a number; write it as {"$bigint": "${digits}"}`);
   }
 }
 

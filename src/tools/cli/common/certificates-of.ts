@@ -1,5 +1,5 @@
 /** The choice between mutual TLS and plaintext; there is no default. */
-import { ThemisError } from '../../../runtime/base/index.js';
+import { usageError } from '../../../runtime/base/index.js';
 import { absolute } from './absolute.js';
 import type { CommandContext } from './command.js';
 
@@ -12,5 +12,5 @@ export function certificatesOf(context: CommandContext): string | null {
   if (folder === null && isInsecure) return null;
   const advice = 'give --certs <folder> for mutual TLS, or --insecure on loopback addresses';
   const problem = isInsecure ? '--certs and --insecure exclude each other' : '--certs is needed';
-  throw new ThemisError('THEMIS_USAGE', `${problem}; ${advice}`);
+  throw usageError(`${problem}; ${advice}`);
 }

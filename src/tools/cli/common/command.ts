@@ -4,7 +4,7 @@ import type { ConnectOptions } from '../../../api/client/index.js';
 import type { Themis, Unattached } from '../../../api/database/index.js';
 import type { NodeOptions, RunningNode } from '../../../cluster/member/index.js';
 import type { ThemisOptions } from '../../../runtime/config/index.js';
-import type { FileSystem, Random, Timing } from '../../../runtime/io/index.js';
+import type { FileSystem, Timing } from '../../../runtime/io/index.js';
 import type { Terminal } from '../text/terminal.js';
 import type { ExitCode } from './exit-codes.js';
 import type { Flag } from './flag.js';
@@ -80,8 +80,6 @@ export interface CommandContext {
 /** Everything outside the process that a command may touch. */
 export interface CommandEnvironment extends Timing {
   readonly fileSystem: FileSystem;
-  /** A seeded family of random streams. */
-  readonly random: (seed: number) => Random;
   readonly stdin: AsyncIterable<Uint8Array> & { destroy?(): unknown };
   /** False if stdin is a terminal or the null device. */
   readonly hasInput: () => boolean;

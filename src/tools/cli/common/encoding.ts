@@ -1,6 +1,6 @@
 /** Keys and values as text: how the command line reads and shows bytes. */
 import { isUtf8 } from 'node:buffer';
-import { bufferOf, ThemisError } from '../../../runtime/base/index.js';
+import { bufferOf, usageError } from '../../../runtime/base/index.js';
 
 export const textEncodings = ['utf8', 'hex', 'base64'] as const;
 export type TextEncoding = (typeof textEncodings)[number];
@@ -18,7 +18,7 @@ export function decodeText(text: string, encoding: TextEncoding, what: string): 
     (encoding === 'hex' && bytes.length * 2 === text.length) ||
     (encoding === 'base64' && withoutPadding(bytes.toString('base64')) === withoutPadding(text));
   if (isWhole) return bytes;
-  throw new ThemisError('THEMIS_USAGE', `${what} is not ${encoding}: ${JSON.stringify(text)}`);
+  throw usageError(`${what} is not ${encoding}: ${JSON.stringify(text)}`);
 }
 
 function withoutPadding(base64: string): string {

@@ -16,8 +16,6 @@ interface FlagBase {
   readonly description: string;
   /** A one-letter alias, as in `-o`. */
   readonly letter?: string;
-  /** Hidden from `--help`: for internal use by the command line. */
-  readonly hidden?: boolean;
   /** Shown in `--help` where the value itself is left to the engine. */
   readonly defaultText?: string;
 }

@@ -2,7 +2,7 @@
 
 import type { Themis } from '../../../api/database/index.js';
 import { parseTupleKey, tuplesFrom } from '../../../api/level/index.js';
-import { ThemisError } from '../../../runtime/base/index.js';
+import { usageError } from '../../../runtime/base/index.js';
 import type { CommandContext } from './command.js';
 import { keyOf } from './key-argument.js';
 import { asBytes } from './with-store.js';
@@ -38,7 +38,7 @@ export function rangeOf(context: CommandContext): StoreRange {
   const prefix = bound('prefix');
   const [gte, lt] = [bound('gte'), bound('lt')];
   if (prefix !== undefined && (gte !== undefined || lt !== undefined)) {
-    throw new ThemisError('THEMIS_USAGE', 'give either --prefix or --gte and --lt, not both');
+    throw usageError('give either --prefix or --gte and --lt, not both');
   }
   const from = prefix ?? gte;
   const isTuple = prefix?.equals(parseTupleKey(String(settings.text('prefix'))) ?? Buffer.of(0xff));

@@ -11,6 +11,7 @@ import {
   messageOf,
   must,
   ThemisError,
+  usageError,
 } from '../../../runtime/base/index.js';
 import type { FileSystem } from '../../../runtime/io/index.js';
 import { environmentName, type Flag, type FlagValue, flagName, parseFlag } from './flag.js';
@@ -93,17 +94,11 @@ export class Settings {
   }
 
   /** The text, or a usage error that names all three ways to give it. */
-  requiredText(key: string, flags: readonly Flag[]): string {
-    const value = this.text(key);
+  requiredText(flag: Flag): string {
+    const value = this.text(flag.key);
     if (value !== null && value !== '') return value;
-    const flag = must(
-      flags.find((one) => one.key === key),
-      `${key} is declared`,
-    );
-    throw new ThemisError(
-      'THEMIS_USAGE',
-      `${flagName(flag)} is needed (or ${environmentName(flag)}, or "${key}" in --config)`,
-    );
+    const others = `${environmentName(flag)}, or "${flag.key}" in --config`;
+    throw usageError(`${flagName(flag)} is needed (or ${others})`);
   }
 }
 

@@ -4,21 +4,16 @@
  *   Storing  ████████░░░░░░░░  1.2 GiB of 2 GiB  350 MiB/s  2.3 s left
  */
 
-import { type Progress, startProgress } from '../text/progress.js';
+import { startProgress } from '../text/progress.js';
 import { bytesText, durationText, throughputText } from '../text/units-text.js';
 import type { CommandContext } from './command.js';
 import { throwIfAborted } from './with-store.js';
 
-export interface CountedChunks {
-  readonly chunks: AsyncGenerator<Uint8Array>;
-  /** Bytes transferred so far. */
-  bytes(): number;
-}
-
+/** Passes chunks through. `bytes` gives the bytes transferred so far. */
 export function countedChunks(
   source: AsyncIterable<Uint8Array>,
   onProgress: (bytes: number) => void = () => undefined,
-): CountedChunks {
+) {
   let bytes = 0;
   const count = async function* (): AsyncGenerator<Uint8Array> {
     for await (const chunk of source) {
@@ -30,21 +25,15 @@ export function countedChunks(
   return { chunks: count(), bytes: () => bytes };
 }
 
-export interface MeteredTransfer {
-  readonly chunks: AsyncGenerator<Uint8Array>;
-  /** Removes the line; returns the bytes transferred and the duration. */
-  end(): { readonly bytes: number; readonly durationMs: number };
-}
-
 /** Passes chunks through, shows progress, and throws THEMIS_ABORTED on Ctrl-C. */
 export function startTransfer(
   context: CommandContext,
   label: string,
   source: AsyncIterable<Uint8Array>,
   total: number | null,
-): MeteredTransfer {
+) {
   const { clock } = context.environment;
-  const progress: Progress = startProgress(context.terminal, clock, label);
+  const progress = startProgress(context.terminal, clock, label);
   const startedAt = clock.monotonicMs();
   const elapsed = (): number => clock.monotonicMs() - startedAt;
   const counted = countedChunks(source, (bytes) => {
@@ -54,6 +43,7 @@ export function startTransfer(
   });
   return {
     chunks: counted.chunks,
+    /** Removes the line; returns the bytes transferred and the duration. */
     end() {
       progress.clear();
       return { bytes: counted.bytes(), durationMs: elapsed() };

@@ -1,5 +1,5 @@
 /** Sources of values that are too long for memory: a file or stdin, in chunks. */
-import { MiB, ThemisError, untilAborted } from '../../../runtime/base/index.js';
+import { MiB, untilAborted, usageError } from '../../../runtime/base/index.js';
 import { absolute } from './absolute.js';
 import type { CommandContext } from './command.js';
 import { throwIfAborted } from './with-store.js';
@@ -18,9 +18,9 @@ export function fileSource(context: CommandContext, file: string, what: string):
   const { fileSystem } = context.environment;
   const path = absolute(context, file);
   const found = fileSystem.stat(path);
-  if (found === null) throw new ThemisError('THEMIS_USAGE', `${what} ${path} does not exist`);
+  if (found === null) throw usageError(`${what} ${path} does not exist`);
   if (found.kind === 'directory') {
-    throw new ThemisError('THEMIS_USAGE', `${what} ${path} is a folder; give one file`);
+    throw usageError(`${what} ${path} is a folder; give one file`);
   }
   // The length of pipes and the like is unknown.
   const bytes = found.kind === 'file' && found.bytes > 0 ? found.bytes : null;
@@ -30,7 +30,7 @@ export function fileSource(context: CommandContext, file: string, what: string):
 /** Reads stdin. Throws THEMIS_USAGE with the message `needed` if stdin cannot supply input. */
 export function stdinSource(context: CommandContext, needed: string): ValueInput {
   const { hasInput, stdin } = context.environment;
-  if (!hasInput()) throw new ThemisError('THEMIS_USAGE', needed);
+  if (!hasInput()) throw usageError(needed);
   return { bytes: null, chunks: untilSignal(context.signal, stdin) };
 }
 

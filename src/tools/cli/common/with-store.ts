@@ -2,7 +2,13 @@
 import { once } from 'node:events';
 import type { Themis, Unattached } from '../../../api/database/index.js';
 import { Deadline } from '../../../network/resilience/index.js';
-import { codeOf, isThemisError, messageOf, ThemisError } from '../../../runtime/base/index.js';
+import {
+  codeOf,
+  isThemisError,
+  messageOf,
+  ThemisError,
+  usageError,
+} from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { type FileSystem, unlessRefused } from '../../../runtime/io/index.js';
 import { absolute } from './absolute.js';
@@ -10,14 +16,14 @@ import { certificatesOf } from './certificates-of.js';
 import type { CommandContext } from './command.js';
 import { engineFlags, engineOptions } from './engine-flags.js';
 import { flagName } from './flag.js';
-import { globalFlags } from './global-flags.js';
+import { dirFlag } from './global-flags.js';
 
 /** Keys and values of the command line are bytes. */
 export const asBytes = { keyEncoding: 'buffer', valueEncoding: 'buffer' } as const;
 
 /** The folder given by `--dir`, absolute. Throws THEMIS_USAGE when none was given. */
 export function storeFolder(context: CommandContext): string {
-  return absolute(context, context.settings.requiredText('dir', globalFlags));
+  return absolute(context, context.settings.requiredText(dirFlag));
 }
 
 /**
@@ -87,8 +93,7 @@ export function endpointsOf({ settings }: CommandContext): string | null {
   // Flags win over the environment.
   if (ofNodes !== 'flag' && ofFolder === 'flag') return null;
   if (ofNodes === 'flag' && ofFolder !== 'flag') return endpoints;
-  const message = '--dir and --endpoints exclude each other: a store is a folder or a cluster';
-  throw new ThemisError('THEMIS_USAGE', message);
+  throw usageError('--dir and --endpoints exclude each other: a store is a folder or a cluster');
 }
 
 function connected(

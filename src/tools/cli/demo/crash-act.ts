@@ -1,4 +1,5 @@
 /** Act 2: a writing process is killed, and every write that it saw acknowledged must be there. */
+import { seededRandom } from '../../../runtime/io/index.js';
 import { demoEngineFlags } from '../common/engine-flags.js';
 import { settingWords } from '../common/settings.js';
 import { countText, durationText, plural } from '../text/units-text.js';
@@ -13,7 +14,7 @@ const openMsMax = 120_000;
 
 export async function crashAct(scene: Scene) {
   const { ledger, seed, context } = scene;
-  const moments = context.environment.random(seed).stream('kill moments');
+  const moments = seededRandom(seed).stream('kill moments');
   let slowestMs = 0;
   let acknowledged = 0;
   let verifiedBytes = 0;

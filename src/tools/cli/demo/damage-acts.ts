@@ -5,7 +5,12 @@
 import { join, relative } from 'node:path';
 import type { Themis } from '../../../api/database/index.js';
 import { inLanes, must, ThemisError } from '../../../runtime/base/index.js';
-import { type FileSystem, type RandomStream, withFile } from '../../../runtime/io/index.js';
+import {
+  type FileSystem,
+  type RandomStream,
+  seededRandom,
+  withFile,
+} from '../../../runtime/io/index.js';
 import { portableKernel } from '../../../runtime/kernel/index.js';
 import { tableName, tablesIn } from '../../../storage/tables/index.js';
 import type { DeviceStatus } from '../../../store/contract/index.js';
@@ -16,13 +21,13 @@ import { now, onStore, type Scene, say, waitFor } from './scene.js';
 
 export async function rotAct(scene: Scene) {
   const { context, folder } = scene;
-  const { fileSystem, random } = context.environment;
+  const { fileSystem } = context.environment;
   await onStore(scene, async (store) => {
     await store.compactRange('', '\uffff');
     await store.takeSnapshot();
   });
   const rotten = largestTable(scene);
-  flipBit(fileSystem, rotten.path, 0, rotten.bytes, random(scene.seed).stream('rot'));
+  flipBit(fileSystem, rotten.path, 0, rotten.bytes, seededRandom(scene.seed).stream('rot'));
   const first = await survive(scene, `flipped a bit in ${relative(folder, rotten.path)}`);
   const lost = largestTable(scene);
   fileSystem.unlink(lost.path);
@@ -65,11 +70,11 @@ const volumeHeaderBytes = 4096;
 
 export async function healAct(scene: Scene, store: Themis) {
   const { context, ledger, seed } = scene;
-  const { fileSystem, random } = context.environment;
+  const { fileSystem } = context.environment;
   const devices = (await store.devices()).filter(({ role }) => role === 'active');
   const [lost, rotten] = [must(devices[0], 'a device'), must(devices[1], 'another device')];
   fileSystem.removeTree(lost.path);
-  rotDevice(fileSystem, rotten, random(seed).stream('volumes'));
+  rotDevice(fileSystem, rotten, seededRandom(seed).stream('volumes'));
   const what = `${countText(lost.fragments)} fragments, ${bytesText(lost.liveBytes)}`;
   const flipped = `flipped ${flips} bits on device ${rotten.number}`;
   await say(scene, `   deleted device ${lost.number} (${what}), ${flipped}`);

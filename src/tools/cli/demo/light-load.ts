@@ -2,7 +2,7 @@
 
 import type { Themis } from '../../../api/database/index.js';
 import { isThemisError } from '../../../runtime/base/index.js';
-import { pause } from '../../../runtime/io/index.js';
+import { pause, seededRandom } from '../../../runtime/io/index.js';
 import { untilSignal } from '../common/with-store.js';
 import type { Scene } from './scene.js';
 
@@ -13,7 +13,7 @@ const orderTtlMs = 600_000;
 /** Runs until the command's signal, also through outages. */
 export async function lightLoad({ context, seed }: Scene, store: Themis): Promise<void> {
   const { signal, environment } = context;
-  const random = environment.random(seed).stream('light load');
+  const random = seededRandom(seed).stream('light load');
   // Low numbers are drawn more often, so that one shard is hotter than the others.
   const user = (): string =>
     `user/${`${Math.floor(users * random.float() ** 8)}`.padStart(3, '0')}`;

@@ -5,7 +5,7 @@
  * says otherwise. It damages files on purpose, so it never starts in a folder with content.
  */
 import { dirname, join } from 'node:path';
-import { must, ThemisError } from '../../../runtime/base/index.js';
+import { must, usageError } from '../../../runtime/base/index.js';
 import { type FileSystem, packageFolder } from '../../../runtime/io/index.js';
 import { absolute } from '../common/absolute.js';
 import type { CommandContext } from '../common/command.js';
@@ -26,10 +26,7 @@ export async function run(context: CommandContext): Promise<void> {
   const { fileSystem, clock, temporaryFolder } = environment;
   const nodes = settings.number('nodes') ?? (settings.isOn('stay') ? 3 : null);
   if (settings.source('port') === 'flag' && !isStaying(context)) {
-    throw new ThemisError(
-      'THEMIS_USAGE',
-      '--port needs a terminal, or --stay: no console is started',
-    );
+    throw usageError('--port needs a terminal, or --stay: no console is started');
   }
   checkHttpPort(settings.text('http'), nodes ?? 3);
   const source = nodes === null ? sourceFolder(context) : '';
@@ -105,8 +102,7 @@ async function performCluster(scene: Scene, nodes: NodeProcesses): Promise<void>
 function checkHttpPort(text: string | null, nodes: number): void {
   const max = 65_536 - nodes;
   if (text === null || (/^[1-9]\d*$/.test(text) && Number(text) <= max)) return;
-  const message = `--http is ${JSON.stringify(text)}; give a port from 1 to ${max}`;
-  throw new ThemisError('THEMIS_USAGE', message);
+  throw usageError(`--http is ${JSON.stringify(text)}; give a port from 1 to ${max}`);
 }
 
 /** Without a terminal, no user is there to press Ctrl-C. */
@@ -135,7 +131,7 @@ function sourceFolder(context: CommandContext): string {
     given === null ? dependencies(fileSystem, packageFolder) : absolute(context, given);
   if (folder !== null && fileSystem.stat(folder)?.kind === 'directory') return folder;
   const message = given === null ? 'no node_modules was found' : `--from ${given} is no folder`;
-  throw new ThemisError('THEMIS_USAGE', `${message}; name a folder with --from`);
+  throw usageError(`${message}; name a folder with --from`);
 }
 
 /** Found in the package's folder in a checkout, and in a parent folder when installed. */
@@ -150,6 +146,6 @@ function prepareRoot(fileSystem: FileSystem, path: string): void {
   if (found === null) fileSystem.makeDirectory(path);
   else if (found.kind !== 'directory' || fileSystem.list(path).length > 0) {
     const advice = 'the demo damages files on purpose, give it a new one';
-    throw new ThemisError('THEMIS_USAGE', `${path} is not an empty folder; ${advice}`);
+    throw usageError(`${path} is not an empty folder; ${advice}`);
   }
 }

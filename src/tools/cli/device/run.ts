@@ -1,7 +1,7 @@
 /** themis device list, add, replace and remove. */
 
 import type { Themis } from '../../../api/database/index.js';
-import { must, ThemisError } from '../../../runtime/base/index.js';
+import { must, ThemisError, usageError } from '../../../runtime/base/index.js';
 import { redundancyOf } from '../../../runtime/config/index.js';
 import { codeOfRedundancy } from '../../../storage/blob/index.js';
 import type { DeviceStatus } from '../../../store/contract/index.js';
@@ -118,7 +118,7 @@ async function knownDevice(store: Themis, word: string): Promise<DeviceStatus> {
   if (found !== undefined) return found;
   const known = devices.map(({ number, path }) => `${number} (${path})`).join(', ');
   const there = known === '' ? 'this store has none yet' : `there are ${known}`;
-  throw new ThemisError('THEMIS_USAGE', `${JSON.stringify(word)} is no device; ${there}`);
+  throw usageError(`${JSON.stringify(word)} is no device; ${there}`);
 }
 
 /**

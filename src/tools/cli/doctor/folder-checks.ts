@@ -24,7 +24,12 @@ import {
 import { readNodeFile, shardFolder } from '../../../cluster/replica/index.js';
 import { codeOf, messageOf, must } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import { alignedBytes, type FileSystem, unchangedFiles } from '../../../runtime/io/index.js';
+import {
+  alignedBytes,
+  type FileSystem,
+  seededRandom,
+  unchangedFiles,
+} from '../../../runtime/io/index.js';
 import { type LoadedKernel, loadKernel } from '../../../runtime/kernel/index.js';
 import { auditLevelDb } from '../../../storage/tables/index.js';
 import {
@@ -179,8 +184,8 @@ function named(whose: string, findings: readonly Finding[]): Finding[] {
 /** `groups`: the number of groups that a node must have, even if their folders are missing. */
 function checkClosed(check: Check, groups = 0): Finding[] {
   const { folder, files, kernel } = check;
-  const { clock, random } = check.context.environment;
-  const ports = { fileSystem: files, clock, random: random(0), kernel };
+  const { clock } = check.context.environment;
+  const ports = { fileSystem: files, clock, random: seededRandom(0), kernel };
   const options = { location: folder, createIfMissing: false, errorIfExists: false };
   const identity = attempt('identity', () => openFolder(ports, options));
   if ('verdict' in identity) return [identity];

@@ -10,7 +10,12 @@
  */
 import { join } from 'node:path';
 import { KiB, messageOf } from '../../../runtime/base/index.js';
-import { alignedBytes, type FileHandle, setImmediate } from '../../../runtime/io/index.js';
+import {
+  alignedBytes,
+  type FileHandle,
+  setImmediate,
+  writeSmallFile,
+} from '../../../runtime/io/index.js';
 import type { CommandContext } from '../common/command.js';
 import { throwIfAborted } from '../common/with-store.js';
 import { LatencyRecorder } from '../text/latency.js';
@@ -33,11 +38,7 @@ export async function measureSyncs(context: CommandContext, folder: string): Pro
   const path = join(folder, `doctor-${process.pid}.tmp`);
   const costs: SyncCost[] = [];
   try {
-    const zeros = new Uint8Array(writes * blockBytes);
-    const file = fileSystem.open(path, { access: 'read-write', create: true });
-    file.write(zeros, 0, zeros.length, 0);
-    file.sync();
-    file.close();
+    writeSmallFile(fileSystem, path, new Uint8Array(writes * blockBytes));
     for (const mode of ['direct', 'dsync', 'fdatasync'] as const) {
       costs.push(await costOf(context, path, mode));
     }

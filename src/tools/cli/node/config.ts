@@ -1,7 +1,7 @@
 /** themis config: every setting of a node, and where its value comes from. */
 import { validateOptions } from '../../../runtime/config/index.js';
 import type { Answer, CommandContext } from '../common/command.js';
-import { globalFlags } from '../common/global-flags.js';
+import { dirFlag } from '../common/global-flags.js';
 import { renderTable } from '../text/table.js';
 import { nodeFlags } from './flags.js';
 
@@ -9,7 +9,7 @@ export async function run({ settings }: CommandContext): Promise<Answer> {
   const slo = settings.text('slo');
   // Other flags were checked as they were parsed.
   if (slo) validateOptions('.', { slo });
-  const flags = [...globalFlags.filter(({ key }) => key === 'dir'), ...nodeFlags];
+  const flags = [dirFlag, ...nodeFlags];
   const found = flags.map((flag) => {
     const { key, defaultText = null } = flag;
     return { key, value: settings.value(key) ?? defaultText, from: settings.place(key) };

@@ -1,7 +1,7 @@
 /** From the settings of `themis node` to the options of a node. */
 import { join } from 'node:path';
 import type { NodeOptions, NodeStoreOptions } from '../../../cluster/member/index.js';
-import { hostPortOf, ThemisError } from '../../../runtime/base/index.js';
+import { hostPortOf, usageError } from '../../../runtime/base/index.js';
 import { archiveOptionNames, isUrl } from '../../../runtime/config/index.js';
 import { nodeFileName } from '../../../store/core/index.js';
 import { absolute } from '../common/absolute.js';
@@ -45,8 +45,7 @@ function peersOf(context: CommandContext): string[] | undefined {
   if (peers.length > 0) return peers;
   const isMember = environment.fileSystem.stat(join(storeFolder(context), nodeFileName)) !== null;
   if (place === null || isMember || settings.source('peers') === 'file') return undefined;
-  const message = `${place} is empty; name the nodes, or leave it out to run this one alone`;
-  throw new ThemisError('THEMIS_USAGE', message);
+  throw usageError(`${place} is empty; name the nodes, or leave it out to run this one alone`);
 }
 
 /** Paths are absolute, since later starts reuse them. An empty value overrides the last start's. */
@@ -67,6 +66,5 @@ export function httpAddress({ settings }: CommandContext): ReturnType<typeof hos
   if (text === null || text === '') return null;
   const address = hostPortOf(/^\d+$/.test(text) ? `127.0.0.1:${text}` : text);
   if (address !== null) return address;
-  const message = `--http is ${JSON.stringify(text)}; write a port or host:port, such as 9101`;
-  throw new ThemisError('THEMIS_USAGE', message);
+  throw usageError(`--http is ${JSON.stringify(text)}; write a port or host:port, such as 9101`);
 }

@@ -27,7 +27,7 @@ import { type Report, reportEvent, reporter } from './events.js';
 import { failoverOptions } from './failover-flags.js';
 import { keepMove, keepSettings } from './last-settings.js';
 import { httpAddress, nodeOptions } from './options.js';
-import { ServiceManager } from './service-manager.js';
+import { type ServiceManager, serviceManager } from './service-manager.js';
 
 interface Observers {
   readonly report: Report;
@@ -45,7 +45,7 @@ export async function run(context: CommandContext): Promise<void> {
   const address = httpAddress(context);
   const drainMs = must(settings.number('drainSeconds'), '--drain-seconds has a default') * 1000;
   const asked = firstSignal(context, drainMs + 2 * limits.nodeStopMs);
-  const observers = { report, manager: new ServiceManager(context) };
+  const observers = { report, manager: serviceManager(context) };
   let node: RunningNode | null = null;
   let http: HttpServer | null = null;
   try {

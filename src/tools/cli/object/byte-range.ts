@@ -5,7 +5,7 @@
  *   1024-    from there to the end
  *   -512     the last 512 bytes
  */
-import { ThemisError } from '../../../runtime/base/index.js';
+import { type ThemisError, usageError } from '../../../runtime/base/index.js';
 import { countText } from '../text/units-text.js';
 
 export interface ByteSpan {
@@ -25,10 +25,9 @@ export function byteSpan(text: string, length: number): ByteSpan {
     throw refused(text, 'a last byte that is not before the first');
   if (start < length) return { start, end };
   const message = `--range ${text} begins after the end: the value has ${countText(length)} bytes`;
-  throw new ThemisError('THEMIS_USAGE', message);
+  throw usageError(message);
 }
 
 function refused(text: string, expected: string): ThemisError {
-  const message = `--range needs ${expected}, such as 0-1023, not ${JSON.stringify(text)}`;
-  return new ThemisError('THEMIS_USAGE', message);
+  return usageError(`--range needs ${expected}, such as 0-1023, not ${JSON.stringify(text)}`);
 }

@@ -1,7 +1,7 @@
 /** themis object put, get, list and stat. */
 
 import type { Themis } from '../../../api/database/index.js';
-import { ThemisError } from '../../../runtime/base/index.js';
+import { usageError } from '../../../runtime/base/index.js';
 import type { ValueStat } from '../../../store/contract/index.js';
 import { absolute } from '../common/absolute.js';
 import type { Answer, CommandContext } from '../common/command.js';
@@ -50,8 +50,7 @@ export async function get(context: CommandContext): Promise<Answer | undefined> 
   const keyIn = namedKey(context);
   const file = words[1] ?? '-';
   if (file === '-' && isJson) {
-    const message = 'with -o json name a file: stdout cannot hold the value and the answer';
-    throw new ThemisError('THEMIS_USAGE', message);
+    throw usageError('with -o json name a file: stdout cannot hold the value and the answer');
   }
   return readStore(context, async (store) => {
     const named = await keyIn(store);

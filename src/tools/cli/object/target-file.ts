@@ -3,7 +3,7 @@
  * that no reader sees it incomplete. Devices and pipes are written directly.
  */
 import { dirname } from 'node:path';
-import { ThemisError } from '../../../runtime/base/index.js';
+import { usageError } from '../../../runtime/base/index.js';
 import { appender, type FileSystem } from '../../../runtime/io/index.js';
 
 export interface TargetFile {
@@ -18,10 +18,10 @@ export interface TargetFile {
 export function openTarget(fileSystem: FileSystem, path: string): TargetFile {
   const kind = fileSystem.stat(path)?.kind ?? null;
   if (kind === 'directory') {
-    throw new ThemisError('THEMIS_USAGE', `${path} is a folder; name a file in it`);
+    throw usageError(`${path} is a folder; name a file in it`);
   }
   if (fileSystem.stat(dirname(path))?.kind !== 'directory') {
-    throw new ThemisError('THEMIS_USAGE', `the folder of ${path} does not exist; create it`);
+    throw usageError(`the folder of ${path} does not exist; create it`);
   }
   if (kind !== 'other') return asideTarget(fileSystem, path);
   const handle = fileSystem.open(path, { access: 'read-write' });

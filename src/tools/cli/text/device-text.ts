@@ -30,11 +30,12 @@ export function deviceTable(devices: readonly DeviceStatus[], style: Style): str
   const reasons = devices
     .filter(({ state }) => state !== 'healthy')
     .map(({ number, state, why }) => `device ${number} is ${state}: ${escapedLine(String(why))}\n`);
-  const paint = (cell: string, row: number): string =>
-    style[tones[must(devices[row], 'a device for each row').state]](cell);
-  const later = ['>Fragments', '>Holds', '>To free', '>Free', 'Folder'];
-  const columns = ['>Device', { title: 'State', paint }, ...later];
-  return renderTable(columns, rows) + reasons.join('');
+  const titles = ['>Device', 'State', '>Fragments', '>Holds', '>To free', '>Free', 'Folder'];
+  const paint = (cell: string, row: number, column: number): string => {
+    const { state } = must(devices[row], 'a device for each row');
+    return titles[column] === 'State' ? style[tones[state]](cell) : cell;
+  };
+  return renderTable(titles, rows, paint) + reasons.join('');
 }
 
 /** `5 healthy, 1 failed, 1 spare`. */

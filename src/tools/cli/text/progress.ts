@@ -14,22 +14,12 @@ import { fit } from './text-width.js';
 const redrawMs = 100;
 const gaugeWidth = 20;
 
-export interface Progress {
-  /** Shows that `ratio` (0 to 1) is done, with a few words; cheap when called often. */
-  update(ratio: number, words: () => string): void;
-  /** Removes the bar. */
-  clear(): void;
-}
-
-export function startProgress(terminal: Terminal, clock: Clock, label: string): Progress {
+export function startProgress(terminal: Terminal, clock: Clock, label: string) {
   let drawnAt = Number.NEGATIVE_INFINITY;
   let isDrawn = false;
-  const clear = (): void => {
-    if (isDrawn) terminal.redraw('');
-    isDrawn = false;
-  };
   return {
-    update(ratio, words) {
+    /** Shows that `ratio` (0 to 1) is done, with a few words; cheap when called often. */
+    update(ratio: number, words: () => string): void {
       if (terminal.noteColumns === 0) return;
       const now = clock.monotonicMs();
       if (now - drawnAt < redrawMs) return;
@@ -38,6 +28,10 @@ export function startProgress(terminal: Terminal, clock: Clock, label: string): 
       const line = `  ${label}  ${gauge(ratio, gaugeWidth)}  ${words()}`;
       terminal.redraw(fit(line, terminal.noteColumns - 1));
     },
-    clear,
+    /** Removes the bar. */
+    clear(): void {
+      if (isDrawn) terminal.redraw('');
+      isDrawn = false;
+    },
   };
 }

@@ -1,10 +1,5 @@
 /** Colours of the command line, named by meaning. With colour off they leave text unchanged. */
-export interface Style {
-  bold(text: string): string;
-  good(text: string): string;
-  warn(text: string): string;
-  bad(text: string): string;
-}
+export type Style = Readonly<Record<keyof typeof codes, (text: string) => string>>;
 
 const escapeCharacter = String.fromCharCode(27);
 const sequence = (code: number): string => `${escapeCharacter}[${code}m`;

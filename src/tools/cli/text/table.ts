@@ -2,34 +2,25 @@
 import { escapedLine } from './escapes.js';
 import { pad, textWidth, wrap } from './text-width.js';
 
-export interface Column {
-  readonly title: string;
-  /** Default `left`; numbers read better on the right. */
-  readonly align?: 'left' | 'right';
-  /** Colours a cell; `row` counts from 0. */
-  readonly paint?: (cell: string, row: number) => string;
-}
-
 const gap = '  ';
 
-/** The table, ending in a line feed. A title that begins with `>` marks a numeric column. */
+/**
+ * The table, ending in a line feed. A title that begins with `>` marks a numeric column, which is
+ * aligned to the right. `paint` colours a cell; `row` and `column` count from 0.
+ */
 export function renderTable(
-  titles: readonly (string | Column)[],
+  titles: readonly string[],
   rows: readonly (readonly string[])[],
+  paint: (cell: string, row: number, column: number) => string = (cell) => cell,
 ): string {
-  const columns = titles.map((one): Column => {
-    if (typeof one !== 'string') return one;
-    return one.startsWith('>') ? { title: one.slice(1), align: 'right' } : { title: one };
-  });
-  const cells = rows.map((row, at) =>
-    row.map(escapedLine).map((cell, i) => columns[i]?.paint?.(cell, at) ?? cell),
-  );
-  const lines = [columns.map(({ title }) => title), ...cells];
-  const widths = columns.map((_, i) =>
+  const aligns = titles.map((title) => (title.startsWith('>') ? 'right' : 'left'));
+  const cells = rows.map((row, at) => row.map((cell, i) => paint(escapedLine(cell), at, i)));
+  const lines = [titles.map((title) => title.replace(/^>/, '')), ...cells];
+  const widths = titles.map((_, i) =>
     lines.reduce((most, line) => Math.max(most, textWidth(line[i] ?? '')), 0),
   );
   return lines
-    .map((line) => line.map((cell, i) => pad(cell, widths[i] ?? 0, columns[i]?.align)).join(gap))
+    .map((line) => line.map((cell, i) => pad(cell, widths[i] ?? 0, aligns[i])).join(gap))
     .map((line) => `${line.trimEnd()}\n`)
     .join('');
 }

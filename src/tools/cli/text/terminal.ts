@@ -13,7 +13,7 @@ import type { Writable } from 'node:stream';
 import { StringDecoder } from 'node:string_decoder';
 import { codeOf } from '../../../runtime/base/index.js';
 import { escapedStyledText, escapedText } from './escapes.js';
-import { createStyle, type Style } from './style.js';
+import { createStyle } from './style.js';
 
 /**
  * Thrown by writes when stdout is closed. The handler of `tolerateBrokenPipe` has already reported
@@ -21,23 +21,7 @@ import { createStyle, type Style } from './style.js';
  */
 export class PipeClosed extends Error {}
 
-export interface Terminal {
-  readonly isTty: boolean;
-  /** Columns of the terminal; Infinity when there is none, because then nothing must be cut. */
-  readonly columns: number;
-  /** Columns for progress on stderr; 0 when stderr is no terminal: then nothing is drawn. */
-  readonly noteColumns: number;
-  readonly style: Style;
-  write(data: string | Uint8Array): Promise<void>;
-  /** Resolves when the system has the bytes: they arrive even if this process is then killed. */
-  writeThrough(data: string | Uint8Array): Promise<void>;
-  /** Writes to stdout without waiting. Drops the text if the reader is gone, or far behind. */
-  log(text: string): void;
-  /** Writes to stderr at once; for notes and errors. */
-  note(text: string): void;
-  /** Replaces the current line of stderr. Only if `noteColumns` is above 0. */
-  redraw(line: string): void;
-}
+export type Terminal = Readonly<ReturnType<typeof createTerminal>>;
 
 /** The parts of a process that a terminal needs. */
 export interface TerminalStreams {
@@ -49,7 +33,7 @@ export interface TerminalStreams {
 const unreadLogMax = 1024 * 1024;
 const clearLine = `\r${String.fromCharCode(27)}[2K`;
 
-export function createTerminal(streams: TerminalStreams, color: boolean): Terminal {
+export function createTerminal(streams: TerminalStreams, color: boolean) {
   const { stdout, stderr, env } = streams;
   const isDumb = env['TERM'] === 'dumb';
   const isTty = stdout.isTTY === true && !isDumb;
@@ -63,18 +47,24 @@ export function createTerminal(streams: TerminalStreams, color: boolean): Termin
   };
   return {
     isTty,
+    /** Columns of the terminal; Infinity when there is none, because then nothing must be cut. */
     columns: isTty ? Math.max(20, stdout.columns ?? 80) : Number.POSITIVE_INFINITY,
+    /** Columns for progress on stderr; 0 when stderr is no terminal: then nothing is drawn. */
     noteColumns: stderr.isTTY === true && !isDumb ? Math.max(20, stderr.columns ?? 80) : 0,
     style: createStyle(isColored),
-    write: (data) => writeTo(stdout, shown(data)),
-    writeThrough: (data) => writeThroughTo(stdout, shown(data)),
-    log(text) {
+    write: (data: string | Uint8Array) => writeTo(stdout, shown(data)),
+    /** Resolves when the system has the bytes: they arrive even if this process is then killed. */
+    writeThrough: (data: string | Uint8Array) => writeThroughTo(stdout, shown(data)),
+    /** Writes to stdout without waiting. Drops the text if the reader is gone, or far behind. */
+    log(text: string): void {
       if (stdout.writable && stdout.writableLength < unreadLogMax) stdout.write(shown(text));
     },
-    note(text) {
+    /** Writes to stderr at once; for notes and errors. */
+    note(text: string): void {
       stderr.write(escaped(text));
     },
-    redraw(line) {
+    /** Replaces the current line of stderr. Only if `noteColumns` is above 0. */
+    redraw(line: string): void {
       stderr.write(clearLine + escaped(line));
     },
   };

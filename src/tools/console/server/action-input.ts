@@ -1,6 +1,6 @@
 /** Validates the action in the body of a request. */
 import { isAbsolute } from 'node:path';
-import { ThemisError } from '../../../runtime/base/index.js';
+import { usageError } from '../../../runtime/base/index.js';
 import type { ConsoleAction } from '../model.js';
 
 type JsonFields = Readonly<Record<string, unknown>>;
@@ -11,7 +11,7 @@ export function actionOf(body: JsonFields): ConsoleAction {
   const number = (name: string): number => {
     const value = body[name];
     if (typeof value === 'number' && Number.isSafeInteger(value) && value > 0) return value;
-    throw new ThemisError('THEMIS_USAGE', `"${name}" must be a whole number from 1 on.`);
+    throw usageError(`"${name}" must be a whole number from 1 on.`);
   };
   switch (kind) {
     case 'drain':
@@ -32,10 +32,10 @@ export function actionOf(body: JsonFields): ConsoleAction {
     case 'backup': {
       const folder = textIn(body, 'folder');
       if (isAbsolute(folder) && !folder.includes('\0')) return { kind, folder };
-      throw new ThemisError('THEMIS_USAGE', 'Give the folder as a path that begins with /.');
+      throw usageError('Give the folder as a path that begins with /.');
     }
     default:
-      throw new ThemisError('THEMIS_USAGE', `There is no action ${JSON.stringify(kind)}.`);
+      throw usageError(`There is no action ${JSON.stringify(kind)}.`);
   }
 }
 
@@ -43,5 +43,5 @@ export function actionOf(body: JsonFields): ConsoleAction {
 export function textIn(body: JsonFields, name: string): string {
   const value = body[name];
   if (typeof value === 'string' && value !== '') return value;
-  throw new ThemisError('THEMIS_USAGE', `"${name}" must be a string that is not empty.`);
+  throw usageError(`"${name}" must be a string that is not empty.`);
 }

@@ -1,7 +1,7 @@
 /** Plans actions, runs those that are confirmed, and lists their progress. */
 
 import type { Role } from '../../../network/security/index.js';
-import { isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
+import { isThemisError, must, ThemisError, usageError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { Clock, FileSystem } from '../../../runtime/io/index.js';
 import type { RepairJob } from '../../../storage/blob/index.js';
@@ -122,7 +122,7 @@ export class ConsoleActions {
       return permitted(await storeForecast(action, target, fileSystem));
     }
     if (target.cluster === null) {
-      throw new ThemisError('THEMIS_USAGE', 'An embedded store has no nodes to act on.');
+      throw usageError('An embedded store has no nodes to act on.');
     }
     const forecast = permitted(clusterForecast(action, await target.health()));
     if (action.kind !== 'fence' || forecast.refusal !== null) return forecast;

@@ -10,6 +10,7 @@ import {
   messageOf,
   type StatusName,
   ThemisError,
+  usageError,
 } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { readJsonBody } from '../../../runtime/io/index.js';
@@ -28,11 +29,6 @@ export interface ConsoleRequest {
 export interface ConsoleReply {
   readonly type: string;
   readonly body: string | Uint8Array;
-}
-
-export interface ConsoleListener {
-  readonly origin: string;
-  close(): Promise<void>;
 }
 
 type ConsoleHandler = (request: ConsoleRequest) => Promise<ConsoleReply>;
@@ -79,10 +75,7 @@ export function jsonReply(value: unknown): ConsoleReply {
 }
 
 /** Port 0 lets the system choose. Throws THEMIS_PORT_UNAVAILABLE. */
-export async function listenOnLoopback(
-  port: number,
-  handle: ConsoleHandler,
-): Promise<ConsoleListener> {
+export async function listenOnLoopback(port: number, handle: ConsoleHandler) {
   const server = createServer({
     maxHeaderSize: limits.consoleHeadBytesMax,
     headersTimeout: limits.consoleClientMs,
@@ -156,7 +149,7 @@ function checked(request: IncomingMessage): ConsoleRequest {
 
 async function jsonOf(request: IncomingMessage): Promise<Record<string, unknown>> {
   if (!/^application\/json\b/i.test(request.headers['content-type'] ?? '')) {
-    throw new ThemisError('THEMIS_USAGE', 'The body must have the type application/json.');
+    throw usageError('The body must have the type application/json.');
   }
   const bytesMax = limits.consoleBodyBytesMax;
   return readJsonBody(request, {
