@@ -48,7 +48,7 @@ export { decodePacket, encodePacket } from './message-codec.js';
 export type { NodeEffect, NodeEvent, NodeGroupEffect } from './node-event.js';
 export { PaxosGroup } from './paxos-group.js';
 export { PaxosNode } from './paxos-node.js';
-export type { ReplicatedLog, ReplicatedLogListener, WriteNumber } from './replicated-log.js';
+export type { ReplicatedLog, WriteNumber } from './replicated-log.js';
 export { WriteSessionTable } from './session-table.js';
 export { SingleVoter } from './single-voter.js';
 export { markIn, rangeMark, splitAt, stateMark } from './state-marks.js';

@@ -42,12 +42,4 @@ export interface ReplicatedLog {
   hurry?(index: number): void;
   /** Frees room up to a committed position, once it was applied. */
   release(position: number): void;
-  listener: ReplicatedLogListener;
-}
-
-export interface ReplicatedLogListener {
-  /** Everything up to `index` is committed; it ends at `position` in the ring. */
-  committed(index: number, position: number): void;
-  /** This replica can no longer propose; uncommitted commands have an unknown outcome. */
-  failed(error: unknown): void;
 }

@@ -4,7 +4,7 @@
  */
 import { assert } from '../../runtime/base/index.js';
 import type { LogStorage } from './log-storage.js';
-import type { ReplicatedLog, ReplicatedLogListener } from './replicated-log.js';
+import type { ReplicatedLog } from './replicated-log.js';
 
 export interface SingleVoterDeps {
   readonly storage: LogStorage;
@@ -14,6 +14,10 @@ export interface SingleVoterDeps {
   readonly ballot: number;
   /** The newest index in the log; the next proposal gets the one after. */
   readonly lastIndex: number;
+  /** Everything up to `index` is committed; it ends at `position` in the ring. */
+  readonly committed: (index: number, position: number) => void;
+  /** This replica can no longer propose; uncommitted commands have an unknown outcome. */
+  readonly failed: (error: unknown) => void;
 }
 
 export class SingleVoter implements ReplicatedLog {
@@ -23,7 +27,6 @@ export class SingleVoter implements ReplicatedLog {
   readonly ballot: number;
   #proposed: number;
   #committed: number;
-  listener: ReplicatedLogListener = { committed: () => undefined, failed: () => undefined };
 
   constructor(deps: SingleVoterDeps) {
     this.memory = deps.storage.memory;
@@ -36,9 +39,9 @@ export class SingleVoter implements ReplicatedLog {
       durable: (stream, index, position) => {
         assert(stream === this.#stream && index <= this.#proposed, 'durable means proposed');
         this.#committed = index;
-        this.listener.committed(index, position);
+        deps.committed(index, position);
       },
-      failed: (error) => this.listener.failed(error),
+      failed: deps.failed,
     };
   }
 

@@ -86,11 +86,11 @@ export { arenaText, register, scrapeOf, scrapeText } from './metrics/metric-expo
 export { Metrics } from './metrics/metrics.js';
 export { loadVolatileBackends, openStore, openStoreOn } from './open-store.js';
 export { findSnapshots, type SnapshotSurvey } from './state/snapshot-tasks.js';
-export { StateClient } from './state/state-client.js';
+export { StateClient, type StateListener } from './state/state-client.js';
 export { findState, stateDirectory } from './state/state-copy.js';
 export type { PreparedState } from './state/state-prepare.js';
 export { copyPath, partAt, streamBytes, type TableList } from './state/table-copy.js';
-export { Store, type StoreBlobs, type StoreReplica } from './store.js';
+export { Store, type StoreBlobs, type StoreReplica, stateListenerOf } from './store.js';
 export { inWords } from './store-redundancy.js';
 export { unchangingStore } from './unchanging-store.js';
 export { AuditPace } from './upkeep/audit-loop.js';

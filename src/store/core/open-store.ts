@@ -59,6 +59,7 @@ import type { SnapshotSurvey } from './state/snapshot-tasks.js';
 import { stateDirectory } from './state/state-copy.js';
 import type { LoneStore, PreparedState } from './state/state-prepare.js';
 import type { StateServe } from './state/state-service.js';
+import { stateListenerOf } from './store.js';
 import type { ReadChanges } from './store-changes.js';
 import { AuditPace } from './upkeep/audit-loop.js';
 import { Checkpoint } from './upkeep/checkpoint.js';
@@ -77,6 +78,8 @@ interface StoreOpening {
   readonly calls: CallMeter;
   readonly undo: Undo;
   readonly beganMs: number;
+  /** Log and state report to it, once `assemble` has built it. */
+  store?: PlainStore;
 }
 
 /** Results of steps 3 to 5. */
@@ -201,7 +204,7 @@ async function recover(opening: StoreOpening): Promise<Recovered> {
  */
 async function serve(opening: StoreOpening, recovered: Recovered): Promise<ServedFolder> {
   const { backend, shared, undo, metrics } = opening;
-  const { log, report, setting, survey, prepared, verdict, lastIndex } = recovered;
+  const { log, setting, survey, prepared, verdict, lastIndex } = recovered;
   const { liveSnapshots, stateControl } = shared;
   const conditions = conditionsAtOpen(survey, prepared, verdict);
   const store = new SwitchedStore(recovered.handle, (damage) => repair.afterRepair(damage));
@@ -237,7 +240,9 @@ async function serve(opening: StoreOpening, recovered: Recovered): Promise<Serve
     const index = stateControl.appliedIndex;
     return canStay ? renewal.replace(why, index, isWanted) : renewal.renew(why, index, isWanted);
   };
-  const client = await backend.startState(stateServeOf(opening, recovered), shared, renew);
+  const listener = stateListenerOf(() => opening.store);
+  const start = stateServeOf(opening, recovered);
+  const client = await backend.startState(start, shared, listener, renew);
   undo.add(() => client.close());
   log.isStateFull = () => client.isStalled || client.interruption?.code === 'THEMIS_DISK_FULL';
   const state: OpenState = {
@@ -249,10 +254,20 @@ async function serve(opening: StoreOpening, recovered: Recovered): Promise<Serve
       return renewal.path;
     },
   };
-  const { ballot } = report;
-  const replicated = new SingleVoter({ storage: log, stream: commandStream, ballot, lastIndex });
+  const replicated = createReplicatedLog(opening, recovered);
   const current = withoutNewer(backend, setting.directory, survey, lastIndex);
   return { ...recovered, survey: current, state, conditions, repair, renewal, replicated };
+}
+
+function createReplicatedLog(opening: StoreOpening, { log, report, lastIndex }: Recovered) {
+  return new SingleVoter({
+    storage: log,
+    stream: commandStream,
+    ballot: report.ballot,
+    lastIndex,
+    committed: (index, position) => opening.store?.logCommitted(index, position),
+    failed: (error) => opening.store?.fail(error),
+  });
 }
 
 function stateServeOf({ shared }: StoreOpening, recovered: Recovered): StateServe {
@@ -438,6 +453,7 @@ async function assemble(opening: StoreOpening, served: ServedFolder): Promise<Pl
     calls,
     shutDown: () => undo.run(),
   });
+  opening.store = store;
   watchDisk(opening, served, store, checkpoint);
   undo.add(() => store.measured.close());
   await store.listen();

@@ -1,10 +1,10 @@
 /**
  * The store of one log, which a plain store (plain-store.ts) and the replica of a shard share. Its
- * constructor builds the paths of writes and reads, and connects them to the log and the state.
+ * constructor builds the paths of writes and reads over a log and a state that report to it.
  *
  *   a write   `writer` chooses the log or the devices, and `committer` proposes it to the log
- *   its end   the log calls `#committed`, which answers it and passes it to the state thread;
- *             the state calls `#applied`, which frees its memory
+ *   its end   the log calls `logCommitted`, which answers it and passes it to the state thread;
+ *             the state calls `stateApplied`, which frees its memory
  *   a read    `reader` checks the pending writes first, then the state
  *
  * Invariants: a read without a version follows the rule of read-horizon.ts, so it sees every
@@ -41,6 +41,7 @@ import type { EngineMetrics } from './metrics/metric-catalog.js';
 import { ReadHorizon } from './read-horizon.js';
 import { ShardSpace } from './shard-space.js';
 import { BacklogReader, type LogBacklog } from './state/backlog-reader.js';
+import type { StateListener } from './state/state-client.js';
 import { type ReadChanges, StoreChanges } from './store-changes.js';
 import { StoreShard } from './store-shard.js';
 import type { Checkpoint } from './upkeep/checkpoint.js';
@@ -98,6 +99,16 @@ export interface StoreReplica {
   stateFailed(error: ThemisError): void;
 }
 
+/** A state starts before its store exists; until then, nothing waits for what it reports. */
+export function stateListenerOf(store: () => Store | undefined): StateListener {
+  return {
+    applied: (index, position) => store()?.stateApplied(index, position),
+    stalled: () => store()?.committer.roomFreed(),
+    unreferenced: (references) => store()?.blobsUnreferenced(references),
+    failed: (error) => store()?.stateFailed(error),
+  };
+}
+
 export class Store {
   readonly #deps: StoreDeps;
   readonly #count: EngineMetrics['operations'];
@@ -115,7 +126,7 @@ export class Store {
   protected failure: ThemisError | null = null;
 
   constructor(deps: StoreDeps) {
-    const { backend, metrics, log, state, blobs, inlineBytesMax, replica } = deps;
+    const { backend, metrics, state, blobs, inlineBytesMax, replica } = deps;
     this.#deps = deps;
     this.#count = metrics.operations;
     const { committer, expiries } = createExpiringCommitter({
@@ -140,33 +151,35 @@ export class Store {
     this.space = new ShardSpace(deps);
     const confirm = () => replica?.confirm() ?? Promise.resolve();
     this.transactionShard = new StoreShard(this, { ...parts, confirm });
-    log.listener = {
-      committed: (index, position) => this.#committed(index, position),
-      failed: (error) => this.#fail(error),
-    };
-    state.client.listener = {
-      applied: (index, position) => this.#applied(index, position),
-      stalled: () => committer.roomFreed(),
-      unreferenced: (references) => blobs.unreferenced(references),
-      failed: (error) => (replica === undefined ? this.#fail(error) : replica.stateFailed(error)),
-    };
   }
 
-  #committed(index: number, position: number): void {
+  /** Everything up to `index` is committed; it ends at `position` in the ring. */
+  logCommitted(index: number, position: number): void {
     this.feed.committed(index, position);
     this.#deps.state.client.commit(position, index);
     this.committer.committed(index);
     this.#deps.checkpoint.committed();
   }
 
-  #applied(index: number, position: number): void {
+  stateApplied(index: number, position: number): void {
     this.committer.pending.release(index);
     this.#deps.log.release(position);
     this.committer.roomFreed();
     this.#deps.replica?.applied();
   }
 
-  #fail(error: unknown): void {
+  stateFailed(error: ThemisError): void {
+    const { replica } = this.#deps;
+    if (replica === undefined) this.fail(error);
+    else replica.stateFailed(error);
+  }
+
+  blobsUnreferenced(references: readonly BlobReference[]): void {
+    this.#deps.blobs.unreferenced(references);
+  }
+
+  /** Ends the store after its log or its state has failed. */
+  fail(error: unknown): void {
     this.failure ??= this.committer.fail(error);
   }
 

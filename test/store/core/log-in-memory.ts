@@ -24,7 +24,6 @@ export class LogInMemory implements ReplicatedLog {
   committedIndex = 0;
   room = memoryBytes;
   refuseWith: ThemisError | null = null;
-  listener = { committed: () => undefined, failed: () => undefined };
   #end = 0;
 
   get proposedIndex(): number {

@@ -60,9 +60,9 @@ function tellingBackend(machine: Machine, failing: string | null, files?: FileSy
       step('read handle');
       return inner.openReadHandle(path);
     },
-    startState: async (start, shared) => {
+    startState: async (start, shared, listener) => {
       step('state');
-      return inner.startState(start, shared);
+      return inner.startState(start, shared, listener);
     },
     compute: async (task, argument) => {
       step(task);

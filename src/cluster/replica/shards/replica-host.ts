@@ -29,7 +29,12 @@ import {
 } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
-import { type Backend, firstRecord, stateDirectory } from '../../../store/core/index.js';
+import {
+  type Backend,
+  firstRecord,
+  stateDirectory,
+  stateListenerOf,
+} from '../../../store/core/index.js';
 import { groupName } from '../../../store/health/index.js';
 import type { ClusterValues } from '../values/cluster-values.js';
 import type { GroupListener } from './hosted-replica.js';
@@ -377,8 +382,10 @@ export class ReplicaHost implements GroupListener {
 
   async #open(prepared: PreparedReplica): Promise<ShardReplica> {
     const { backend, group, ringBytes } = this.#options;
-    const state = await openReplicaState(backend, prepared, group, ringBytes);
-    return new ShardReplica({
+    let opened: ShardReplica | undefined;
+    const listener = stateListenerOf(() => opened?.store);
+    const state = await openReplicaState(backend, prepared, group, ringBytes, listener);
+    opened = new ShardReplica({
       ...this.#options,
       node: this.node,
       state,
@@ -403,6 +410,7 @@ export class ReplicaHost implements GroupListener {
       serves: () => this.#options.changed(this),
       stateFailed: (replica, error) => this.#stateFailed(replica, error),
     });
+    return opened;
   }
 
   /** Returns undefined once the node has stopped. */

@@ -12,6 +12,7 @@ import {
   type OpenState,
   type PreparedState,
   type SnapshotSurvey,
+  type StateListener,
   StateOpener,
   stateDirectory,
 } from '../../../store/core/index.js';
@@ -59,6 +60,7 @@ export async function openReplicaState(
   { setting, prepared }: PreparedReplica,
   group: number,
   ringBytes: number,
+  listener: StateListener,
 ): Promise<ReplicaState> {
   const statePath = stateDirectory(setting.directory);
   const store = await backend.openReadHandle(statePath);
@@ -69,7 +71,7 @@ export async function openReplicaState(
   stateControl.reset(0, meta.appliedIndex);
   const serve = { statePath, meta, stream: group, lastIndex: meta.appliedIndex };
   const client = await backend
-    .startState({ kind: 'replica', ...serve }, { ring, stateControl, liveSnapshots })
+    .startState({ kind: 'replica', ...serve }, { ring, stateControl, liveSnapshots }, listener)
     .catch(async (error: unknown) => {
       await store.close();
       throw error;

@@ -19,7 +19,6 @@ import {
   entryKinds,
   type GroupReplica,
   type ReplicatedLog,
-  type ReplicatedLogListener,
   type WriteNumber,
 } from '../../../protocols/consensus/index.js';
 import { assert } from '../../../runtime/base/index.js';
@@ -48,6 +47,8 @@ export interface ShardLogOptions {
   readonly appliedIndex: number;
   readonly replica: () => LoggedReplica | undefined;
   readonly propose: (drafts: readonly EntryDraft[]) => number;
+  /** Everything up to `index` is committed; it ends at `position` in the ring. */
+  readonly committed: (index: number, position: number) => void;
   /** Bytes of commands that are proposed together, unless one is longer. */
   readonly blockBytesMax: number;
   /** Whether too many records wait to accept proposals. */
@@ -104,7 +105,6 @@ export class ShardLog implements ReplicatedLog {
   #takenBytes = 0;
   /** In the order of their indexes. */
   readonly #pauses = new Set<CommitPause>();
-  listener: ReplicatedLogListener = { committed: () => undefined, failed: () => undefined };
 
   constructor(options: ShardLogOptions) {
     const { memory, stream, appliedIndex } = options;
@@ -357,7 +357,7 @@ export class ShardLog implements ReplicatedLog {
     if (index <= this.#committed) return;
     this.#committed = index;
     this.#committedPosition = this.#positions.takeUpTo(index);
-    this.listener.committed(index, this.#committedPosition);
+    this.#options.committed(index, this.#committedPosition);
   }
 }
 

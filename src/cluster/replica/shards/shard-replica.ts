@@ -419,6 +419,7 @@ export class ShardReplica implements StoreReplica {
       appliedIndex: state.openedIndex,
       replica: () => node.runningReplica(group),
       propose: (drafts: readonly EntryDraft[]) => node.propose(group, drafts),
+      committed: (index, position) => this.store.logCommitted(index, position),
       blockBytesMax,
       isOverloaded: () => node.isOverloaded,
       checkGrowth: () => node.room?.checkGrowth(group),

@@ -139,9 +139,9 @@ export function createMemoryBackend(options: MemoryBackendOptions): MemoryBacken
     // Poisons the start, where the records are. Filling a whole ring would stall the event loop.
     discard: (bytes) => void bytes.fill(0xdd, 0, 256 * KiB),
     openReadHandle: (statePath) => stores.open(statePath),
-    startState: (serve, shared, renew) => {
+    startState: (serve, shared, listener, renew) => {
       const start = (started: StateServe) => startStateInline(started, shared, deps, defer);
-      return startState(serve, shared.stateControl, start, renew && rebuildOnly(renew));
+      return startState(serve, shared.stateControl, start, listener, renew && rebuildOnly(renew));
     },
     compute: async <T extends keyof ComputeTasks>(task: T, argument: ComputeTasks[T]['argument']) =>
       outcomeValue(await runTask({ task, argument }, deps), task) as ComputeTasks[T]['result'],

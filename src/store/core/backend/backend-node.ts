@@ -141,10 +141,10 @@ export function createNodeBackend(options: NodeBackendOptions): Backend {
     discard: loadDiscard(kernel),
     repairsTables: tableFiles(kernel) !== null,
     openReadHandle: (statePath) => openLevelStore(statePath, fileSystem, kernel, options),
-    startState: (serve, shared, renew) => {
+    startState: (serve, shared, listener, renew) => {
       opening.usesStateThread = false;
       const start = (started: StateServe) => startStateIn(states, kernel, started, shared);
-      return startState(serve, shared.stateControl, start, renew);
+      return startState(serve, shared.stateControl, start, listener, renew);
     },
     compute: (task, argument) =>
       opening.usesStateThread && states.isAlone

@@ -18,7 +18,7 @@ import type { DeviceThreads } from '../../../storage/device/index.js';
 import type { KeyValueStore, LiveSnapshots, StateControl } from '../../../storage/state/index.js';
 import type { Log } from '../../../storage/wal/index.js';
 import type { LogReport, LogStart } from '../log/log-service.js';
-import type { StateClient } from '../state/state-client.js';
+import type { StateClient, StateListener } from '../state/state-client.js';
 import type { StateServe } from '../state/state-service.js';
 import type { ComputeTasks } from './compute-tasks.js';
 import type { EventLoopDelay } from './event-loop-delay.js';
@@ -81,7 +81,12 @@ export interface Backend extends Runtime {
   /** Opens the handle that the main loop reads through; before `startState`. */
   openReadHandle(statePath: string): Promise<KeyValueStore>;
   /** Starts the loop that applies committed records to a prepared state. */
-  startState(start: StateServe, shared: StateMemory, renew?: RenewState): Promise<StateClient>;
+  startState(
+    start: StateServe,
+    shared: StateMemory,
+    listener: StateListener,
+    renew?: RenewState,
+  ): Promise<StateClient>;
   /** Runs a task off the main loop. */
   compute<T extends keyof ComputeTasks>(
     task: T,

@@ -1,6 +1,11 @@
 /** Starts the loop of a state, and starts it again on another LevelDB when its own has failed. */
 import type { StateControl } from '../../../storage/state/index.js';
-import { type RestartState, StateClient, type StateDriver } from '../state/state-client.js';
+import {
+  type RestartState,
+  StateClient,
+  type StateDriver,
+  type StateListener,
+} from '../state/state-client.js';
 import type { StateServe } from '../state/state-service.js';
 import type { RenewState } from './backend.js';
 
@@ -9,6 +14,7 @@ export async function startState(
   serve: StateServe,
   control: StateControl,
   start: (serve: StateServe) => Promise<StateDriver>,
+  listener: StateListener,
   renew?: RenewState,
 ): Promise<StateClient> {
   const restart: RestartState | null =
@@ -19,5 +25,5 @@ export async function startState(
           control.clearFailure();
           return start({ ...serve, ...renewed });
         };
-  return new StateClient(control, await start(serve), serve.lastIndex, restart);
+  return new StateClient(control, await start(serve), serve.lastIndex, listener, restart);
 }

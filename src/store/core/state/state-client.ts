@@ -64,6 +64,7 @@ export function noSpaceForState(): ThemisError {
 export class StateClient {
   readonly #control: StateControl;
   #driver: StateDriver;
+  readonly #listener: StateListener;
   readonly #restart: RestartState | null;
   readonly #waiters: AppliedWaiter[] = [];
   readonly #syncs = new Map<number, AppliedWaiter>();
@@ -88,21 +89,17 @@ export class StateClient {
   #isClosed = false;
   /** The newest commit that arrived during `hold`. */
   #next: { readonly position: number; readonly index: number } | null = null;
-  listener: StateListener = {
-    applied: () => undefined,
-    stalled: () => undefined,
-    unreferenced: () => undefined,
-    failed: () => undefined,
-  };
 
   /** `committedIndex` is the end of the log, which the state may not have applied yet. */
   constructor(
     control: StateControl,
     driver: StateDriver,
     committedIndex: number,
+    listener: StateListener,
     restart: RestartState | null = null,
   ) {
     this.#control = control;
+    this.#listener = listener;
     this.#restart = restart;
     this.#driver = driver;
     this.#appliedPosition = control.appliedPosition;
@@ -316,7 +313,7 @@ export class StateClient {
     if (position !== this.#appliedPosition || index !== this.#appliedIndex) {
       this.#appliedPosition = position;
       this.#appliedIndex = Math.min(index, this.#committedIndex);
-      this.listener.applied(this.#appliedIndex, position);
+      this.#listener.applied(this.#appliedIndex, position);
       this.#resolveWaiters();
     }
     for (const [request, waiter] of this.#syncs) {
@@ -336,7 +333,7 @@ export class StateClient {
     this.#rejectOnStall.clear();
     this.#restartWaiters.wake();
     if (this.#isClosing) this.#rejectAll(noSpaceForState());
-    if (!wasStalled) this.listener.stalled();
+    if (!wasStalled) this.#listener.stalled();
   }
 
   /** Restarts the loop if LevelDB refused writes; any other error fails the state. */
@@ -382,7 +379,7 @@ export class StateClient {
   }
 
   #listen(driver: StateDriver): void {
-    driver.unreferenced = (blobs) => this.listener.unreferenced(blobs);
+    driver.unreferenced = (blobs) => this.#listener.unreferenced(blobs);
   }
 
   #isDone(request: number): boolean {
@@ -401,7 +398,7 @@ export class StateClient {
     if (this.#failure !== null) return;
     this.#failure = error;
     this.#rejectAll(error);
-    this.listener.failed(error);
+    this.#listener.failed(error);
   }
 
   #rejectAll(error: ThemisError): void {

@@ -70,11 +70,8 @@ function world(ringBytes = 4 * KiB, blockBytesMax = 1 * KiB, checkDeletes = (): 
     isOverloaded: () => false,
     checkDeletes,
     rounds,
-  });
-  log.listener = {
     committed: (index, position) => told.push([index, position]),
-    failed: () => undefined,
-  };
+  });
   const endTurn = (): void => {
     for (let task = tasks.shift(); task !== undefined; task = tasks.shift()) task();
   };

@@ -9,6 +9,7 @@ import type { SharedDeps } from '../../../../src/store/core/backend/backend.js';
 import { createNodeBackend } from '../../../../src/store/core/backend/backend-node.js';
 import { defineMetrics } from '../../../../src/store/core/metrics/metric-catalog.js';
 import { stateDirectory } from '../../../../src/store/core/state/state-copy.js';
+import { stateListenerOf } from '../../../../src/store/core/store.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
 
 const identity = {
@@ -56,7 +57,11 @@ test('log, state and tasks run in their threads, and end with the backend', asyn
   const readHandle = await backend.openReadHandle(statePath);
   const serve = { directory, statePath, meta, segmentBytes: 64 * KiB, tail: report.tail };
   const rest = { stream: 0, replayFrom: null, lastIndex: 0, metrics: shared.metrics.layout() };
-  const state = await backend.startState({ kind: 'store', ...serve, ...rest }, shared);
+  const state = await backend.startState(
+    { kind: 'store', ...serve, ...rest },
+    shared,
+    stateListenerOf(() => undefined),
+  );
   assert.is(await state.sync(), 0);
   assert.is((await backend.compute('audit-state', setting)).kind, 'sound', 'now in the pool');
   await state.close();

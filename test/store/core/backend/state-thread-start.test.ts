@@ -2,7 +2,7 @@
 import { mkdirSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf, KiB } from '../../../../src/runtime/base/index.js';
+import { codeOf, Deferred, KiB } from '../../../../src/runtime/base/index.js';
 import { nodeFileSystem, nodeTimers } from '../../../../src/runtime/io/index.js';
 import { portableKernel } from '../../../../src/runtime/kernel/index.js';
 import { workerUrls } from '../../../../src/runtime/pool/index.js';
@@ -20,6 +20,7 @@ import { StateClient } from '../../../../src/store/core/state/state-client.js';
 import { stateDirectory } from '../../../../src/store/core/state/state-copy.js';
 import { prepareState } from '../../../../src/store/core/state/state-prepare.js';
 import { StateThreadDriver } from '../../../../src/store/core/state/state-thread-driver.js';
+import { stateListenerOf } from '../../../../src/store/core/store.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
 import { recordLength, writeCommandRecord } from '../../../storage/state/commands.js';
 import { folder, openLog } from '../../../storage/wal/log-fixture.js';
@@ -69,7 +70,13 @@ async function servedBy(thread: ResidentThread, group = 0) {
   const part = thread.part();
   const driver = new StateThreadDriver(part, control, nodeTimers());
   await part.request('open', argument);
-  return { ...state, client: new StateClient(control, driver, 0) };
+  const failure = new Deferred<unknown>();
+  const listener = { ...stateListenerOf(() => undefined), failed: failure.resolve };
+  return {
+    ...state,
+    failed: failure.promise,
+    client: new StateClient(control, driver, 0, listener),
+  };
 }
 
 test('the thread applies what is committed, counts its batches, and ends when asked', async () => {
@@ -111,13 +118,10 @@ test('a store and replicas share the thread; each has its own ring and closes al
 test('a state that fails ends alone: another one of the thread goes on', async () => {
   const thread = await startedThread();
   const [broken, sound] = [await servedBy(thread, 1), await servedBy(thread)];
-  const failed = new Promise<unknown>((resolve) => {
-    broken.client.listener = { ...broken.client.listener, failed: resolve };
-  });
   // The record at the start of the ring is all zeros, which is no command.
   broken.client.commit(8, 1);
   assert.match(String(await broken.client.whenApplied(1).catch(codeOf)), /^THEMIS_/);
-  assert.match(String(codeOf(await failed)), /^THEMIS_/);
+  assert.match(String(codeOf(await broken.failed)), /^THEMIS_/);
   const change = { key: Buffer.from('k'), value: Buffer.from('v') };
   writeCommandRecord(sound.ring, 0, { index: 1, ballot: 1, stream: 0 }, [change]);
   sound.client.commit(recordLength([change]) / 8, 1);

@@ -6,6 +6,7 @@ import { limits } from '../../../../src/runtime/config/index.js';
 import { type BlobReference, StateControl } from '../../../../src/storage/state/index.js';
 import { unitBytes } from '../../../../src/storage/wal/index.js';
 import { StateClient, type StateDriver } from '../../../../src/store/core/state/state-client.js';
+import { stateListenerOf } from '../../../../src/store/core/store.js';
 import { turns } from '../../../api/database/thread-played.js';
 
 /** The state's loop, played by the test: `tell` says that the shared words changed. */
@@ -47,18 +48,19 @@ class DriverPlayed implements StateDriver {
   }
 }
 
+const unheard = stateListenerOf(() => undefined);
+
 function world(applied = 10, committed = applied) {
   const control = new StateControl();
   control.reset(0, applied);
   const driver = new DriverPlayed();
-  const client = new StateClient(control, driver, committed);
   const heard: string[] = [];
-  client.listener = {
-    ...client.listener,
+  const client = new StateClient(control, driver, committed, {
+    ...unheard,
     applied: (index, position) => heard.push(`${index} at ${position}`),
     unreferenced: (blobs) => heard.push(`died ${blobs.map(({ blob }) => blob).join()}`),
     failed: (error) => heard.push(error.code),
-  };
+  });
   return { control, driver, client, heard };
 }
 
@@ -113,7 +115,7 @@ test('a state that was refused space goes on with another LevelDB', async () => 
     new Promise<DriverPlayed>((resolve) => {
       restarted = resolve;
     });
-  const client = new StateClient(control, first, 10, restart);
+  const client = new StateClient(control, first, 10, unheard, restart);
   client.commit(40, 12);
   const waiting = outcome(client.whenApplied(12));
   control.publishFailure();
@@ -137,7 +139,7 @@ test('a state is opened again once, whatever is committed while it fails', async
   const driver = new DriverPlayed();
   driver.error = new ThemisError('THEMIS_DISK_FULL', 'no space');
   let restarts = 0;
-  const client = new StateClient(control, driver, 10, async () => {
+  const client = new StateClient(control, driver, 10, unheard, async () => {
     restarts++;
     control.clearFailure();
     return new DriverPlayed();
@@ -155,13 +157,13 @@ test('a damaged state goes on with another one, and one that cannot be rebuilt f
     const control = new StateControl();
     control.reset(0, 10);
     const driver = new DriverPlayed();
-    const client = new StateClient(control, driver, 10, async () => {
+    let failure: ThemisError | null = null;
+    const listener = { ...unheard, failed: (error: ThemisError) => (failure = error) };
+    const client = new StateClient(control, driver, 10, listener, async () => {
       if (isLost) throw new ThemisError('THEMIS_LOG_CORRUPT', 'The log is damaged.');
       control.clearFailure();
       return new DriverPlayed();
     });
-    let failure: ThemisError | null = null;
-    client.listener = { ...client.listener, failed: (error) => (failure = error) };
     client.commit(40, 12);
     control.publishFailure();
     driver.tell();
@@ -177,7 +179,7 @@ test('a state in which a read found damage ends, and may stay', async () => {
   const driver = new DriverPlayed();
   driver.error = new ThemisError('THEMIS_CLOSED', 'The loop has ended.');
   const restarts: unknown[] = [];
-  const client = new StateClient(control, driver, 10, async (why, _isWanted, canStay) => {
+  const client = new StateClient(control, driver, 10, unheard, async (why, _isWanted, canStay) => {
     restarts.push([why.message, canStay]);
     control.clearFailure();
     return new DriverPlayed();
@@ -196,7 +198,7 @@ test('closing a state that waits for space rejects who waits for it', async () =
   control.reset(0, 10);
   const driver = new DriverPlayed();
   driver.error = new ThemisError('THEMIS_DISK_FULL', 'no space');
-  const client = new StateClient(control, driver, 10, async (why, isWanted) => {
+  const client = new StateClient(control, driver, 10, unheard, async (why, isWanted) => {
     while (isWanted()) await turns();
     throw why;
   });
@@ -216,7 +218,7 @@ test('a state that finds no space while it is closed is not opened again', async
   const driver = new DriverPlayed();
   driver.error = new ThemisError('THEMIS_DISK_FULL', 'no space');
   let restarts = 0;
-  const client = new StateClient(control, driver, 12, async () => {
+  const client = new StateClient(control, driver, 12, unheard, async () => {
     restarts++;
     return driver;
   });
