@@ -127,7 +127,7 @@ export async function openWorld(
       find: async (key) => [...named.values()].find((one) => one.key.equals(key)) ?? null,
     },
     devices,
-    blobs,
+    blobs: blobs.pins,
     compute: inlineCompute(setting),
     random: random.stream('repair'),
     directory: '/data',

@@ -260,7 +260,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'the collector takes what is being written for garbage',
     file: 'src/storage/blob/blob-store.js',
-    find: `if (!this.#generation.isOlder(blob) || isNamed(blob))`,
+    find: `if (blob >= this.#firstBlob || isNamed(blob))`,
     replace: `if (isNamed(blob))`,
     test: 'test/storage/blob/blob-store.test.js',
     expects: 'garbage is collected by proof',

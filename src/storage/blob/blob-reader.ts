@@ -15,7 +15,7 @@ import { HedgeDelay } from './hedge-delay.js';
 import type { Manifest } from './manifest.js';
 import { PathTable, type PiecePlan, planPiece } from './piece-plan.js';
 import { type PieceResult, pieceBytes, pieceLayout, type ReadArgument } from './read-pieces.js';
-import { ReadTriage, type TriageDeps } from './read-triage.js';
+import { lostPiece, mayChange, reportFindings, type TriageDeps } from './read-triage.js';
 import type { SharedSlab } from './shared-slab.js';
 import { type StripeRange, stripeLength } from './stripe-layout.js';
 import { coalesced } from './task-batcher.js';
@@ -53,7 +53,6 @@ interface PieceBatch {
 
 export class BlobReader {
   readonly #deps: ReaderDeps;
-  readonly #triage: ReadTriage;
   readonly #hedge = new HedgeDelay();
   /** Devices that currently block a read. */
   readonly #slow = new Set<number>();
@@ -66,7 +65,6 @@ export class BlobReader {
 
   constructor(deps: ReaderDeps) {
     this.#deps = deps;
-    this.#triage = new ReadTriage(deps);
   }
 
   /**
@@ -167,7 +165,7 @@ export class BlobReader {
         try {
           const results = await this.#deps.compute.run('read-pieces', one.argument);
           for (const [i, { findings }] of results.entries()) {
-            this.#triage.note(must(one.plans[i], 'a plan for each result'), findings);
+            reportFindings(this.#deps, must(one.plans[i], 'a plan for each result'), findings);
           }
           if (isDone) return;
           end();
@@ -229,7 +227,7 @@ export class BlobReader {
       const plan = must(batch.plans[i], 'a plan for each result');
       if (kind === 'ok') this.#deliver(request, plan);
       else if (this.#mayRetry(request, plan)) this.#add(request);
-      else request.reject(this.#triage.lost(plan, findings));
+      else request.reject(lostPiece(this.#deps, plan, findings));
     }
   }
 
@@ -242,6 +240,6 @@ export class BlobReader {
   #mayRetry(request: StripeRequest, plan: PiecePlan): boolean {
     // A slow device may hold the only sound fragments, so a retry includes it.
     request.includesSlow = true;
-    return request.attempts < limits.blobReadAttempts && this.#triage.mayChange(plan);
+    return request.attempts < limits.blobReadAttempts && mayChange(this.#deps, plan);
   }
 }

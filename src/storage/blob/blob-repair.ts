@@ -97,8 +97,7 @@ async function writeMissing(
 ): Promise<WrittenStripe> {
   const { manifest } = value;
   const length = stripeLength(manifest, stripe);
-  const offset = await slab.slot(slotBytes(manifest, length));
-  try {
+  return slab.withSlot(slotBytes(manifest, length), async (offset) => {
     // The wait for memory can be long, so check the foreground load and the copies after it.
     await pace();
     const plan = planStripe(value, stripe);
@@ -113,9 +112,7 @@ async function writeMissing(
     }
     await Promise.allSettled(appends.values());
     return { plan, appends };
-  } finally {
-    slab.free(offset);
-  }
+  });
 }
 
 function notReadBack({ blob, stripe, number }: FragmentName, defect: string): ThemisError {

@@ -13,7 +13,7 @@ import { limits } from '../../runtime/config/index.js';
 import type { FileSystem, RandomStream, Timing } from '../../runtime/io/index.js';
 import type { CodingKernel, FragmentReads, Kernel } from '../../runtime/kernel/index.js';
 import type { FragmentName } from '../device/index.js';
-import { BlobGeneration } from './blob-generation.js';
+import { startGeneration } from './blob-generation.js';
 import { BlobPins } from './blob-pins.js';
 import type { BlobDevices } from './blob-ports.js';
 import { type ByteRange, clamped, readInChunks } from './blob-read-stream.js';
@@ -65,8 +65,9 @@ export interface BlobStoreListener {
 }
 
 export class BlobStore {
+  readonly pins: BlobPins;
+  listener: BlobStoreListener | null = null;
   readonly #deps: BlobStoreDeps;
-  readonly #generation: BlobGeneration;
   readonly #writes: BlobWrites;
   readonly #slab: SharedSlab;
   /** For decompression. BlobReader would not notice that another user has freed `#slab`. */
@@ -74,8 +75,8 @@ export class BlobStore {
   readonly #direct: DirectReader | null;
   readonly #reader: BlobReader;
   readonly #syncReader: SyncReader;
-  readonly #pins: BlobPins;
-  #listener: BlobStoreListener | null = null;
+  /** Blobs below it are of earlier generations. */
+  #firstBlob = Number.POSITIVE_INFINITY;
   /** Running reads. */
   #reads = 0;
   readonly #readsEnded = new Waiters();
@@ -83,13 +84,16 @@ export class BlobStore {
 
   constructor(deps: BlobStoreDeps) {
     assert(deps.memoryBytes >= 2 * limits.blobSlotBytesMax, 'the slab holds two stripes');
-    const damaged = (damage: FragmentDamage): void => this.#listener?.damaged(damage);
+    const damaged = (damage: FragmentDamage): void => this.listener?.damaged(damage);
     this.#deps = deps;
-    this.#generation = new BlobGeneration(deps.devices, deps.knownBlobMax);
     this.#writes = new BlobWrites({
       ...deps,
-      names: () => this.#generation.names(),
-      incomplete: (missing) => this.#listener?.incomplete(missing),
+      names: async () => {
+        const names = await startGeneration(deps.devices, await deps.knownBlobMax());
+        this.#firstBlob = names.first;
+        return names;
+      },
+      incomplete: (missing) => this.listener?.incomplete(missing),
     });
     this.#slab = new SharedSlab(deps.random, limits.blobReadMemoryBytes);
     this.#frameSlab = new SharedSlab(deps.random, limits.blobSlotBytesMax);
@@ -98,7 +102,7 @@ export class BlobStore {
     this.#direct = reads === null ? null : new DirectReader({ ...deps, reads });
     this.#reader = new BlobReader({ ...deps, damaged, slab });
     this.#syncReader = new SyncReader({ ...deps, damaged, slab });
-    this.#pins = new BlobPins(({ blob, stripes, width }) => {
+    this.pins = new BlobPins(({ blob, stripes, width }) => {
       deps.devices.forgetBlob(blob, stripes, width);
     });
   }
@@ -106,10 +110,6 @@ export class BlobStore {
   /** Values that are being written or read. */
   get active(): number {
     return this.#writes.active + this.#reads;
-  }
-
-  set listener(listener: BlobStoreListener) {
-    this.#listener = listener;
   }
 
   /**
@@ -168,22 +168,13 @@ export class BlobStore {
   ): AsyncGenerator<Buffer, void, undefined> {
     this.#checkOpen();
     const decoded = decodeManifest(this.#deps.kernel, manifest);
-    this.#pins.pin(decoded.blob);
+    this.pins.pin(decoded.blob);
     try {
       const read = (stripe: StripeRange) => this.#readPinned(decoded, [stripe]);
       yield* readInChunks(decoded, range, read);
     } finally {
-      this.#pins.unpin(decoded.blob);
+      this.pins.unpin(decoded.blob);
     }
-  }
-
-  /** Delays the deletion of the blob. Pins are counted. */
-  pin(blob: number): void {
-    this.#pins.pin(blob);
-  }
-
-  unpin(blob: number): void {
-    this.#pins.unpin(blob);
   }
 
   /** Deletes blobs that no version needs; the log must already have that durably. */
@@ -191,7 +182,7 @@ export class BlobStore {
     for (const { manifest } of blobs) {
       const decoded = decodeManifest(this.#deps.kernel, manifest);
       const width = decoded.data + decoded.parity;
-      this.#pins.release({ blob: decoded.blob, stripes: stripeCount(decoded), width });
+      this.pins.release({ blob: decoded.blob, stripes: stripeCount(decoded), width });
     }
   }
 
@@ -207,7 +198,7 @@ export class BlobStore {
     while (cursor !== null && !this.#isClosed) {
       cursor = devices.visit(cursor, limits.garbageStepEntries, (name, place) => {
         const { blob } = name;
-        if (!this.#generation.isOlder(blob) || isNamed(blob)) return;
+        if (blob >= this.#firstBlob || isNamed(blob)) return;
         garbage.add(blob);
         devices.forgetFragment(name, place);
       });
@@ -232,7 +223,7 @@ export class BlobStore {
   async #readPinned(manifest: Manifest, ranges: readonly StripeRange[]): Promise<Buffer> {
     this.#checkOpen();
     const { blob } = manifest;
-    this.#pins.pin(blob);
+    this.pins.pin(blob);
     this.#reads += 1;
     try {
       if (manifest.frames === undefined) return await this.#readStored(manifest, ranges);
@@ -240,7 +231,7 @@ export class BlobStore {
       return await readFrames({ ...this.#deps, slab: this.#frameSlab }, manifest, ranges, read);
     } finally {
       this.#reads -= 1;
-      this.#pins.unpin(blob);
+      this.pins.unpin(blob);
       if (this.#reads === 0) this.#readsEnded.wake();
     }
   }

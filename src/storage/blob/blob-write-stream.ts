@@ -3,14 +3,8 @@
  * is room. `write` resolves when its chunk is buffered, which gives backpressure.
  */
 import { ThemisError, Waiters } from '../../runtime/base/index.js';
-import type { BlobDraft, PartSource } from './blob-writer.js';
+import type { BlobDraft, BlobWriter, PartSource } from './blob-writer.js';
 import { abortedStream } from './stream-limiter.js';
-
-export interface StreamTarget {
-  readonly stripeBytes: number;
-  pull(): void;
-  fail(error: ThemisError): void;
-}
 
 type WriteStreamState =
   | { readonly kind: 'open' }
@@ -18,8 +12,7 @@ type WriteStreamState =
   | { readonly kind: 'failed'; readonly error: ThemisError };
 
 export class BlobWriteStream implements PartSource {
-  readonly #target: StreamTarget;
-  readonly #draft: Promise<BlobDraft>;
+  readonly #writer: BlobWriter;
   readonly #lengthMax: number;
   readonly #gathered: Uint8Array;
   #filled = 0;
@@ -31,19 +24,11 @@ export class BlobWriteStream implements PartSource {
   readonly #room = new Waiters();
 
   /** `begin` creates the writer; a failure of its draft fails the stream. */
-  constructor(
-    begin: (source: PartSource) => {
-      readonly writer: StreamTarget;
-      readonly draft: Promise<BlobDraft>;
-    },
-    lengthMax: number,
-  ) {
-    const { writer, draft } = begin(this);
-    this.#target = writer;
-    this.#draft = draft;
+  constructor(begin: (source: PartSource) => BlobWriter, lengthMax: number) {
+    this.#writer = begin(this);
     this.#lengthMax = lengthMax;
-    this.#gathered = new Uint8Array(writer.stripeBytes);
-    draft.catch((error: ThemisError) => {
+    this.#gathered = new Uint8Array(this.#writer.stripeBytes);
+    this.#writer.draft.promise.catch((error: ThemisError) => {
       this.#state = { kind: 'failed', error };
       this.#room.wake();
     });
@@ -71,7 +56,7 @@ export class BlobWriteStream implements PartSource {
       this.#gathered.set(chunk.subarray(at, at + count), this.#filled);
       this.#filled += count;
       at += count;
-      if (this.#filled === this.#gathered.length) this.#target.pull();
+      if (this.#filled === this.#gathered.length) this.#writer.pull();
     }
   }
 
@@ -79,8 +64,8 @@ export class BlobWriteStream implements PartSource {
   async finish(): Promise<BlobDraft> {
     this.#checkOpen();
     this.#state = { kind: 'finished' };
-    this.#target.pull();
-    return this.#draft;
+    this.#writer.pull();
+    return this.#writer.draft.promise;
   }
 
   /** Like `finish`, but drops an incomplete last stripe. */
@@ -116,7 +101,7 @@ export class BlobWriteStream implements PartSource {
   /** Fails the stream synchronously; the draft rejects only in a later microtask. */
   #end(error: ThemisError): void {
     if (this.#state.kind === 'open') this.#state = { kind: 'failed', error };
-    this.#target.fail(error);
+    this.#writer.fail(error);
   }
 
   #checkOpen(): void {

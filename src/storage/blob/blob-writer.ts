@@ -9,7 +9,7 @@
  * of a failed or abandoned value are deleted, including those that a slow device writes later.
  */
 
-import { assert, ThemisError } from '../../runtime/base/index.js';
+import { assert, Deferred, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import type { FragmentName } from '../device/index.js';
@@ -59,15 +59,14 @@ export interface WriterDeps {
   readonly nonce: Uint8Array;
   /** Whether to compress a new value. */
   readonly compresses?: (() => boolean) | undefined;
+  /** A committed value lacks these fragments. */
+  readonly incomplete: (missing: readonly FragmentName[]) => void;
 }
 
 export interface WriterListener {
-  durable(writer: BlobWriter, draft: BlobDraft): void;
-  failed(writer: BlobWriter, error: ThemisError): void;
-  /** No append is pending any more. Follows `durable` or `failed`. */
+  durable(writer: BlobWriter): void;
+  /** No append is pending any more. Follows `durable` or a failure. */
   ended(writer: BlobWriter): void;
-  /** A committed value lacks these fragments. */
-  incomplete(missing: readonly FragmentName[]): void;
 }
 
 type BlobWriterState = 'writing' | 'finished' | 'durable' | 'committed' | 'failed' | 'abandoned';
@@ -76,6 +75,8 @@ export class BlobWriter implements StripeListener {
   readonly blob: number;
   readonly code: DurableCode;
   readonly stripeBytes: number;
+  /** Resolves when the value is durable. */
+  readonly draft = new Deferred<BlobDraft>();
   readonly #deps: WriterDeps;
   readonly #source: PartSource;
   readonly #listener: WriterListener;
@@ -159,7 +160,7 @@ export class BlobWriter implements StripeListener {
     this.#withdraw?.();
     this.#withdraw = null;
     this.#deleteFragments();
-    this.#listener.failed(this, error);
+    this.draft.reject(error);
     this.#checkEnded();
   }
 
@@ -289,7 +290,8 @@ export class BlobWriter implements StripeListener {
     this.#sufficientSince = null;
     this.#state = 'durable';
     const bytes = encodeManifest(this.#deps.kernel, manifest);
-    this.#listener.durable(this, { blob: this.blob, manifest: bytes });
+    this.#listener.durable(this);
+    this.draft.resolve({ blob: this.blob, manifest: bytes });
     this.#checkEnded();
   }
 
@@ -316,7 +318,7 @@ export class BlobWriter implements StripeListener {
     const isAbsent = ({ blob, stripe, number }: FragmentName) =>
       this.#deps.devices.locate(blob, stripe, number) === null;
     const absent = missing.filter(isAbsent);
-    if (absent.length > 0) this.#listener.incomplete(absent);
+    if (absent.length > 0) this.#deps.incomplete(absent);
   }
 
   #checkEnded(): void {

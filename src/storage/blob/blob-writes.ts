@@ -40,7 +40,7 @@ export interface WritesDeps {
   readonly memoryBytes: number;
   /** Whether to compress a new value, if the kernel can. Default: never. */
   readonly compresses?: () => boolean;
-  /** Called before the first write. */
+  /** Called before the first write, and again by the next one if it fails. */
   readonly names: () => Promise<BlobNames>;
   /** Reports fragments that a committed value lacks. */
   readonly incomplete: (missing: readonly FragmentName[]) => void;
@@ -52,16 +52,6 @@ interface WriteResources {
   readonly writerDeps: WriterDeps;
 }
 
-interface StartedWrite {
-  readonly writer: BlobWriter;
-  readonly draft: Promise<BlobDraft>;
-}
-
-interface DraftWaiter {
-  readonly resolve: (draft: BlobDraft) => void;
-  readonly reject: (error: ThemisError) => void;
-}
-
 const tickMs = limits.blobGraceMs / 2;
 const writeTicksMax = Math.ceil(limits.blobWriteMs / tickMs);
 
@@ -71,7 +61,7 @@ export class BlobWrites implements WriterListener {
   #resources: WriteResources | null = null;
   #starting: Promise<WriteResources> | null = null;
   /** Writers with pending work. */
-  readonly #active = new Map<BlobWriter, DraftWaiter>();
+  readonly #active = new Set<BlobWriter>();
   /** Durable values that wait for the result of their commit. */
   readonly #unsettled = new Map<number, BlobWriter>();
   readonly #streams = new StreamLimiter();
@@ -89,7 +79,7 @@ export class BlobWrites implements WriterListener {
   }
 
   isWriting(blob: number): boolean {
-    return [...this.#active.keys()].some((writer) => writer.blob === blob);
+    return [...this.#active].some((writer) => writer.blob === blob);
   }
 
   /** See BlobStore.write. */
@@ -100,10 +90,10 @@ export class BlobWrites implements WriterListener {
     if (this.#resources === null && !isStable) source.keep();
     const resources = this.#resources ?? (await this.#startOpen());
     this.#checkDevices(code);
-    const { writer, draft } = this.#begin(code, source, resources);
+    const writer = this.#begin(code, source, resources);
     writer.pull();
     if (!isStable) source.keep();
-    return draft;
+    return writer.draft.promise;
   }
 
   /** `begun`: the manifest of whole stripes that the stream continues. */
@@ -124,10 +114,10 @@ export class BlobWrites implements WriterListener {
       const resources = this.#resources ?? (await this.#startOpen());
       this.#checkOpen();
       this.#checkDevices(code);
-      const begin = (source: PartSource): StartedWrite => {
-        const opened = this.#begin(code, source, resources, begun);
-        opened.draft.then(release, release);
-        return opened;
+      const begin = (source: PartSource): BlobWriter => {
+        const writer = this.#begin(code, source, resources, begun);
+        writer.draft.promise.then(release, release);
+        return writer;
       };
       return new BlobWriteStream(begin, limits.blobBytesMax - (begun?.length ?? 0));
     } catch (error) {
@@ -152,7 +142,7 @@ export class BlobWrites implements WriterListener {
       'The store was closed before the value was kept.',
     );
     this.#streams.close(closed);
-    for (const writer of [...this.#active.keys()]) writer.fail(closed);
+    for (const writer of [...this.#active]) writer.fail(closed);
     if (this.#active.size > 0) {
       await new Promise<void>((resolve) => {
         this.#onIdle = resolve;
@@ -164,13 +154,8 @@ export class BlobWrites implements WriterListener {
     this.#resources?.writerDeps.slab.close();
   }
 
-  durable(writer: BlobWriter, draft: BlobDraft): void {
+  durable(writer: BlobWriter): void {
     this.#unsettled.set(writer.blob, writer);
-    this.#active.get(writer)?.resolve(draft);
-  }
-
-  failed(writer: BlobWriter, error: ThemisError): void {
-    this.#active.get(writer)?.reject(error);
   }
 
   ended(writer: BlobWriter): void {
@@ -178,23 +163,12 @@ export class BlobWrites implements WriterListener {
     if (this.#active.size === 0) this.#onIdle?.();
   }
 
-  incomplete(missing: readonly FragmentName[]): void {
-    this.#deps.incomplete(missing);
-  }
-
-  #begin(
-    code: DurableCode,
-    source: PartSource,
-    resources: WriteResources,
-    begun?: Manifest,
-  ): StartedWrite {
+  #begin(code: DurableCode, source: PartSource, resources: WriteResources, begun?: Manifest) {
     const { names, writerDeps } = resources;
     const writer = new BlobWriter(begun ?? names.next(), code, source, writerDeps, this);
-    const draft = new Promise<BlobDraft>((resolve, reject) => {
-      this.#active.set(writer, { resolve, reject });
-    });
+    this.#active.add(writer);
     this.#ticker ??= this.#deps.timers.every(tickMs, () => this.#tick());
-    return { writer, draft };
+    return writer;
   }
 
   #tick(): void {
@@ -202,7 +176,7 @@ export class BlobWrites implements WriterListener {
       this.#ticker?.cancel();
       this.#ticker = null;
     }
-    for (const writer of [...this.#active.keys()]) writer.tick(writeTicksMax);
+    for (const writer of [...this.#active]) writer.tick(writeTicksMax);
   }
 
   #start(): Promise<WriteResources> {
@@ -220,12 +194,11 @@ export class BlobWrites implements WriterListener {
   }
 
   #allocate(nonce: Uint8Array): WriterDeps {
-    const { devices, compute, kernel, clusterId, memoryBytes, random, compresses } = this.#deps;
+    const { compute, clusterId, memoryBytes, random } = this.#deps;
     const slab = new SharedSlab(random, memoryBytes);
     const blockBytes = limits.fragmentBlockBytes;
     const encoder = new StripeEncoder(compute, { slab: slab.posted, clusterId, nonce, blockBytes });
-    const choice = this.#choice;
-    return { devices, choice, kernel, slab, encoder, blockBytes, nonce, compresses };
+    return { ...this.#deps, choice: this.#choice, slab, encoder, blockBytes, nonce };
   }
 
   #checkOpen(): void {

@@ -110,8 +110,8 @@ export class DeviceFragmentHosts implements FragmentHosts {
   /** Reads and verifies the fragments of a stripe, and records the damaged ones. */
   async scrub(manifest: Manifest, stripe: number): Promise<ScrubbedStripe> {
     const { compute, metrics } = this.#deps;
-    const offset = await this.slab.slot(slotBytes(manifest, stripeLength(manifest, stripe)));
-    try {
+    const length = stripeLength(manifest, stripe);
+    return this.slab.withSlot(slotBytes(manifest, length), async (offset) => {
       const toCheck = stripeToCheck(manifest, stripe, offset, { ...this.#deps, slab: this.slab });
       const { findings, sound, bytes, parityDiffers } = await compute.run('scrub-stripe', toCheck);
       const damaged = this.#recordAll(toCheck, findings);
@@ -119,9 +119,7 @@ export class DeviceFragmentHosts implements FragmentHosts {
       metrics.fragmentsDamaged.add(damaged);
       metrics.readBytes.add(bytes);
       return { bytes, damaged, parityDiffers };
-    } finally {
-      this.slab.free(offset);
-    }
+    });
   }
 
   /** Copies on active devices come before those on spares. */

@@ -5,14 +5,12 @@
 import { limits } from '../../runtime/config/index.js';
 import type { Slab } from '../../runtime/kernel/index.js';
 import { sealFragment } from '../device/index.js';
-import { compressStripe, type FilledStripe } from './frames.js';
-import { fragmentLength, frameCount, strideOf, sumOf } from './stripe-layout.js';
+import { compressStripe } from './frames.js';
+import { fragmentLength, frameCount, type StripeInSlot, strideOf, sumOf } from './stripe-layout.js';
 import type { PostedSlab, TaskContext } from './task-context.js';
 
 /** Its length is at least 1. */
-export interface StripeToEncode extends FilledStripe {
-  readonly blob: number;
-  readonly stripe: number;
+export interface StripeToEncode extends StripeInSlot {
   readonly compresses?: boolean;
 }
 

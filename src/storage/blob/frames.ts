@@ -11,12 +11,12 @@ import { KiB, must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import { snappyDecompress } from '../tables/index.js';
-import type { Code } from './redundancy.js';
 import {
   fillSlot,
   fragmentLength,
   frameBytes,
   rawFrames,
+  type StripeInSlot,
   slotBytes,
   strideOf,
   sumOf,
@@ -24,11 +24,7 @@ import {
 import type { PostedSlab, TaskContext } from './task-context.js';
 
 /** A stripe whose data fragments are filled with `length` bytes of the value. */
-export interface FilledStripe extends Code {
-  /** Offset of its slot in the slab. */
-  readonly offset: number;
-  readonly length: number;
-}
+type FilledStripe = Omit<StripeInSlot, 'blob' | 'stripe'>;
 
 /** Compression must save an eighth, of a sample and then of its frame. */
 const storedShareMax = 7 / 8;

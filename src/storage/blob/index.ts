@@ -3,8 +3,8 @@
  *
  *   writing   blob-store -> blob-writes -> blob-writer -> stripe-encoder, stripe-write
  *   reading   blob-store -> direct-reader, blob-reader, sync-reader -> piece-plan, read-triage
- *   repair    shard-repair -> repair-queue, blob-repair -> stripe-plan, fragment-places
- *             device-repair -> shard-repair, device-places, scrub, hot-spare
+ *   repair    shard-repair -> repair-queue, blob-repair -> stripe-plan, fragment-hosts
+ *             device-repair -> shard-repair, device-fragment-hosts, scrub, hot-spare
  *   threads   blob-tasks -> encode-stripes, read-pieces, rebuild-stripes, scrub-stripe
  *
  * Invariants:

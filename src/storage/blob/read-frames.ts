@@ -45,8 +45,7 @@ export function readFrames(
       if (stored.length === length) return deliver(stored.subarray(from, to));
       // One frame takes about as long as a message to a thread and its answer.
       if (frames.length === 1) return deliver(decompressSpan(kernel, span, stored));
-      const offset = await slab.slot(length);
-      try {
+      await slab.withSlot(length, async (offset) => {
         await compute.run('decompress-frames', {
           slab: slab.posted,
           offset,
@@ -55,9 +54,7 @@ export function readFrames(
           frames,
         });
         deliver(slab.bytes.subarray(offset + from, offset + to));
-      } finally {
-        slab.free(offset);
-      }
+      });
     },
   });
 }

@@ -12,25 +12,20 @@
  */
 import { assert, must } from '../../runtime/base/index.js';
 import type { Slab } from '../../runtime/kernel/index.js';
-import type { FragmentFailure, FragmentReader } from '../device/index.js';
-import type { Code } from './redundancy.js';
+import type { FragmentFailure } from '../device/index.js';
 import {
   type FragmentRange,
   fragmentLength,
   fragmentRanges,
+  type StripeInSlot,
   type StripeRange,
   strideOf,
 } from './stripe-layout.js';
 import type { PostedSlab, TaskContext } from './task-context.js';
 
 /** A part of one stripe of a value. */
-export interface Piece extends Code, StripeRange {
-  readonly blob: number;
+export interface Piece extends StripeInSlot, StripeRange {
   readonly blockBytes: number;
-  /** Bytes of the value in the whole stripe. */
-  readonly length: number;
-  /** Offset of its slot in the slab. */
-  readonly offset: number;
   /** For each fragment: an index into the argument's paths, or -1 for one that is not there. */
   readonly paths: Int32Array;
   /** For each fragment: where its header begins in that file. */
@@ -93,64 +88,25 @@ export function pieceBytes(piece: Placed): number {
 
 export function readPieces(argument: ReadArgument, context: TaskContext): PieceResult[] {
   const slab = context.slabOf(argument.slab);
-  return argument.pieces.map((piece) => new PieceReader(piece, slab, argument, context).read());
+  return argument.pieces.map((piece) => readPiece(piece, slab, argument, context));
 }
 
-class PieceReader {
-  readonly #piece: Piece;
-  readonly #layout: PieceLayout;
-  readonly #slab: Slab;
-  readonly #argument: ReadArgument;
-  readonly #context: TaskContext;
-  readonly #reader: FragmentReader;
-  readonly #findings: FragmentFinding[] = [];
-
-  constructor(piece: Piece, slab: Slab, argument: ReadArgument, context: TaskContext) {
-    this.#piece = piece;
-    this.#layout = pieceLayout(piece);
-    this.#slab = slab;
-    this.#argument = argument;
-    this.#context = context;
-    this.#reader = context.readerOf(argument.clusterId);
-  }
-
-  read(): PieceResult {
-    const lost = this.#layout.ranges.filter((range) => !this.#readRange(range));
-    const isThere = lost.length === 0 || this.#reconstruct(lost);
-    return { kind: isThere ? 'ok' : 'lost', findings: this.#findings };
-  }
-
-  /** Reconstructs the lost ranges from `data` other fragments. */
-  #reconstruct(lost: readonly FragmentRange[]): boolean {
-    const { data, parity, offset } = this.#piece;
-    if (parity === 0) return false;
-    const { ranges, base, stride } = this.#layout;
-    const from = Math.min(...lost.map((range) => range.from));
-    const to = Math.max(...lost.map((range) => range.to));
-    let present = 0n;
-    let count = 0;
-    for (let number = 0; number < data + parity && count < data; number++) {
-      if (lost.some((range) => range.number === number)) continue;
-      const known = ranges.find((one) => one.number === number);
-      const isRead = known !== undefined && known.from <= from && known.to >= to;
-      if (!isRead && !this.#readRange({ number, from, to })) continue;
-      present |= 1n << BigInt(number);
-      count += 1;
-    }
-    if (count < data) return false;
-    const wanted = lost.reduce((mask, { number }) => mask | (1n << BigInt(number)), 0n);
-    const coder = this.#context.coderOf(this.#piece);
-    coder.reconstruct(this.#slab, offset + from - base, stride, to - from, present, wanted);
-    return true;
-  }
+function readPiece(
+  piece: Piece,
+  slab: Slab,
+  argument: ReadArgument,
+  context: TaskContext,
+): PieceResult {
+  const { blob, stripe, data, parity, offset, offsets, digests } = piece;
+  const { ranges, fragmentBytes, base, stride } = pieceLayout(piece);
+  const { paths, progress } = argument;
+  const reader = context.readerOf(argument.clusterId);
+  const findings: FragmentFinding[] = [];
 
   /** Reads and verifies a range of a fragment. On failure, records a finding and returns false. */
-  #readRange({ number, from, to }: FragmentRange): boolean {
-    const { blob, stripe, offset, offsets, digests } = this.#piece;
-    const path = must(this.#piece.paths[number], 'a path for each fragment');
+  const readRange = ({ number, from, to }: FragmentRange): boolean => {
+    const path = must(piece.paths[number], 'a path for each fragment');
     if (path < 0) return false;
-    const { paths, progress } = this.#argument;
-    const { fragmentBytes, base, stride } = this.#layout;
     const place = {
       path: must(paths[path], 'the path is one of the argument'),
       offset: must(offsets[number], 'an offset for each fragment'),
@@ -160,10 +116,35 @@ class PieceReader {
     const expected = { blob, stripe, number, digest };
     const target = offset + number * stride + from - base;
     Atomics.store(progress, 0, path + 1);
-    const result = this.#reader.read(place, expected, { from, to }, this.#slab.bytes, target);
+    const result = reader.read(place, expected, { from, to }, slab.bytes, target);
     Atomics.store(progress, 0, 0);
     if (result.kind === 'ok') return true;
-    this.#findings.push({ number, ...result });
+    findings.push({ number, ...result });
     return false;
-  }
+  };
+
+  /** Reconstructs the lost ranges from `data` other fragments. */
+  const reconstruct = (lost: readonly FragmentRange[]): boolean => {
+    if (parity === 0) return false;
+    const from = Math.min(...lost.map((range) => range.from));
+    const to = Math.max(...lost.map((range) => range.to));
+    let present = 0n;
+    let count = 0;
+    for (let number = 0; number < data + parity && count < data; number++) {
+      if (lost.some((range) => range.number === number)) continue;
+      const known = ranges.find((one) => one.number === number);
+      const isRead = known !== undefined && known.from <= from && known.to >= to;
+      if (!isRead && !readRange({ number, from, to })) continue;
+      present |= 1n << BigInt(number);
+      count += 1;
+    }
+    if (count < data) return false;
+    const wanted = lost.reduce((mask, { number }) => mask | (1n << BigInt(number)), 0n);
+    const coder = context.coderOf(piece);
+    coder.reconstruct(slab, offset + from - base, stride, to - from, present, wanted);
+    return true;
+  };
+
+  const lost = ranges.filter((range) => !readRange(range));
+  return { kind: lost.length === 0 || reconstruct(lost) ? 'ok' : 'lost', findings };
 }

@@ -19,54 +19,53 @@ export interface TriageDeps {
   readonly damaged: (damage: FragmentDamage) => void;
 }
 
-export class ReadTriage {
-  readonly #deps: TriageDeps;
-
-  constructor(deps: TriageDeps) {
-    this.#deps = deps;
+/** Reports damage. A fragment that has moved since the plan is not damaged. */
+export function reportFindings(
+  { devices, damaged }: TriageDeps,
+  { piece, places }: PiecePlan,
+  findings: readonly FragmentFinding[],
+): void {
+  const { blob, stripe } = piece;
+  for (const finding of findings) {
+    const { number, kind, why } = finding;
+    const place = places[number] ?? null;
+    if (place === null || !isSamePlace(place, devices.locate(blob, stripe, number))) continue;
+    const { device } = place;
+    if (finding.kind === 'failed') devices.reportReadFailure(device, finding.code, why);
+    damaged({ blob, stripe, number, device, kind, why });
   }
+}
 
-  /** Reports damage. A fragment that has moved since the plan is not damaged. */
-  note({ piece, places }: PiecePlan, findings: readonly FragmentFinding[]): void {
-    const { devices, damaged } = this.#deps;
-    const { blob, stripe } = piece;
-    for (const finding of findings) {
-      const { number, kind, why } = finding;
-      const place = places[number] ?? null;
-      if (place === null || !isSamePlace(place, devices.locate(blob, stripe, number))) continue;
-      const { device } = place;
-      if (finding.kind === 'failed') devices.reportReadFailure(device, finding.code, why);
-      damaged({ blob, stripe, number, device, kind, why });
+/** True if a new plan may succeed: this one skipped a device or is outdated. */
+export function mayChange({ devices }: TriageDeps, { piece, places }: PiecePlan): boolean {
+  return places.some((place, number) => {
+    const isLeftOut = place !== null && piece.paths[number] === -1;
+    const now = devices.locate(piece.blob, piece.stripe, number);
+    return isLeftOut || !isSamePlace(place, now);
+  });
+}
+
+/** THEMIS_BLOB_LOST with the state of each missing fragment. */
+export function lostPiece(
+  { devices }: TriageDeps,
+  { piece }: PiecePlan,
+  findings: readonly FragmentFinding[],
+): ThemisError {
+  const { blob, stripe, data, parity } = piece;
+  const missing: string[] = [];
+  for (let number = 0; number < data + parity; number++) {
+    const place = devices.locate(blob, stripe, number);
+    const found = findings.find((one) => one.number === number);
+    if (place === null) missing.push(`fragment ${number} is on no usable device`);
+    else if (found !== undefined) {
+      const { kind, why } = found;
+      missing.push(`fragment ${number} on device ${place.device} is ${kind} (${why})`);
     }
   }
-
-  /** True if a new plan may succeed: this one skipped a device or is outdated. */
-  mayChange({ piece, places }: PiecePlan): boolean {
-    return places.some((place, number) => {
-      const isLeftOut = place !== null && piece.paths[number] === -1;
-      const now = this.#deps.devices.locate(piece.blob, piece.stripe, number);
-      return isLeftOut || !isSamePlace(place, now);
-    });
-  }
-
-  /** THEMIS_BLOB_LOST with the state of each missing fragment. */
-  lost({ piece }: PiecePlan, findings: readonly FragmentFinding[]): ThemisError {
-    const { blob, stripe, data, parity } = piece;
-    const missing: string[] = [];
-    for (let number = 0; number < data + parity; number++) {
-      const place = this.#deps.devices.locate(blob, stripe, number);
-      const found = findings.find((one) => one.number === number);
-      if (place === null) missing.push(`fragment ${number} is on no usable device`);
-      else if (found !== undefined) {
-        const { kind, why } = found;
-        missing.push(`fragment ${number} on device ${place.device} is ${kind} (${why})`);
-      }
-    }
-    const message =
-      `Blob ${blob} has lost more than ${parity} of the ${data + parity} fragments of stripe ` +
-      `${stripe}: ${missing.join('; ')}. Bring missing devices back, or restore the value.`;
-    return new ThemisError('THEMIS_BLOB_LOST', message);
-  }
+  const message =
+    `Blob ${blob} has lost more than ${parity} of the ${data + parity} fragments of stripe ` +
+    `${stripe}: ${missing.join('; ')}. Bring missing devices back, or restore the value.`;
+  return new ThemisError('THEMIS_BLOB_LOST', message);
 }
 
 export function isSamePlace(a: FragmentLocation | null, b: FragmentLocation | null): boolean {

@@ -17,18 +17,12 @@ import {
   type WrittenFragment,
 } from '../device/index.js';
 import type { FragmentFinding } from './read-pieces.js';
-import type { Code } from './redundancy.js';
 import type { StripeToCheck } from './scrub-stripe.js';
-import { fragmentLength, strideOf } from './stripe-layout.js';
+import { fragmentLength, type StripeInSlot, strideOf } from './stripe-layout.js';
 import type { PostedSlab, TaskContext } from './task-context.js';
 
-export interface BufferedStripe extends Code {
-  /** Offset of a slab slot that holds the whole stripe, headers included. */
-  readonly offset: number;
-  readonly blob: number;
-  readonly stripe: number;
-  /** Bytes of the value in this stripe. */
-  readonly length: number;
+/** Its slot holds the whole stripe, headers included. */
+export interface BufferedStripe extends StripeInSlot {
   /** For each fragment, from the manifest. */
   readonly digests: readonly number[];
   /** Fragments to rebuild. */

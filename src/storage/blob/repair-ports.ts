@@ -1,6 +1,7 @@
 /** The catalog, devices and pins that repair depends on. */
 import type { DeviceSet, DeviceView } from '../device/index.js';
 import type { BlobEntry } from '../state/index.js';
+import type { BlobPins } from './blob-pins.js';
 import type { BlobDevices } from './blob-ports.js';
 
 /** The blobs that readable values reference. */
@@ -24,7 +25,4 @@ export interface RepairDevices
 }
 
 /** A pin delays the deletion of a blob. */
-export interface RepairBlobs {
-  pin(blob: number): void;
-  unpin(blob: number): void;
-}
+export type RepairBlobs = Pick<BlobPins, 'pin' | 'unpin'>;

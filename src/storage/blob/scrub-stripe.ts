@@ -3,19 +3,13 @@ import { must } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { VolumeExtent } from '../device/index.js';
 import type { FragmentFinding } from './read-pieces.js';
-import type { Code } from './redundancy.js';
-import { fragmentLength, strideOf } from './stripe-layout.js';
+import { fragmentLength, type StripeInSlot, strideOf } from './stripe-layout.js';
 import type { PostedSlab, TaskContext } from './task-context.js';
 
-export interface StripeToCheck extends Code {
+/** Its slot holds the whole stripe, headers included. */
+export interface StripeToCheck extends StripeInSlot {
   readonly slab: PostedSlab;
-  /** Offset of a slab slot that holds the whole stripe, headers included. */
-  readonly offset: number;
   readonly clusterId: Uint8Array;
-  readonly blob: number;
-  readonly stripe: number;
-  /** Bytes of the value in this stripe. */
-  readonly length: number;
   /** For each fragment, from the manifest. */
   readonly digests: Uint32Array;
   /** For each fragment; null for one that is missing or not to be read. */

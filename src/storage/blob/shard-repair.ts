@@ -25,7 +25,6 @@ import type { RepairMetrics } from './repair-metrics.js';
 import { RepairPace, stoppedError } from './repair-pace.js';
 import type { BlobListing, RepairBlobs } from './repair-ports.js';
 import { RepairQueue } from './repair-queue.js';
-import { RepairTally } from './repair-tally.js';
 import { type BlobRange, isInRange, type RepairOutcomes, RepairWatch } from './repair-watch.js';
 import { healthReport, type ShardHealthReport } from './shard-health-report.js';
 import { deviceBytes } from './stripe-layout.js';
@@ -72,7 +71,6 @@ export class ShardRepair {
   readonly pace: RepairPace;
   readonly #deps: ShardRepairDeps;
   readonly #queue = new RepairQueue();
-  readonly #tally: RepairTally;
   readonly #events: RepairEvents;
   readonly #lookup: CatalogLookup;
   readonly #running = new Map<number, Promise<void>>();
@@ -95,11 +93,14 @@ export class ShardRepair {
   #surveyedMarks: string | undefined;
   /** The last survey saw only one node, so it accepted values without a spare fragment. */
   #wasAlone = false;
+  #lastScan: number | null = null;
+  #lastRepair: number | null = null;
+  /** Cleared when a survey finds nothing missing. `blob`: the value whose repair failed. */
+  #lastError: { readonly error: ThemisError; readonly blob: number | undefined } | null = null;
   #isRunning = false;
 
   constructor(deps: ShardRepairDeps) {
     this.#deps = deps;
-    this.#tally = new RepairTally(deps.clock, deps.metrics);
     this.pace = new RepairPace(deps);
     this.#events = new RepairEvents(deps.events, deps.shardId);
     this.#lookup = new CatalogLookup(deps.catalog);
@@ -156,8 +157,9 @@ export class ShardRepair {
   }
 
   get report(): ShardHealthReport {
-    const { lastRepair, lastError } = this.#tally;
-    const lastScan = this.isOutdated ? null : this.#tally.lastScan;
+    const lastRepair = this.#lastRepair;
+    const lastError = this.#lastError?.error.message ?? null;
+    const lastScan = this.isOutdated ? null : this.#lastScan;
     const hasWork = this.#running.size > 0 || this.#queue.hasReady(this.#now);
     const report = healthReport({
       ...this.#deps.places.health,
@@ -169,9 +171,9 @@ export class ShardRepair {
     return { shardId: this.#deps.shardId, ...report, lastScan, lastRepair, lastError };
   }
 
-  /** Records an error for the report. */
-  note(error: ThemisError): void {
-    this.#tally.note(error);
+  /** Records an error for the report, unless it only says that repair was stopped. */
+  note(error: ThemisError, blob?: number): void {
+    if (error.code !== 'THEMIS_CLOSED') this.#lastError = { error, blob };
   }
 
   /** Queues a value that a read or a write found incomplete. */
@@ -277,7 +279,7 @@ export class ShardRepair {
   }
 
   async #runSurvey(): Promise<SurveyCounts> {
-    const { catalog, listener } = this.#deps;
+    const { catalog, listener, clock, metrics } = this.#deps;
     const changes = this.#placeChanges;
     const { lossMarks, isAlone = false } = this.#deps.places;
     const ended = listener.surveying?.();
@@ -307,13 +309,15 @@ export class ShardRepair {
       throw error;
     }
     for (const blob of unseen) this.#forget(blob);
-    this.#tally.surveyed(counts.scanned);
+    this.#lastScan = Math.floor(clock.wallMs());
+    metrics.scans.inc();
+    metrics.documentsScanned.add(counts.scanned);
     this.#counts = counts;
     this.#surveyedMarks = lossMarks;
     this.#wasAlone = isAlone;
     this.#writtenParity = [Infinity, this.#writtenParity[0]];
     isWhole &&= changes === this.#placeChanges && counts.unreadable === 0;
-    if (isWhole) this.#tally.allIsWhole();
+    if (isWhole) this.#lastError = null;
     if (isWhole) this.#events.whole();
     ended?.(isWhole);
     return counts;
@@ -348,7 +352,9 @@ export class ShardRepair {
 
   /** True if the value lacks fragments; false if it only has copies to move or delete. */
   #record({ blob, key }: BlobEntry, { parity }: Manifest, spare: number): boolean {
-    if (spare >= 0) this.#tally.withdraw(blob, 'THEMIS_BLOB_LOST');
+    const wasLost =
+      this.#lastError?.blob === blob && this.#lastError.error.code === 'THEMIS_BLOB_LOST';
+    if (wasLost && spare >= 0) this.#lastError = null;
     if (spare < parity) this.#incomplete.set(blob, spare);
     else this.#incomplete.delete(blob);
     if (spare < parity) this.#events.incomplete();
@@ -375,7 +381,7 @@ export class ShardRepair {
   #done(blob: number): void {
     if (!this.#incomplete.delete(blob) && !this.#queue.has(blob)) return;
     this.#queue.done(blob);
-    this.#tally.withdraw(blob);
+    if (this.#lastError?.blob === blob) this.#lastError = null;
     for (const watch of this.#watches) watch.settled(blob, null);
   }
 
@@ -412,7 +418,7 @@ export class ShardRepair {
   }
 
   async #repairValue(blob: number): Promise<void> {
-    const { places, kernel, metrics, listener } = this.#deps;
+    const { places, kernel, clock, metrics, listener } = this.#deps;
     const beganMs = this.#now;
     const entry = await this.#lookup.find(blob);
     // Deleted, or not applied yet; a later survey finds the latter.
@@ -435,7 +441,10 @@ export class ShardRepair {
       throw this.#deps.namesKeys === true ? namingKey(entry.key, error) : error;
     }
     if (!isIncomplete) return;
-    this.#tally.succeeded(this.#now - beganMs);
+    this.#lastRepair = Math.floor(clock.wallMs());
+    metrics.attempts.inc();
+    metrics.successes.inc();
+    metrics.durationSeconds.observe((this.#now - beganMs) / 1000);
     this.#events.repaired();
   }
 
@@ -449,8 +458,11 @@ export class ShardRepair {
   /** `changes`: the value of `#placeChanges` when the attempt began. */
   #failed(blob: number, error: ThemisError, changes: number): void {
     const isIncomplete = this.#incomplete.has(blob);
-    if (isIncomplete) this.#tally.failed(error, blob);
-    else this.#tally.note(error, blob);
+    if (isIncomplete && error.code !== 'THEMIS_CLOSED') {
+      this.#deps.metrics.attempts.inc();
+      this.#deps.metrics.failures.inc();
+    }
+    this.note(error, blob);
     if (isIncomplete && this.#isRunning) this.#events.failed(error);
     this.#deps.listener.failed?.(error);
     // Cannot spin: each immediate retry requires another change of places.

@@ -29,11 +29,14 @@ export class SharedSlab extends SlabAllocator {
     return this.#posted;
   }
 
-  /** Offset of a slot, once there is room. */
-  slot(bytes: number): Promise<number> {
-    return new Promise((resolve) => {
-      this.request(bytes, resolve);
-    });
+  /** Runs `work` with the offset of a slot once there is room, and frees the slot after it. */
+  async withSlot<T>(bytes: number, work: (offset: number) => Promise<T>): Promise<T> {
+    const offset = await new Promise<number>((resolve) => this.request(bytes, resolve));
+    try {
+      return await work(offset);
+    } finally {
+      this.free(offset);
+    }
   }
 
   close(): void {

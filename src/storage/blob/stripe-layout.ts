@@ -40,6 +40,16 @@ export interface StripeRange {
   readonly to: number;
 }
 
+/** A stripe of a value, and the slab slot that holds it or a part of it. */
+export interface StripeInSlot extends Code {
+  readonly blob: number;
+  readonly stripe: number;
+  /** Bytes of the value in the whole stripe. */
+  readonly length: number;
+  /** Offset of the slot in the slab. */
+  readonly offset: number;
+}
+
 /** A part of one fragment, in bytes of its data. */
 export interface FragmentRange {
   readonly number: number;

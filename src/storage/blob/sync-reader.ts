@@ -7,7 +7,7 @@ import { PathTable, planPiece } from './piece-plan.js';
 import { decompressSpan, spanOf } from './read-frames.js';
 import { pieceLayout, readPieces } from './read-pieces.js';
 import { checkReadable } from './read-stripes.js';
-import { ReadTriage, type TriageDeps } from './read-triage.js';
+import { lostPiece, mayChange, reportFindings, type TriageDeps } from './read-triage.js';
 import type { SharedSlab } from './shared-slab.js';
 import { type StripeRange, stripeLength, stripeRanges } from './stripe-layout.js';
 import { TaskContext, type TaskDeps } from './task-context.js';
@@ -20,14 +20,12 @@ export interface SyncReaderDeps extends TaskDeps, TriageDeps {
 
 export class SyncReader {
   readonly #deps: SyncReaderDeps;
-  readonly #triage: ReadTriage;
   /** Created by the first read. */
   #context: TaskContext | null = null;
   readonly #progress = new Int32Array(1);
 
   constructor(deps: SyncReaderDeps) {
     this.#deps = deps;
-    this.#triage = new ReadTriage(deps);
   }
 
   /**
@@ -91,10 +89,10 @@ export class SyncReader {
       const progress = this.#progress;
       const argument = { slab: slab.posted, clusterId, paths, pieces, progress };
       const { kind, findings } = must(readPieces(argument, this.#context)[0], 'a result');
-      this.#triage.note(plan, findings);
+      reportFindings(this.#deps, plan, findings);
       if (kind === 'ok') return;
-      if (attempt === limits.blobReadAttempts || !this.#triage.mayChange(plan)) {
-        throw this.#triage.lost(plan, findings);
+      if (attempt === limits.blobReadAttempts || !mayChange(this.#deps, plan)) {
+        throw lostPiece(this.#deps, plan, findings);
       }
     }
     assert(false, 'the last attempt returns or throws');

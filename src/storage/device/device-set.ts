@@ -56,6 +56,7 @@ export interface FragmentMemory {
 }
 
 export class DeviceSet {
+  listener: DeviceSetListener = {};
   readonly #deps: DeviceSetDeps;
   readonly #index = new FragmentIndex();
   readonly #register: DeviceRegister;
@@ -63,7 +64,6 @@ export class DeviceSet {
   readonly #locks: DeviceLocks;
   /** Pending changes: devices being created, replaced or removed, and the start of a generation. */
   readonly #changes = new Set<Promise<unknown>>();
-  #listener: DeviceSetListener = {};
   #generation: Promise<DeviceGeneration> | null = null;
   #timer: TimerHandle | null = null;
   #isClosed = false;
@@ -116,10 +116,6 @@ export class DeviceSet {
    */
   get devices(): readonly DeviceView[] {
     return this.#register.listed;
-  }
-
-  set listener(listener: DeviceSetListener) {
-    this.#listener = listener;
   }
 
   /**
@@ -356,7 +352,7 @@ export class DeviceSet {
   }
 
   #notifyChanged(view: DeviceView): DeviceView {
-    this.#listener.deviceChanged?.(view);
+    this.listener.deviceChanged?.(view);
     return view;
   }
 
@@ -369,12 +365,12 @@ export class DeviceSet {
     if (!this.#register.has(device)) return;
     const isRemembered = device.state !== 'degraded';
     if (isRemembered && !this.#isClosed) void this.#register.writeTable();
-    this.#listener.deviceChanged?.(device);
+    this.listener.deviceChanged?.(device);
   }
 
   #damaged(device: Device, name: FragmentName, why: string): void {
     device.apply({ kind: 'damage', why });
-    if (this.#register.has(device)) this.#listener.fragmentDamaged?.(device, name, why);
+    if (this.#register.has(device)) this.listener.fragmentDamaged?.(device, name, why);
   }
 
   readonly #preference = (number: number): number | null => {

@@ -33,7 +33,8 @@ export interface Volume {
 }
 
 export class VolumeBook {
-  readonly #volumeBytes: number;
+  /** Size of a new volume. */
+  readonly volumeBytes: number;
   readonly #volumes = new Map<number, Volume>();
   #current: Volume | null = null;
   #nextNumber = 1;
@@ -42,12 +43,7 @@ export class VolumeBook {
   #fragments = 0;
 
   constructor(volumeBytes: number) {
-    this.#volumeBytes = volumeBytes;
-  }
-
-  /** Size of a new volume. */
-  get volumeBytes(): number {
-    return this.#volumeBytes;
+    this.volumeBytes = volumeBytes;
   }
 
   /** The volume that is appended to. */
@@ -167,14 +163,14 @@ export class VolumeBook {
   #isWorthIt(volume: Volume, copies: 'none' | 'some' | 'all'): boolean {
     const { isSealed, fragments, liveBytes, end } = volume;
     const dead = deadBytesOf(volume);
-    const some = this.#volumeBytes * someDead;
+    const some = this.volumeBytes * someDead;
     const hasSomeDead = dead >= (copies === 'all' ? Math.min(some, end * someDeadOfSmall) : some);
-    if (fragments === 0) return isSealed || hasSomeDead || dead >= this.#volumeBytes * deadOfEmpty;
+    if (fragments === 0) return isSealed || hasSomeDead || dead >= this.volumeBytes * deadOfEmpty;
     if (copies === 'none') return false;
     if (copies === 'all') return hasSomeDead;
     // Small sealed volumes, which crashes leave, are merged as well.
-    if (isSealed) return liveBytes <= (this.#volumeBytes - volumeDataOffset) / 2;
-    return dead >= Math.max(liveBytes, this.#volumeBytes * muchDead);
+    if (isSealed) return liveBytes <= (this.volumeBytes - volumeDataOffset) / 2;
+    return dead >= Math.max(liveBytes, this.volumeBytes * muchDead);
   }
 
   #count(volume: Volume, bytes: number, sign: 1 | -1): void {

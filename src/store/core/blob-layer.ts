@@ -301,7 +301,7 @@ export class BlobLayer implements BlobSource, StoreBlobs {
     const repair = new classes.DeviceRepair({
       catalog: { list: (after, count) => this.#catalog.list(after, count), find },
       devices,
-      blobs,
+      blobs: blobs.pins,
       compute: backend.blobCompute,
       kernel: backend.kernel.kernel,
       clock: backend.clock,

@@ -179,10 +179,10 @@ test('unreferenced blobs leave their devices, pinned ones later', async () => {
     drafts.push(draft);
   }
   const [a, b, c] = drafts as [(typeof drafts)[0], (typeof drafts)[0], (typeof drafts)[0]];
-  store.pin(b.blob);
+  store.pins.pin(b.blob);
   store.unreferenced([a, b]);
   assert.equal(blobsOf(devices), [b.blob, c.blob]);
-  store.unpin(b.blob);
+  store.pins.unpin(b.blob);
   assert.equal(blobsOf(devices), [c.blob]);
   assert.ok(devices.devices.every(({ deadBytes }) => deadBytes > 0));
   await close();

@@ -228,12 +228,12 @@ test('an unreferenced blob stays while it is pinned, and goes with the last pin'
   const { store, devices } = fixture();
   const draft = await store.write(new Uint8Array(1), randomValue(small));
   store.settle(draft, 'committed');
-  store.pin(draft.blob);
-  store.pin(draft.blob);
+  store.pins.pin(draft.blob);
+  store.pins.pin(draft.blob);
   store.unreferenced([draft]);
-  store.unpin(draft.blob);
+  store.pins.unpin(draft.blob);
   assert.is((await store.read(draft.manifest)).length, small);
-  store.unpin(draft.blob);
+  store.pins.unpin(draft.blob);
   assert.equal(devices.blobs, []);
   assert.is(await codeOfFailure(store.read(draft.manifest)), 'THEMIS_BLOB_LOST');
 });

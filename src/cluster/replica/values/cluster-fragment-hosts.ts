@@ -190,14 +190,11 @@ class ValueOnNodes implements LocatedValue {
     const { manifest } = this;
     const { slab } = this.#deps;
     const bytes = fragmentStride(manifest, name.stripe);
-    const offset = await slab.slot(bytes);
-    try {
+    return slab.withSlot(bytes, async (offset) => {
       const expected = { ...name, digest: digestOf(manifest, name) };
       const isSound = await this.#node(place).read(expected, { slab, offset, bytes });
       return isSound ? null : `node ${place} has no sound copy`;
-    } finally {
-      slab.free(offset);
-    }
+    });
   }
 
   drop(name: FragmentName, { place }: FragmentCopy): Promise<void> {

@@ -307,8 +307,7 @@ export class ClusterValues implements ValueService {
     const first = Math.floor(from / bytes);
     const last = Math.floor((to - 1) / bytes);
     const wanted = Array.from({ length: last - first + 1 }, (_, i) => first + i);
-    const offset = await this.#slab.slot(slotBytes(manifest, length));
-    try {
+    return this.#slab.withSlot(slotBytes(manifest, length), async (offset) => {
       await gather(this.#gathering, { manifest, stripe, holders, offset }, wanted);
       const target = Buffer.allocUnsafeSlow(to - from);
       for (const number of wanted) {
@@ -318,9 +317,7 @@ export class ClusterValues implements ValueService {
         target.set(this.#slab.bytes.subarray(at + begin, at + end), number * bytes + begin - from);
       }
       return target;
-    } finally {
-      this.#slab.free(offset);
-    }
+    });
   }
 }
 

@@ -137,8 +137,7 @@ export class LocalFragments implements FragmentNode {
     const bytes = sealed.length;
     const isPossible = bytes > limits.blockBytes && bytes % limits.blockBytes === 0;
     if (!isPossible || bytes > limits.fragmentsArrivingBytes) throw notSound(name, 'its length');
-    const offset = await this.#slab.slot(bytes);
-    try {
+    await this.#slab.withSlot(bytes, async (offset) => {
       this.#slab.bytes.set(sealed, offset);
       const { digest } = sealedFragment(this.#slab.bytes, offset);
       const why = await backend.blobCompute.run('check-arrived', {
@@ -150,9 +149,7 @@ export class LocalFragments implements FragmentNode {
       });
       if (why !== null) throw notSound(name, why);
       await this.append(name, { memory: this.#slab, offset, bytes });
-    } finally {
-      this.#slab.free(offset);
-    }
+    });
   }
 
   /** A copy of a fragment for another node; undefined if there is no sound one. */
@@ -275,13 +272,10 @@ export class LocalFragments implements FragmentNode {
     use: (offset: number) => T,
   ): Promise<T | undefined> {
     if (bytes > limits.fragmentsArrivingBytes) return undefined;
-    const offset = await this.#slab.slot(bytes);
-    try {
+    return this.#slab.withSlot(bytes, async (offset) => {
       const isRead = await this.read(expected, { slab: this.#slab, offset, bytes });
       return isRead ? use(offset) : undefined;
-    } finally {
-      this.#slab.free(offset);
-    }
+    });
   }
 
   /** Deletes a damaged fragment; the leader of its shard rebuilds it. */
