@@ -4,7 +4,6 @@
  */
 
 import {
-  ConsensusMeter,
   type ConsensusTiming,
   connectivityTiming,
   logStart,
@@ -159,7 +158,7 @@ export class ClusterNode {
     const { consensus, calls, timedAt } = parts.options;
     this.replication = new ReplicationMeter({
       node: this.self.node,
-      next: new ConsensusMeter(consensus),
+      consensus,
       elected: (ms, isWinner) => {
         // The nodes of an embedded cluster share a meter, which counts an election once.
         if (isWinner || timedAt === 'replicas') calls.elected(ms);

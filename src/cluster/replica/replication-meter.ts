@@ -1,10 +1,12 @@
 /** Leaders and lag of the groups at one node: changes of leader, elections, and replicas behind. */
-import type {
-  GroupEffect,
-  GroupEvent,
-  GroupObserver,
-  GroupReplica,
-  GroupRole,
+import {
+  ConsensusMeter,
+  type ConsensusMetrics,
+  type GroupEffect,
+  type GroupEvent,
+  type GroupObserver,
+  type GroupReplica,
+  type GroupRole,
 } from '../../protocols/consensus/index.js';
 import { familyOf, type MetricFamily } from '../../runtime/telemetry/index.js';
 
@@ -21,6 +23,8 @@ interface AppendMark {
 
 interface MeteredGroup {
   readonly replica: GroupReplica;
+  /** Null once the group is removed. */
+  consensus: ConsensusMeter | null;
   marks: AppendMark[];
   /** The last known leader. */
   leader: number | null;
@@ -39,8 +43,7 @@ export interface ReplicaLag {
 
 export interface ReplicationMeterDeps {
   readonly node: number;
-  /** Receives every step, too. */
-  readonly next: GroupObserver;
+  readonly consensus: ConsensusMetrics;
   /** `ms`: from noticing the loss of a leader until the next one serves. */
   readonly elected: (ms: number, isWinner: boolean) => void;
 }
@@ -56,13 +59,15 @@ export class ReplicationMeter implements GroupObserver {
 
   added(group: number, replica: GroupReplica): void {
     const changes = this.#groups.get(group)?.changes ?? 0;
-    this.#groups.set(group, { replica, marks: [], leader: null, leaderlessMs: null, changes });
-    this.#deps.next.added(group, replica);
+    const consensus = new ConsensusMeter(this.#deps.consensus, group, replica);
+    const fresh = { marks: [], leader: null, leaderlessMs: null };
+    this.#groups.set(group, { replica, consensus, changes, ...fresh });
   }
 
   /** Keeps the group's count of changes, because a removed group is added again at once. */
   removed(group: number): void {
-    this.#deps.next.removed(group);
+    const metered = this.#groups.get(group);
+    if (metered !== undefined) metered.consensus = null;
   }
 
   stepped(
@@ -72,9 +77,9 @@ export class ReplicationMeter implements GroupObserver {
     effects: readonly GroupEffect[],
     nowMs: number,
   ): void {
-    this.#deps.next.stepped(group, replica, event, effects, nowMs);
     const metered = this.#groups.get(group);
     if (metered === undefined) return;
+    metered.consensus?.stepped(replica, event, effects, nowMs);
     if (event.type === 'propose') mark(metered, replica.nextIndex - event.drafts.length, nowMs);
     const last = effects.at(-1);
     // A step reports its role last.

@@ -68,6 +68,7 @@ export class CutTaker {
     this.#startMs = deps.clock.monotonicMs();
   }
 
+  /** Throws what `taken` would reject with. */
   take(): Cut {
     const { places, leaderOf, pick, clock } = this.#deps;
     const range = this.#range;
@@ -108,7 +109,7 @@ export class CutTaker {
     return new ShardsCut(held, this.#places, this.#deps.memory);
   }
 
-  /** See CutAttempts. */
+  /** Resolves when another attempt may succeed. Throws or rejects to end the attempts. */
   recover(error: unknown): Promise<void> {
     if (isThemisError(error, 'THEMIS_SLOT_MOVED')) return this.#deps.moved(this.#places);
     if (this.#scan !== null && !isLeaderLost(error)) return this.#recoverScan(this.#scan, error);

@@ -16,7 +16,6 @@ import {
   withReceipt,
 } from './commit-outcome.js';
 import { unlessDone } from './coordinated-commit.js';
-import { HeldVersion } from './held-shard.js';
 import { commitFromClient, orWithoutBallot } from './legacy.js';
 import type { Route, RoutedShards } from './shard-route.js';
 import { type RemoteShards, VersionedAttempt } from './versioned-attempt.js';
@@ -34,18 +33,10 @@ interface CommitDeps extends RemoteAttemptsDeps {
 type CommitAnswer = Promise<ThemisError | null>;
 
 export function remoteAttempts(deps: RemoteAttemptsDeps): Attempts<VersionedAttempt> {
-  const { routeTo, shardOf, places } = deps;
+  const { routeTo } = deps;
   const commitDeps = { ...deps, points: new RecentPoints(deps.clock) };
   const shards: RemoteShards = {
-    shardOf,
-    shardsOf: (range) => places().shardsOf(range),
-    commitsOf: (shard) => routeTo(shard).calls,
-    hold: (shard) => {
-      return routeTo(shard).leader.call(
-        async (service) => new HeldVersion(service, await service.hold()),
-        (late) => late.release(),
-      );
-    },
+    ...deps,
     commit: (transaction, sent) => commit(commitDeps, transaction, sent),
   };
   return {

@@ -8,21 +8,11 @@ import { assert, harmless, type KeyRange, must, Waiters } from '../../runtime/ba
 import type { StoreCursor } from '../../storage/state/index.js';
 import type { Cut, ShardCut } from '../../store/contract/index.js';
 import { cutUnavailable } from './cut-errors.js';
+import type { CutTaker } from './cut-taker.js';
 import { readInParts } from './read-in-parts.js';
 
-/** The attempts at one cut. */
-export interface CutAttempts {
-  /** Resolves when the first attempt may begin; null for now. */
-  readonly after: Promise<unknown> | null;
-  /** Throws what `taken` would reject with. */
-  take(): Cut;
-  /** Resolves when another attempt may succeed. Throws or rejects to end the attempts. */
-  recover(error: unknown): Promise<void>;
-  /**
-   * Called unless the first attempt succeeds at once. Its result is called when the attempts end.
-   */
-  pending(): (isTaken: boolean) => void;
-}
+/** Called unless the first attempt succeeds at once. Its result is called when the attempts end. */
+type CutPending = () => (isTaken: boolean) => void;
 
 type CutState =
   | { readonly kind: 'waiting' }
@@ -39,17 +29,20 @@ export class RetriedCut implements Cut {
   readonly #changed = new Waiters();
   #users = 1;
 
-  /** Throws if the first attempt fails synchronously and `recover` throws. */
-  constructor(attempts: CutAttempts) {
-    let ready = attempts.after;
+  /**
+   * `after` resolves when the first attempt may begin; null for now. Throws if the first attempt
+   * fails synchronously and `recover` throws.
+   */
+  constructor(taker: CutTaker, after: Promise<unknown> | null, pending: CutPending) {
+    let ready = after;
     try {
-      const cut = ready === null ? attempts.take() : null;
+      const cut = ready === null ? taker.take() : null;
       if (cut !== null) this.#state = { kind: cut.taken === null ? 'taken' : 'trying', cut };
     } catch (error) {
-      ready = attempts.recover(error);
+      ready = taker.recover(error);
     }
     if (this.#state.kind === 'taken') return;
-    this.taken = this.#use(() => this.#take(attempts, ready));
+    this.taken = this.#use(() => this.#take(taker, ready, pending));
     this.taken.catch(harmless('readers get the error'));
   }
 
@@ -126,18 +119,18 @@ export class RetriedCut implements Cut {
     }
   }
 
-  async #take(attempts: CutAttempts, first: Promise<unknown> | null): Promise<void> {
-    const ended = attempts.pending();
+  async #take(taker: CutTaker, first: Promise<unknown> | null, pending: CutPending): Promise<void> {
+    const ended = pending();
     try {
       for (let ready = first; ; ) {
         if (ready !== null) await ready;
         try {
-          if (this.#state.kind !== 'trying') this.#enter({ kind: 'trying', cut: attempts.take() });
+          if (this.#state.kind !== 'trying') this.#enter({ kind: 'trying', cut: taker.take() });
           await this.#cut.taken;
           break;
         } catch (error) {
           this.#drop({ kind: 'waiting' });
-          ready = attempts.recover(error);
+          ready = taker.recover(error);
         }
       }
       ended(true);

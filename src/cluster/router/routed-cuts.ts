@@ -135,13 +135,7 @@ export class RoutedCuts {
     scan: ScanOfCut | null = null,
     pending = () => this.#deps.order.forCut(range ?? {}),
   ): RetriedCut {
-    const taker = new CutTaker(this.#deps, range, scan);
-    return new RetriedCut({
-      after,
-      take: () => taker.take(),
-      recover: (error) => taker.recover(error),
-      pending,
-    });
+    return new RetriedCut(new CutTaker(this.#deps, range, scan), after, pending);
   }
 }
 

@@ -1,14 +1,12 @@
 /** A router's route to one shard: calls to its leader, ordered writes, commits. */
 
-import type { CallPolicy } from '../../network/resilience/index.js';
 import type { ShardCommits } from '../../protocols/transaction/index.js';
 import { limits } from '../../runtime/config/index.js';
-import type { Runtime } from '../../runtime/io/index.js';
 import type { ShardService } from '../../store/contract/index.js';
 import type { KeyShards } from './followed-slots.js';
 import { routedCommits } from './routed-commits.js';
 import { SessionWriter, type SessionWriterDeps } from './session-writer.js';
-import { ShardLeader } from './shard-leader.js';
+import { ShardLeader, type ShardLeaderDeps } from './shard-leader.js';
 import { TransactionWrites } from './transaction-writes.js';
 
 export interface Route {
@@ -27,12 +25,9 @@ export interface RoutedShards {
   readonly leaderOf: (shard: number) => ShardLeader;
 }
 
-export interface RouteDeps extends Pick<Runtime, 'timers' | 'hold'> {
+export interface RouteDeps extends Omit<ShardLeaderDeps, 'group' | 'services' | 'leaderWaitMs'> {
   /** The shard's replicas at the nodes that can be called. */
   readonly services: (shard: number) => readonly ShardService[];
-  /** See ShardLeaderDeps. */
-  readonly leaderMissing?: () => void;
-  readonly policy?: CallPolicy;
   readonly leaderWaitMs?: number;
 }
 

@@ -24,7 +24,6 @@ import {
   type OnVersion,
   type Reads,
   type RunningAttempt,
-  type ShardCommits,
   spanOf,
   type TransactionOperation,
   type ValueRead,
@@ -42,20 +41,15 @@ import {
 } from '../../runtime/base/index.js';
 import { readBy, type StoreCursor } from '../../storage/state/index.js';
 import type { TransactionCommit } from '../../store/contract/index.js';
-import type { HeldVersion } from './held-shard.js';
+import { HeldVersion } from './held-shard.js';
 import { isLeaderLost } from './shard-leader.js';
 import { ShardLedger } from './shard-ledger.js';
+import type { RoutedShards } from './shard-route.js';
 
 type UnnamedCommit = Omit<TransactionCommit, 'name'>;
 
 /** The shards of a cluster, as an attempt calls them. */
-export interface RemoteShards {
-  shardOf(key: Uint8Array): number;
-  /** The shards that may have keys of the range. */
-  shardsOf(range: KeyRange): readonly number[];
-  commitsOf(shard: number): ShardCommits;
-  /** The newest version at the shard's leader. */
-  hold(shard: number): Promise<HeldVersion>;
+export interface RemoteShards extends RoutedShards {
   /** Calls `sent` when later reads would see the commit; only for a commit within one shard. */
   commit(transaction: UnnamedCommit, sent: () => void): Promise<void>;
 }
@@ -149,7 +143,7 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
 
   iterate(range: KeyRange): StoreCursor {
     this.checkCallback();
-    const shards = this.#shards.shardsOf(range);
+    const shards = this.#shards.places().shardsOf(range);
     const ledgers = () => shards.map((shard) => must(this.#ledgers.get(shard), 'it was opened'));
     let unchecked: KeySpan[] = [];
     const cursor = this.cursorOver(range, {
@@ -230,7 +224,10 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
   async #openCursor(shards: readonly number[], range: KeyRange): Promise<StoreCursor> {
     await this.#fetch({ keys: withoutKeys(shards), span: spanOf(range) });
     const opened = shards.map(async (number) => {
-      const shard = await this.#shards.hold(number);
+      const shard = await this.#shards.routeTo(number).leader.call(
+        async (service) => new HeldVersion(service, await service.hold()),
+        (late) => late.release(),
+      );
       this.#held.add(shard);
       this.#hasHeld = true;
       if (this.hasEnded) this.end();
@@ -296,7 +293,7 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
     const reads = Array.from(byShard, async ([shard, keys]) => {
       const wallMs = (this.#ledgers.has(shard) && this.#wallMs) || undefined;
       const request = { keys, span: span ?? null, withVersions, keepMs, keysOnly, wallMs };
-      const read = await this.#shards.commitsOf(shard).track(request);
+      const read = await this.#shards.routeTo(shard).calls.track(request);
       // A shard that joins for the commit is not read.
       if (this.isOpen && !this.#ledgers.has(shard)) {
         this.#wallMs = Math.max(this.#wallMs, read.wallMs);
@@ -331,7 +328,7 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
     const checks = ledgers.map((ledger) => {
       const unchanged = ledger.unchanged(reads);
       const timed = expiresMs === undefined ? unchanged : { ...unchanged, expiresMs };
-      return this.#shards.commitsOf(ledger.number).checkReads(timed);
+      return this.#shards.routeTo(ledger.number).calls.checkReads(timed);
     });
     try {
       await Promise.all(checks);

@@ -1,6 +1,6 @@
 /**
- * Turns steps of replicas into the instruments of consensus-metrics.ts. The cost is per event and
- * effect, not per entry.
+ * Turns steps of one replica into the instruments of consensus-metrics.ts. The cost is per event
+ * and effect, not per entry.
  */
 import { type Ballot, epochOf } from './ballot.js';
 import {
@@ -11,7 +11,6 @@ import {
 } from './consensus-metrics.js';
 import type { GroupEffect, GroupRole } from './group-effect.js';
 import type { GroupEvent } from './group-event.js';
-import type { GroupObserver } from './group-observer.js';
 import type { GroupReplica } from './group-replica.js';
 import type { GroupMessage } from './message.js';
 
@@ -24,34 +23,6 @@ const roleLabels = {
   follower: 'ACCEPTOR',
   learner: 'LEARNER',
 } as const satisfies Record<GroupRole['kind'], RoleLabel>;
-
-export class ConsensusMeter implements GroupObserver {
-  readonly #metrics: ConsensusMetrics;
-  readonly #meters = new Map<number, GroupMeter>();
-
-  constructor(metrics: ConsensusMetrics) {
-    this.#metrics = metrics;
-  }
-
-  added(group: number, replica: GroupReplica): void {
-    const { shards, other } = this.#metrics;
-    this.#meters.set(group, new GroupMeter(shards.get(group) ?? other, replica));
-  }
-
-  removed(group: number): void {
-    this.#meters.delete(group);
-  }
-
-  stepped(
-    group: number,
-    replica: GroupReplica,
-    event: GroupEvent,
-    effects: readonly GroupEffect[],
-    nowMs: number,
-  ): void {
-    this.#meters.get(group)?.stepped(replica, event, effects, nowMs);
-  }
-}
 
 /** Start times by index, reported when that index commits. */
 class Timed {
@@ -73,7 +44,7 @@ class Timed {
   }
 }
 
-class GroupMeter {
+export class ConsensusMeter {
   readonly #instruments: PaxosInstruments;
   readonly #blocks = new Timed();
   readonly #turns = new Timed();
@@ -88,11 +59,11 @@ class GroupMeter {
   /** Since when there is no leader; NaN while there is one. */
   #leaderlessMs = Number.NaN;
 
-  constructor(instruments: PaxosInstruments, replica: GroupReplica) {
-    this.#instruments = instruments;
+  constructor({ shards, other }: ConsensusMetrics, group: number, replica: GroupReplica) {
+    this.#instruments = shards.get(group) ?? other;
     this.#role = replica.role;
     this.#committed = replica.commitIndex;
-    instruments.gauges?.committedSlot.set(this.#committed);
+    this.#instruments.gauges?.committedSlot.set(this.#committed);
     this.#showRole();
   }
 

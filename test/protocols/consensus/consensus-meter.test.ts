@@ -1,8 +1,8 @@
 /** What steps of a replica count as. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { ReplicationMeter } from '../../../src/cluster/replica/replication-meter.js';
 import { ballotOf } from '../../../src/protocols/consensus/ballot.js';
-import { ConsensusMeter } from '../../../src/protocols/consensus/consensus-meter.js';
 import { defineConsensusMetrics } from '../../../src/protocols/consensus/consensus-metrics.js';
 import {
   blockOf,
@@ -45,7 +45,8 @@ function replicaAt(commitIndex: number): GroupReplica & { nextIndex: number; rol
 
 function meterOf(shards: readonly number[] = [4], commitIndex = 10) {
   const arena = new MetricsArena();
-  const meter = new ConsensusMeter(defineConsensusMetrics(arena, shards));
+  const consensus = defineConsensusMetrics(arena, shards);
+  const meter = new ReplicationMeter({ node: 1, consensus, elected: () => undefined });
   const replica = replicaAt(commitIndex);
   meter.added(4, replica);
   const step = (nowMs: number, event: GroupEvent, ...effects: GroupEffect[]) =>

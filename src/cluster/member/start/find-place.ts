@@ -29,8 +29,6 @@ const clusterIdBytes = 16;
 export interface PlaceDeps {
   readonly folder: NodeFolder;
   readonly journals: KnownJournals;
-  /** The node number in this node's certificate, or null. */
-  readonly numberNamed: number | null;
   readonly openEngine: (membership: NodeMembership) => Promise<NodeEngine>;
   /** Called with the reason why the node cannot start yet. */
   readonly waits: (why: string) => void;
@@ -178,7 +176,8 @@ export class PlaceFinder {
   /** Asks each node in order until the metadata leader assigns this node a name. */
   async #join(why: string): Promise<boolean> {
     const { address, zone, record, environment } = this.#node;
-    const { numberNamed, waits } = this.#deps;
+    const { waits } = this.#deps;
+    const { numberNamed } = environment.links;
     const named = numberNamed === null ? null : { node: numberNamed, incarnation: 0 };
     const former = record.current?.self ?? named;
     let answer = why;

@@ -361,7 +361,6 @@ export class NodeProcess implements RunningNode, NodeContext {
     const finder = new PlaceFinder(this, {
       folder: this.#folder,
       journals: this.#journals,
-      numberNamed: this.environment.links.numberNamed,
       openEngine: (membership) => this.#openEngine(membership),
       waits: (why) => {
         this.#startWaitsFor = () => why;
