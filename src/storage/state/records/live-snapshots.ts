@@ -14,7 +14,7 @@
  * not below any that was published as committed before. So a thread that reads "committed up to V"
  * and then this table finds every snapshot below V that will ever need a value that V replaces.
  */
-import { must, ThemisError } from '../../../runtime/base/index.js';
+import { lowerBound, must, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 
 const countWord = 0;
@@ -158,12 +158,6 @@ const nothing = new Float64Array(0);
 
 /** True when one of the ascending versions is in [from, until). */
 export function someVersionIn(versions: Float64Array, from: number, until: number): boolean {
-  let low = 0;
-  let high = versions.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((versions[middle] as number) < from) low = middle + 1;
-    else high = middle;
-  }
+  const low = lowerBound(0, versions.length, (at) => (versions[at] as number) < from);
   return low < versions.length && (versions[low] as number) < until;
 }
