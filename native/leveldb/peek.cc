@@ -121,7 +121,8 @@ class Merged {
     all_.push_back(parts.memtable->NewIterator());
     if (parts.full_memtable != nullptr) all_.push_back(parts.full_memtable->NewIterator());
     parts.tables->AddIterators(Store::options(), &all_);
-    const leveldb::LookupKey start(is_reverse_ ? range.to : range.from, leveldb::kMaxSequenceNumber);
+    const std::string& bound = is_reverse_ ? range.to : range.from;
+    const leveldb::LookupKey start(bound, leveldb::kMaxSequenceNumber);
     const bool has_start = !is_reverse_ || range.has_end;
     heads_.reserve(all_.size());
     for (leveldb::Iterator* part : all_) {
