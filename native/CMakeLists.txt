@@ -3,6 +3,7 @@
 #   cmake -S native -B <folder> [-DTHEMIS_SANITIZE=address] && cmake --build <folder>
 #   ctest --test-dir <folder>
 #
+# With THEMIS_EMULATE, every coder through SIMDe, also those that this CPU lacks.
 # With THEMIS_STORE_TESTS, the addon and the tests of its LevelDB (test/checked-build.mjs).
 #
 # Instruction sets are chosen per function and at run time, never by -march.
@@ -34,13 +35,16 @@ endif()
 
 set(KERNEL_SOURCES
   kernel/coder_avx2.cc
+  kernel/coder_avx512.cc
   kernel/coder_gfni256.cc
   kernel/coder_gfni512.cc
   kernel/coder_neon.cc
   kernel/coder_scalar.cc
+  kernel/coder_self_test.cc
   kernel/coder_ssse3.cc
   kernel/coders.cc
   kernel/coding.cc
+  kernel/coding_tail.cc
   kernel/cpu_features.cc
   kernel/crc32c_neon.cc
   kernel/crc32c_ranges.cc
@@ -48,7 +52,9 @@ set(KERNEL_SOURCES
   kernel/crc32c_sse42.cc
   kernel/crc32c_vpclmulqdq.cc
   kernel/fragment.cc
-  kernel/tiers.cc)
+  kernel/tiers.cc
+  kernel/trial.cc
+  kernel/tuning.cc)
 
 if(CMAKE_JS_VERSION OR THEMIS_STORE_TESTS)
   option(THEMIS_PREBUILD "One addon for every Linux of an architecture" OFF)
@@ -70,6 +76,7 @@ if(CMAKE_JS_VERSION OR THEMIS_STORE_TESTS)
     binding/slabs.cc
     binding/state.cc
     binding/tiers.cc
+    binding/trial.cc
     leveldb/environment.cc
     leveldb/index_tree.cc
     leveldb/levels.cc
@@ -130,9 +137,21 @@ if(CMAKE_JS_VERSION OR THEMIS_STORE_TESTS)
   return()
 endif()
 
+enable_testing()
+
+option(THEMIS_EMULATE "Only the test of the coders, with every instruction set emulated" OFF)
+if(THEMIS_EMULATE)
+  list(FILTER KERNEL_SOURCES INCLUDE REGEX "/(cod|crc32c_scalar|trial|tuning)")
+  add_executable(emulated_test test/coding_test.cc test/emulated/cpu_features.cc ${KERNEL_SOURCES})
+  target_include_directories(emulated_test SYSTEM PRIVATE test/emulated)
+  target_compile_definitions(emulated_test PRIVATE THEMIS_EMULATED_VECTORS)
+  target_compile_options(emulated_test PRIVATE -O1 -Wno-psabi)
+  add_test(NAME emulated_test COMMAND emulated_test)
+  return()
+endif()
+
 add_library(kernel STATIC ${KERNEL_SOURCES})
 
-enable_testing()
 add_executable(kernel_test test/kernel_test.cc)
 target_link_libraries(kernel_test PRIVATE kernel)
 add_test(NAME kernel_test COMMAND kernel_test)

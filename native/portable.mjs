@@ -4,8 +4,8 @@ import { execFileSync } from 'node:child_process';
 /** Functions that every C library has. preadv2 is checked for before it is called. */
 const known = new Set(
   `_ITM_deregisterTMCloneTable _ITM_registerTMCloneTable __cxa_finalize __errno_location
-   __gmon_start__ __tls_get_addr abort access close closedir fallocate fclose fcntl fdatasync
-   feof fflush fileno fopen fprintf fread_unlocked free fseek fsync ftruncate
+   __gmon_start__ __tls_get_addr abort access clock_gettime close closedir fallocate fclose fcntl
+   fdatasync feof fflush fileno fopen fprintf fread_unlocked free fseek fsync ftruncate
    fwrite getauxval getegid getenv geteuid getrlimit gettimeofday ioctl link
    localtime_r lseek madvise malloc memchr memcmp memcpy memmove memset mkdir mmap munmap open
    opendir posix_fadvise pread preadv preadv2 pthread_cond_broadcast pthread_cond_destroy

@@ -1,7 +1,8 @@
 // Measures the erasure kernels in C++ against ISA-L, an XOR-only kernel with the same loads and
 // stores, and a loop that only reads. One process, one core; contestants take turns within each
-// round, so that a slow moment of the machine meets all of them. Bytes are random, never zeros:
-// caches and memory are faster on zeros.
+// round, so that a slow moment of the machine meets all of them. Samples count processor time.
+// Bytes are random, never zeros: caches and memory are faster on zeros.
+// Each coder is measured after its trial.
 //
 //   kernels <rounds> <milliseconds per sample> <MiB of stripes for cold> [operation ...]
 //   operations: encode decode verify checksums tiers threads kernel
@@ -24,13 +25,20 @@
 #include <thread>
 #include <vector>
 
+#include "../../native/kernel/trial.h"
 #include "bounds.h"
 #include "matrices.h"
 
 #if !defined(THEMIS_WITHOUT_ISAL)
 #include <isa-l.h>
-extern "C" void ec_encode_data_avx512(int len, int k, int rows, unsigned char* tables,
-                                      unsigned char** data, unsigned char** coding);
+// ISA-L's header lacks or deprecates the functions of single instruction sets.
+#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
+using IsalFunction = void(int, int, int, unsigned char*, unsigned char**, unsigned char**);
+extern "C" {
+IsalFunction ec_encode_data_avx512;
+// Since 2.31.
+__attribute__((weak)) IsalFunction ec_encode_data_avx512_gfni, ec_encode_data_avx2_gfni;
+}
 #endif
 
 namespace {
@@ -40,9 +48,9 @@ using namespace themis::kernel;
 
 constexpr size_t kKiB = 1024, kMiB = 1024 * kKiB;
 
-double now() {
+double now(clockid_t clock = CLOCK_MONOTONIC) {
   timespec t;
-  clock_gettime(CLOCK_MONOTONIC, &t);
+  clock_gettime(clock, &t);
   return static_cast<double>(t.tv_sec) + 1e-9 * static_cast<double>(t.tv_nsec);
 }
 
@@ -85,14 +93,14 @@ void compare(const char* operation, const Cell& cell, size_t bytes,
   size_t next = 0;
   const auto calls = [&](const Contestant& contestant, double seconds) {
     size_t count = 0;
-    const double start = now();
+    const double start = now(CLOCK_THREAD_CPUTIME_ID);
     double end = start;
     while (end - start < seconds) {
       for (size_t i = 0; i < (cell.shard < kMiB ? 8 : 1); i += 1, count += 1) {
         contestant.run(arena + next * stripe_bytes);
         next = next + 1 == stripes ? 0 : next + 1;
       }
-      end = now();
+      end = now(CLOCK_THREAD_CPUTIME_ID);
     }
     return static_cast<double>(count * bytes) / (end - start) / 1e9;
   };
@@ -118,7 +126,7 @@ Contestant themis_coder(const Coder& coder, const Matrix& matrix, const Cell& ce
 }
 
 #if !defined(THEMIS_WITHOUT_ISAL)
-using IsalEncode = void (*)(int, int, int, unsigned char*, unsigned char**, unsigned char**);
+using IsalEncode = IsalFunction*;
 
 struct IsalPlan {
   std::vector<unsigned char> tables;
@@ -171,17 +179,12 @@ Contestant xor_bound(const Matrix& matrix, const Cell& cell) {
 const CpuFeatures features = detect_cpu_features();
 const Crc32c crc32c = best_crc32c();
 
-const Coder& best_coder() {
-  for (const Coder* coder : coders()) {
-    if ((coder->required & ~features) == 0) return *coder;
-  }
-  std::abort();
-}
+bool runs(const Coder& coder) { return (coder.required & ~features) == 0; }
 
 bool has_avx512() { return (features & kAvx512f) != 0; }
 
 void code(const char* operation, const Matrix& matrix, const Cell& cell) {
-  std::vector<Contestant> contestants = {themis_coder(best_coder(), matrix, cell)};
+  std::vector<Contestant> contestants = {themis_coder(fastest_coder(), matrix, cell)};
 #if !defined(THEMIS_WITHOUT_ISAL)
   contestants.push_back(isal_coder("ISA-L", ec_encode_data, matrix, cell));
 #endif
@@ -192,18 +195,18 @@ void code(const char* operation, const Matrix& matrix, const Cell& cell) {
 // For a comparison with calls from elsewhere.
 void kernel(const Cell& cell) {
   compare("kernel", cell, cell.k * cell.shard,
-          {themis_coder(best_coder(), encoding(cell.k, cell.m), cell)});
+          {themis_coder(fastest_coder(), encoding(cell.k, cell.m), cell)});
 }
 
 void check(const Cell& cell) {
   const size_t bytes = (cell.k + cell.m) * cell.shard;
   const Matrix matrix = encoding(cell.k, cell.m);
-  auto plan = std::make_shared<CodingPlan>(best_coder(), matrix);
+  auto plan = std::make_shared<CodingPlan>(fastest_coder(), matrix);
   for (size_t at = 0; at + bytes <= arena_bytes; at += bytes) {
     multiply(*plan, stripe_at(arena + at, cell), true);
   }
   std::vector<Contestant> contestants = {
-      {std::string("themis ") + best_coder().name, [plan, cell](uint8_t* base) {
+      {std::string("themis ") + fastest_coder().name, [plan, cell](uint8_t* base) {
          if (verify(*plan, stripe_at(base, cell)) != kNoDifference) std::abort();
        }}};
   if (has_avx512()) {
@@ -221,10 +224,10 @@ void checksums(const Cell& cell) {
   const size_t block = 64 * kKiB;
   const size_t shards = cell.k + cell.m;
   const Matrix matrix = encoding(cell.k, cell.m);
-  auto plan = std::make_shared<CodingPlan>(best_coder(), matrix);
+  auto plan = std::make_shared<CodingPlan>(fastest_coder(), matrix);
   auto results = std::make_shared<std::vector<uint32_t>>(shards * (cell.shard / block));
   std::vector<Contestant> contestants = {
-      {std::string("themis ") + best_coder().name, [=](uint8_t* base) {
+      {std::string("themis ") + fastest_coder().name, [=](uint8_t* base) {
          multiply_checksums(*plan, stripe_at(base, cell), cell.cold, block, crc32c,
                             results->data());
        }}};
@@ -240,31 +243,41 @@ void checksums(const Cell& cell) {
   compare("checksums", cell, cell.k * cell.shard, contestants);
 }
 
-// Every coder against ISA-L's function for the same instruction set. ISA-L before 2.31 has none
-// with GFNI: those coders then meet the widest one that it has.
+#if !defined(THEMIS_WITHOUT_ISAL)
+// ISA-L's function for the same instruction set, or null. Its tables have the form of the best one
+// that the CPU runs, which changes the bytes of the others, but not their speed.
+IsalEncode isal_function(const Coder& coder) {
+  if (&coder == &kCoderGfni512) return ec_encode_data_avx512_gfni;
+  if (&coder == &kCoderGfni256) return ec_encode_data_avx2_gfni;
+  if (&coder == &kCoderAvx512) return ec_encode_data_avx512;
+  if (&coder == &kCoderAvx2) return ec_encode_data_avx2;
+  return &coder == &kCoderSsse3 ? ec_encode_data_sse : ec_encode_data_base;
+}
+#endif
+
+// Every coder against ISA-L's. The scalar ones are slow, and get only the smallest cells.
 void instruction_sets(const Cell& cell) {
-  const Matrix matrix = encoding(cell.k, cell.m);
-  std::vector<Contestant> contestants;
   for (const Coder* coder : coders()) {
-    if ((coder->required & ~features) == 0) {
-      contestants.push_back(themis_coder(*coder, matrix, cell));
+    if (!runs(*coder) || (coder == &kCoderScalar && (cell.cold || cell.shard >= kMiB))) continue;
+    for (const bool decodes : {false, true}) {
+      const Matrix matrix = decodes ? decoding(cell.k, cell.m) : encoding(cell.k, cell.m);
+      std::vector<Contestant> contestants = {themis_coder(*coder, matrix, cell)};
+#if !defined(THEMIS_WITHOUT_ISAL)
+      if (const IsalEncode encode = isal_function(*coder)) {
+        contestants.push_back(isal_coder("ISA-L", encode, matrix, cell));
+      }
+#endif
+      const std::string name =
+          std::string("tiers ") + coder->name + (decodes ? " decode" : " encode");
+      compare(name.c_str(), cell, cell.k * cell.shard, contestants);
     }
   }
-#if !defined(THEMIS_WITHOUT_ISAL)
-  if (has_avx512()) {
-    contestants.push_back(isal_coder("ISA-L avx512", ec_encode_data_avx512, matrix, cell));
-  }
-  contestants.push_back(isal_coder("ISA-L avx2", ec_encode_data_avx2, matrix, cell));
-  contestants.push_back(isal_coder("ISA-L sse", ec_encode_data_sse, matrix, cell));
-  contestants.push_back(isal_coder("ISA-L base", ec_encode_data_base, matrix, cell));
-#endif
-  compare("tiers", cell, cell.k * cell.shard, contestants);
 }
 
 // One thread, then two at once, each on a stripe of its own that stays in its cache.
 void threads(const Cell& cell) {
   const Matrix matrix = encoding(cell.k, cell.m);
-  const CodingPlan plan(best_coder(), matrix);
+  const CodingPlan plan(fastest_coder(), matrix);
   const size_t stripe_bytes = (cell.k + cell.m) * cell.shard;
   const size_t bytes = cell.k * cell.shard;
   std::vector<double> one, two;
@@ -332,12 +345,16 @@ int main(int argc, char** argv) {
   madvise(mapped, arena_bytes, MADV_NOHUGEPAGE);
   arena = static_cast<uint8_t*>(mapped);
   fill();
+  run_trial(nullptr);
   const auto wanted = [&](const char* operation) {
     for (int i = 4; i < argc; i += 1) {
       if (std::strcmp(argv[i], operation) == 0) return true;
     }
     return argc == 4;
   };
+  for (const Coder* coder : coders()) {
+    if (wanted("tiers") && coder != &fastest_coder() && runs(*coder)) run_trial(coder);
+  }
   const size_t shapes[][2] = {{4, 2}, {6, 3}, {8, 4}, {10, 4}, {17, 3}};
   for (const auto& [k, m] : shapes) {
     for (const size_t shard : {64 * kKiB, kMiB, 16 * kMiB}) {
@@ -350,7 +367,7 @@ int main(int argc, char** argv) {
         if (wanted("kernel") && (cold ? shard == kMiB : shard <= kMiB)) kernel(cell);
         if (wanted("checksums")) checksums(cell);
         if (wanted("verify")) check(cell);
-        if (wanted("tiers") && shard == (cold ? kMiB : 64 * kKiB)) instruction_sets(cell);
+        if (wanted("tiers")) instruction_sets(cell);
       }
     }
   }

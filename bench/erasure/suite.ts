@@ -73,7 +73,7 @@ async function measureKernels(
   const cells = new Map<string, KernelsFigure[]>();
   for (const figure of figures) {
     const { data, parity, shardBytes, state } = figure;
-    const cell = `${data}+${parity} ${shardBytes} ${state}`;
+    const cell = `${figure.operation} ${data}+${parity} ${shardBytes} ${state}`;
     cells.set(cell, [...(cells.get(cell) ?? []), figure]);
   }
   return { cells: [...cells.values()].flatMap(cellOf), notes: [], versions: {} };

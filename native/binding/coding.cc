@@ -4,6 +4,7 @@
 #include "arguments.h"
 #include "slabs.h"
 #include "state.h"
+#include "trial.h"
 
 namespace themis::binding {
 
@@ -16,7 +17,7 @@ constexpr size_t kArgumentsMax = 8;
 struct Call {
   napi_env env;
   napi_value values[kArgumentsMax];
-  const kernel::Coder* coder;
+  const kernel::Coder* coder;  // null: the fastest
   State* state;
 };
 
@@ -35,9 +36,10 @@ bool open(napi_env env, napi_callback_info info, size_t arguments, Call& call) {
 const char* read_stripe(Call& call, const kernel::CodingPlan*& plan, kernel::Stripe& stripe) {
   uint64_t number = 0, offset = 0, stride = 0, length = 0;
   if (!read_integer(call.env, call.values[0], kNumberMax, number)) return "plan is not a number";
-  plan = call.state->plans.find(number);
-  if (plan == nullptr) return "the plan is not open";
-  if (&plan->coder() != call.coder) return "the plan belongs to another coder";
+  kernel::TunedPlan* tuned = call.state->plans.find(number);
+  if (tuned == nullptr) return "the plan is not open";
+  if (tuned->coder() != call.coder) return "the plan belongs to another coder";
+  plan = &tuned->current();
   View<uint8_t> bytes;
   if (!read_slab(call.env, *call.state, call.values[1], bytes)) return "the slab is not open";
   if (!read_integer(call.env, call.values[2], bytes.length, offset) ||
@@ -90,7 +92,7 @@ napi_value plan_open(napi_env env, napi_callback_info info) {
   if (!kernel::is_matrix(matrix)) return refuse(env, "a shard is named twice");
   if (call.state->plans.is_full()) return refuse(env, "too many plans are open; close one");
   uint64_t number = 0;
-  call.state->plans.add(std::make_unique<kernel::CodingPlan>(*call.coder, matrix), number);
+  call.state->plans.add(std::make_unique<kernel::TunedPlan>(call.coder, std::move(matrix)), number);
   napi_value result = nullptr;
   napi_create_double(env, static_cast<double>(number), &result);
   return result;
@@ -102,9 +104,9 @@ napi_value plan_close(napi_env env, napi_callback_info info) {
   if (!open(env, info, 1, call) || !read_integer(env, call.values[0], kNumberMax, number)) {
     return refuse(env, "planClose takes the number of a plan");
   }
-  const kernel::CodingPlan* plan = call.state->plans.find(number);
+  const kernel::TunedPlan* plan = call.state->plans.find(number);
   if (plan == nullptr) return refuse(env, "the plan is not open");
-  if (&plan->coder() != call.coder) return refuse(env, "the plan belongs to another coder");
+  if (plan->coder() != call.coder) return refuse(env, "the plan belongs to another coder");
   call.state->plans.remove(number);
   return nullptr;
 }
@@ -122,6 +124,7 @@ napi_value multiply(napi_env env, napi_callback_info info) {
     return refuse(env, "streaming is not 0 or 1");
   }
   kernel::multiply(*plan, stripe, streaming == 1);
+  count_for_trial(env, call.coder, plan->sources().size() * stripe.length);
   return nullptr;
 }
 
@@ -169,12 +172,13 @@ napi_value multiply_checksums(napi_env env, napi_callback_info info) {
   static const kernel::Crc32c crc32c = kernel::best_crc32c();
   kernel::multiply_checksums(*plan, stripe, streaming == 1, static_cast<size_t>(block), crc32c,
                              results.data);
+  count_for_trial(env, call.coder, plan->sources().size() * stripe.length);
   return nullptr;
 }
 
 }  // namespace
 
-void add_coding_functions(Napi::Env env, const kernel::Coder& coder, Napi::Object entry) {
+void add_coding_functions(Napi::Env env, const kernel::Coder* coder, Napi::Object entry) {
   const struct {
     const char* name;
     napi_callback callback;
@@ -187,7 +191,7 @@ void add_coding_functions(Napi::Env env, const kernel::Coder& coder, Napi::Objec
     napi_value function = nullptr;
     const napi_status status =
         napi_create_function(env, name, NAPI_AUTO_LENGTH, callback,
-                             const_cast<void*>(static_cast<const void*>(&coder)), &function);
+                             const_cast<void*>(static_cast<const void*>(coder)), &function);
     NAPI_THROW_IF_FAILED_VOID(env, status);
     entry.Set(name, Napi::Value(env, function));
   }

@@ -283,7 +283,7 @@ const char* read_rebuild(const Source& source, const double*& numbers, const dou
     if (!integer(*numbers++, UINT8_MAX, coefficient)) return "a coefficient is no byte";
     matrix.coefficients.push_back(static_cast<uint8_t>(coefficient));
   }
-  static const kernel::Coder& coder = kernel::best_coder();
+  const kernel::Coder& coder = kernel::fastest_coder();
   job.rebuilds.push_back({static_cast<size_t>(first), {coder, matrix}, std::move(targets)});
   return nullptr;
 }

@@ -85,7 +85,7 @@ struct Slab {
 
 struct State {
   Registry<Slab, kSlabsMax> slabs;
-  Registry<kernel::CodingPlan, kPlansMax> plans;
+  Registry<kernel::TunedPlan, kPlansMax> plans;
   // Shared with the reads that run.
   Registry<std::shared_ptr<VolumeFile>, kVolumesMax> volumes;
   Registry<std::shared_ptr<Level>, kLevelsMax> levels;

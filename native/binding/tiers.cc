@@ -46,11 +46,16 @@ Napi::Array refused(Napi::Env env) {
 Napi::Array coders(Napi::Env env) {
   const kernel::CpuFeatures features = kernel::detect_cpu_features();
   Napi::Array list = Napi::Array::New(env);
+  std::vector<const kernel::Coder*> running;
   for (const kernel::Coder* coder : kernel::coders()) {
-    if ((coder->required & ~features) != 0) continue;
+    if ((coder->required & ~features) == 0) running.push_back(coder);
+  }
+  // With two beside the scalar one, the trial has a choice.
+  if (running.size() > 2) running.insert(running.begin(), nullptr);
+  for (const kernel::Coder* coder : running) {
     Napi::Object entry = Napi::Object::New(env);
-    entry.Set("name", coder->name);
-    add_coding_functions(env, *coder, entry);
+    entry.Set("name", coder == nullptr ? "auto" : coder->name);
+    add_coding_functions(env, coder, entry);
     list.Set(list.Length(), entry);
   }
   return list;

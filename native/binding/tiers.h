@@ -11,7 +11,8 @@ Napi::Array kernels(Napi::Env env);
 // [{ name, missing }, ...]; `missing` names the CPU features that the tier needs and lacks here.
 Napi::Array refused(Napi::Env env);
 
-// [{ name, planOpen, ... }, ...] as binding/coding.h has them.
+// [{ name, planOpen, ... }, ...] as binding/coding.h has them. Where several have vectors, the
+// first is `auto`, which uses the winner of the trial (kernel/trial.h).
 Napi::Array coders(Napi::Env env);
 
 // [{ name, missing }, ...]

@@ -12,7 +12,7 @@
 
 namespace themis::kernel {
 
-inline constexpr size_t kPassSourcesMax = 20;  // each has a load instruction of its own
+inline constexpr size_t kPassSourcesMax = 20;
 inline constexpr size_t kPassRowsMax = 8;
 inline constexpr size_t kNoDifference = ~size_t{0};
 
@@ -22,12 +22,9 @@ enum class Sink {
   kCompare,  // nothing is written
 };
 
-enum class Cache { kFirst, kSecond };
-
-// Prefetch distance of a pass in bytes (0: none), and the cache level to prefetch into.
+// How many bytes ahead a pass prefetches into the first and into the second cache; 0: not at all.
 struct Prefetch {
-  size_t distance;
-  Cache cache;
+  size_t first, second;
 };
 
 // One product of a few rows with a few sources, over `length` bytes of each.
@@ -54,7 +51,9 @@ struct Coder {
   // Writes the tables of the coefficients that one source has in the `rows` rows of a pass.
   void (*expand)(const uint8_t* coefficients, size_t rows, uint8_t* tables);
   const RunPass* passes;  // [rows - 1]
-  void (*fence)();        // makes streamed stores visible before later stores
+  // Null, or passes for paired tables (coding.cc), which skip a quarter of the products.
+  const RunPass* paired_passes;
+  void (*fence)();  // makes streamed stores visible before later stores
 };
 
 struct CoderList {
@@ -67,13 +66,25 @@ struct CoderList {
 // Every coder compiled for this architecture, best first; the last one runs on every CPU.
 CoderList coders();
 
-// The best one that this CPU runs.
+inline constexpr size_t kCodersMax = 8;
+
+// The position in that list of the coder with this name.
+size_t index_of(const Coder& coder);
+
+// This CPU must run `coder`.
+bool passes_self_test(const Coder& coder);
+
+// True if this CPU runs `coder`, and it passes its self-test.
+bool is_usable(const Coder& coder);
+
+// The first usable one, or else the last.
 const Coder& best_coder();
 
 extern const Coder kCoderScalar;
 #if defined(__x86_64__) || defined(_M_X64)
-extern const Coder kCoderGfni512, kCoderGfni256, kCoderAvx2, kCoderSsse3;
-#elif defined(__aarch64__) || defined(_M_ARM64)
+extern const Coder kCoderGfni512, kCoderGfni256, kCoderAvx512, kCoderAvx2, kCoderSsse3;
+#endif
+#if defined(__aarch64__) || defined(_M_ARM64) || defined(THEMIS_EMULATED_VECTORS)
 extern const Coder kCoderNeon;
 #endif
 

@@ -24,8 +24,10 @@ struct Vectors {
     __m256i low, high;
   };
   static constexpr size_t kBytes = 32;
-  static constexpr size_t kLanes = 2;
   static constexpr size_t kCoefficientBytes = 32;
+  static constexpr bool kIsAffine = false;
+  static constexpr size_t kCachedLanes = 0;
+  static constexpr size_t lanes(size_t rows) { return rows <= 2 ? 4 : 2; }
 
   THEMIS_CODER_INLINE static Vector zero() { return _mm256_setzero_si256(); }
   THEMIS_CODER_INLINE static Vector load(const uint8_t* bytes) {
@@ -49,14 +51,11 @@ struct Vectors {
     return {table(tables), table(tables + 16)};
   }
   THEMIS_CODER_INLINE static Vector add(Vector sum, Coefficient c, Operand x) {
-    const __m256i product = _mm256_xor_si256(_mm256_shuffle_epi8(c.low, x.low),
-                                             _mm256_shuffle_epi8(c.high, x.high));
-    return _mm256_xor_si256(sum, product);
+    sum = plus(sum, _mm256_shuffle_epi8(c.low, x.low));
+    THEMIS_PIN(sum);
+    return plus(sum, _mm256_shuffle_epi8(c.high, x.high));
   }
-  THEMIS_CODER_INLINE static Vector add_two(Vector sum, Coefficient c, Operand x, Coefficient d,
-                                            Operand y) {
-    return add(add(sum, c, x), d, y);
-  }
+  THEMIS_CODER_INLINE static Vector plus(Vector a, Vector b) { return _mm256_xor_si256(a, b); }
   THEMIS_CODER_INLINE static bool differs(Vector a, Vector b) {
     const __m256i difference = _mm256_xor_si256(a, b);
     return _mm256_testz_si256(difference, difference) == 0;
@@ -66,11 +65,13 @@ struct Vectors {
 #include "coding_loop.h"
 
 constexpr RunPass kPasses[] = {run<1>, run<2>, run<3>, run<4>};
+constexpr RunPass kPairedPasses[] = {run<1>, run<2, true>, run<3, true>, run<4, true>};
 
 }  // namespace
 
-const Coder kCoderAvx2 = {"avx2",            kAvx2,   4,         Vectors::kCoefficientBytes,
-                          expand_nibbles, kPasses, x86::fence};
+const Coder kCoderAvx2 = {
+    "avx2", kAvx2, 4, Vectors::kCoefficientBytes, expand_nibbles, kPasses, kPairedPasses,
+    x86::fence};
 
 }  // namespace themis::kernel
 

@@ -19,8 +19,10 @@ struct Vectors {
   using Operand = __m256i;
   using Coefficient = __m256i;
   static constexpr size_t kBytes = 32;
-  static constexpr size_t kLanes = 2;
   static constexpr size_t kCoefficientBytes = 8;
+  static constexpr bool kIsAffine = true;
+  static constexpr size_t kCachedLanes = 0;
+  static constexpr size_t lanes(size_t) { return 2; }
 
   THEMIS_CODER_INLINE static Vector zero() { return _mm256_setzero_si256(); }
   THEMIS_CODER_INLINE static Vector load(const uint8_t* bytes) {
@@ -55,8 +57,9 @@ constexpr RunPass kPasses[] = {run<1>, run<2>, run<3>, run<4>};
 
 }  // namespace
 
-const Coder kCoderGfni256 = {"gfni256",         kGfni | kAvx2, 4, Vectors::kCoefficientBytes,
-                             expand_affine, kPasses,       x86::fence};
+const Coder kCoderGfni256 = {
+    "gfni256", kGfni | kAvx2, 4, Vectors::kCoefficientBytes, expand_affine, kPasses, nullptr,
+    x86::fence};
 
 }  // namespace themis::kernel
 

@@ -25,9 +25,12 @@ struct Vectors {
   using Operand = __m512i;
   using Coefficient = __m512i;
   static constexpr size_t kBytes = 64;
-  // Sums of four rows and a pair of sources fill 24 of 32 registers.
-  static constexpr size_t kLanes = 4;
   static constexpr size_t kCoefficientBytes = 8;
+  static constexpr bool kIsAffine = true;
+  // Sums of four rows and a pair of sources fill 24 of 32 registers. From memory, so many lanes
+  // would ask for too much at once.
+  static constexpr size_t kCachedLanes = 4;
+  static constexpr size_t lanes(size_t) { return 2; }
 
   THEMIS_CODER_INLINE static Vector zero() { return _mm512_setzero_si512(); }
   THEMIS_CODER_INLINE static Vector load(const uint8_t* bytes) {
@@ -63,8 +66,9 @@ constexpr RunPass kPasses[] = {run<1>, run<2>, run<3>, run<4>};
 
 }  // namespace
 
-const Coder kCoderGfni512 = {"gfni512", kGfni | kAvx512f | kAvx512bw, 4,
-                             Vectors::kCoefficientBytes, expand_affine, kPasses, x86::fence};
+const Coder kCoderGfni512 = {
+    "gfni512", kGfni | kAvx512f | kAvx512bw, 4, Vectors::kCoefficientBytes, expand_affine, kPasses,
+    nullptr, x86::fence};
 
 }  // namespace themis::kernel
 

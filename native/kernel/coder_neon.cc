@@ -2,7 +2,7 @@
 // CPU has it. There are no stores past the caches that intrinsics could name: streaming is storing.
 #include "coder.h"
 
-#if defined(__aarch64__) || defined(_M_ARM64)
+#if defined(__aarch64__) || defined(_M_ARM64) || defined(THEMIS_EMULATED_VECTORS)
 
 #include <arm_neon.h>
 
@@ -25,8 +25,10 @@ struct Vectors {
     uint8x16_t low, high;
   };
   static constexpr size_t kBytes = 16;
-  static constexpr size_t kLanes = 2;
   static constexpr size_t kCoefficientBytes = 32;
+  static constexpr bool kIsAffine = false;
+  static constexpr size_t kCachedLanes = 0;
+  static constexpr size_t lanes(size_t) { return 2; }
 
   THEMIS_CODER_INLINE static Vector zero() { return vdupq_n_u8(0); }
   THEMIS_CODER_INLINE static Vector load(const uint8_t* bytes) { return vld1q_u8(bytes); }
@@ -41,10 +43,7 @@ struct Vectors {
   THEMIS_CODER_INLINE static Vector add(Vector sum, Coefficient c, Operand x) {
     return veorq_u8(sum, veorq_u8(vqtbl1q_u8(c.low, x.low), vqtbl1q_u8(c.high, x.high)));
   }
-  THEMIS_CODER_INLINE static Vector add_two(Vector sum, Coefficient c, Operand x, Coefficient d,
-                                            Operand y) {
-    return add(add(sum, c, x), d, y);
-  }
+  THEMIS_CODER_INLINE static Vector plus(Vector a, Vector b) { return veorq_u8(a, b); }
   THEMIS_CODER_INLINE static bool differs(Vector a, Vector b) {
     return vminvq_u8(vceqq_u8(a, b)) != 255;
   }
@@ -53,11 +52,12 @@ struct Vectors {
 #include "coding_loop.h"
 
 constexpr RunPass kPasses[] = {run<1>, run<2>, run<3>, run<4>};
+constexpr RunPass kPairedPasses[] = {run<1>, run<2, true>, run<3, true>, run<4, true>};
 
 }  // namespace
 
-const Coder kCoderNeon = {"neon",         0,       4,       Vectors::kCoefficientBytes,
-                          expand_nibbles, kPasses, no_fence};
+const Coder kCoderNeon = {
+    "neon", 0, 4, Vectors::kCoefficientBytes, expand_nibbles, kPasses, kPairedPasses, no_fence};
 
 }  // namespace themis::kernel
 

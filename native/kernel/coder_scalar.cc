@@ -94,6 +94,6 @@ constexpr RunPass kPasses[] = {run<1>, run<2>, run<3>, run<4>, run<5>, run<6>, r
 
 }  // namespace
 
-const Coder kCoderScalar = {"scalar", 0, 8, kTableBytes, expand, kPasses, no_fence};
+const Coder kCoderScalar = {"scalar", 0, 8, kTableBytes, expand, kPasses, nullptr, no_fence};
 
 }  // namespace themis::kernel

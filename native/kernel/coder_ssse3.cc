@@ -23,8 +23,10 @@ struct Vectors {
     __m128i low, high;
   };
   static constexpr size_t kBytes = 16;
-  static constexpr size_t kLanes = 2;
   static constexpr size_t kCoefficientBytes = 32;
+  static constexpr bool kIsAffine = false;
+  static constexpr size_t kCachedLanes = 0;
+  static constexpr size_t lanes(size_t rows) { return rows <= 2 ? 4 : 2; }
 
   THEMIS_CODER_INLINE static Vector zero() { return _mm_setzero_si128(); }
   THEMIS_CODER_INLINE static Vector load(const uint8_t* bytes) {
@@ -44,14 +46,11 @@ struct Vectors {
     return {load(tables), load(tables + 16)};
   }
   THEMIS_CODER_INLINE static Vector add(Vector sum, Coefficient c, Operand x) {
-    const __m128i product =
-        _mm_xor_si128(_mm_shuffle_epi8(c.low, x.low), _mm_shuffle_epi8(c.high, x.high));
-    return _mm_xor_si128(sum, product);
+    sum = plus(sum, _mm_shuffle_epi8(c.low, x.low));
+    THEMIS_PIN(sum);
+    return plus(sum, _mm_shuffle_epi8(c.high, x.high));
   }
-  THEMIS_CODER_INLINE static Vector add_two(Vector sum, Coefficient c, Operand x, Coefficient d,
-                                            Operand y) {
-    return add(add(sum, c, x), d, y);
-  }
+  THEMIS_CODER_INLINE static Vector plus(Vector a, Vector b) { return _mm_xor_si128(a, b); }
   THEMIS_CODER_INLINE static bool differs(Vector a, Vector b) {
     return _mm_movemask_epi8(_mm_cmpeq_epi8(a, b)) != 0xFFFF;
   }
@@ -60,11 +59,13 @@ struct Vectors {
 #include "coding_loop.h"
 
 constexpr RunPass kPasses[] = {run<1>, run<2>, run<3>, run<4>};
+constexpr RunPass kPairedPasses[] = {run<1>, run<2, true>, run<3, true>, run<4, true>};
 
 }  // namespace
 
-const Coder kCoderSsse3 = {"ssse3",             kSsse3,  4,         Vectors::kCoefficientBytes,
-                           expand_nibbles, kPasses, x86::fence};
+const Coder kCoderSsse3 = {
+    "ssse3", kSsse3, 4, Vectors::kCoefficientBytes, expand_nibbles, kPasses, kPairedPasses,
+    x86::fence};
 
 }  // namespace themis::kernel
 

@@ -4,6 +4,7 @@
 #include "coding.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "coding_build.h"
 
@@ -11,7 +12,6 @@ namespace themis::kernel {
 
 namespace {
 
-constexpr size_t kLine = 64;
 constexpr size_t kBlockMax = 4096;
 constexpr size_t kBlockMin = 512;
 constexpr size_t kBlocksBytes = 24 * 1024;  // of all shards: most of a first cache
@@ -19,17 +19,13 @@ constexpr size_t kBlocksBytes = 24 * 1024;  // of all shards: most of a first ca
 // Stripes beyond this are not in a cache that one core has for itself.
 constexpr size_t kCachedBytesMax = 2 * 1024 * 1024;
 
-// Prefetching, as measured on Zen 4: it is best to fetch into the first cache, just ahead of use.
-// Only many sources with streamed targets, which compete for the same miss buffers, gain from the
-// deeper queue of the second cache: a tenth to a quarter.
-constexpr size_t kNarrowSourcesMax = 9;
-constexpr Prefetch kNoPrefetch = {0, Cache::kFirst};
-constexpr Prefetch kNarrow = {128, Cache::kFirst};
-constexpr Prefetch kWide = {1536, Cache::kSecond};
+constexpr Prefetch kNoPrefetch = {0, 0};
 
-Prefetch prefetch_for(const CodingPlan& plan, Sink sink) {
-  if (sink != Sink::kStream) return kNarrow;
-  return plan.sources().size() <= kNarrowSourcesMax ? kNarrow : kWide;
+Method tuned_method(const CodingPlan& plan, size_t length, bool streaming) {
+  const size_t sources = plan.sources().size();
+  const bool is_large = (sources + plan.targets().size()) * length > kCachedBytesMax;
+  const Load load = streaming ? Load::kStreamed : is_large ? Load::kLarge : Load::kCached;
+  return method_for(plan.coder(), load, sources);
 }
 
 // Checksums are made chunk by chunk, while a chunk is in a cache. In cache the time of starting a
@@ -39,10 +35,6 @@ constexpr size_t kCachedChunk = 8192;
 constexpr size_t kStreamedChunk = 2048;
 // Of streamed targets the checksum is made from copies of a chunk.
 constexpr size_t kCopiedTargetsMax = 8;
-
-size_t distance_to_line(const void* address) {
-  return static_cast<size_t>(-reinterpret_cast<uintptr_t>(address)) & (kLine - 1);
-}
 
 // `count` in as few groups of at most `max` as possible, all about as large.
 std::vector<CodingPlan::Group> groups_of(size_t count, size_t max) {
@@ -54,6 +46,48 @@ std::vector<CodingPlan::Group> groups_of(size_t count, size_t max) {
     first += size;
   }
   return list;
+}
+
+// The coefficients of one pass.
+struct Block {
+  size_t rows, columns;
+  uint8_t at[kPassSourcesMax][kPassRowsMax];  // [column][row]
+};
+
+Block block_of(const Matrix& matrix, CodingPlan::Group rows, CodingPlan::Group columns) {
+  Block block = {rows.count, columns.count, {}};
+  for (size_t row = 0; row < rows.count; row += 1) {
+    const size_t first = (rows.first + row) * matrix.sources.size() + columns.first;
+    for (size_t i = 0; i < columns.count; i += 1) block.at[i][row] = matrix.coefficients[first + i];
+  }
+  return block;
+}
+
+// Pairing saves one product in four. With an even number of data shards, the Vandermonde and the
+// Cauchy code consist of squares | a b | over | b a |, for the sources x and y. Then
+//
+//   row 0          = a (x + y) + (a + b) y
+//   row 0 + row 1  = (a + b) (x + y)
+//
+// A paired pass multiplies x + y and y, computes such sums in its odd rows, and adds the even rows
+// to them at the end. That works whenever the four coefficients of each square add up to zero.
+bool can_pair(const Block& block) {
+  for (size_t column = 1; column < block.columns; column += 2) {
+    const uint8_t *x = block.at[column - 1], *y = block.at[column];
+    for (size_t row = 1; row < block.rows; row += 2) {
+      if ((x[row - 1] ^ x[row] ^ y[row - 1] ^ y[row]) != 0) return false;
+    }
+  }
+  return block.rows > 1 && block.columns > 1;
+}
+
+void pair(Block& block) {
+  for (size_t column = 0; column < block.columns; column += 1) {
+    uint8_t* own = block.at[column];
+    for (size_t row = 1; row < block.rows; row += 2) own[row] ^= own[row - 1];
+    if (column % 2 == 0) continue;
+    for (size_t row = 0; row < block.rows; row += 1) own[row] ^= block.at[column - 1][row];
+  }
 }
 
 // The shards of a plan in memory.
@@ -87,7 +121,6 @@ bool is_one_pass(const CodingPlan& plan) {
 size_t run_rows(const CodingPlan& plan, size_t row_group, const uint8_t* const* sources,
                 uint8_t* const* targets, size_t length, const Work& work) {
   const auto [first_row, rows] = plan.row_groups()[row_group];
-  const RunPass run = plan.coder().passes[rows - 1];
   const size_t columns = plan.column_groups().size();
   alignas(kLine) uint8_t sums[kPassRowsMax][kBlockMax];
   uint8_t* sum_list[kPassRowsMax];
@@ -100,10 +133,11 @@ size_t run_rows(const CodingPlan& plan, size_t row_group, const uint8_t* const* 
     const auto [first_column, count] = plan.column_groups()[group];
     const bool last = group + 1 == columns;
     const uint8_t* const* initial = group > 0 ? const_sum_list : nullptr;
-    difference = run({sources + first_column, count, last ? targets + first_row : sum_list, initial,
-                      plan.tables(row_group, group), length, last ? work.sink : Sink::kStore,
-                      work.prefetch,
-                      last && work.copies != nullptr ? work.copies + first_row : nullptr});
+    const CodingPlan::Pass& pass = plan.pass(row_group, group);
+    difference = pass.run({sources + first_column, count, last ? targets + first_row : sum_list,
+                           initial, plan.tables(pass), length, last ? work.sink : Sink::kStore,
+                           work.prefetch,
+                           last && work.copies != nullptr ? work.copies + first_row : nullptr});
   }
   return difference;
 }
@@ -186,30 +220,39 @@ CodingPlan::CodingPlan(const Coder& coder, const Matrix& matrix)
   // An eight-byte lookup in the last table of the scalar coder may read seven bytes past it.
   constexpr size_t padding = 8;
   tables_.resize(matrix.coefficients.size() * coder.coefficient_bytes + padding);
-  uint8_t* table = tables_.data();
+  size_t offset = 0;
   for (const Group& rows : row_groups_) {
     for (const Group& columns : column_groups_) {
-      table_offsets_.push_back(static_cast<size_t>(table - tables_.data()));
-      for (size_t column = columns.first; column < columns.first + columns.count; column += 1) {
-        uint8_t coefficients[kPassRowsMax];
-        for (size_t row = 0; row < rows.count; row += 1) {
-          coefficients[row] = matrix.coefficients[(rows.first + row) * sources_.size() + column];
-        }
-        coder.expand(coefficients, rows.count, table);
-        table += rows.count * coder.coefficient_bytes;
+      Block block = block_of(matrix, rows, columns);
+      const bool is_paired = coder.paired_passes != nullptr && can_pair(block);
+      if (is_paired) pair(block);
+      passes_.push_back({(is_paired ? coder.paired_passes : coder.passes)[rows.count - 1], offset});
+      for (size_t column = 0; column < columns.count; column += 1) {
+        coder.expand(block.at[column], rows.count, tables_.data() + offset);
+        offset += rows.count * coder.coefficient_bytes;
       }
     }
   }
 }
 
-const uint8_t* CodingPlan::tables(size_t row_group, size_t column_group) const {
-  return tables_.data() + table_offsets_[row_group * column_groups_.size() + column_group];
+TunedPlan::TunedPlan(const Coder* coder, Matrix matrix)
+    : coder_(coder),
+      matrix_(std::move(matrix)),
+      plan_(coder == nullptr ? fastest_coder() : *coder, matrix_) {}
+
+const CodingPlan& TunedPlan::current() {
+  const Coder& wanted = coder_ == nullptr ? fastest_coder() : *coder_;
+  if (&plan_.coder() != &wanted) plan_ = CodingPlan(wanted, matrix_);
+  return plan_;
 }
 
 void multiply(const CodingPlan& plan, const Stripe& stripe, bool streaming) {
-  const Sink sink = streaming ? Sink::kStream : Sink::kStore;
-  const Prefetch prefetch = streaming ? prefetch_for(plan, sink) : kNoPrefetch;
-  run_stripe(plan, stripe, {sink, prefetch, nullptr});
+  multiply_by(plan, stripe, tuned_method(plan, stripe.length, streaming));
+}
+
+void multiply_by(const CodingPlan& plan, const Stripe& stripe, Method method) {
+  const Sink sink = method.streams ? Sink::kStream : Sink::kStore;
+  run_stripe(plan, stripe, {sink, method.prefetch, nullptr});
 }
 
 void multiply_at(const CodingPlan& plan, const uint8_t* const* sources, uint8_t* const* targets,
@@ -217,13 +260,12 @@ void multiply_at(const CodingPlan& plan, const uint8_t* const* sources, uint8_t*
   Shards shards;
   std::copy_n(sources, plan.sources().size(), shards.sources);
   std::copy_n(targets, plan.targets().size(), shards.targets);
-  run_range(plan, shards, 0, length, {Sink::kStore, kNoPrefetch, nullptr});
+  const Prefetch prefetch = tuned_method(plan, length, false).prefetch;
+  run_range(plan, shards, 0, length, {Sink::kStore, prefetch, nullptr});
 }
 
 size_t verify(const CodingPlan& plan, const Stripe& stripe) {
-  const size_t bytes = (plan.sources().size() + plan.targets().size()) * stripe.length;
-  const Prefetch prefetch =
-      bytes > kCachedBytesMax ? prefetch_for(plan, Sink::kCompare) : kNoPrefetch;
+  const Prefetch prefetch = tuned_method(plan, stripe.length, false).prefetch;
   return run_stripe(plan, stripe, {Sink::kCompare, prefetch, nullptr});
 }
 
@@ -239,8 +281,9 @@ class ChecksumPass {
         length_(stripe.length),
         source_count_(plan.sources().size()),
         target_count_(plan.targets().size()),
+        method_(tuned_method(plan, stripe.length, streaming)),
         from_memory_(streaming),
-        streamed_(streaming && target_count_ <= kCopiedTargetsMax &&
+        streamed_(method_.streams && target_count_ <= kCopiedTargetsMax &&
                   stripe.stride % kLine == 0 && block % kLine == 0 &&
                   distance_to_line(stripe.base) == 0) {
     for (size_t i = 0; streamed_ && i < target_count_; i += 1) copy_list_[i] = copies_[i];
@@ -255,8 +298,8 @@ class ChecksumPass {
     const size_t next = begin + size;
     const size_t ahead = from_memory_ ? std::min(size, length_ - next) : 0;
     const size_t half = ahead / 2 / kHalfUnit * kHalfUnit;
-    code(begin, half, {size, Cache::kSecond}, 0);
-    code(begin + half, size - half, kNoPrefetch, half);
+    code(begin, half, {0, size}, 0);
+    code(begin + half, size - half, from_memory_ ? kNoPrefetch : method_.prefetch, half);
     for (size_t i = 0; i < source_count_; i += 1) {
       for (size_t line = half; line < ahead; line += kLine) {
         THEMIS_PREFETCH_SECOND(shards_.sources[i] + next + line);
@@ -291,6 +334,7 @@ class ChecksumPass {
   const CodingPlan& plan_;
   const Shards shards_;
   const size_t length_, source_count_, target_count_;
+  const Method method_;
   const bool from_memory_, streamed_;
   uint8_t* copy_list_[kCopiedTargetsMax];
   // Not all at the same place of a page, where they would displace each other in the first cache.

@@ -8,6 +8,7 @@
 
 #include "coder.h"
 #include "kernel.h"
+#include "tuning.h"
 
 namespace themis::kernel {
 
@@ -38,15 +39,37 @@ class CodingPlan {
   };
   const std::vector<Group>& row_groups() const { return row_groups_; }
   const std::vector<Group>& column_groups() const { return column_groups_; }
-  const uint8_t* tables(size_t row_group, size_t column_group) const;
+
+  struct Pass {
+    RunPass run;
+    size_t table_offset;
+  };
+  const Pass& pass(size_t row_group, size_t column_group) const {
+    return passes_[row_group * column_groups_.size() + column_group];
+  }
+  const uint8_t* tables(const Pass& pass) const { return tables_.data() + pass.table_offset; }
 
  private:
   const Coder* coder_;
   std::vector<uint8_t> sources_, targets_;
   std::vector<Group> row_groups_, column_groups_;
-  std::vector<size_t> table_offsets_;
+  std::vector<Pass> passes_;
   std::vector<uint8_t> tables_;
   size_t highest_shard_;
+};
+
+// The plan of one coder, or with null of whichever is the fastest at the time. For one thread.
+class TunedPlan {
+ public:
+  TunedPlan(const Coder* coder, Matrix matrix);
+
+  const Coder* coder() const { return coder_; }
+  const CodingPlan& current();
+
+ private:
+  const Coder* coder_;
+  Matrix matrix_;
+  CodingPlan plan_;
 };
 
 struct Stripe {
@@ -55,9 +78,12 @@ struct Stripe {
   size_t length;  // of each shard
 };
 
-// targets = coefficients * sources. `streaming` writes past the caches where the targets can be
-// aligned to 64 bytes together, that is where the stride is a multiple of 64.
+// targets = coefficients * sources. `streaming` says that the targets are not read soon. They are
+// then written past the caches, if that is faster on this host and the stride is a multiple of 64.
 void multiply(const CodingPlan& plan, const Stripe& stripe, bool streaming);
+
+// The same by a given method, in place of the one that tuning.h has.
+void multiply_by(const CodingPlan& plan, const Stripe& stripe, Method method);
 
 // The same over shards anywhere in memory, in the order of the plan's.
 void multiply_at(const CodingPlan& plan, const uint8_t* const* sources, uint8_t* const* targets,

@@ -1,6 +1,6 @@
 // Unit test of the coders: every one that this CPU can run against the oracle, for all small
-// lengths at all alignments, between guard pages, regular and streamed; nothing outside the targets
-// changes; one flipped bit is found wherever it is.
+// lengths at all alignments, between guard pages, by any method; nothing outside the targets
+// changes; one flipped bit is found wherever it is. Then the self-test and the trial.
 #include <algorithm>
 #include <cstdio>
 #include <cstring>
@@ -10,6 +10,7 @@
 
 #include "../kernel/coding.h"
 #include "../kernel/gf256.h"
+#include "../kernel/trial.h"
 #include "guarded.h"
 #include "naive.h"
 
@@ -17,6 +18,12 @@ namespace {
 
 using namespace themis::kernel;
 using namespace themis::test;
+
+#if defined(THEMIS_EMULATED_VECTORS)
+constexpr size_t kOffsetStep = 21;  // emulation is slow
+#else
+constexpr size_t kOffsetStep = 1;
+#endif
 
 int failures = 0;
 
@@ -73,6 +80,20 @@ Matrix random_matrix(size_t columns, size_t rows, size_t spare) {
   matrix.targets.assign(middle, middle + static_cast<ptrdiff_t>(rows));
   for (size_t i = 0; i < columns * rows; i += 1) {
     matrix.coefficients.push_back(static_cast<uint8_t>(1 + random_source.next() % 255));
+  }
+  return matrix;
+}
+
+// Makes the four coefficients of every square add up to zero, as paired passes need them.
+Matrix paired(Matrix matrix) {
+  const size_t columns = matrix.sources.size();
+  for (size_t row = 1; row < matrix.targets.size(); row += 2) {
+    for (size_t column = 1; column < columns; column += 2) {
+      uint8_t* lower = &matrix.coefficients[row * columns + column - 1];
+      const uint8_t* upper = lower - columns;
+      if ((upper[0] ^ upper[1]) == lower[0]) lower[0] = upper[0];  // or the last would be zero
+      lower[1] = static_cast<uint8_t>(upper[0] ^ upper[1] ^ lower[0]);
+    }
   }
   return matrix;
 }
@@ -148,6 +169,19 @@ void flipped_bits(const CodingPlan& plan, const Stripe& stripe, const char* name
   one ^= bit;
 }
 
+// Any methods that a trial could choose.
+void choose_methods(const CodingPlan& plan) {
+  for (const Load load : {Load::kCached, Load::kLarge, Load::kStreamed}) {
+    const Prefetch prefetch = kPrefetches[random_source.next() % std::size(kPrefetches)];
+    const bool streams = load == Load::kStreamed && random_source.next() % 4 != 0;
+    set_method(plan.coder(), load, plan.sources().size(), {prefetch, streams});
+    const Method method = method_for(plan.coder(), load, plan.sources().size());
+    check(method.prefetch.first == prefetch.first && method.prefetch.second == prefetch.second &&
+              method.streams == streams,
+          plan.coder().name, "stored method");
+  }
+}
+
 // Everything, on a stripe that touches the start of the area plus `offset` or its end minus that.
 void everything(const Subject& subject, const Guarded& area, size_t offset, size_t length,
                 size_t stride, bool low) {
@@ -170,6 +204,7 @@ void everything(const Subject& subject, const Guarded& area, size_t offset, size
 
   for (const auto& plan : subject.plans) {
     const char* name = plan->coder().name;
+    choose_methods(*plan);
     for (const bool streaming : {false, true}) {
       restore();
       multiply(*plan, stripe, streaming);
@@ -192,8 +227,9 @@ void small_lengths(const Guarded& area) {
   std::vector<Subject> subjects;
   for (const auto& [columns, rows] : shapes) {
     subjects.emplace_back(random_matrix(columns, rows, columns & 1));
+    subjects.emplace_back(paired(random_matrix(columns, rows, columns & 1)));
   }
-  for (size_t offset = 0; offset < 64; offset += 1) {
+  for (size_t offset = 0; offset < 64; offset += kOffsetStep) {
     for (size_t length = 0; length <= 600; length += 1) {
       const Subject& subject = subjects[(offset * 7 + length) % subjects.size()];
       // Shards side by side, with gaps, and aligned alike (which alone can be streamed).
@@ -209,8 +245,10 @@ void small_lengths(const Guarded& area) {
 void shapes(const Guarded& area) {
   for (size_t columns = 1; columns <= 44; columns += 1) {
     for (size_t rows = 1; rows <= 9; rows += 1) {
-      const Subject subject(random_matrix(columns, rows, 0));
-      everything(subject, area, columns & 63, 259 + rows, whole_lines(259 + rows), true);
+      const Matrix matrix = random_matrix(columns, rows, 0);
+      for (const Matrix& each : {matrix, paired(matrix)}) {
+        everything(Subject(each), area, columns & 63, 323 + rows, whole_lines(323 + rows), true);
+      }
     }
   }
   const size_t large[][2] = {{255, 1}, {1, 255}, {128, 128}, {200, 56}, {100, 17}, {10, 12}};
@@ -233,6 +271,71 @@ void large_lengths(const Guarded& area) {
       }
     }
   }
+}
+
+// One square that does not add up to zero is enough to keep a pass from pairing.
+void pairing(const Guarded& area) {
+  const Matrix matrix = paired(random_matrix(6, 4, 0));
+  const Subject subject(matrix);
+  for (const auto& plan : subject.plans) {
+    const RunPass* passes = plan->coder().paired_passes;
+    check(passes == nullptr || plan->pass(0, 0).run == passes[3], plan->coder().name, "not paired");
+  }
+  for (size_t i = 0; i < matrix.coefficients.size(); i += 1) {
+    Matrix spoiled = matrix;
+    spoiled.coefficients[i] = static_cast<uint8_t>(spoiled.coefficients[i] % 255 + 1);
+    everything(Subject(spoiled), area, 0, 300, 320, true);
+  }
+}
+
+const RunPass* sound_passes;
+size_t faulty_rows;
+Sink faulty_sink;
+
+// Wrong only with that number of rows and that sink.
+template <size_t Rows>
+size_t faulty_pass(const CodingPass& pass) {
+  const size_t difference = sound_passes[Rows - 1](pass);
+  if (Rows != faulty_rows || pass.sink != faulty_sink) return difference;
+  if (pass.sink != Sink::kCompare) pass.targets[Rows - 1][pass.length / 2] ^= 1;
+  return kNoDifference;
+}
+
+void self_test(const Coder& coder) {
+  check(passes_self_test(coder), coder.name, "fails its self-test");
+  if (&coder == &kCoderScalar) return;
+  constexpr RunPass faulty[] = {faulty_pass<1>, faulty_pass<2>, faulty_pass<3>, faulty_pass<4>};
+  for (const RunPass* Coder::*list : {&Coder::passes, &Coder::paired_passes}) {
+    sound_passes = coder.*list;
+    if (sound_passes == nullptr) continue;
+    Coder copy = coder;
+    copy.*list = faulty;
+    for (faulty_rows = list == &Coder::passes ? 1 : 2; faulty_rows <= 4; faulty_rows += 1) {
+      for (const Sink sink : {Sink::kStore, Sink::kStream, Sink::kCompare}) {
+        faulty_sink = sink;
+        check(!passes_self_test(copy), coder.name, "a fault passes the self-test", faulty_rows,
+              static_cast<size_t>(sink));
+      }
+    }
+  }
+}
+
+void trial() {
+  for (const Coder* coder : {&best_coder(), static_cast<const Coder*>(nullptr)}) {
+    check(!is_trial_due(coder, kBytesBeforeTrial - 1), "trial", "due too early");
+    check(is_trial_due(coder, 1), "trial", "not due");
+    check(!is_trial_due(coder, kBytesBeforeTrial), "trial", "due twice");
+  }
+  const Matrix matrix = random_matrix(4, 2, 0);
+  TunedPlan following(nullptr, matrix), forced(&best_coder(), matrix);
+  set_fastest_coder(kCoderScalar);
+  check(&following.current().coder() == &kCoderScalar, "trial", "a plan does not follow");
+  check(&forced.current().coder() == &best_coder(), "trial", "a forced plan follows");
+  run_trial(nullptr);
+  const Coder& winner = following.current().coder();
+  check(&winner != &kCoderScalar || &winner == &best_coder(), "trial", "scalar wins");
+  check(is_usable(winner), "trial", "the winner is not usable");
+  std::printf("trial: %s\n", winner.name);
 }
 
 void matrices() {
@@ -260,6 +363,7 @@ int main() {
   for (const Coder* coder : coders()) {
     const CpuFeatures missing = coder->required & ~features;
     if (missing == 0) {
+      self_test(*coder);
       std::printf("coder %s: checked\n", coder->name);
     } else {
       std::printf("coder %s: not run, this CPU lacks %s\n", coder->name,
@@ -270,6 +374,8 @@ int main() {
   small_lengths(area);
   shapes(area);
   large_lengths(area);
+  pairing(area);
+  trial();
   std::printf("%s\n", failures == 0 ? "coding_test: ok" : "coding_test: FAILED");
   return failures == 0 ? 0 : 1;
 }

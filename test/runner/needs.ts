@@ -33,6 +33,11 @@ export const needs = {
   fenceAgents: debian('fence-agents', 'fence_dummy'),
   openssl: debian('openssl'),
   compiler: debian('cmake g++ make'),
+  simde: {
+    from: 'debian',
+    packages: 'libsimde-dev',
+    probe: 'test -e /usr/include/simde/x86/gfni.h',
+  },
   pythonGrpc: {
     from: 'debian',
     packages: 'python3-grpcio python3-protobuf protobuf-compiler protobuf-compiler-grpc',

@@ -169,6 +169,12 @@ const kernelTests = [
   'ctest --test-dir build/native-test --output-on-failure',
 ].join(' && ');
 
+const emulatedTests = [
+  'cmake -S native -B build/native-emulated -DTHEMIS_EMULATE=ON',
+  'cmake --build build/native-emulated',
+  'ctest --test-dir build/native-emulated --output-on-failure',
+].join(' && ');
+
 /** Each part has its own folders in build/, so they may run side by side. */
 function nativePart(name: string, seconds: number, line: string): Part {
   return script(`native/${name}`, seconds, [], { command: ['sh', '-c', line] });
@@ -219,6 +225,7 @@ export function nightlySuites(histories: string | undefined): Suite[] {
   const weed = { ...uvu, env: { THEMIS_TEST_S3: 'weed' } };
   const scale = { ...uvu, ...virtual, env: { NODE_OPTIONS: '--max-old-space-size=8192' } };
   const patches = nativePart('patches', 420, 'node native/test/patches.mjs');
+  const emulated = script('emulated/coders', 120, [], { command: ['sh', '-c', emulatedTests] });
   const uvuAlone = { ...uvu, ...alone };
   const { compiler, etcd, fileSystems, h2load, mounts, openssl } = needs;
   return [
@@ -233,6 +240,7 @@ export function nightlySuites(histories: string | undefined): Suite[] {
     single('fuzz', 120, ['network/rpc/bare-server.test.js'], fuzz),
     single('scale', 240, ['simulation/nodes/scale.js'], scale),
     { name: 'native', parts: [patches], needs: [compiler] },
+    { name: 'emulated', parts: [emulated], needs: [compiler, needs.simde] },
     { name: 'release', parts: releaseParts(releases.slice(0, -1)), needs: [needs.history] },
     single('histories', 30, ['histories.js', histories ?? ''], {}, { needs: [published] }),
     single('console', 240, ['tools/console/browser.js'], alone, { needs: [needs.chromium] }),

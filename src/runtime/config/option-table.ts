@@ -134,8 +134,10 @@ const rows = {
       kind: 'choice',
       choices: [
         'addon',
+        'addon/auto',
         'addon/gfni512',
         'addon/gfni256',
+        'addon/avx512',
         'addon/avx2',
         'addon/ssse3',
         'addon/neon',

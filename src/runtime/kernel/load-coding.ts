@@ -2,7 +2,8 @@
  * Chooses the coding kernel, once for each thread that asks, apart from the checksum kernel.
  * Tiers, best first:
  *
- *   addon/gfni512  addon/gfni256  addon/avx2  addon/ssse3  (x86-64)    addon/neon  (aarch64)
+ *   addon/auto                                   the winner of a trial among the next line
+ *   addon/gfni512  addon/gfni256  addon/avx512  addon/avx2  addon/ssse3  addon/neon
  *   wasm                                         WebAssembly with 128-bit vectors
  *   addon/scalar                                 the addon on any CPU
  *   portable                                     TypeScript
