@@ -377,6 +377,23 @@ export const transactions: Topic = {
     await db.put(a, 'deleted is absent', { ifAbsent: true });
   },
 
+  'an ifAbsent put does not replace an earlier put of its batch': async ({ db, keys, prefix }) => {
+    const [a, b] = keys;
+    const claim = (key: string, value: string) => ({ ...put(key, value), ifAbsent: true });
+    const users = db.sublevel(`${prefix}users`);
+    users.hooks.prewrite.add((_, batch) => void batch.add(claim('email', 'taken')));
+    const twice = [claim(a, 'first'), put(b), claim(a, 'second')];
+    await refused(conflict, db.batch(twice));
+    await refused(conflict, db.batch([put(a), claim(a, 'second')]));
+    await refused(conflict, db.batch().put(a, '1').put(a, '2').write({ ifAbsent: true }));
+    await refused(conflict, users.batch([put('ada'), put('bob')]));
+    assert.is(await outcome(db.transaction((tx) => tx.batch(twice))), conflict);
+    assert.equal([await db.hasMany([a, b]), await users.count()], [[false, false], 0]);
+
+    await db.batch([claim(a, 'first'), del(a), claim(a, 'second'), claim(b, '1'), put(b, '2')]);
+    assert.equal(await db.getMany([a, b]), ['second', '2']);
+  },
+
   'one of many writers with the same condition wins': async ({ db, another, keys: [a] }) => {
     const other = await another();
     const codes = await all(

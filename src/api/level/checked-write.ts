@@ -1,12 +1,13 @@
 /** Validates all writes: those of every method, of transactions, and of gRPC. */
 
 import { checkFence, type Fence, ownFence } from '../../protocols/leases/index.js';
-import type {
-  OnVersion,
-  TransactionOperation,
-  VersionRead,
+import {
+  nameOf,
+  type OnVersion,
+  type TransactionOperation,
+  type VersionRead,
 } from '../../protocols/transaction/index.js';
-import { invalid, type ThemisError } from '../../runtime/base/index.js';
+import { invalid, ThemisError } from '../../runtime/base/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import { checkUserKey } from '../../storage/state/index.js';
 import { checkKey, expiryOf, type Lifetime, stoppedClock } from '../../store/writes/index.js';
@@ -16,6 +17,7 @@ import {
   versionReceiver,
   type WriteConditions,
 } from './conditional-writes.js';
+import { quotedKey } from './key-text.js';
 import { checkSignal, type SignalOptions } from './signals.js';
 
 /** An operation with an encoded key and value, and the options of its caller. */
@@ -38,7 +40,7 @@ export interface CheckedWrite {
   readonly onVersion: OnVersion | undefined;
 }
 
-/** Throws THEMIS_CONFIG_INVALID, THEMIS_KEY_TOO_LARGE and THEMIS_ABORTED. */
+/** Throws THEMIS_CONFIG_INVALID, THEMIS_KEY_TOO_LARGE, THEMIS_VERSION_CONFLICT, THEMIS_ABORTED. */
 export function checkedWrite(
   encoded: readonly EncodedOperation[],
   clock: Clock,
@@ -62,9 +64,23 @@ export function checkedWrite(
     if (operation.type === 'del') return { type: 'del', key };
     return { type: 'put', key, value: operation.value, expiresMs: expiryOf(operation, now) };
   });
+  if (conditions.length > 0 && encoded.length > 1) checkRepeatedPuts(encoded);
   const all = [...(signals ?? [])];
   const signal = all.length > 1 ? AbortSignal.any(all) : all[0];
   return { operations, conditions, fences, signal, onVersion: options[versionReceiver] };
+}
+
+/** Conditions are checked before the first write, so that check cannot see the batch's own puts. */
+function checkRepeatedPuts(operations: readonly EncodedOperation[]): void {
+  const lastTypes = new Map<string, EncodedOperation['type']>();
+  for (const { type, key, ifAbsent } of operations) {
+    const name = nameOf(key);
+    if (type === 'put' && ifAbsent && lastTypes.get(name) === 'put') {
+      const message = `The batch puts the key ${quotedKey(key)} again with ifAbsent; put it once.`;
+      throw new ThemisError('THEMIS_VERSION_CONFLICT', message);
+    }
+    lastTypes.set(name, type);
+  }
 }
 
 export const noFences: readonly Fence[] = [];

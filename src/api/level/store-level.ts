@@ -216,7 +216,7 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
     if (isPlain(options)) return calls.end(write, calls.begin(write), store.put(key, value), key);
     const { ttlMs, expiresMs, ifVersion, ifAbsent } = options;
     const operation = { type: 'put', key, value, ttlMs, expiresMs, ifVersion, ifAbsent } as const;
-    return this.#write([operation], options, sendSingle);
+    return this.#write([operation], options, 'single');
   }
 
   _del(key: Uint8Array, options: SingleOptions): Promise<void> {
@@ -225,13 +225,13 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
     countWrite(store.transactions)?.checkKeys([{ key }]);
     if (isPlain(options)) return calls.end(write, calls.begin(write), store.delete(key), key);
     const { ifVersion, ifAbsent } = options;
-    return this.#write([{ type: 'del', key, ifVersion, ifAbsent }], options, sendSingle);
+    return this.#write([{ type: 'del', key, ifVersion, ifAbsent }], options, 'single');
   }
 
   async _batch(operations: readonly EncodedOperation[], options: SignalOptions): Promise<void> {
     if (operations.length === 0) return;
     countWrite(this.#opened().store.transactions)?.checkKeys(operations);
-    await this.#write(operations, options, sendBatch);
+    await this.#write(operations, options, 'batch');
   }
 
   _chainedBatch(): object {
@@ -348,7 +348,7 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
   #write(
     encoded: readonly EncodedOperation[],
     options: SignalOptions,
-    send: typeof sendBatch,
+    call: 'single' | 'batch',
   ): Promise<void> {
     const { store, calls } = this.#opened();
     const checked = checkedWrite(encoded, this[expiryClock], options);
@@ -359,7 +359,8 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
       // Only the commit of a transaction reports its version.
       const isCommit = conditions.length + fences.length > 0 || onVersion !== undefined;
       if (isCommit) return sendIf(store, checked, timing, sending);
-      return send(store, operations, signal === undefined ? timing : withSending(timing, sending));
+      const hooks = signal === undefined ? timing : withSending(timing, sending);
+      return call === 'batch' ? store.write(operations, hooks) : sendOne(store, operations, hooks);
     });
     return calls.end(write, beganMs, written, encoded);
   }
@@ -429,16 +430,8 @@ function sendIf(
   return store.bounded?.(written, 'write') ?? written;
 }
 
-function sendBatch(
-  store: PublicStore,
-  operations: readonly TransactionOperation[],
-  hooks: WriteHooks | undefined,
-): Promise<void> {
-  return store.write(operations, hooks);
-}
-
 /** Uses `put` or `delete`: the metrics count those, and a connection sends a long put in chunks. */
-function sendSingle(
+function sendOne(
   store: PublicStore,
   operations: readonly TransactionOperation[],
   hooks: WriteHooks | undefined,
