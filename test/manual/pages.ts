@@ -10,10 +10,13 @@ export const root = fileURLToPath(new URL('../../..', import.meta.url));
 const files = readdirSync(join(root, 'docs'), { recursive: true, encoding: 'utf8' });
 const docs = files.filter((name) => name.endsWith('.md'));
 
+const others = ['README.md', 'CHANGELOG.md', 'CONTRIBUTING.md', 'deploy/README.md'];
+
 export const pages: ReadonlyMap<string, string> = new Map(
-  ['README.md', 'CHANGELOG.md', 'deploy/README.md', ...docs.map((name) => `docs/${name}`)].map(
-    (path) => [path, readFileSync(join(root, path), 'utf8')],
-  ),
+  [...others, ...docs.map((name) => `docs/${name}`)].map((path) => [
+    path,
+    readFileSync(join(root, path), 'utf8'),
+  ]),
 );
 
 const lesson =

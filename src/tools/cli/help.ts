@@ -72,7 +72,7 @@ export function engineHelp(): string {
 
 export function programHelp(commands: readonly Command[]): string {
   return page('themis <command> [arguments] [flags]', [
-    paragraph('A storage engine that loses nothing it acknowledged and serves nothing corrupt.'),
+    paragraph('A transactional key-value store with durable writes and checksummed reads.'),
     section('First steps', [
       ['themis put greeting hello --dir ./data', 'store something'],
       ['themis get greeting --dir ./data', 'read it back'],
