@@ -35,6 +35,7 @@ const described = Object.values(topics).flat();
 const likes: Readonly<Record<string, string>> = {
   SublevelMethods: 'Themis',
   Transaction: 'Themis',
+  CollectionIndex: 'Collection',
   CompensationContext: 'SagaContext',
   RestoreOptions: 'BackupOptions',
 };
@@ -61,11 +62,12 @@ const plumbing = new Set([
   'Untyped',
 ]);
 
-/** Members that are public only because another folder of src uses them. */
+/** Members that only another folder of src, or the language itself, calls. */
 const internal = new Set([
   ...['ErrorHints.isLocked', 'ErrorHints.wasSent', 'ErrorHints.wasSilent'],
   ...['ThemisSnapshot.ref', 'ThemisSnapshot.sinceMs', 'ThemisSnapshot.versionIn'],
-  'ReadOptions.transaction',
+  ...['ReadOptions.transaction', 'Collection.inTransaction'],
+  ...['Watch.[Symbol.asyncIterator]', 'Watch.return'],
 ]);
 
 /** `_Inferred` marks the overload that derives `K` and `V` from the encodings. */
@@ -165,9 +167,13 @@ function signature(code: string): string {
 
 /** The functions, and the members of the database, get a paragraph each. */
 function item({ code, comment }: Documented, owner = 'Themis'): string {
+  // The sections of one topic follow each other, so they need no links.
+  const near = Object.values(topics).find((types) => types.includes(owner)) ?? [];
+  const isFar = (name: string): boolean =>
+    owner === 'Themis' ? name !== owner : !near.includes(name);
   const links = typesIn(code)
     .map(({ name }) => name)
-    .filter((name) => name !== owner && (name in elsewhere || described.includes(name)));
+    .filter((name) => isFar(name) && (name in elsewhere || described.includes(name)));
   // The overload with explicit types is shown, so its own sentence adds nothing.
   const text = comment
     .replace(/ The same with explicit types:.*/s, '')
