@@ -181,12 +181,32 @@ test('the tables of contents list every page', () => {
   );
 });
 
+function wordsIn(text: string): number {
+  return text.match(/\S*\w\S*/g)?.length ?? 0;
+}
+
 test('no page for users has more than 2,000 words, apart from the generated API', () => {
   assertNone((text, path) => {
-    const words = text.match(/\S*\w\S*/g)?.length ?? 0;
+    const words = wordsIn(text);
     const isBounded = !path.startsWith('docs/internals/') && text !== api;
     return isBounded && words > 2_000 ? [`${words} words`] : [];
   });
+});
+
+test('the manual for users has at most 36,000 words', () => {
+  const manual = [...pages].filter(
+    ([path]) => !/^(?:docs\/internals|CHANGELOG|CONTRIB)/.test(path),
+  );
+  const words = wordsIn(manual.map(([, text]) => text).join('\n'));
+  assert.ok(words <= 36_000, `${words} words`);
+});
+
+test('the known limits are fewer than 50, and those of every program fit on a screen', () => {
+  const page = pages.get('docs/reference/KNOWN-LIMITS.md') ?? '';
+  const entries = page.match(/^- /gm)?.length ?? 0;
+  assert.ok(entries > 0 && entries < 50, `${entries} entries`);
+  const common = page.split(/^## /m).find((part) => part.startsWith('In every program')) ?? '';
+  assert.ok(wordsIn(common) > 0 && wordsIn(common) <= 300, `${wordsIn(common)} words`);
 });
 
 /** The pages that messages and alerts of released builds name, with the headings that they need. */
