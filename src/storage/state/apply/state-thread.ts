@@ -101,15 +101,19 @@ export class StateLoop {
   }
 
   async #applyCommitted(): Promise<void> {
-    const { applier } = this.#deps;
+    const { applier, control } = this.#deps;
+    const start = this.#position;
+    const dueUnits = unitsBetween(start, control.committedPosition);
     for (;;) {
       this.#gather();
       if (!applier.hasGathered) break;
       await this.#flush();
+      // Writers that outrun the state never leave the ring empty, and must not starve other work.
+      const isOtherWork = control.syncWanted !== control.syncDone || this.#pruneWanted();
+      if (isOtherWork && unitsBetween(start, this.#position) >= dueUnits) break;
     }
     await this.#land();
     // Records that carry nothing for the state still free their room in the ring.
-    const { control } = this.#deps;
     if (control.appliedPosition !== this.#position) {
       control.publishApplied(this.#position, applier.appliedIndex);
     }

@@ -120,6 +120,29 @@ test('inline: a turn applies what is committed, frees the ring, syncs and stops'
   assert.is(control.appliedIndex, 502, 'after it applied what was committed');
 });
 
+test('inline: a sync is served while writers never leave the ring empty', async () => {
+  const producer = new Producer();
+  const options = { stores: new MemoryStores(), path: '/state', kernel, clusterId };
+  const { store, meta } = await openState(options);
+  const { control, live: liveSnapshots } = producer;
+  const applier = new Applier({ store, kernel, liveSnapshots, meta, stream, batchBytesMax: 100 });
+  const ring = new RingReader(producer.memory);
+  const loop = new StateLoop({ control, ring, applier, liveSnapshots });
+  const commit = () => producer.commit([{ key: Uint8Array.of(1), value: new Uint8Array(60) }]);
+  const flush = applier.flush.bind(applier);
+  applier.flush = (how) => {
+    producer.collect();
+    if (producer.index < 200) assert.ok(commit());
+    return flush(how);
+  };
+  for (let count = 0; count < 10; count++) commit();
+  const request = control.requestSync();
+  await loop.turn();
+  assert.is(control.syncDone, request);
+  assert.ok(control.syncedIndex >= 10, 'it covers what was committed before');
+  assert.ok(producer.index < 200, 'it does not wait for the writers to end');
+});
+
 test('inline: a failure is published, and is why the loop ends', async () => {
   const producer = new Producer();
   const stores = new MemoryStores();
