@@ -24,6 +24,10 @@ namespace {
 constexpr double kLevelRatio = 6;
 // Least limit of a level, in memtables: level 0 is compacted with four.
 constexpr double kLevelMemtables = 4;
+// A level that exceeds its limit by this factor is compacted before level 0,
+constexpr double kLevelExcessMax = 1.5;
+// unless that has this many tables. LevelDB stops all writes at 36.
+constexpr size_t kUrgentTables = 32;
 constexpr uint64_t kManifestBytesMax = 1024 * 1024;
 // An edit names a table in about a tenth of this.
 constexpr uint64_t kManifestBytesPerTable = 1024;
@@ -56,7 +60,11 @@ double level_bytes_max(const std::vector<FileMetaData*>* files, const leveldb::O
     for (const FileMetaData* file : files[last]) bytes += static_cast<double>(file->file_size);
     for (int below = last; below > level; below -= 1) bytes /= kLevelRatio;
   }
-  return std::max(least, bytes);
+  // LevelDB compacts the level with the highest score, which for the others is size by limit.
+  const size_t waiting = files[0].size();
+  const double first_score = static_cast<double>(waiting) / leveldb::config::kL0_CompactionTrigger;
+  const bool yields = first_score > kLevelExcessMax && waiting < kUrgentTables;
+  return std::max(least, bytes) * (yields ? kLevelExcessMax / first_score : 1);
 }
 
 bool is_manifest_long(const VersionSet& versions, const std::string& folder) {

@@ -18,6 +18,9 @@ namespace themis::store {
 // LevelDB's own limits are fixed: 10 MB, 100 MB, 1 GB, ... A state of 1.2 GB then has 1 GB of
 // replaced values above its last level. These limits follow the size of the last level instead, so
 // that all others together have a fifth of it.
+//
+// The limits shrink while level 0 fills. Under constant writes it would otherwise always come
+// first: level 1 then grows as large as the last, and is rewritten whole for every few memtables.
 double level_bytes_max(const std::vector<leveldb::FileMetaData*>* files,
                        const leveldb::Options* options, int level);
 

@@ -186,6 +186,27 @@ CASE(levels_follow_the_last) {
   CHECK(fixture.tables_at(2).size() == 1);
 }
 
+// The limit of level 1 is 256 KiB.
+CASE(long_level_comes_before_level_0) {
+  const struct {
+    uint64_t waiting;
+    int kibibytes, next_level;
+  } rows[] = {{20, 300, 0}, {20, 500, 1}, {32, 500, 0}};
+  for (const auto& [waiting, kibibytes, next_level] : rows) {
+    Fixture fixture;
+    std::vector<Table> tables{table_of(1, kibibytes, 2, 'n'), table_of(2, 1200, 1, 'o')};
+    for (uint64_t i = 1; i <= waiting; i += 1) tables.push_back({0, {{"k", 2 + i, "v"}}});
+    fixture.lay_out(tables);
+    fixture.options.write_buffer_size = 64 * KiB;
+    fixture.env.hold();
+    fixture.open();
+    const leveldb::MutexLock locked(&store::Internals::lock(*fixture.db));
+    const std::unique_ptr<leveldb::Compaction> next(
+        store::Internals::versions(*fixture.db).PickCompaction());
+    CHECK(next != nullptr && next->level() == next_level);
+  }
+}
+
 CASE(manifest_stays_short) {
   Fixture fixture;
   fixture.open();
