@@ -83,6 +83,7 @@ export {
   isUserRead,
   isUserScan,
   isUserWrite,
+  isVersionFloor,
   isWriteReceipt,
   leaseKeysStart,
   localKeysStart,

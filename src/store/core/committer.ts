@@ -39,7 +39,6 @@ import {
 import {
   assert,
   closingError,
-  compareBytes,
   isThemisError,
   messageOf,
   ThemisError,
@@ -51,12 +50,12 @@ import {
   commandHeaderBytes,
   indexLapsed,
   isExpiryCommand,
+  isVersionFloor,
   isWriteReceipt,
   operationBytes,
   operationKinds,
   PendingIndex,
   staysWithShard,
-  versionFloorKey,
   writeCommandHeader,
   writeOperation,
 } from '../../storage/state/index.js';
@@ -428,7 +427,7 @@ export class Committer {
       if (!isExpiry && expiresMs !== undefined) this.#options.expiring(expiresMs);
       // No transaction reads the records that stay with the shard.
       if (this.recentWrites.isRecording && !staysWithShard(key)) this.recentWrites.add(key, index);
-      if (staysWithShard(key) && compareBytes(key, versionFloorKey) === 0) this.floorWrites++;
+      if (isVersionFloor(key)) this.floorWrites++;
       at = next;
     }
     if (isExpiryCommand(memory, offset)) indexLapsed(this.pending, memory, offset, index);

@@ -45,11 +45,7 @@ export const writeReceiptsStart = reservedKey('written/');
 
 /** Whether the key at `start` is a receipt. It allocates nothing. */
 export function isWriteReceipt(memory: Uint8Array, start = 0, keyBytes = memory.length): boolean {
-  if (keyBytes <= writeReceiptsStart.length) return false;
-  for (let at = 0; at < writeReceiptsStart.length; at++) {
-    if (memory[start + at] !== writeReceiptsStart[at]) return false;
-  }
-  return true;
+  return keyBytes > writeReceiptsStart.length && beginsWith(memory, writeReceiptsStart, start);
 }
 
 /** Prefix of the records that belong to a running store, and not to a copy of its data. */
@@ -67,8 +63,18 @@ export function isUpkeepKey(key: Uint8Array | undefined): boolean {
   return key !== undefined && (isProbeKey(key) || beginsWith(key, historyKeysStart));
 }
 
-function beginsWith(key: Uint8Array, reserved: Uint8Array): boolean {
-  return key[0] === 0xff && compareBytes(key.subarray(0, reserved.length), reserved) === 0;
+function beginsWith(key: Uint8Array, reserved: Uint8Array, start = 0): boolean {
+  return compareStart(key, reserved, start) === 0;
+}
+
+/** Orders the start of a key against `reserved`. A native comparison costs several such loops. */
+function compareStart(key: Uint8Array, reserved: Uint8Array, start = 0): number {
+  for (let at = 0; at < reserved.length; at++) {
+    if (start + at === key.length) return -1;
+    const order = (key[start + at] as number) - (reserved[at] as number);
+    if (order !== 0) return order;
+  }
+  return 0;
 }
 
 /** Whether a backup includes the entry: user data, or a record such as a saga's or a lease's. */
@@ -78,13 +84,18 @@ export function belongsToData(key: Uint8Array): boolean {
 
 /** Whether a record stays with its shard when slots move: slots, transactions, floor, history. */
 export function staysWithShard(key: Uint8Array): boolean {
-  if (!isReserved(key)) return false;
-  return compareBytes(key, transactionKeysStart) >= 0 || compareBytes(key, territoryKey) === 0;
+  if (key[0] !== 0xff) return false;
+  if (compareStart(key, transactionKeysStart) >= 0) return true;
+  return key.length === territoryKey.length && beginsWith(key, territoryKey);
 }
 
 export function isReserved(key: Uint8Array): boolean {
   // Nearly every key is decided by its first byte.
-  return key[0] === 0xff && compareBytes(key, reservedKeysStart) >= 0;
+  return key[0] === 0xff && beginsWith(key, reservedKeysStart);
+}
+
+export function isVersionFloor(key: Uint8Array): boolean {
+  return key.length === versionFloorKey.length && beginsWith(key, versionFloorKey);
 }
 
 /** Throws THEMIS_CONFIG_INVALID. */
