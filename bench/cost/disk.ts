@@ -33,6 +33,17 @@ async function writeRecords(store: WrittenStore): Promise<void> {
   }
 }
 
+/** 400 MB of log over 1 MB of data. */
+async function overwriteRecords(store: WrittenStore): Promise<void> {
+  const note = 'The order was packed, and left the warehouse on time. '.repeat(18);
+  for (let version = 0; version < 400; version++) {
+    const puts = Array.from({ length: 1_000 }, (_, id) => {
+      return { type: 'put', key: `order:${id}`, value: JSON.stringify({ version, note }) } as const;
+    });
+    await store.batch(puts);
+  }
+}
+
 /** 1,000 JSON documents of about 100 kB. */
 async function writeDocuments(store: WrittenStore): Promise<void> {
   const line = (id: number) => {
@@ -51,6 +62,12 @@ const cases: readonly DiskCase[] = [
     limitMiB: 4,
     write: overwriteOneKey,
     finish: 'drop history',
+  },
+  {
+    check: 'history of 400 MB of overwrites',
+    limitMiB: 256,
+    write: overwriteRecords,
+    finish: 'nothing',
   },
   { check: 'backup of 100,000 records', limitMiB: 8, write: writeRecords, finish: 'backup' },
   { check: '100 MB of JSON documents', limitMiB: 90, write: writeDocuments, finish: 'nothing' },

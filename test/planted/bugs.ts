@@ -150,6 +150,15 @@ export const plantedBugs: readonly PlantedBug[] = [
     expects: 'a log that is cut or begins anew has no history',
   },
   {
+    name: 'a compressed segment gets its name before it is synced',
+    file: 'src/storage/wal/preparation.js',
+    find: `if (isWhole)
+            target.sync();`,
+    replace: '',
+    test: 'test/storage/wal/compressed-segment.test.js',
+    expects: 'a power cut at any call keeps every record, and the next open no copy',
+  },
+  {
     name: 'room of the ring is used before the state has applied it',
     file: 'src/storage/wal/ring.js',
     find: `if (unitsBetween(this.#tail, this.#head) + skipped + needed > this.#units)`,

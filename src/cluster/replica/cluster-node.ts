@@ -32,12 +32,7 @@ import { limits, type ValidatedOptions } from '../../runtime/config/index.js';
 import { type Network, pause, systemFailure, type Transport } from '../../runtime/io/index.js';
 import { outcomeOf } from '../../runtime/pool/index.js';
 import type { ShardRepair } from '../../storage/blob/index.js';
-import {
-  giveUpSegments,
-  type Log,
-  type LogWriterStatus,
-  spaceLevels,
-} from '../../storage/wal/index.js';
+import { giveUpSegments, type Log, spaceLevels } from '../../storage/wal/index.js';
 import type { CopyReport, FragmentNode, ShardService } from '../../store/contract/index.js';
 import { type AuditProgress, sumOfAudits } from '../../store/contract/index.js';
 import {
@@ -401,7 +396,7 @@ export class ClusterNode {
     if (node?.isRunning !== true || this.#log.spaceLevel > spaceLevels.ok) return;
     const { linkedSegmentsMax = Number.POSITIVE_INFINITY } = this.#segmentLimits;
     await outcomeOf(async () => {
-      const { longSegments, pinnedBytes } = await this.#log.status<LogWriterStatus>();
+      const { longSegments, pinnedBytes } = await this.#log.status();
       const shorten = async (group: number): Promise<void> => {
         await this.hosts[group]?.shortenJournal();
         await node.whenJournalled(group);

@@ -4,14 +4,13 @@ import type { RecoveredGroup } from '../../protocols/consensus/index.js';
 import { replicasWantedIn } from '../../protocols/metadata/index.js';
 import { inLanes, ThemisError, Undo } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
+import { makeSyncedFolder } from '../../runtime/io/index.js';
 import { outcomeOf } from '../../runtime/pool/index.js';
 import { MetricsArena } from '../../runtime/telemetry/index.js';
 import { ByteRate } from '../../storage/blob/index.js';
-import { makeFolder } from '../../storage/device/index.js';
 import {
   type Identity,
   isShortOfSpace,
-  type LogWriterStatus,
   segmentName,
   spendReserve,
   withWholeReserve,
@@ -203,7 +202,7 @@ async function prepareShards(
 ): Promise<(PreparedReplica | null)[]> {
   const { backend, directory } = options;
   const prepared = new Array<PreparedReplica | null>(options.groups).fill(null);
-  makeFolder(backend.fileSystem, `${directory}/shards`);
+  makeSyncedFolder(backend.fileSystem, `${directory}/shards`);
   await inLanes(options.groups, lanes, async (group) => {
     const setting = settingOf(options, identity, group);
     if (await hasData(backend, setting)) {
@@ -277,6 +276,7 @@ function startLog(
       segmentBytes: options.segmentBytes,
       newSegmentBytes,
       historyBytes: options.snapshotLogBytes,
+      compression: options.compression,
       reserveBytes: reserveBytes ?? limits.nodeReserveBytes,
       acceptLoss: false,
       appliedIndex: 0,
@@ -299,7 +299,7 @@ function createHost(
   const { backend, metrics, options, groups, changed, peerOf, slots } = node;
   const { segmentBytes } = report;
   const journal = async () => {
-    const { position: limit } = await log.status<LogWriterStatus>();
+    const { position: limit } = await log.status();
     return { ...setting, stream: group, log: { directory: node.directory, segmentBytes, limit } };
   };
   const logOnDisk: LogOnDisk = {

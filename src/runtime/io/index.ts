@@ -38,7 +38,13 @@ export {
 export { giveToOwner, otherUserOf } from './files/folder-owner.js';
 export { folderBytes } from './files/folder-size.js';
 export { isIgnoredName } from './files/ignored-names.js';
-export { deadLink, makeFolder, makeWithParents, parentOf } from './files/make-folder.js';
+export {
+  deadLink,
+  makeFolder,
+  makeSyncedFolder,
+  makeWithParents,
+  parentOf,
+} from './files/make-folder.js';
 export { claimFolder } from './files/name-lock.js';
 export { spaceOf, stateSpaceOf } from './files/state-space.js';
 export {

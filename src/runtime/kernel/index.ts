@@ -41,3 +41,4 @@ export { portableKernel } from './portable.js';
 export { type BlockFormat, type BlockSeal, checkSeal, sealBlock } from './sealed-block.js';
 export { howToBuild } from './selection.js';
 export { Slab, type SlabMemory } from './slab.js';
+export { decompressInto, snappyDecompress } from './snappy.js';

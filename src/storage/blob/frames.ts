@@ -9,8 +9,7 @@
  */
 import { KiB, must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
-import { snappyDecompress } from '../tables/index.js';
+import { decompressInto, type Kernel } from '../../runtime/kernel/index.js';
 import {
   fillSlot,
   fragmentLength,
@@ -83,25 +82,17 @@ export function decompressFrames(
   frames: Uint32Array,
   target: Uint8Array,
 ): void {
-  const decompress = kernel.snappy?.decompress ?? decompressPortably;
   let at = 0;
   for (const [frame, length] of frames.entries()) {
     const block = stored.subarray(at, at + length);
     const part = target.subarray(frame * frameBytes, (frame + 1) * frameBytes);
     at += length;
     if (length === part.length) part.set(block);
-    else if (!decompress(block, part)) {
+    else if (!decompressInto(kernel, block, part)) {
       const message = 'A large value has sound checksums but does not decompress. Write it again.';
       throw new ThemisError('THEMIS_BLOB_LOST', message);
     }
   }
-}
-
-function decompressPortably(block: Uint8Array, target: Uint8Array): boolean {
-  const bytes = snappyDecompress(block, target.length);
-  if (bytes?.length !== target.length) return false;
-  target.set(bytes);
-  return true;
 }
 
 /** Bytes of the value in a slot: a view, or a copy if they span fragments. */

@@ -3,14 +3,14 @@
  * open files. Dependencies are injected: Node's file system in a thread, an in-memory one inline.
  */
 import { ThemisError } from '../../runtime/base/index.js';
-import type { FileSystem } from '../../runtime/io/index.js';
+import { type FileSystem, makeSyncedFolder } from '../../runtime/io/index.js';
 import { type Kernel, loadFileSystem, loadKernel } from '../../runtime/kernel/index.js';
 import { type Outcome, outcomeOf } from '../../runtime/pool/index.js';
 import { type DeviceIdentity, writeIdentity } from './device-identity.js';
 import { type DeviceTable, writeTable } from './device-table.js';
 import { type DeviceRoom, FreeSpace } from './free-space.js';
 import { OpenVolumes } from './open-volumes.js';
-import { type FoundFolder, initializeFolder, makeFolder, recognizeFolder } from './recognition.js';
+import { type FoundFolder, initializeFolder, recognizeFolder } from './recognition.js';
 import { Scratch } from './scratch.js';
 import { volumePath } from './volume.js';
 import { type DeviceLocation, type IndexContents, VolumeFiles } from './volume-files.js';
@@ -73,7 +73,8 @@ export interface DeviceTaskDeps extends Omit<VolumeWriterDeps, 'setting'> {
 /** Each throws the system's errors. */
 const tasks = {
   /** Makes the folder where there is none, so that it can be locked. */
-  'make-folder': ({ setting }: OnDevice, { fileSystem }) => makeFolder(fileSystem, setting.path),
+  'make-folder': ({ setting }: OnDevice, { fileSystem }) =>
+    makeSyncedFolder(fileSystem, setting.path),
   /** Makes an empty folder a device. */
   initialize: ({ setting, identity }: WithIdentity, { fileSystem, kernel }) => {
     refuseDevice(recognizeFolder(fileSystem, setting.path, kernel), setting.path);

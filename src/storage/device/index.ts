@@ -48,6 +48,6 @@ export {
   type WrittenFragment,
 } from './fragment-reader.js';
 export { type ExpectedFragment, type FragmentFailure, judgeFragment } from './judge-fragment.js';
-export { makeFolder, recognizeFolder, whyNotOwn } from './recognition.js';
+export { recognizeFolder, whyNotOwn } from './recognition.js';
 export { isSound, readTwin, writeTwin } from './twin-file.js';
 export { checkVolumes } from './volume-check.js';

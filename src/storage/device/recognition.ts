@@ -10,7 +10,7 @@
  *   strange      holds other files
  */
 import { codeOf, messageOf, ThemisError } from '../../runtime/base/index.js';
-import { type FileSystem, isIgnoredName, parentOf } from '../../runtime/io/index.js';
+import { type FileSystem, isIgnoredName, makeSyncedFolder } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import {
   type DeviceIdentity,
@@ -91,13 +91,6 @@ function contentsOf(fileSystem: FileSystem, path: string): FoundFolder {
   return { kind: 'empty' };
 }
 
-/** Makes the folder where there is none, durably. Throws ENOENT when the one above is missing. */
-export function makeFolder(fileSystem: FileSystem, path: string): void {
-  if (fileSystem.stat(path) !== null) return;
-  fileSystem.makeDirectory(path);
-  fileSystem.syncDirectory(parentOf(path));
-}
-
 /**
  * Initializes a missing or empty folder as a device; durable when it returns. The identity is
  * written last, so a crash leaves an empty folder or a complete device. Throws the system's errors,
@@ -109,7 +102,7 @@ export function initializeFolder(
   kernel: Kernel,
   identity: DeviceIdentity,
 ): void {
-  makeFolder(fileSystem, path);
+  makeSyncedFolder(fileSystem, path);
   const volumes = `${path}/${volumesFolder}`;
   if (fileSystem.stat(volumes) === null) fileSystem.makeDirectory(volumes);
   fileSystem.syncDirectory(path);

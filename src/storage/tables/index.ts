@@ -38,7 +38,6 @@ export {
   type RepairPlan,
   type StorePart,
 } from './repair-table.js';
-export { snappyDecompress } from './snappy.js';
 export { type CheckedState, checkState } from './state-check.js';
 export { type FolderFiles, readStateNote, writeStateNote } from './state-note.js';
 export { TableBorders } from './table-borders.js';

@@ -25,18 +25,22 @@ export interface KeyVersion {
 
 const trailerBytes = 8;
 
-/** Null for a malformed block. The values are views of it. */
-export function entriesOfBlock(block: Uint8Array): BlockEntry[] | null {
+/** The first `most` entries; null for a malformed block. The values are views of it. */
+export function entriesOfBlock(
+  block: Uint8Array,
+  most = Number.POSITIVE_INFINITY,
+): BlockEntry[] | null {
   if (block.length < 4) return null;
   const restarts = viewOf(block).getUint32(block.length - 4, true);
   const entriesEnd = block.length - 4 - restarts * 4;
-  return entriesEnd < 0 ? null : (tryRead(block.subarray(0, entriesEnd), readEntries) ?? null);
+  if (entriesEnd < 0) return null;
+  return tryRead(block.subarray(0, entriesEnd), (reader) => readEntries(reader, most)) ?? null;
 }
 
-function readEntries(reader: ByteReader): BlockEntry[] {
+function readEntries(reader: ByteReader, most: number): BlockEntry[] {
   const entries: BlockEntry[] = [];
   let previous: Uint8Array = new Uint8Array(0);
-  while (reader.left > 0) {
+  while (reader.left > 0 && entries.length < most) {
     const [shared, unshared, valueBytes] = [reader.varint(), reader.varint(), reader.varint()];
     reader.check(shared <= previous.length, 'a key shares more than the key before has');
     const rest = reader.take(unshared);

@@ -16,11 +16,10 @@
  */
 import { type ByteReader, isZero, tryRead, viewOf } from '../../runtime/base/index.js';
 import { type FileHandle, readDamaged, readWhole } from '../../runtime/io/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
+import { type Kernel, snappyDecompress } from '../../runtime/kernel/index.js';
 import { entriesOfBlock, type KeyVersion, parseInternalKey } from './leveldb-block.js';
 import { damaged, type FileDamage, maskCrc, unmaskCrc } from './leveldb-log.js';
 import type { NamedTable } from './leveldb-version.js';
-import { snappyDecompress } from './snappy.js';
 
 const footerBytes = 48;
 const trailerBytes = 5;
@@ -78,10 +77,15 @@ export function checkTable(file: FileHandle, kernel: Kernel, table: NamedTable):
 }
 
 /** The data blocks of a table, in the order of their keys; null if its index is damaged. */
-export function dataBlocks(file: TableFile, kernel: Kernel, table: NamedTable): DataBlock[] | null {
+export function dataBlocks(
+  file: TableFile,
+  kernel: Kernel,
+  table: NamedTable,
+  most = Number.POSITIVE_INFINITY,
+): DataBlock[] | null {
   const roots = readFooter(file, table.bytes);
   if ('why' in roots) return null;
-  const blocks = readIndex(file, kernel, roots.index, table);
+  const blocks = readIndex(file, kernel, roots.index, table, { most });
   return 'why' in blocks ? null : blocks;
 }
 
@@ -147,7 +151,7 @@ function findBlocks(
   if ('why' in roots) return roots;
   const handles = [roots.index, roots.metaindex];
   for (const root of [roots.index, roots.metaindex]) {
-    const named = readIndex(file, kernel, root, table, root === roots.metaindex);
+    const named = readIndex(file, kernel, root, table, { isMeta: root === roots.metaindex });
     if ('why' in named) return named;
     for (const found of named) handles.push(found);
   }
@@ -182,12 +186,12 @@ function readIndex(
   kernel: Kernel,
   root: BlockHandle,
   table: NamedTable,
-  isMeta = false,
+  { isMeta = false, most = Number.POSITIVE_INFINITY },
 ): DataBlock[] | FileDamage {
   const contents = readBlock(file, kernel, root);
   if ('why' in contents) return contents;
   const malformed = damaged(root.offset, 'the entries of an index block');
-  const entries = entriesOfBlock(contents);
+  const entries = entriesOfBlock(contents, most);
   if (entries === null) return malformed;
   const blocks: DataBlock[] = [];
   for (const { key, value } of entries) {
@@ -211,7 +215,9 @@ function readBlock(file: TableFile, kernel: Kernel, handle: BlockHandle): Uint8A
   if (bad !== null) return bad;
   const contents = bytes.subarray(0, handle.size);
   if (bytes[handle.size] === 0) return contents;
-  return snappyDecompress(contents, blockBytesMax) ?? damaged(handle.offset, 'its compression');
+  return (
+    snappyDecompress(kernel, contents, blockBytesMax) ?? damaged(handle.offset, 'its compression')
+  );
 }
 
 function readHandle(reader: ByteReader): BlockHandle {

@@ -191,18 +191,18 @@ function xor(
   { fileSystem, kernel }: Omit<TableDeps, 'tableFiles'>,
   take: (chunk: Uint8Array, at: number) => void,
 ): number | null {
-  const [sum, read] = [new Int32Array(chunkBytes / 4), new Int32Array(chunkBytes / 4)];
+  const [sum, read] = [new BigInt64Array(chunkBytes / 8), new BigInt64Array(chunkBytes / 8)];
   const [sumBytes, readBytes] = [new Uint8Array(sum.buffer), new Uint8Array(read.buffer)];
   let crc = 0;
   for (let at = 0; at < bytes; at += chunkBytes) {
-    sum.fill(0);
+    sumBytes.fill(0);
     for (const source of sources) {
       const length = Math.min(chunkBytes, source.bytes - at);
       if (length <= 0) continue;
       const readChunk = (file: FileHandle) => readDamaged(file, readBytes, length, at);
       if (!withFile(fileSystem, source.path, { access: 'read' }, readChunk)) return null;
-      const words = Math.ceil(length / 4);
-      readBytes.fill(0, length, 4 * words);
+      const words = Math.ceil(length / 8);
+      readBytes.fill(0, length, 8 * words);
       addWords(sum, read, words);
     }
     const chunk = sumBytes.subarray(0, Math.min(chunkBytes, bytes - at));
@@ -212,6 +212,7 @@ function xor(
   return crc;
 }
 
-function addWords(sum: Int32Array, words: Int32Array, count: number): void {
-  for (let i = 0; i < count; i++) sum[i] = (sum[i] as number) ^ (words[i] as number);
+/** V8 compiles this loop to 64-bit instructions, without allocating. */
+function addWords(sum: BigInt64Array, words: BigInt64Array, count: number): void {
+  for (let i = 0; i < count; i++) sum[i] = (sum[i] as bigint) ^ (words[i] as bigint);
 }

@@ -69,7 +69,7 @@ export function repairTable(folder: string, table: NamedTable, deps: TableDeps):
 
 /** By its length, its footer, and the stamp of its first block. */
 function isOwnFile(file: FileHandle, table: NamedTable, { kernel }: TableDeps): boolean {
-  const [first] = dataBlocks(file, kernel, table) ?? [];
+  const [first] = dataBlocks(file, kernel, table, 1) ?? [];
   return first !== undefined && blockEntries(file, kernel, first) !== null;
 }
 

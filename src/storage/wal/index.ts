@@ -36,7 +36,7 @@ export {
   unitBytes,
   unitsBetween,
 } from './ring.js';
-export { type LogIdentity, segmentName, segmentSequence } from './segment.js';
+export { type LogIdentity, segmentName, segmentSequence, segmentSequences } from './segment.js';
 export { checkSegment } from './segment-check.js';
 export { segmentBytesOf } from './segment-files.js';
 export { historySequence } from './segment-history.js';

@@ -7,13 +7,7 @@
  */
 import { ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import {
-  type FileHandle,
-  type FileSystem,
-  readDamaged,
-  systemFailure,
-  withFile,
-} from '../../runtime/io/index.js';
+import { type FileSystem, readDamaged, systemFailure, withFile } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import {
   applyMask,
@@ -23,6 +17,7 @@ import {
   readBatchHeader,
 } from './batch.js';
 import { BatchChecker } from './batch-checker.js';
+import { CompressedSegment, isCompressed, type SegmentFile } from './compressed-segment.js';
 import { fillRecord, LogRecord } from './log-record.js';
 import type { LogTail } from './log-tail.js';
 import { recordKinds } from './record.js';
@@ -49,7 +44,7 @@ export interface LogReaderDeps {
 interface OpenSegment {
   readonly sequence: number;
   readonly path: string;
-  readonly handle: FileHandle;
+  readonly handle: SegmentFile;
   readonly tag: number;
 }
 
@@ -150,19 +145,28 @@ export class LogReader {
     this.close();
     const { fileSystem, kernel } = this.#deps;
     const path = this.#pathOf(sequence);
-    const handle = fileSystem.open(path, { access: 'read' });
+    const file = fileSystem.open(path, { access: 'read' });
+    try {
+      const isPlain = path.endsWith('.wal') || !isCompressed(file.size());
+      const handle = isPlain ? file : new CompressedSegment(file, path, kernel);
+      this.#segment = { sequence, path, handle, tag: this.#tagOf(handle, path, sequence) };
+      return this.#segment;
+    } catch (error) {
+      file.close();
+      throw error;
+    }
+  }
+
+  #tagOf(handle: SegmentFile, path: string, sequence: number): number {
     this.#window.attach(handle);
-    this.#segment = { sequence, path, handle, tag: 0 };
     const at = this.#window.load(0, segmentDataOffset, segmentDataOffset);
     for (const copy of [at, at + limits.blockBytes]) {
-      const found = decodeSegmentHeader(this.#window.bytes, copy, kernel);
+      const found = decodeSegmentHeader(this.#window.bytes, copy, this.#deps.kernel);
       if (found.kind !== 'valid' || found.header.sequence !== sequence) continue;
       const { clusterId, incarnation } = found.header.identity;
-      const tag = segmentTag(clusterId, incarnation, sequence);
-      this.#segment = { sequence, path, handle, tag };
-      return this.#segment;
+      return segmentTag(clusterId, incarnation, sequence);
     }
-    throw damaged(this.#segment, 0);
+    throw damaged({ path }, 0);
   }
 
   /** Loads and verifies the batch at `offset`; null when the segment has no more. */
@@ -223,7 +227,7 @@ function isEmpty(window: SegmentWindow, at: number): boolean {
   return true;
 }
 
-function damaged(segment: OpenSegment, offset: number): ThemisError {
+function damaged(segment: Pick<OpenSegment, 'path'>, offset: number): ThemisError {
   return new ThemisError(
     'THEMIS_LOG_CORRUPT',
     `The log is damaged at ${segment.path}:${offset}; restart, and recovery will say what is lost.`,

@@ -3,6 +3,21 @@ import { defect } from '../../runtime/base/index.js';
 import { isTransient } from '../../runtime/io/index.js';
 import type { LogWriter } from './log-writer.js';
 
+const requests = [
+  'dropHistory',
+  'holdHistory',
+  'makeRoom',
+  'raiseBallotCeiling',
+  'restartStream',
+  'sealSegment',
+  'status',
+  'sync',
+  'truncate',
+] as const;
+
+/** A request names a method of the writer, and its argument lists that method's arguments. */
+export type LogRequest = (typeof requests)[number];
+
 /** Reaction to an error of a request: retry, refuse, or end the log. */
 export function afterError(task: string, error: unknown): 'repeat' | 'refuse' | 'end' {
   if (task === 'status') return 'refuse';
@@ -11,37 +26,7 @@ export function afterError(task: string, error: unknown): 'repeat' | 'refuse' | 
 
 /** Throws THEMIS_ASSERTION for an unknown request, and the writer's errors. */
 export function answerRequest(writer: LogWriter, task: string, argument: unknown): unknown {
-  switch (task) {
-    case 'truncate': {
-      const { stream, index } = argument as { stream: number; index: number };
-      writer.truncate(stream, index);
-      return null;
-    }
-    case 'drop-history':
-      writer.dropHistory();
-      return null;
-    case 'seal-segment':
-      writer.sealSegment();
-      return null;
-    case 'hold-history':
-      writer.holdHistory(...(argument as [stream: number, bytes: number]));
-      return null;
-    case 'restart':
-      writer.restartStream((argument as { stream: number }).stream);
-      return null;
-    case 'sync':
-      writer.sync();
-      return null;
-    case 'make-room':
-      writer.makeRoom();
-      return null;
-    case 'promise-ceiling': {
-      const { ballotCeiling } = argument as { ballotCeiling: number };
-      return writer.raiseBallotCeiling(ballotCeiling);
-    }
-    case 'status':
-      return writer.status();
-    default:
-      throw defect(`unknown request ${task}`);
-  }
+  const method = requests.find((name) => name === task);
+  if (method === undefined) throw defect(`unknown request ${task}`);
+  return Reflect.apply(writer[method], writer, (argument ?? []) as unknown[]) ?? null;
 }

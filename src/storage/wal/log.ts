@@ -12,6 +12,8 @@ import { limits } from '../../runtime/config/index.js';
 import { queueMicrotask } from '../../runtime/io/index.js';
 import type { InlineCommit } from './inline-commit.js';
 import type { LogDriver } from './log-driver.js';
+import type { LogRequest } from './log-request.js';
+import type { LogWriter, LogWriterStatus } from './log-writer.js';
 import { recordHeaderBytes, recordKinds, writeRecordHeader } from './record.js';
 import { logPhases, logWords, RingWriter, refusalBits, unitsBetween } from './ring.js';
 import { levelWithState, type SpaceLevel, spaceLevels } from './space-plan.js';
@@ -249,22 +251,22 @@ export class Log {
   /** Recovery no longer needs the stream's records up to `index`; the history keeps the newest. */
   truncate(stream: number, index: number): Promise<void> {
     this.#inline?.release();
-    return this.#driver.request('truncate', { stream, index });
+    return this.#request('truncate', stream, index);
   }
 
   /** Sets how many more bytes of truncated records are kept for a stream, space permitting. */
   holdHistory(stream: number, bytes: number): Promise<void> {
-    return this.#driver.request('hold-history', [stream, bytes]);
+    return this.#request('holdHistory', stream, bytes);
   }
 
   /** Deletes the truncated records that are kept for watches, and surplus reserves. */
   dropHistory(): Promise<void> {
-    return this.#driver.request('drop-history', null);
+    return this.#request('dropHistory');
   }
 
   /** The next record begins a short segment, so that all earlier records can be truncated. */
   sealSegment(): Promise<void> {
-    return this.#driver.request('seal-segment', null);
+    return this.#request('sealSegment');
   }
 
   /**
@@ -273,17 +275,17 @@ export class Log {
    */
   makeRoom(): Promise<void> {
     this.#refuseGrowth();
-    return this.#driver.request('make-room', null);
+    return this.#request('makeRoom');
   }
 
   /** Syncs everything that was reported durable; has an effect with `buffered` only. */
   sync(): Promise<void> {
-    return this.#driver.request('sync', null);
+    return this.#request('sync');
   }
 
   /** Lets the stream continue at any index, after a gap that the caller accounts for. */
   restart(stream: number): Promise<void> {
-    return this.#driver.request('restart', { stream });
+    return this.#request('restartStream', stream);
   }
 
   /**
@@ -291,11 +293,15 @@ export class Log {
    * between batches, and an error ends the log.
    */
   raiseBallotCeiling(ballotCeiling: number): Promise<number> {
-    return this.#driver.request('promise-ceiling', { ballotCeiling });
+    return this.#request('raiseBallotCeiling', ballotCeiling);
   }
 
-  status<T>(): Promise<T> {
-    return this.#driver.request<T>('status', null);
+  status(): Promise<LogWriterStatus> {
+    return this.#request('status');
+  }
+
+  #request<T extends LogRequest>(task: T, ...parameters: Parameters<LogWriter[T]>) {
+    return this.#driver.request<ReturnType<LogWriter[T]>>(task, parameters);
   }
 
   /**

@@ -1,6 +1,6 @@
 /**
  * Prepares the log's future files in a separate thread: zeroing a 16 MiB spare segment would block
- * the log's writes.
+ * the log's writes. That thread also compresses the history.
  *
  * The log thread lends a file by number and does not touch it until the work has succeeded or
  * failed, so a file in use is never zeroed.
@@ -15,9 +15,11 @@ import {
   seededRandom,
   spaceOf,
   systemFailure,
+  unlessRefused,
   withFile,
   writeWhole,
 } from '../../runtime/io/index.js';
+import { loadKernel } from '../../runtime/kernel/index.js';
 import {
   createThreadPool,
   type Outcome,
@@ -26,7 +28,9 @@ import {
   type ThreadPool,
   workerUrls,
 } from '../../runtime/pool/index.js';
+import { compressSegment } from './compressed-segment.js';
 import { logPhases, logWords } from './ring.js';
+import { copyPaths } from './segment-history.js';
 import { SegmentPreallocator, stepBytes } from './segment-preallocator.js';
 
 /** Plain data, sent between threads. */
@@ -38,13 +42,23 @@ export type Preparation =
       readonly segmentBytes: number;
       readonly number: number;
     }
-  | { readonly kind: 'ballast'; readonly path: string; readonly bytes: number };
+  | { readonly kind: 'ballast'; readonly path: string; readonly bytes: number }
+  | HistoryPreparation;
+
+interface HistoryPreparation {
+  readonly kind: 'history';
+  /** The segment to compress. */
+  readonly path: string;
+  readonly kernel: string;
+  /** A bulk load retires segments faster than a paced thread compresses them. */
+  readonly isBulk: boolean;
+}
 
 export interface PreparationTask {
   readonly preparation: Preparation;
   /** The log's control block: the work stops when the log has ended. */
   readonly control: Int32Array;
-  /** Fills a spare in small pieces with pauses, until the log sets `hurry`. */
+  /** Writes the file in small pieces with pauses, until the log sets `hurry`. */
   readonly isPaced: boolean;
 }
 
@@ -117,8 +131,12 @@ export function runPreparation(message: {
 
 /** Throws a transient failure, after which the same task can be tried again, and THEMIS_IO. */
 export function prepareFile(fileSystem: FileSystem, task: PreparationTask): void {
-  const { preparation, control, isPaced } = task;
-  const isWanted = () => Atomics.load(control, logWords.phase) === logPhases.running;
+  const { preparation, isPaced } = task;
+  if (preparation.kind === 'history') {
+    // The history is whole without compression, so no failure of a file may end the log.
+    unlessRefused(() => compressHistory(fileSystem, preparation, task));
+    return;
+  }
   try {
     if (preparation.kind === 'ballast') {
       makeBallast(fileSystem, preparation.path, preparation.bytes);
@@ -126,13 +144,9 @@ export function prepareFile(fileSystem: FileSystem, task: PreparationTask): void
     }
     const stepBytes = isPaced ? pacedStepBytes : undefined;
     const maker = new SegmentPreallocator({ fileSystem, ...preparation, stepBytes });
-    const clock = nodeClock();
     try {
-      while (isWanted()) {
-        const beganMs = clock.monotonicMs();
+      for (const rest = pacer(task); isWanted(task); rest()) {
         if (maker.step(preparation.number)) return;
-        const restMs = isPaced ? restShare * (clock.monotonicMs() - beganMs) : 0;
-        if (restMs > 0) Atomics.wait(control, logWords.hurry, 0, Math.min(restMs, restMsMax));
       }
     } finally {
       maker.close();
@@ -142,6 +156,51 @@ export function prepareFile(fileSystem: FileSystem, task: PreparationTask): void
   } catch (error) {
     throw systemFailure('Preparing a file of the log', error);
   }
+}
+
+function isWanted({ control }: PreparationTask): boolean {
+  return Atomics.load(control, logWords.phase) === logPhases.running;
+}
+
+/** Returns the function that pauses after a piece. */
+function pacer({ control, isPaced }: PreparationTask): () => void {
+  const clock = nodeClock();
+  let beganMs = clock.monotonicMs();
+  return () => {
+    const restMs = isPaced ? restShare * (clock.monotonicMs() - beganMs) : 0;
+    if (restMs > 0) Atomics.wait(control, logWords.hurry, 0, Math.min(restMs, restMsMax));
+    beganMs = clock.monotonicMs();
+  };
+}
+
+function compressHistory(
+  fileSystem: FileSystem,
+  { path, kernel, isBulk }: HistoryPreparation,
+  task: PreparationTask,
+): void {
+  const { partial, ready } = copyPaths(path);
+  const rest = pacer(task);
+  let syncedBytes = 0;
+  const write = (source: FileHandle, target: FileHandle): boolean => {
+    const isWhole = compressSegment(source, target, loadKernel({ force: kernel }).kernel, (end) => {
+      const isHurried = isBulk || !task.isPaced || Atomics.load(task.control, logWords.hurry) === 1;
+      if (!isHurried && end - syncedBytes >= pacedStepBytes) {
+        target.sync();
+        syncedBytes = end;
+        rest();
+      }
+      return isWanted(task);
+    });
+    if (isWhole) target.sync();
+    return isWhole;
+  };
+  const isWhole = withFile(fileSystem, path, { access: 'read' }, (source) =>
+    withFile(fileSystem, partial, { access: 'read-write', create: true }, (to) =>
+      write(source, to),
+    ),
+  );
+  if (isWhole && isWanted(task)) fileSystem.rename(partial, ready);
+  else fileSystem.unlink(partial);
 }
 
 /** Allocates the reserved space; leaves no file when there is not enough. */

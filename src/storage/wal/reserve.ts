@@ -26,10 +26,26 @@ export function logDirectory(directory: string): string {
 
 /**
  * Deletes the files of the log that hold space, the reserve last, until the folder can be opened.
- * The caller holds the lock of the folder, and its log is not open.
+ * The caller holds the lock of the folder, and its log is not open. False if none was deleted.
  */
-export function releaseReserve(fileSystem: FileSystem, directory: string, bytes = openBytes): void {
-  release(fileSystem, directory, bytes);
+export function releaseReserve(
+  fileSystem: FileSystem,
+  directory: string,
+  wantedBytes = openBytes,
+): boolean {
+  const folder = logDirectory(directory);
+  if (fileSystem.stat(folder) === null) return false;
+  const names = fileSystem
+    .list(folder)
+    .filter((name) => !/\.(wal|lost|superseded(-\d+)?)$/.test(name));
+  names.sort((a, b) => Number(a === reserveName) - Number(b === reserveName));
+  let isReleased = false;
+  for (const name of names) {
+    if (fileSystem.space(folder).freeBytes >= wantedBytes) break;
+    fileSystem.unlink(`${folder}/${name}`);
+    isReleased = true;
+  }
+  return isReleased;
 }
 
 /** Whether the disk is full, and may lack the space to open that many folders at once. */
@@ -46,25 +62,9 @@ export function withWholeReserve<T>(
 ): Promise<T> {
   return open().catch((error: unknown) => {
     const isFull = isThemisError(error, 'THEMIS_DISK_FULL');
-    if (isFull && release(fileSystem, directory, Number.POSITIVE_INFINITY)) return open();
+    if (isFull && releaseReserve(fileSystem, directory, Number.POSITIVE_INFINITY)) return open();
     throw error;
   });
-}
-
-function release(fileSystem: FileSystem, directory: string, wantedBytes: number): boolean {
-  const folder = logDirectory(directory);
-  if (fileSystem.stat(folder) === null) return false;
-  const names = fileSystem
-    .list(folder)
-    .filter((name) => !/\.(wal|lost|superseded(-\d+)?)$/.test(name));
-  names.sort((a, b) => Number(a === reserveName) - Number(b === reserveName));
-  let isReleased = false;
-  for (const name of names) {
-    if (fileSystem.space(folder).freeBytes >= wantedBytes) break;
-    fileSystem.unlink(`${folder}/${name}`);
-    isReleased = true;
-  }
-  return isReleased;
 }
 
 /** Frees `bytes` of the reserve; false if less than `keptBytes` would be left, or if that fails. */

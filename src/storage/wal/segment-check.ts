@@ -5,7 +5,7 @@ import type { Damage } from './damage.js';
 import type { LogReaderDeps } from './log-reader.js';
 import { RecoveryScan } from './recovery-scan.js';
 import { logDirectory } from './reserve.js';
-import { segmentName, segmentSequence } from './segment.js';
+import { segmentName, segmentSequences } from './segment.js';
 import { inspectSegment } from './segment-files.js';
 
 export type SegmentCheckDeps = Required<
@@ -38,15 +38,9 @@ export function checkSegment(deps: SegmentCheckDeps, sequence: number): SegmentC
 function scanSealed(deps: SegmentCheckDeps, sequence: number): SegmentCheck {
   const { fileSystem, kernel, directory, segmentBytes, staging: memory } = deps;
   const inspect = (one: number) => inspectSegment(deps, pathOf(deps, one), one);
-  const sequences = fileSystem
-    .list(logDirectory(directory))
-    .flatMap((name) => segmentSequence(name) ?? []);
-  const next = inspect(
-    must(
-      sequences.find((one) => one > sequence),
-      'the segment is sealed',
-    ),
-  );
+  const sequences = segmentSequences(fileSystem.list(logDirectory(directory)));
+  const following = sequences.find((one) => one > sequence);
+  const next = inspect(must(following, 'the segment is sealed'));
   const segment = inspect(sequence);
   const scan = new RecoveryScan({
     kernel,

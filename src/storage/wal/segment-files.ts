@@ -16,7 +16,8 @@ import {
   type LogIdentity,
   type SegmentHeader,
   segmentDataOffset,
-  segmentSequence,
+  segmentName,
+  segmentSequences,
   segmentTag,
 } from './segment.js';
 import type { SegmentStore } from './segment-store.js';
@@ -114,10 +115,9 @@ export function segmentBytesOf(
 ): number {
   const folder = logDirectory(directory);
   const names = fileSystem.stat(folder) === null ? [] : fileSystem.list(folder);
-  for (const name of names) {
-    const sequence = segmentSequence(name);
-    if (sequence === null) continue;
-    const { header } = inspectSegment({ fileSystem, kernel }, `${folder}/${name}`, sequence);
+  for (const sequence of segmentSequences(names)) {
+    const path = `${folder}/${segmentName(sequence)}`;
+    const { header } = inspectSegment({ fileSystem, kernel }, path, sequence);
     if (header !== null) return header.segmentBytes;
   }
   return otherwise;

@@ -20,6 +20,7 @@ import { alignUp, isThemisError, KiB, MiB, must, ThemisError } from '../../runti
 import { limits } from '../../runtime/config/index.js';
 import {
   type FileSystem,
+  makeSyncedFolder,
   type Space,
   spaceOf,
   stateSpaceOf,
@@ -34,7 +35,7 @@ import {
   type SegmentHeader,
   segmentDataOffset,
   segmentName,
-  segmentSequence,
+  segmentSequences,
 } from './segment.js';
 import { SegmentHistory } from './segment-history.js';
 import { SegmentPreallocator } from './segment-preallocator.js';
@@ -65,6 +66,8 @@ export interface SegmentStoreDeps {
   readonly keptShare?: number | undefined;
   /** Bytes of the newest log to retain in retired segments, space permitting. Default 0. */
   readonly historyBytes?: number | undefined;
+  /** Lets another thread compress the history, if the kernel can. Default false. */
+  readonly compression?: boolean | undefined;
   /** Measures the files of the state. Default: the state may be as large as all that was written. */
   readonly stateBytes?: (() => number) | undefined;
 }
@@ -94,6 +97,7 @@ export class SegmentStore {
   readonly #ballastBytes: number;
   readonly #reserveBytes: number | undefined;
   readonly #keptShare: number;
+  readonly #compresses: boolean;
   readonly #stateBytes: (() => number) | undefined;
   readonly #reserve: Reserve;
   readonly #spares: SegmentPreallocator;
@@ -129,16 +133,15 @@ export class SegmentStore {
     this.#ballastBytes = deps.ballastBytes ?? limits.ballastBytes;
     this.#reserveBytes = deps.reserveBytes;
     this.#keptShare = deps.keptShare ?? 1 / 2;
+    this.#compresses = deps.compression === true && kernel.snappy !== undefined;
     this.#stateBytes = deps.stateBytes;
     this.#reserve = new Reserve(fileSystem, this.#folder);
-    if (fileSystem.stat(this.#folder) === null) {
-      fileSystem.makeDirectory(this.#folder);
-      fileSystem.syncDirectory(directory);
-    }
+    makeSyncedFolder(fileSystem, this.#folder);
     this.#history = new SegmentHistory({
       fileSystem,
       folder: this.#folder,
       bytesMin: deps.historyBytes ?? 0,
+      fullBytes: this.fullBytes,
       recycle: (path, bytes) => this.#recycle(path, bytes),
     });
     this.#newest = this.sequences().at(-1) ?? 0;
@@ -212,10 +215,7 @@ export class SegmentStore {
 
   /** Sequences of the existing segments, ascending. */
   sequences(): number[] {
-    return this.#fileSystem
-      .list(this.#folder)
-      .flatMap((name) => segmentSequence(name) ?? [])
-      .sort((a, b) => a - b);
+    return segmentSequences(this.#fileSystem.list(this.#folder));
   }
 
   /** Number of spares that are ready. */
@@ -369,7 +369,7 @@ export class SegmentStore {
       if (number === null) return null;
       return { kind: 'spare', directory: this.#folder, segmentBytes, number };
     }
-    if (!this.#wantsBallast()) return null;
+    if (!this.#wantsBallast()) return this.#lendHistory();
     this.#lentBallast = 'wanted';
     return { kind: 'ballast', path: this.#ballastPath, bytes: this.#ballastWanted };
   }
@@ -377,6 +377,7 @@ export class SegmentStore {
   /** Ends `lend`, whether or not the other thread did the work. */
   returned(): void {
     this.#spares.returned();
+    this.#history.returned();
     // The sizes have restarted meanwhile, and a long spare would end their slow growth.
     if (this.#isNextQuick) this.discardSpares();
     this.#detectBallast();
@@ -419,6 +420,12 @@ export class SegmentStore {
 
   close(): void {
     this.#spares.close();
+  }
+
+  #lendHistory(): Preparation | null {
+    const path = this.#compresses && this.#hasRoomFor(this.fullBytes) ? this.#history.lend() : null;
+    if (path === null) return null;
+    return { kind: 'history', path, kernel: this.#kernel.name, isBulk: this.pattern.isBulk };
   }
 
   /** A segment that leaves the history becomes a spare, if it has full size and one is wanted. */

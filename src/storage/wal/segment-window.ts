@@ -7,14 +7,15 @@
  */
 import { assert, codeOf, must, viewOf } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { type FileHandle, readWhole } from '../../runtime/io/index.js';
+import { readWhole } from '../../runtime/io/index.js';
 import { wordsOf } from './batch.js';
+import type { SegmentFile } from './compressed-segment.js';
 
 export class SegmentWindow {
   readonly bytes: Uint8Array;
   readonly view: DataView;
   readonly words: Uint32Array;
-  #handle: FileHandle | null = null;
+  #handle: SegmentFile | null = null;
   #fileBytes = 0;
   #start = 0;
   #end = 0;
@@ -30,7 +31,7 @@ export class SegmentWindow {
   }
 
   /** Switches to another file; the caller closes it. */
-  attach(handle: FileHandle): void {
+  attach(handle: SegmentFile): void {
     this.#handle = handle;
     this.#fileBytes = handle.size();
     this.#start = 0;

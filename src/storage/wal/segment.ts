@@ -77,6 +77,11 @@ export function segmentSequence(name: string): number | null {
   return /^[0-9a-f]{16}\.wal$/.test(name) ? Number.parseInt(name.slice(0, 16), 16) : null;
 }
 
+/** The sequences of the segments among these names, ascending. */
+export function segmentSequences(names: readonly string[]): number[] {
+  return names.flatMap((name) => segmentSequence(name) ?? []).sort((a, b) => a - b);
+}
+
 /** Both blocks of the header. */
 export function encodeSegmentHeader(header: SegmentHeader, kernel: Kernel): Uint8Array {
   const bytes = new Uint8Array(segmentDataOffset);

@@ -10,7 +10,7 @@
  */
 import { codeOf, messageOf } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { type FileSystem, withFile } from '../../runtime/io/index.js';
+import { type FileSystem, makeSyncedFolder, withFile } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import type { Identity } from './identity.js';
 import { type SnapshotManifest, snapshotIndex, snapshotName } from './snapshot-file.js';
@@ -73,11 +73,7 @@ export function adoptSnapshot(
  */
 export function prepareSnapshots(fs: FileSystem, dir: string): number {
   const folder = folderOf(dir);
-  if (fs.stat(folder) === null) {
-    fs.makeDirectory(folder);
-    fs.syncDirectory(dir);
-    return 0;
-  }
+  makeSyncedFolder(fs, folder);
   const leftovers = fs.list(folder).filter(isPartial);
   for (const name of leftovers) fs.unlink(`${folder}/${name}`);
   if (leftovers.length > 0) fs.syncDirectory(folder);
@@ -116,10 +112,7 @@ export function listSnapshots(
 /** Moves a damaged snapshot to `<dir>/aside/`, durably, under a name that is free there. */
 export function setSnapshotAside(fs: FileSystem, dir: string, path: string): string {
   const aside = `${dir}/aside`;
-  if (fs.stat(aside) === null) {
-    fs.makeDirectory(aside);
-    fs.syncDirectory(dir);
-  }
+  makeSyncedFolder(fs, aside);
   const name = path.slice(path.lastIndexOf('/') + 1);
   let target = `${aside}/${name}`;
   for (let i = 1; fs.stat(target) !== null; i++) target = `${aside}/${name}.${i}`;

@@ -33,7 +33,6 @@ import {
 import {
   isShortOfSpace,
   type Log,
-  type LogWriterStatus,
   setSnapshotAside,
   withWholeReserve,
 } from '../../storage/wal/index.js';
@@ -280,7 +279,7 @@ function stateServeOf({ shared }: StoreOpening, recovered: Recovered): StateServ
 
 /** Locates the log, including all committed records. */
 async function findLog({ log, report, setting }: Recovered): Promise<LogLocation> {
-  const { position: limit } = await log.status<LogWriterStatus>();
+  const { position: limit } = await log.status();
   return { directory: setting.directory, segmentBytes: report.segmentBytes, limit };
 }
 
@@ -380,6 +379,7 @@ function logStartOf(
     inlineCommit: options.inlineCommit,
     segmentBytes: options.segmentBytes,
     historyBytes: options.snapshotLogBytes,
+    compression: options.compression,
     statePath: stateDirectory(setting.directory),
     acceptLoss: options.recovery === 'accept-loss',
     ...indexes,
@@ -608,11 +608,11 @@ function createCheckpoint(opening: StoreOpening, served: ServedFolder): Checkpoi
 
 /**
  * Whether to keep a log that still begins with the first record. Such a log can rebuild the state
- * without any snapshot, and is kept as long as the history for watches would keep its files anyway.
+ * without any snapshot, and is kept while it is no larger than a typical compressed history.
  */
 async function isWholeLogKept(log: Log, { snapshotLogBytes }: ValidatedOptions): Promise<boolean> {
-  const { sequence, segments, bytesInUse } = await log.status<LogWriterStatus>();
-  return segments === sequence && bytesInUse < Math.min(snapshotLogBytes, log.spaceLeft);
+  const { sequence, segments, bytesInUse } = await log.status();
+  return segments === sequence && bytesInUse < Math.min(snapshotLogBytes / 2, log.spaceLeft);
 }
 
 function createAudit(

@@ -25,7 +25,7 @@ import {
 } from '../../runtime/slo/index.js';
 import type { MetricsArena, Scrape } from '../../runtime/telemetry/index.js';
 import { versionFloorKey } from '../../storage/state/index.js';
-import { type Log, type LogWriterStatus, spaceLevels } from '../../storage/wal/index.js';
+import { type Log, spaceLevels } from '../../storage/wal/index.js';
 import {
   ArchiveBinding,
   type Health,
@@ -207,7 +207,7 @@ export class PlainStore extends Store implements PublicStore {
     const { wal, checkpoint } = this.#deps;
     // The log reaches back to the older of two copies. Two copies of one state need no log at all.
     if (checkpoint.newest?.kind === 'copy' && checkpoint.index === this.committedIndex) {
-      const { bytesInUse } = await wal.status<LogWriterStatus>();
+      const { bytesInUse } = await wal.status();
       if (bytesInUse > limits.segmentFileBytes) return this.#dropHistory();
     }
     await checkpoint.take();

@@ -12,9 +12,9 @@ test('truncate, restart and status are answered by the writer', () => {
   for (let index = 1; index <= 4; index++) append(writer, run(1, index, [30_000]));
   assert.equal(answerRequest(writer, 'status', null), writer.status());
   assert.ok(writer.status().segments > 1);
-  assert.is(answerRequest(writer, 'truncate', { stream: 1, index: 4 }), null);
+  assert.is(answerRequest(writer, 'truncate', [1, 4]), null);
   assert.is(writer.status().segments, 1);
-  assert.is(answerRequest(writer, 'restart', { stream: 1 }), null);
+  assert.is(answerRequest(writer, 'restartStream', [1]), null);
   append(writer, run(1, 9, [10]));
 });
 
@@ -31,7 +31,7 @@ test('a promise ceiling is durable before it is answered, and its failure ends t
   };
   writeSuperblock(fs, `${dir}/superblock`, kernel, before);
   const raise = (writer: LogWriter, ballotCeiling: number) =>
-    answerRequest(writer, 'promise-ceiling', { ballotCeiling });
+    answerRequest(writer, 'raiseBallotCeiling', [ballotCeiling]);
   const { writer } = openLog(fs);
   assert.is(raise(writer, 300), 300);
   assert.is(raise(writer, 200), 300);

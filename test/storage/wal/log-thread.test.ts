@@ -151,9 +151,9 @@ test('requests are answered in order: truncate, restart, status', () => {
   for (let i = 0; i < 6; i++) putAndPublish(it, 30_000);
   const { port, run } = threadOver(it, [
     ['status', null],
-    ['truncate', { stream: 1, index: 6 }],
+    ['truncate', [1, 6]],
     ['status', null],
-    ['restart', { stream: 1 }],
+    ['restartStream', [1]],
   ]);
   run();
   const [before, truncated, after, restarted] = port.answers as LogWriterStatus[];
@@ -176,7 +176,7 @@ test('a truncation makes spares of what it retired, in idle time', () => {
   let spares = 0;
   const nothing = () => undefined;
   const { run } = threadOver(it, [
-    ['truncate', { stream: 1, index: 6 }],
+    ['truncate', [1, 6]],
     nothing,
     nothing,
     nothing,

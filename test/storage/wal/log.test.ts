@@ -182,9 +182,9 @@ test('truncate, restart and status reach the writer', async () => {
   const it = world(folder(), 1 << 18);
   for (let index = 1; index <= 5; index++) it.put(1, index, 30_000);
   await turn(it);
-  const before = await it.log.status<{ segments: number }>();
+  const before = await it.log.status();
   await it.log.truncate(1, 5);
-  const after = await it.log.status<{ segments: number }>();
+  const after = await it.log.status();
   assert.ok(before.segments > 1 && after.segments === 1);
   await it.log.restart(1);
   it.put(1, 100, 8);

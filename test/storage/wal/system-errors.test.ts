@@ -44,7 +44,7 @@ async function runWith(
     it.publish();
     turn();
     if (i === truncated) {
-      const truncation = driver.request('truncate', { stream: 1, index: truncated });
+      const truncation = driver.request('truncate', [1, truncated]);
       requests.push(truncation.catch(codeOf));
     }
   }

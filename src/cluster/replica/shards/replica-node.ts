@@ -757,7 +757,7 @@ export function watchPinnedSegments(
     () => {
       if (log.appendedBytes === checkedBytes) return;
       checkedBytes = log.appendedBytes;
-      const checked = log.status<LogWriterStatus>().then(unpin);
+      const checked = log.status().then(unpin);
       checked.catch(harmless('the log reports its failure to its listener'));
     },
   );

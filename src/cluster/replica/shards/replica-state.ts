@@ -3,7 +3,7 @@
  * applies the shard's ring; the main loop reads through a handle of its own.
  */
 
-import { makeFolder } from '../../../storage/device/index.js';
+import { makeSyncedFolder } from '../../../runtime/io/index.js';
 import { LiveSnapshots, StateControl } from '../../../storage/state/index.js';
 import { hasLinkedAside } from '../../../storage/tables/index.js';
 import {
@@ -29,7 +29,7 @@ export async function prepareReplicaState(
   setting: ComputeTarget,
   logStart: number,
 ): Promise<PreparedReplica> {
-  makeFolder(backend.fileSystem, setting.directory);
+  makeSyncedFolder(backend.fileSystem, setting.directory);
   const survey = await backend.compute('survey-snapshots', setting);
   const prepared = await new StateOpener(backend, setting, survey).prepare(logStart, 'later');
   return { setting, survey, prepared };

@@ -11,6 +11,13 @@ export function makeWithParents(fileSystem: FileSystem, path: string): void {
   fileSystem.syncDirectory(parent);
 }
 
+/** Creates a folder unless it exists, and makes its name durable. ENOENT without its parent. */
+export function makeSyncedFolder(fileSystem: FileSystem, path: string): void {
+  if (fileSystem.stat(path) !== null) return;
+  fileSystem.makeDirectory(path);
+  fileSystem.syncDirectory(parentOf(path));
+}
+
 /** Does not sync the name. */
 export function makeFolder(fileSystem: FileSystem, path: string): void {
   try {

@@ -156,14 +156,3 @@ export function firstIndexIn(
     reader.close();
   }
 }
-
-/** The sequence numbers of a log's segments, ascending. */
-export function sequencesOf(
-  { log }: Pick<ChangeQuery, 'log'>,
-  { fileSystem }: Pick<LogFiles, 'fileSystem'>,
-): number[] {
-  return fileSystem
-    .list(`${log.directory}/log`)
-    .flatMap((name) => segmentSequence(name) ?? [])
-    .sort((a, b) => a - b);
-}

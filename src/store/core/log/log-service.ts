@@ -56,6 +56,7 @@ export interface LogStart {
   readonly newSegmentBytes?: number | undefined;
   /** See SegmentStoreDeps. */
   readonly historyBytes?: number;
+  readonly compression?: boolean;
   /** Least size of the file that keeps space for the next open; null for no file. Default 0. */
   readonly reserveBytes?: number | null;
   /** A plain store's state, whose size bounds that of the log's reserves. */
@@ -281,7 +282,7 @@ function readLog(start: LogStart, deps: LogFiles, cut: LogCut) {
 
 /** The sizes of the log's ballast, reserve and history; see wal/space-plan.ts. */
 function spaceKeeping(
-  { reserveBytes = 0, journals, historyBytes }: LogStart,
+  { reserveBytes = 0, journals, historyBytes, compression }: LogStart,
   segmentBytes: number,
 ) {
   // Room for a few whole segments: any record may need one, and votes queue behind it.
@@ -292,6 +293,7 @@ function spaceKeeping(
     // A node gives nearly all of its reserve to segments, because it cannot vote without its log.
     keptShare: journals === undefined ? undefined : 1 / limits.nodeReserveParts,
     historyBytes,
+    compression,
   };
 }
 

@@ -5,8 +5,13 @@
 import { ThemisError } from '../../../runtime/base/index.js';
 import { alignedBytes, unchangedFiles } from '../../../runtime/io/index.js';
 import { Applier, LiveSnapshots, LogReplay } from '../../../storage/state/index.js';
-import { type Identity, LogReader } from '../../../storage/wal/index.js';
-import { firstIndexIn, sequencesOf } from '../log/log-changes.js';
+import {
+  type Identity,
+  LogReader,
+  logDirectory,
+  segmentSequences,
+} from '../../../storage/wal/index.js';
+import { firstIndexIn } from '../log/log-changes.js';
 import type { LogLocation } from '../log/log-service.js';
 import { commandStream, stagingBytes } from '../log/log-terms.js';
 import { removeCorruptionMarker } from './corruption-marker.js';
@@ -146,7 +151,8 @@ function logStarts(log: LogLocation, { fileSystem, kernel }: StateDeps): ReplayS
   const query = { log, stream: commandStream };
   const deps = { fileSystem, kernel, staging: alignedBytes(stagingBytes) };
   const starts: ReplayStart[] = [];
-  for (const sequence of sequencesOf(query, deps).reverse()) {
+  const names = deps.fileSystem.list(logDirectory(query.log.directory));
+  for (const sequence of segmentSequences(names).reverse()) {
     try {
       const firstIndex = firstIndexIn(sequence, query, deps);
       if (firstIndex !== null) starts.push({ position: sequence * log.segmentBytes, firstIndex });

@@ -172,13 +172,16 @@ export class Checkpoint {
 
   /** Takes a snapshot, after the running one if there is any. `copies` includes the new one. */
   async take(kind?: SnapshotKind, copies: number = limits.snapshotsKept): Promise<void> {
-    return this.alone(() =>
-      this.#run(kind, copies).finally(() => {
-        this.#takenAtBytes = this.#options.logBytes();
+    return this.alone(() => {
+      const [before, beganAtBytes] = [this.newest, this.#options.logBytes()];
+      return this.#run(kind, copies).finally(() => {
+        // Links pin the tables that are replaced while they are being taken, too.
+        const isLinked = this.newest !== before && this.newest?.kind === 'links';
+        this.#takenAtBytes = isLinked ? beganAtBytes : this.#options.logBytes();
         this.#commits = 0;
         this.#triedAtSpace = Math.max(this.#spaceLeft, spaceIntervalMin);
-      }),
-    );
+      });
+    });
   }
 
   /**

@@ -129,6 +129,19 @@ test('a large snapshot makes the next one as far away as it is long', async () =
   assert.is(it.steps.filter((name) => name === 'write').length, 2);
 });
 
+test('the interval counts from the start of links, and from the end of a copy', async () => {
+  for (const kind of ['links', 'copy'] as const) {
+    const it = world({
+      write: async () => {
+        it.logBytes += 1000;
+        return { kind, index: 10, bytes: 100 };
+      },
+    });
+    await it.checkpoint.take();
+    assert.is(it.checkpoint.isDue(), kind === 'links');
+  }
+});
+
 test('one that is wanted is taken at the next commit', async () => {
   const it = world();
   it.checkpoint.want();

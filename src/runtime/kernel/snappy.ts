@@ -1,5 +1,5 @@
 /**
- * Decompression of one Snappy block, as LevelDB stores its index blocks and Themis large values.
+ * Decompression of one Snappy block, as tables, large values and the log's history store it.
  *
  *   varint length, then elements; the low two bits of an element's first byte give its type:
  *   00 literal   length - 1 in the upper six bits, or 60..63: in the 1..4 bytes that follow
@@ -7,24 +7,38 @@
  *   10 copy      length - 1 in the upper six bits, offset in the next two bytes
  *   11 copy      length - 1 in the upper six bits, offset in the next four bytes
  */
-import { type ByteReader, tryRead } from '../../runtime/base/index.js';
+import { type ByteReader, tryRead } from '../base/index.js';
+import type { Kernel } from './kernel.js';
 
-/** The decompressed bytes, or null when the input is malformed or gives more than `most` bytes. */
-export function snappyDecompress(input: Uint8Array, most: number): Uint8Array | null {
-  return tryRead(input, (reader) => decompress(reader, most)) ?? null;
+/** False unless the block is sound and fills `target` exactly. */
+export function decompressInto(kernel: Kernel, block: Uint8Array, target: Uint8Array): boolean {
+  if (kernel.snappy !== undefined) return kernel.snappy.decompress(block, target);
+  return (
+    tryRead(block, (reader) => reader.varint() === target.length && fill(reader, target)) === true
+  );
 }
 
-function decompress(reader: ByteReader, most: number): Uint8Array | null {
-  const length = reader.varint();
-  if (length > most) return null;
+/** The decompressed bytes, or null when the input is malformed or gives more than `most` bytes. */
+export function snappyDecompress(
+  kernel: Kernel,
+  input: Uint8Array,
+  most: number,
+): Uint8Array | null {
+  const length = tryRead(input, (reader) => reader.varint());
+  if (length === undefined || length > most) return null;
   const output = new Uint8Array(length);
+  return decompressInto(kernel, input, output) ? output : null;
+}
+
+function fill(reader: ByteReader, output: Uint8Array): boolean {
+  const { length } = output;
   let filled = 0;
   while (reader.left > 0) {
     const tag = reader.u8();
     if ((tag & 3) === 0) {
       const short = tag >>> 2;
       const count = (short < 60 ? short : littleEndian(reader.take(short - 59))) + 1;
-      if (filled + count > length) return null;
+      if (filled + count > length) return false;
       output.set(reader.take(count), filled);
       filled += count;
       continue;
@@ -34,11 +48,11 @@ function decompress(reader: ByteReader, most: number): Uint8Array | null {
       (tag & 3) === 1
         ? ((tag >>> 5) << 8) | reader.u8()
         : littleEndian(reader.take((tag & 3) === 2 ? 2 : 4));
-    if (offset === 0 || offset > filled || filled + count > length) return null;
+    if (offset === 0 || offset > filled || filled + count > length) return false;
     // Byte by byte: a copy may overlap its own output, which repeats a pattern.
     for (let i = 0; i < count; i++, filled++) output[filled] = output[filled - offset] as number;
   }
-  return filled !== length ? null : output;
+  return filled === length;
 }
 
 function littleEndian(bytes: Uint8Array): number {

@@ -2,10 +2,11 @@
 import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { snappyDecompress } from '../../../src/storage/tables/snappy.js';
+import { portableKernel } from '../../../src/runtime/kernel/index.js';
+import { snappyDecompress } from '../../../src/runtime/kernel/snappy.js';
 
 const text = (input: readonly number[], most = 1000) => {
-  const output = snappyDecompress(Uint8Array.from(input), most);
+  const output = snappyDecompress(portableKernel, Uint8Array.from(input), most);
   return output === null ? null : Buffer.from(output).toString('latin1');
 };
 const abcd = [97, 98, 99, 100];
@@ -62,7 +63,7 @@ test('malformed input gives null', () => {
 test('no input makes it throw or return more than it says', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 60 }), (input) => {
-      const output = snappyDecompress(input, 10_000);
+      const output = snappyDecompress(portableKernel, input, 10_000);
       assert.ok(output === null || output.length <= 10_000);
     }),
   );
