@@ -59,6 +59,6 @@ export class OwnerThread {
   }
 
   #request<T>(request: OwnerRequest): Promise<T> {
-    return this.#thread.request('serve', request);
+    return this.#thread.request(typeof request === 'string' ? request : 'open', request);
   }
 }

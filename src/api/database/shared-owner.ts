@@ -7,12 +7,7 @@ import type { SharedOwner, Sharing } from '../../network/session/index.js';
 import { Deferred, harmless } from '../../runtime/base/index.js';
 import { limits, type ValidatedOptions } from '../../runtime/config/index.js';
 import { nodeClock, nodeTimers, pause, within } from '../../runtime/io/index.js';
-import {
-  answerRequests,
-  createThreadPort,
-  LoadingThreads,
-  saveCompiledCode,
-} from '../../runtime/pool/index.js';
+import { answerRequests, createThreadPort, LoadingThreads } from '../../runtime/pool/index.js';
 import type { PublicStore } from '../../store/contract/index.js';
 import { openAnyStore } from './open-any-store.js';
 import { serveFolder } from './served-folder.js';
@@ -45,7 +40,6 @@ export function runOwnerThread({ argument, port }: { argument: boolean; port: Me
       ...request.options,
       onEvent: argument ? report : undefined,
     });
-    saveCompiledCode();
     owner = new FolderOwner(store, request, () => report('left'));
   });
   return { kind: 'ok', value: null };

@@ -12,7 +12,6 @@ export { createThreadPool, type ThreadPool } from './thread-pool.js';
 export {
   answerRequests,
   createThreadPort,
-  saveCompiledCode,
   type ThreadPort,
   type ThreadRequest,
 } from './thread-port.js';

@@ -23,17 +23,17 @@ export interface ThreadPort {
   report(event: unknown, part?: number): void;
 }
 
-/** Has workers/code-cache.cjs save this thread's compiled code, if that is not cached yet. */
-export function saveCompiledCode(): void {
-  channel('themis:warm').publish(null);
+function send(port: MessagePort, { id, task }: ThreadRequest, outcome: Outcome<unknown>): void {
+  // Has workers/code-cache.cjs save this thread's code: after the answer, the process may exit.
+  if (task === 'open' && outcome.kind === 'ok') channel('themis:warm').publish(null);
+  port.postMessage({ id, outcome });
 }
 
 export function createThreadPort(port: MessagePort): ThreadPort {
-  const send = (id: number, outcome: Outcome<unknown>) => port.postMessage({ id, outcome });
   return {
     receive: () => receiveMessageOnPort(port)?.message ?? null,
-    answer: (request, value) => send(request.id, { kind: 'ok', value }),
-    refuse: (request, error) => send(request.id, failure(error)),
+    answer: (request, value) => send(port, request, { kind: 'ok', value }),
+    refuse: (request, error) => send(port, request, failure(error)),
     report: (event, part = 0) => port.postMessage({ event, part }),
   };
 }
@@ -43,7 +43,7 @@ export function answerRequests(
   port: MessagePort,
   work: (argument: unknown, part: number) => Promise<unknown>,
 ): void {
-  const answer = async ({ id, part = 0, argument }: ThreadRequest): Promise<void> =>
-    port.postMessage({ id, outcome: await outcomeOf(() => work(argument, part)) });
-  port.on('message', (request: ThreadRequest) => void answer(request));
+  port.on('message', async (request: ThreadRequest) => {
+    send(port, request, await outcomeOf(() => work(request.argument, request.part ?? 0)));
+  });
 }

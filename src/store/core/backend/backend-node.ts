@@ -111,7 +111,9 @@ export function createNodeBackend(options: NodeBackendOptions): Backend {
   const logs = new LogStarter({ kernel, isNode: !isAlone, prepare: preparation.prepare });
   const devices = deviceThreads.use(options.deviceThreads);
   const opening = threads?.opening ?? { usesStateThread: true };
-  const states = stateThread.use(opening);
+  // Taken late: a read-only store and an open that finds the folder locked need no thread.
+  let stateUser: ThreadUser | null = null;
+  const states = (): ThreadUser => (stateUser ??= stateThread.use(opening));
   const fileSystem = loadFileSystem(kernel);
   return {
     fileSystem,
@@ -130,8 +132,14 @@ export function createNodeBackend(options: NodeBackendOptions): Backend {
     eventLoopDelay: () => new EventLoopDelay(monitorEventLoop()),
     lock: async (directory) => {
       const lock = await acquireFolderLock(directory, kernel);
-      // The first lock is that of the data folder, so only that call starts a thread.
-      logs.warm(directory);
+      try {
+        // The first lock is that of the data folder, so only that call starts threads.
+        states();
+        logs.warm(directory);
+      } catch (error) {
+        await lock.release();
+        throw error;
+      }
       return () => lock.release();
     },
     warmNodeLog: (directory) => logs.warmAlone(directory),
@@ -143,19 +151,19 @@ export function createNodeBackend(options: NodeBackendOptions): Backend {
     openReadHandle: (statePath) => openLevelStore(statePath, fileSystem, kernel, options),
     startState: (serve, shared, listener, renew) => {
       opening.usesStateThread = false;
-      const start = (started: StateServe) => startStateIn(states, kernel, started, shared);
+      const start = (started: StateServe) => startStateIn(states(), kernel, started, shared);
       return startState(serve, shared.stateControl, start, listener, renew);
     },
     compute: (task, argument) =>
-      opening.usesStateThread && states.isAlone
-        ? states.run('compute', { task, argument })
+      opening.usesStateThread && states().isAlone
+        ? states().run('compute', { task, argument })
         : compute.run(task, argument),
     get computeQueued() {
       return compute.queued;
     },
     close: async () => {
       opening.usesStateThread = false;
-      states.leave();
+      stateUser?.leave();
       logs.leave();
       await preparation.close();
       if (isAlone) await compute.close();

@@ -12,7 +12,6 @@ import {
   type Outcome,
   outcomeOf,
   outcomeValue,
-  saveCompiledCode,
   type ThreadPort,
 } from '../../../runtime/pool/index.js';
 import {
@@ -72,7 +71,6 @@ async function openState(argument: StateThreadArgument, port: ThreadPort, part: 
     unreferenced: (blobs) =>
       port.report({ unreferenced: blobs.map(({ manifest }) => manifest) }, part),
   });
-  saveCompiledCode();
   void serve(serving).then((ended) => port.report({ ended }, part));
   return null;
 }

@@ -16,7 +16,6 @@ import {
   type Outcome,
   outcomeOf,
   failure as packed,
-  saveCompiledCode,
   type ThreadPort,
   type ThreadRequest,
 } from '../../../runtime/pool/index.js';
@@ -130,7 +129,6 @@ class ServedLogs {
     });
     this.#served.set(part, { log, writer, requests: [] });
     this.#logs.add(log);
-    saveCompiledCode();
     return report;
   }
 

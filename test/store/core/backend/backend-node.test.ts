@@ -1,7 +1,9 @@
 /** The production backend: threads that start once, tasks, and an end that leaves nothing. */
+import { execFileSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { open } from '../../../../src/index.js';
 import { codeOf, KiB } from '../../../../src/runtime/base/index.js';
 import { MetricsArena } from '../../../../src/runtime/telemetry/index.js';
 import { LiveSnapshots, StateControl } from '../../../../src/storage/state/index.js';
@@ -90,6 +92,21 @@ test('the lock is the folder lock: one holder, and free again when it is given b
   await (await b.lock(directory))();
   await a.close();
   await b.close();
+});
+
+test('a read-only store, and an open that finds its folder locked, start no thread', async () => {
+  const [closed, locked] = [temporaryFolder(), temporaryFolder()];
+  await (await open(closed)).close();
+  const db = await open(locked);
+  const entry = new URL('../../../../bundle/index.js', import.meta.url);
+  const script = `import { open } from '${entry}';
+    process.on('worker', () => console.log('thread'));
+    await (await open(process.argv[1], { readOnly: true })).close();
+    await open(process.argv[2]).catch((error) => console.log(error.code));`;
+  const words = ['--input-type=module', '-e', script, closed, locked];
+  const printed = execFileSync(process.execPath, words, { encoding: 'utf8' });
+  await db.close();
+  assert.is(printed, 'LEVEL_LOCKED\n');
 });
 
 test.run();
