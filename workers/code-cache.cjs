@@ -19,12 +19,15 @@ const { crc32 } = require('node:zlib');
 const foldersMax = 8;
 /** V8's header of a cache begins with hashes of its version and flags. */
 const versionBytes = 20;
-const checksumBytes = 4;
+/** A file of the cache has a checksum, one byte that counts its saves, and V8's data. */
+const [checksumBytes, headerBytes] = [4, 5];
+/** The first run creates a store and the second reopens it, so each adds its own functions. */
+const savesMax = 2;
 /** Node.js supports `import()` only in code that it has compiled itself. */
 const dynamicImport = /^(?!\s*(?:\/?\*|\/\/)).*\bimport\(/m;
 
 const loaded = new WeakSet();
-/** The files that were compiled from their text, until their caches are saved. */
+/** The files whose caches this thread has yet to save. */
 const unsaved = [];
 let folder = null;
 
@@ -88,7 +91,7 @@ function compile(file) {
   const text = bytes.toString().replace(/^#!/, '//');
   const path = join(folder, crc32(file).toString(16));
   const sourceCrc = crc32(bytes);
-  const cachedData = read(path, sourceCrc);
+  const { cachedData, saves } = read(path, sourceCrc);
   if (cachedData === undefined && text.includes('import(') && dynamicImport.test(text)) return null;
   const head = '(function (exports, require, module, __filename, __dirname) {\n';
   let script;
@@ -98,18 +101,20 @@ function compile(file) {
     // An ES module, or a syntax error that Node.js reports better.
     return null;
   }
-  if (script.cachedDataRejected !== false) unsaved.push({ script, path, sourceCrc });
+  if (script.cachedDataRejected || saves < savesMax)
+    unsaved.push({ script, path, sourceCrc, saves });
   return script.runInThisContext();
 }
 
 function read(path, sourceCrc) {
+  const none = { cachedData: undefined, saves: 0 };
   try {
-    if (!fs.existsSync(path)) return undefined;
+    if (!fs.existsSync(path)) return none;
     const bytes = fs.readFileSync(path);
-    const data = bytes.subarray(checksumBytes);
-    return bytes.readUInt32LE(0) === crc32(data, sourceCrc) ? data : undefined;
+    if (bytes.readUInt32LE(0) !== crc32(bytes.subarray(checksumBytes), sourceCrc)) return none;
+    return { cachedData: bytes.subarray(headerBytes), saves: bytes[checksumBytes] };
   } catch {
-    return undefined;
+    return none;
   }
 }
 
@@ -120,8 +125,11 @@ function save() {
   try {
     if (fs.mkdirSync(folder, { recursive: true, mode: 0o755 }) !== undefined) deleteOldFolders();
     fs.accessSync(folder, fs.constants.W_OK);
-    for (const { script, path, sourceCrc } of files) {
-      const bytes = Buffer.concat([Buffer.alloc(checksumBytes), script.createCachedData()]);
+    for (const { script, path, sourceCrc, saves } of files) {
+      // Another thread was first, such as the one that runs a shared store.
+      if (read(path, sourceCrc).saves > saves) continue;
+      const bytes = Buffer.concat([Buffer.alloc(headerBytes), script.createCachedData()]);
+      bytes[checksumBytes] = Math.min(saves + 1, savesMax);
       bytes.writeUInt32LE(crc32(bytes.subarray(checksumBytes), sourceCrc));
       fs.writeFileSync(path, bytes, { mode: 0o644 });
     }

@@ -1,6 +1,6 @@
 /**
  * Workload `start`: the processor time of whole processes that do little, as users run them. Each
- * program is paired with the least that does its job, and runs once before it counts, which creates
+ * program is paired with the least that does its job, and runs twice before it counts, which creates
  * its store and fills the code cache.
  */
 import { execFile } from 'node:child_process';
@@ -83,7 +83,7 @@ export function measureStarts(options: SuiteOptions): Promise<SuiteResult> {
     for (const { workload, programs, ratioMax } of comparisons()) {
       options.progress(`cost: ${workload}`);
       const contestants = programs.map((one) => ({ name: one.name, run: () => run(one, folder) }));
-      const samples = await runInTurns(contestants, { rounds: options.rounds, warmupRounds: 1 });
+      const samples = await runInTurns(contestants, { rounds: options.rounds, warmupRounds: 2 });
       result.rows.push(...rowsOf({ workload, parameters: {}, samples, durability: () => 'sync' }));
       const [ownMs, peerMs] = programs.map(({ name }) => {
         return median((samples.get(name) ?? []).map((one) => one.cpuUsPerOperation / 1000));

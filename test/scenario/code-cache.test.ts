@@ -25,7 +25,7 @@ function tinyPackage() {
 
 test('a cache is used until its source changes or its bytes are damaged', () => {
   const { cache, write, run } = tinyPackage();
-  assert.is(run(), 'apple');
+  assert.equal([run(), run()], ['apple', 'apple']);
   const file = join(cache, fs.readdirSync(cache, { recursive: true, encoding: 'utf8' })[1] ?? '');
   fs.utimesSync(file, 0, 0);
   assert.equal([run(), fs.statSync(file).mtimeMs], ['apple', 0]);
