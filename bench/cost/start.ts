@@ -1,7 +1,7 @@
 /**
  * Workload `start`: the processor time of whole processes that do little, as users run them. Each
- * program is paired with the least that does its job, and runs twice before it counts, which creates
- * its store and fills the code cache.
+ * program is paired with the least that does its job, and runs twice before it counts, which
+ * creates its store and fills the code cache.
  */
 import { execFile } from 'node:child_process';
 import fs from 'node:fs';
