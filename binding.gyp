@@ -50,7 +50,9 @@
         "native/leveldb/scheduler.cc",
         "native/leveldb/store.cc",
         "native/leveldb/table_file.cc",
-        "native/leveldb/table_parity.cc"
+        "native/leveldb/table_parity.cc",
+        "native/windows/calls.cc",
+        "native/windows/system_env.cc"
       ],
       "include_dirs": [
         "<!(node -p \"require('node-addon-api').include_dir\")",

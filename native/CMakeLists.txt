@@ -86,6 +86,8 @@ if(CMAKE_JS_VERSION OR THEMIS_STORE_TESTS)
     leveldb/store.cc
     leveldb/table_file.cc
     leveldb/table_parity.cc
+    windows/calls.cc
+    windows/system_env.cc
     ${KERNEL_SOURCES})
   set_target_properties(themis PROPERTIES PREFIX "" SUFFIX ".node")
   target_include_directories(themis SYSTEM PRIVATE ${CMAKE_JS_INC} ${THEMIS_LEVELDB_FOLDERS})
@@ -101,14 +103,27 @@ if(CMAKE_JS_VERSION OR THEMIS_STORE_TESTS)
       leveldb/index_tree.cc leveldb/levels.cc leveldb/order.cc leveldb/peek.cc
       leveldb/scheduler.cc leveldb/store.cc
       leveldb/table_file.cc leveldb/table_parity.cc prebuild/runtime.cc
+      windows/calls.cc windows/system_env.cc
       PROPERTIES SKIP_PRECOMPILE_HEADERS ON)
   endif()
-  if(NOT APPLE)
+  if(NOT APPLE AND NOT MINGW)
     # LevelDB's own thread outlives the thread that loaded the addon.
     target_link_options(themis PRIVATE LINKER:-z,nodelete)
   endif()
 
-  if(THEMIS_PREBUILD)
+  if(MINGW)
+    target_include_directories(themis SYSTEM PRIVATE windows/include)
+    target_compile_definitions(themis PRIVATE _FILE_OFFSET_BITS=64)
+    # GCC spills AVX registers with aligned moves to a stack that it does not align (its bug 54412).
+    target_compile_options(themis PRIVATE -Wa,-muse-unaligned-vector-move)
+    # Node-API is imported from node.exe; all else but Windows' own libraries is linked in.
+    add_custom_command(OUTPUT libnode.a DEPENDS ${THEMIS_NODE_DEF}
+      COMMAND ${CMAKE_DLLTOOL} --input-def ${THEMIS_NODE_DEF} --dllname node.exe -l libnode.a)
+    target_sources(themis PRIVATE libnode.a)
+    target_link_libraries(themis PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/libnode.a)
+    target_link_options(themis PRIVATE -static -s LINKER:--no-insert-timestamp)
+    set_target_properties(themis PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/Release)
+  elseif(THEMIS_PREBUILD)
     # Links against no library; prebuild.mjs checks the C functions that are left to Node.
     target_sources(themis PRIVATE prebuild/runtime.cc)
     target_compile_options(themis PRIVATE -ffunction-sections -fdata-sections -U_FORTIFY_SOURCE)

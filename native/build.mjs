@@ -1,9 +1,9 @@
 /**
  * Builds the addon in a checkout, when a source is newer than the result: with cmake-js, or with
  * node-gyp over binding.gyp on a machine without CMake. Where that is impossible Themis runs on its
- * portable kernel, so the build says why in one line and succeeds. THEMIS_REQUIRE_NATIVE=1 makes it
- * fail and show what the compiler said. A source of LevelDB or a patch that does not match always
- * fails it.
+ * portable kernel, so the build says why in one line and succeeds. THEMIS_REQUIRE_NATIVE=1 or the
+ * argument --required makes it fail and show what the compiler said. A source of LevelDB or a patch
+ * that does not match always fails it.
  */
 import { spawnSync } from 'node:child_process';
 import { cpSync, existsSync, readdirSync, rmSync, statSync } from 'node:fs';
@@ -18,7 +18,7 @@ const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const addon = join(root, 'build', 'Release', 'themis.node');
 /** The file that is packed when the package is installed from a git URL. */
 const packed = join(root, 'prebuilds', `${process.platform}-${process.arch}`, 'themis.node');
-const required = process.env.THEMIS_REQUIRE_NATIVE === '1';
+const required = process.env.THEMIS_REQUIRE_NATIVE === '1' || process.argv.includes('--required');
 
 /** Newest change among the sources, in milliseconds. */
 function newestSource() {
@@ -92,7 +92,8 @@ function reasonOf(output) {
 
 /** Runs the build; null when it worked, otherwise why not. */
 function build() {
-  const isCmake = hasCmake() && hasCompiler();
+  // On Windows, cmake-js would choose Visual C++, whose flags only binding.gyp has.
+  const isCmake = process.platform !== 'win32' && hasCmake() && hasCompiler();
   for (const name of isCmake ? ['node-addon-api', 'cmake-js'] : ['node-addon-api']) {
     try {
       createRequire(import.meta.url).resolve(name);

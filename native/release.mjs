@@ -1,12 +1,14 @@
 /**
  * `npm run release`: packs a tarball, and keeps it only if the addon of every promised platform is
  * in it and works. The addon of another processor runs under qemu, in that platform's Node from the
- * npm package `node-<platform>`. With a tarball as its argument, it only checks that one.
+ * npm package `node-<platform>`, and that of Windows under Wine. With a tarball as its argument, it
+ * only checks that one.
  */
 import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, rmSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { missingBuildTools, platforms, runs } from './platforms.mjs';
+import { windowsNode } from './windows/wine.mjs';
 
 const root = dirname(import.meta.dirname);
 /** Inside the checkout, so that the unpacked package finds its dependencies. */
@@ -30,6 +32,11 @@ function failOn(problemsOf) {
 }
 
 function missingEmulator(platform) {
+  if (platform.system === 'Windows') {
+    const advice = '`npm run test:nightly -- --install windows` installs both';
+    const isThere = runs('wine') && existsSync(windowsNode);
+    return isThere ? [] : [`no Wine, or no Node.js for Windows (${advice})`];
+  }
   const qemu = `qemu-${platform.machine}`;
   return isOwn(platform) || runs(qemu) ? [] : [`no ${qemu} found (Debian has it in qemu-user)`];
 }
@@ -43,7 +50,8 @@ function pack(...published) {
 /** The command and its first arguments that start the platform's Node. */
 function nodeOf(platform) {
   if (isOwn(platform)) return [process.execPath];
-  const { name, machine } = platform;
+  const { name, system, machine } = platform;
+  if (system === 'Windows') return [process.execPath, join(root, 'native/windows/wine.mjs')];
   const folder = join(work, name);
   mkdirSync(folder);
   run('tar', ['-xzf', pack(`node-${name}@${process.versions.node}`), 'package/bin/node'], folder);

@@ -19,7 +19,8 @@ import {
 import { basename, dirname, join, relative, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { build, transform } from 'esbuild';
-import { importsOf, loadedBy, sourceOf } from './direct-imports.mjs';
+import { platforms } from '../native/platforms.mjs';
+import { importsOf, loadedBy, sourceOf, specifierOf } from './direct-imports.mjs';
 
 const target = 'node20.19';
 const folder = 'dist/bundle';
@@ -85,8 +86,8 @@ const fewParts = {
       const usesCore =
         !core.has(path) && importsOf(path).some((to) => core.has(to) && !base.has(to));
       const whole = usesCore ? [resolve(library)] : uses(base) ? [...base] : [];
-      const contents = `${sourceOf(path)}\n${whole.map((file) => `import '${file}';`).join('')}`;
-      return { contents };
+      const imports = whole.map((file) => `import '${specifierOf(file)}';`);
+      return { contents: `${sourceOf(path)}\n${imports.join('')}` };
     });
   },
 };
@@ -298,7 +299,7 @@ function copyTypes(entries) {
 function namesForTracers() {
   const files = [
     ...[...threads, 'owner'].map((name) => `./workers/${name}.cjs`),
-    ...['x64', 'arm64'].map((arch) => `../../prebuilds/linux-${arch}/themis.node`),
+    ...platforms.map(({ name }) => `../../prebuilds/${name}/themis.node`),
   ];
   const resolved = files.map((file) => `require.resolve('${file}')`);
   return `0 && [${resolved.join(', ')}, require('classic-level')];\n`;

@@ -3,13 +3,18 @@
  * file into the part of every entry that can reach it, and through an index each can reach all.
  */
 import { readFileSync } from 'node:fs';
-import { dirname, resolve } from 'node:path';
+import { dirname, resolve, sep } from 'node:path';
 
 const named = /^(import|export) \{([^}]*)\} from ['"](\.[^'"]*)['"];$/gm;
 /** `(await import(path)).name`, and `{ name } = await import(path)`. */
 const late =
   /(?<=\{ (\w+) \} = await )import\(['"](\.[^'"]*)['"]\)|import\(['"](\.[^'"]*)['"]\)(?=\)\.(\w+))/g;
 const sources = new Map();
+
+/** A path as the text of an import has it: on Windows, without backslashes. */
+export function specifierOf(file) {
+  return file.replaceAll(sep, '/');
+}
 
 /** The pairs of the name in the other module and the name in this one. */
 function namesIn(list) {
@@ -19,11 +24,12 @@ function namesIn(list) {
 
 /** The file that defines an export, and its name there. */
 function origin(file, name) {
-  if (!file.endsWith('/index.js')) return [file, name];
+  const own = [specifierOf(file), name];
+  if (!file.endsWith(`${sep}index.js`)) return own;
   const found = new RegExp(`^export \\{ (\\S+) as ${name} \\} from '(.*)';$`, 'm').exec(
     sourceOf(file),
   );
-  return found === null ? [file, name] : [found[2], found[1]];
+  return found === null ? own : [found[2], found[1]];
 }
 
 /** The text of a module, with one absolute import for each name. */
@@ -50,7 +56,8 @@ export function sourceOf(file) {
  * up in a cycle of imports, and its constants would be read before they are set.
  */
 export function importsOf(file) {
-  const paths = sourceOf(file).matchAll(/^(?:import|export) (?:.* from )?['"]([./].*)['"];$/gm);
+  const line = /^(?:import|export) (?:.* from )?['"]((?:[./]|\w:\/).*)['"];$/gm;
+  const paths = sourceOf(file).matchAll(line);
   return [...paths].map(([, path]) => resolve(dirname(file), path));
 }
 

@@ -1,7 +1,29 @@
-// Glue of one system call, fallocate.
+// Glue of the calls that decide whether a file takes space: fallocate, and FSCTL_SET_SPARSE.
 #include "allocation.h"
 
-#ifndef __linux__
+#if defined(__MINGW32__)
+
+#include "../windows/calls.h"
+#include "arguments.h"
+
+namespace themis::binding {
+
+namespace {
+
+Napi::Value make_sparse(const Napi::CallbackInfo& call) {
+  if (!call[0].IsString()) return {call.Env(), refuse(call.Env(), "makeSparse takes (path)")};
+  return Napi::Boolean::New(call.Env(), store::make_sparse(call[0].As<Napi::String>()) == 0);
+}
+
+}  // namespace
+
+void add_allocation(Napi::Env env, Napi::Object exports) {
+  exports.Set("makeSparse", Napi::Function::New<make_sparse>(env, "makeSparse"));
+}
+
+}  // namespace themis::binding
+
+#elif !defined(__linux__)
 
 namespace themis::binding {
 

@@ -21,9 +21,6 @@ void add_level(Napi::Env, Napi::Object) {}
 
 #else
 
-#include <fcntl.h>
-#include <unistd.h>
-
 #include <functional>
 
 namespace themis::binding {
@@ -506,10 +503,10 @@ napi_value repairs(napi_env env, napi_callback_info info) {
 // Runs `work` on an open file, in this thread. It returns a number, or -1 with errno set.
 template <typename Work>
 napi_value with_file(napi_env env, const std::string& path, int flags, Work work) {
-  const int descriptor = ::open(path.c_str(), flags | O_CLOEXEC);
+  const int descriptor = store::open(path.c_str(), flags | O_CLOEXEC);
   const int result = descriptor < 0 ? -1 : work(descriptor);
   if (result < 0) napi_throw(env, error_of(env, leveldb::Status::IOError(path, strerror(errno))));
-  if (descriptor >= 0) ::close(descriptor);
+  if (descriptor >= 0) store::close(descriptor);
   return result < 0 ? nullptr : number_of(env, result);
 }
 
@@ -531,7 +528,8 @@ napi_value add_parity(napi_env env, napi_callback_info info) {
     return refuse(env, "addParity takes (path, tableBytes)");
   }
   return with_file(env, path, O_RDWR | O_NOFOLLOW, [bytes](int descriptor) {
-    return store::append_parity(descriptor, bytes) && store::sync_file(descriptor, fsync) ? 0 : -1;
+    if (!store::append_parity(descriptor, bytes)) return -1;
+    return store::sync_file(descriptor, store::fsync) ? 0 : -1;
   });
 }
 

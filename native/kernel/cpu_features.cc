@@ -26,7 +26,7 @@ struct CpuidLeaf {
 // All zero when the CPU does not have the leaf.
 CpuidLeaf cpuid(uint32_t leaf) {
   CpuidLeaf result;
-#if defined(_M_X64)
+#if defined(_MSC_VER)
   int highest[4], registers[4];
   __cpuid(highest, 0);
   if (static_cast<uint32_t>(highest[0]) < leaf) return result;
@@ -43,7 +43,7 @@ CpuidLeaf cpuid(uint32_t leaf) {
 
 // Which register states the operating system saves (XCR0). Only legal when cpuid says OSXSAVE.
 uint64_t saved_states() {
-#if defined(_M_X64)
+#if defined(_MSC_VER)
   return _xgetbv(0);
 #else
   uint32_t low, high;

@@ -16,7 +16,11 @@
 #pragma GCC diagnostic ignored "-Wunused-parameter"
 
 // clang-format off
+#ifdef _WIN32
+#include "../windows/system_env.h"
+#else
 #include "util/env_posix.cc"
+#endif
 #include "snappy-sinksource.cc"
 #include "snappy-stubs-internal.cc"
 #include "snappy.cc"
@@ -26,15 +30,25 @@ namespace themis::store {
 
 namespace {
 
-leveldb::Status failure(const std::string& name) {
-  return leveldb::Status::IOError(name, strerror(errno));
-}
+#ifdef _WIN32
+// A process may have 2^24 handles.
+intptr_t table_descriptors_max() { return 1 << 20; }
+#else
+leveldb::Env& new_system_env() { return *new leveldb::PosixEnv; }
+
+// A fifth of the process's descriptors.
+intptr_t table_descriptors_max() { return leveldb::MaxOpenFiles(); }
+#endif
 
 bool has_ending(const std::string& name, const char (&ending)[5]) {
   return name.size() >= 4 && name.compare(name.size() - 4, 4, ending) == 0;
 }
 
 #ifdef __linux__
+leveldb::Status failure(const std::string& name) {
+  return leveldb::Status::IOError(name, strerror(errno));
+}
+
 struct OpenFileLock : leveldb::FileLock {
   explicit OpenFileLock(int file) : descriptor(file) {}
   const int descriptor;
@@ -78,7 +92,7 @@ Deletions& deletions() {
 
 // Each of LevelDB's environments has one thread.
 leveldb::Env& flushing_thread() {
-  static auto& env = *new leveldb::PosixEnv;
+  static auto& env = new_system_env();
   return env;
 }
 
@@ -102,8 +116,7 @@ class Environment : public FolderEnvironment {
 
   leveldb::Status NewRandomAccessFile(const std::string& name,
                                       leveldb::RandomAccessFile** file) override {
-    // A fifth of the process's descriptors.
-    static const intptr_t descriptors_max = leveldb::MaxOpenFiles();
+    static const intptr_t descriptors_max = table_descriptors_max();
     return open_table_file(name, repairs, nodes_, descriptors_max, file);
   }
 

@@ -1,8 +1,8 @@
-// LevelDB's interface, from the patched copy of classic-level's sources. Without them, and on
-// Windows, THEMIS_LEVELDB is not defined, and the addon has no store of its own.
+// LevelDB's interface, from the patched copy of classic-level's sources. Without them, and with
+// Visual C++, THEMIS_LEVELDB is not defined, and the addon has no store of its own.
 #pragma once
 
-#if !defined(_WIN32) && __has_include("db/db_impl.h")
+#if !defined(_MSC_VER) && __has_include("db/db_impl.h")
 #define THEMIS_LEVELDB
 
 #define LEVELDB_PLATFORM_POSIX 1
@@ -19,4 +19,16 @@
 #include "leveldb/options.h"
 #include "leveldb/value_sink.h"
 #include "leveldb/write_batch.h"
+
+#ifdef _WIN32
+#include "../windows/calls.h"
+#else
+#include <fcntl.h>
+#include <unistd.h>
+
+// For callers outside this namespace, which has its own file calls on Windows.
+namespace themis::store {
+using ::close, ::fsync, ::open;
+}
+#endif
 #endif

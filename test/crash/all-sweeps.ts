@@ -12,7 +12,12 @@ import {
 import { sweepDeviceCrashes, sweepDeviceFaults, sweepDeviceFlips } from './device-sweeps.js';
 import { sweepDrives } from './drive-cuts.js';
 import { sweepEmptiedDisks } from './emptied-disk.js';
-import { type SweepResult, sweepFaults, sweepPowerCuts } from './engine-sweeps.js';
+import {
+  type SweepResult,
+  sweepFaults,
+  sweepPowerCuts,
+  sweepWindowsPowerCuts,
+} from './engine-sweeps.js';
 import { sweepFaultPairs } from './fault-pairs.js';
 import { sweepFullDisks } from './full-disk.js';
 import { onDevices } from './memory-machine.js';
@@ -45,6 +50,9 @@ export const sweeps: Readonly<Record<string, Sweep>> = {
   'power-cuts-memory': (size) => sweepPowerCuts({ ...size, randomStates: 3 }),
   'power-cuts-fdatasync': (size) => sweepPowerCuts({ ...size, ...fdatasync, randomStates: 3 }),
   'power-cuts-devices': (size) => sweepPowerCuts({ ...size, ...devices, randomStates: 1, step: 3 }),
+  'power-cuts-windows': (size) => sweepWindowsPowerCuts({ ...size, randomStates: 3 }),
+  'power-cuts-windows-devices': (size) =>
+    sweepWindowsPowerCuts({ ...size, ...devices, randomStates: 1, step: 3 }),
   'eio-devices': (size) => sweepFaults({ ...size, ...devices, error: 'EIO', step: faultStep }),
   'enospc-devices': (size) =>
     sweepFaults({ ...size, ...devices, error: 'ENOSPC', step: faultStep }),

@@ -1,7 +1,7 @@
 /** Power cuts at the calls of a workload on the whole store; `npm run sweep` tries every one. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { sweepPowerCuts } from './engine-sweeps.js';
+import { sweepPowerCuts, sweepWindowsPowerCuts } from './engine-sweeps.js';
 import { onDevices } from './memory-machine.js';
 
 test('a power cut at a call loses nothing acknowledged and tears no batch', async () => {
@@ -38,6 +38,12 @@ test('a power cut while values go to devices loses nothing acknowledged', async 
   const { states, outcomes } = await sweepPowerCuts(size);
   assert.ok(states > 110, `${states} states`);
   assert.match(Object.keys(outcomes).join('; '), 'acknowledged');
+});
+
+test('the same under the rules of Windows, while a scanner holds files', async () => {
+  const size = { seed: 5, operations: 6, randomStates: 1, step: 71, atOnce: 1, store: onDevices };
+  const { states, outcomes } = await sweepWindowsPowerCuts(size);
+  assert.ok(states > 25 && (outcomes['refused calls'] ?? 0) > 0, JSON.stringify(outcomes));
 });
 
 test.run();

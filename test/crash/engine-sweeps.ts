@@ -7,13 +7,14 @@
  * What must hold each time is in store-model.ts; the only other outcome is a typed error.
  */
 import { assert, messageOf } from '../../src/runtime/base/index.js';
-import { seededRandom } from '../../src/runtime/io/index.js';
+import { type FileSystem, seededRandom } from '../../src/runtime/io/index.js';
 import type { SystemErrorCode } from '../../src/runtime/io/system-error.js';
 import {
   type CrashChoice,
   crashPointOperations,
   FaultyFileSystem,
   type FileCall,
+  WindowsFileSystem,
 } from '../doubles/index.js';
 import {
   bytesOf,
@@ -46,6 +47,8 @@ export interface SweepSize {
   /** Only every nth case. Default 1. */
   readonly step?: number;
   readonly progress?: (states: number) => void;
+  /** Puts the rules of another system over the disk, in the sweep of power cuts. */
+  readonly rules?: (disk: FileSystem) => FileSystem;
 }
 
 export class Tally {
@@ -79,13 +82,14 @@ export async function explained<T>(where: string, check: () => Promise<T>): Prom
 
 /** Opens, compares, writes on, loses power again, and compares once more. */
 async function judgeCrash(machine: Machine, promised: Promised, size: SweepSize): Promise<string> {
-  const opened = await openOn(machine, size.store);
+  const openAfter = (cut: Machine) => openOn(cut, size.store, size.rules?.(cut.files));
+  const opened = await openAfter(machine);
   const found = await contentsOf(opened.store);
   const taken = assertPromised(found, promised);
   const { recovery } = opened.store.status();
   // Recovered data has been read, so another power cut must not lose it.
   await opened.store.put(bytesOf('after'), bytesOf('it goes on'));
-  const again = await openOn(powerCut(machine, 'drop-unsynced'), size.store);
+  const again = await openAfter(powerCut(machine, 'drop-unsynced'));
   const expected = new Map(found).set('after', 'it goes on');
   assert(sameContents(await contentsOf(again.store), expected), 'a second power cut loses nothing');
   await finished(again.store.close(), () => again.backend.tick());
@@ -137,11 +141,24 @@ export async function sweepPowerCuts(size: CrashSweepSize): Promise<SweepResult>
     }
   };
   const files = new FaultyFileSystem(machine.files, { onCall });
-  const workload = new StoreWorkload(machine, files, { ...size, between });
+  const workload = new StoreWorkload(machine, size.rules?.(files) ?? files, { ...size, between });
   await workload.run();
   const [error] = workload.errors;
   if (error !== undefined) throw error;
   return tally.result();
+}
+
+/** The same under the rules of Windows, beside a scanner. Counts the calls that met an open file. */
+export async function sweepWindowsPowerCuts(size: CrashSweepSize): Promise<SweepResult> {
+  const scanner = seededRandom(size.seed).stream('scanner');
+  let workloadDisk: WindowsFileSystem | undefined;
+  const rules = (disk: FileSystem): FileSystem => {
+    const windows = new WindowsFileSystem(disk, scanner);
+    workloadDisk ??= windows;
+    return windows.adapted();
+  };
+  const { states, outcomes } = await sweepPowerCuts({ ...size, rules });
+  return { states, outcomes: { ...outcomes, 'refused calls': workloadDisk?.refusals ?? 0 } };
 }
 
 /** A copy in which the write of the call is under way. */

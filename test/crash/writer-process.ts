@@ -142,5 +142,6 @@ function killLater(child: ChildProcess, delayMs: number): void {
 
 /** The child leads a group, so that this reaches it also where it runs under another program. */
 function killGroup(child: ChildProcess): void {
-  if (child.pid !== undefined) process.kill(-child.pid, 'SIGKILL');
+  if (process.platform === 'win32') child.kill('SIGKILL');
+  else if (child.pid !== undefined) process.kill(-child.pid, 'SIGKILL');
 }

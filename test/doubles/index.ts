@@ -13,6 +13,7 @@ export {
   InjectedError,
 } from './file-system-faulty.js';
 export { MemoryFileSystem } from './file-system-memory.js';
+export { WindowsFileSystem } from './file-system-windows.js';
 export { MemoryStores } from './key-value-store-memory.js';
 export type { CrashChoice } from './memory-file.js';
 export { memoryTimers } from './timers-memory.js';

@@ -49,6 +49,9 @@ async function restored({ site, own }: Trial, backup: string): Promise<Themis> {
   return own(await open(folder, isReplicas ? patient : {}));
 }
 
+/** On Windows, a symbolic link needs a privilege. */
+const withLinks = process.platform === 'win32' ? { forms: [] } : {};
+
 export const backup: Topic = {
   // `call` overwrites the options of the backup and of the restore at once.
   'it has the moment of its call, with large values and times, and is restored': marked(
@@ -110,7 +113,8 @@ export const backup: Topic = {
         `${[entries, written, deleted]}`,
       );
       assert.not(existsSync(`${folder}.themis-new`));
-      assert.is(statSync(folder).mode & 0o077, 0);
+      // Windows has no modes.
+      if (process.platform !== 'win32') assert.is(statSync(folder).mode & 0o077, 0);
       await inCopy(folder, async (copy) => {
         assert.equal(await read(copy), ['new', undefined]);
         await refused('LEVEL_LOCKED', db.backup(folder));
@@ -143,12 +147,12 @@ export const backup: Topic = {
     }
   },
 
-  'a link that leads nowhere is refused as its folder': async ({ db }) => {
+  'a link that leads nowhere is refused as its folder': marked(withLinks, async ({ db }) => {
     const link = newFolder();
     symlinkSync(`${link}-not-mounted`, link);
     await refused(invalid, db.backup(link));
     assert.not(existsSync(`${link}.themis-new`));
-  },
+  }),
 
   'a folder that holds something else is refused, and so are bad options': async ({ db }) => {
     const folder = temporaryFolder();

@@ -20,6 +20,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { messageOf, must } from '../../src/runtime/base/index.js';
+import { isWindows } from '../../src/runtime/io/files/windows-files.js';
 import { withoutCloud } from '../fixtures/without-cloud.js';
 import { type Counts, noCounts, readCounts, readScriptCounts } from './counts.js';
 import { reduceCoverage } from './coverage.js';
@@ -85,11 +86,12 @@ async function runIn(
   const outputPath = join(folder, 'output');
   const descriptor = openSync(outputPath, 'w');
   const [program = '', ...words] = part.command;
-  const env: NodeJS.ProcessEnv = { ...childEnvironment(process.env), ...part.env, TMPDIR: folder };
+  const env: NodeJS.ProcessEnv = { ...childEnvironment(process.env), ...part.env };
+  env[isWindows ? 'TEMP' : 'TMPDIR'] = folder;
   if (settings.coverage !== null) env['NODE_V8_COVERAGE'] = join(folder, 'coverage');
   const child = spawn(program, words, {
     stdio: ['ignore', descriptor, descriptor],
-    detached: true,
+    detached: !isWindows,
     cwd: repository,
     env,
   });

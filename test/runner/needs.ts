@@ -4,9 +4,11 @@ import { existsSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { repository } from './execute.js';
 
+type Source = 'debian' | 'conda-forge' | 'conda-forge, win-64';
+
 export type Need =
   /** Packages, which are there if the shell command `probe` succeeds. */
-  | { readonly from: 'debian' | 'conda-forge'; readonly packages: string; readonly probe: string }
+  | { readonly from: Source; readonly packages: string; readonly probe: string }
   /** Something that cannot be installed. */
   | { readonly from: 'machine'; readonly what: string; readonly probe: string };
 
@@ -23,6 +25,9 @@ function debian(packages: string, programs = packages): Need {
 function conda(packages: string, programs: string): Need {
   return { from: 'conda-forge', packages, probe: onPath(programs) };
 }
+
+/** native/windows/wine.mjs runs the Node.js in this folder. */
+const windowsPrefix = 'build/windows/node';
 
 export const needs = {
   prometheus: debian('prometheus', 'prometheus promtool'),
@@ -45,6 +50,13 @@ export const needs = {
   },
   chromium: debian('chromium'),
   sandboxes: debian('iproute2 bubblewrap', 'ip bwrap'),
+  wine: debian('wine wine64', 'wine'),
+  mingw: debian('cmake make g++-mingw-w64-x86-64-posix', 'cmake make x86_64-w64-mingw32-g++-posix'),
+  windowsNode: {
+    from: 'conda-forge, win-64',
+    packages: 'nodejs=20',
+    probe: `test -f ${windowsPrefix}/node.exe`,
+  },
   seaweed: conda('seaweedfs', 'weed'),
   helm: conda('kubernetes-helm', 'helm'),
   kubernetes: conda(
@@ -90,7 +102,7 @@ export function describeNeed(need: Need): string {
  */
 export function install(wanted: readonly Need[]): void {
   const missing = [...new Set(wanted)].filter((need) => !isMet(need));
-  const packagesFrom = (from: 'debian' | 'conda-forge'): string[] =>
+  const packagesFrom = (from: Source): string[] =>
     missing.flatMap((need) => (need.from === from ? need.packages.split(' ') : []));
   const [apt, forge] = [packagesFrom('debian'), packagesFrom('conda-forge')];
   // RUNLEVEL=1: the tests need the programs of prometheus and etcd, not their services.
@@ -102,6 +114,11 @@ export function install(wanted: readonly Need[]): void {
   if (forge.length > 0) {
     const verb = existsSync(join(condaPrefix, 'conda-meta')) ? 'install' : 'create';
     succeeds(['micromamba', verb, '-y', '-q', '-p', condaPrefix, '-c', 'conda-forge', ...forge]);
+  }
+  const forWindows = packagesFrom('conda-forge, win-64');
+  if (forWindows.length > 0) {
+    const place = ['-p', join(repository, windowsPrefix), '--platform', 'win-64'];
+    succeeds(['micromamba', 'create', '-y', '-q', ...place, '-c', 'conda-forge', ...forWindows]);
   }
 }
 

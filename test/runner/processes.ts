@@ -11,6 +11,10 @@ const graceMs = 3_000;
 
 /** Ends a group's leader and all that descends from it, also processes in groups of their own. */
 export async function endTree(leader: number): Promise<void> {
+  if (process.platform === 'win32') {
+    spawnSync('taskkill', ['/pid', `${leader}`, '/t', '/f']);
+    return;
+  }
   const groups = groupsBelow(leader);
   signalGroup(leader, 'SIGTERM');
   const end = performance.now() + graceMs;
@@ -22,6 +26,7 @@ export async function endTree(leader: number): Promise<void> {
 
 /** False if the group has no process. */
 export function signalGroup(group: number, signal: NodeJS.Signals | 0): boolean {
+  if (process.platform === 'win32') return false;
   try {
     return process.kill(-group, signal);
   } catch (error) {

@@ -188,6 +188,19 @@ function sanitizerParts(): Part[] {
   ];
 }
 
+/** The first part also builds the addon for Windows. */
+function windowsParts(): Part[] {
+  const part = (name: string, ...command: string[]): Part =>
+    script(`windows/${name}`, 240, command, { ...uvu, ...alone });
+  const underWine = (name: string, file: string) => part(name, 'windows/under-wine.js', file);
+  return [
+    ...['plain', 'memory', 'shared'].map((form) => underWine(form, `promises/${form}.test.js`)),
+    underWine('kills', 'crash/kill.test.js'),
+    underWine('stores', 'windows/stores.js'),
+    part('across', 'windows/across.js'),
+  ];
+}
+
 /** A suite of one part. */
 function single(
   name: string,
@@ -242,6 +255,7 @@ export function nightlySuites(histories: string | undefined): Suite[] {
     { name: 'native', parts: [patches], needs: [compiler] },
     { name: 'emulated', parts: [emulated], needs: [compiler, needs.simde] },
     { name: 'release', parts: releaseParts(releases.slice(0, -1)), needs: [needs.history] },
+    { name: 'windows', parts: windowsParts(), needs: [needs.wine, needs.mingw, needs.windowsNode] },
     single('histories', 30, ['histories.js', histories ?? ''], {}, { needs: [published] }),
     single('console', 240, ['tools/console/browser.js'], alone, { needs: [needs.chromium] }),
     single('s3', 60, ['store/backup/archive/bucket.test.js'], weed, { needs: [needs.seaweed] }),

@@ -130,6 +130,9 @@ export function checkDeadFiles(tree: Tree): string[] {
     'test/simulation/nodes/scale.ts',
     'test/deploy/kubernetes.ts',
     'test/deploy/operations.ts',
+    ...['across', 'stores', 'strict-renames', 'under-wine'].map(
+      (name) => `test/windows/${name}.ts`,
+    ),
   ];
   const all = reach(tree, [...product, ...tests, ...commands]);
   return paths

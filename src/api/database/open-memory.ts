@@ -88,13 +88,15 @@ export class MemoryThemis<K = string, V = string> extends Themis<K, V> {
     const timing = globalTiming();
     let backendFor: ((options: ValidatedOptions) => Backend) | undefined;
     const hasLogBytes = options?.snapshotLogBytes !== undefined;
+    const location = `/themis-memory-${++created}`;
     const open: OpenStore = async (validated) => {
       backendFor ??= await loadVolatileBackends(timing);
       const snapshotLogBytes = hasLogBytes ? validated.snapshotLogBytes : limits.volatileLogBytes;
-      const own = { ...validated, snapshotLogBytes };
+      // Files in memory have no drive, which Windows has added to the validated location.
+      const own = { ...validated, location, snapshotLogBytes };
       return openStoreOn(backendFor(own), own);
     };
-    super(`/themis-memory-${++created}`, options, open, timing.clock, timing.timers);
+    super(location, options, open, timing.clock, timing.timers);
   }
 
   override transaction<T>(

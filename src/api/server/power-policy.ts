@@ -6,6 +6,7 @@ import { limits } from '../../runtime/config/index.js';
 import {
   type BackgroundFiles,
   findProgram,
+  isWindows,
   programAt,
   type Timers,
 } from '../../runtime/io/index.js';
@@ -17,6 +18,7 @@ export async function powerPolicyOf(
 ): Promise<PowerPolicy | null> {
   const { fenceAgent, fenceOptions, fenceDryRun = false } = options;
   if (fenceAgent === undefined) return null;
+  if (isWindows) throw invalid('fenceAgent needs process groups, which Windows lacks.');
   const path = findProgram(fenceAgent);
   if (path === null) {
     const message = `The fence agent ${fenceAgent} is no executable file. Install it (Debian: fence-agents), or give its path.`;

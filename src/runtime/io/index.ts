@@ -59,7 +59,14 @@ export {
   writeWhole,
 } from './files/transfer.js';
 export { unchangedFiles } from './files/unchanged-files.js';
-export { readingFrom, wholePath, whyNoThreads, workingFolder } from './files/whole-path.js';
+export {
+  isWithin,
+  readingFrom,
+  wholePath,
+  whyNoThreads,
+  workingFolder,
+} from './files/whole-path.js';
+export { deletedPathIn, isWindows, withSlashes } from './files/windows-files.js';
 export { BucketObjects } from './objects/object-bucket.js';
 export { objectFolder, partialFolder } from './objects/object-folder.js';
 export { spooledObjects } from './objects/object-spool.js';

@@ -24,6 +24,7 @@ const explanations = {
   ENOSPC: 'no space left on device',
   ENOTDIR: 'not a directory',
   ENOTEMPTY: 'directory not empty',
+  EPERM: 'operation not permitted',
   EROFS: 'read-only file system',
   ESTALE: 'stale file handle',
 };

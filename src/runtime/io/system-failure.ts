@@ -62,12 +62,12 @@ export function unlessRefused<T>(call: () => T, ...codes: readonly string[]): T 
   }
 }
 
-/** Null if the work rejects with this code. */
-export async function unlessRejected<T>(work: Promise<T>, code: string): Promise<T | null> {
+/** Null if the work rejects with one of these codes. */
+export async function unlessRejected<T>(work: Promise<T>, ...codes: string[]): Promise<T | null> {
   try {
     return await work;
   } catch (error) {
-    if (codeOf(error) === code) return null;
+    if (codes.includes(codeOf(error) ?? '')) return null;
     throw error;
   }
 }

@@ -140,6 +140,8 @@ export interface Addon {
   discard?(bytes: Uint8Array): void;
   /** On Linux only: see FileHandle.allocate. */
   allocate?(descriptor: number, length: number): boolean;
+  /** On Windows only: see io/files/windows-files.ts. */
+  makeSparse?(path: string): boolean;
   /** On Linux only: see QuotaCalls in io/files/quota.ts. */
   subvolume?(descriptor: number): string | undefined;
   userQuotas?(descriptor: number): readonly number[];
@@ -157,6 +159,7 @@ const platformFunctions = [
   'fileLock',
   'discard',
   'allocate',
+  'makeSparse',
   'subvolume',
   'userQuotas',
 ] as const;

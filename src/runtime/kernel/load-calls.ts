@@ -30,9 +30,9 @@ export function loadFileLock(force: string | undefined): FileLockCall | null {
 
 /** Without the addon, the file system lacks quotas and `allocate`. */
 export function loadFileSystem(force: string | undefined): FileSystem {
-  const { subvolume, userQuotas, allocate } = addonFor(force) ?? {};
+  const { subvolume, userQuotas, allocate, makeSparse } = addonFor(force) ?? {};
   const hasCalls = subvolume !== undefined && userQuotas !== undefined;
-  return nodeFileSystem(hasCalls ? { subvolume, userQuotas } : null, allocate);
+  return nodeFileSystem(hasCalls ? { subvolume, userQuotas } : null, allocate, makeSparse);
 }
 
 /** Returns a function that frees the pages of a view, and leaves its contents undefined. */

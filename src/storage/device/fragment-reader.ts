@@ -10,6 +10,7 @@ import { alignUp, codeOf, messageOf } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import {
   type FileSystem,
+  isWindows,
   readDamaged,
   readVectorWhole,
   readWhole,
@@ -69,7 +70,8 @@ export class FragmentReader {
   constructor({ fileSystem, kernel, clusterId, scratch }: FragmentReaderDeps) {
     this.#scratch = scratch ?? new Scratch();
     this.#deps = { kernel, clusterId };
-    this.#volumes = new OpenVolumes(fileSystem);
+    // A thread's reader outlives the store, and Windows moves no folder with an open file.
+    this.#volumes = new OpenVolumes(fileSystem, isWindows ? 0 : limits.openVolumesMax);
   }
 
   /**

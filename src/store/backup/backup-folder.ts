@@ -9,15 +9,19 @@
  * A restore keeps a folder that exists: it may be a mount point, and has its owner. The work folder
  * is then `<folder>/.themis-new`, and the entries of the complete copy move up one by one.
  */
-import { basename, dirname, relative, sep } from 'node:path';
+import { basename, dirname } from 'node:path';
 import { MiB, ThemisError } from '../../runtime/base/index.js';
 import { isUrl, limits } from '../../runtime/config/index.js';
 import {
   copyFolder,
+  deletedPathIn,
   type FileSystem,
   isIgnoredName,
+  isWindows,
+  isWithin,
   makeFolder,
   removeFolder,
+  unlessRefused,
 } from '../../runtime/io/index.js';
 import {
   acquireFolderLock,
@@ -75,11 +79,13 @@ export class BackupFolder {
   async finish(): Promise<void> {
     const { fileSystem, folder } = this.#options;
     if (this.#isInPlace) return this.#moveUp();
+    // Windows renames no folder with an open file, so the rename itself excludes other users.
+    if (isWindows) for (const lock of this.#locks.splice(1)) await lock.release();
     if (fileSystem.stat(folder) !== null) fileSystem.rename(folder, this.#earlier);
     fileSystem.rename(this.store, folder);
     fileSystem.syncDirectory(dirname(folder));
     if (fileSystem.stat(this.#earlier) !== null) await this.#removeEarlier();
-    await removeFolder(this.#work);
+    await this.#removeWork();
   }
 
   async release(): Promise<void> {
@@ -113,7 +119,16 @@ export class BackupFolder {
       for (const name of group) fileSystem.rename(`${this.store}/${name}`, `${folder}/${name}`);
       fileSystem.syncDirectory(folder);
     }
-    await removeFolder(this.#work);
+    await this.#removeWork();
+  }
+
+  async #removeWork(): Promise<void> {
+    if (!isWindows) return removeFolder(this.#work);
+    await this.release();
+    const deleted = deletedPathIn(dirname(this.#work));
+    // Refused if the next call has taken the lock already.
+    unlessRefused(() => this.#options.fileSystem.rename(this.#work, deleted), 'EPERM');
+    await removeFolder(deleted);
   }
 
   /** Undoes an interrupted `#moveUp`. */
@@ -214,11 +229,6 @@ export function checkFolder({ fileSystem, source, folder, replaces }: BackupFold
   if (!replaces) throw invalid(folder, `is not empty: it has "${first}"`);
   if (fileSystem.stat(`${folder}/${backupName}`) !== null) return;
   throw invalid(folder, `has "${first}", and is no backup`);
-}
-
-function isWithin(folder: string, path: string): boolean {
-  const way = relative(folder, path);
-  return way !== '..' && !way.startsWith(`..${sep}`);
 }
 
 function invalid(folder: string, what: string): ThemisError {

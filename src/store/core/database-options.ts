@@ -7,7 +7,7 @@ import {
   type ValidatedOptions,
   validateOptions,
 } from '../../runtime/config/index.js';
-import { unlessRefused, wholePath } from '../../runtime/io/index.js';
+import { unlessRefused, wholePath, withSlashes } from '../../runtime/io/index.js';
 
 /** Drops unknown options. Throws THEMIS_CONFIG_INVALID. */
 export function databaseOptions(location: string, options: ThemisOptions): ValidatedOptions {
@@ -35,7 +35,9 @@ export function wholePaths<Options extends PathOptions>(options: Options): Optio
 
 /** Paths are made absolute because the process may change its working directory. */
 export function absolute(location: string): string {
-  return typeof location === 'string' && location !== '' ? resolve(location) : location;
+  return typeof location === 'string' && location !== ''
+    ? withSlashes(resolve(location))
+    : location;
 }
 
 /**

@@ -73,7 +73,7 @@ test('an addon newer than its sources is packed and not built again', () => {
 test('a release is refused before it compiles, with every tool that is missing', () => {
   const { status, output } = buildWithoutTools(temporaryFolder(), {}, ['release.mjs']);
   assert.is(status, 1);
-  for (const name of ['linux-x64', 'linux-arm64']) {
+  for (const name of ['linux-x64', 'linux-arm64', 'win32-x64']) {
     assert.match(output, `no release: ${name}: no compiler found (Debian has it as g++-`);
   }
   assert.match(output, /no CMake found(.*\n)+.*qemu-user/);
@@ -87,7 +87,9 @@ test('a tarball that lacks a promised platform is no release', () => {
   const env = { PATH: process.env['PATH'] ?? '' };
   assert.equal(buildWithoutTools(folder, env, ['release.mjs', 'half.tgz']), {
     status: 1,
-    output: 'themis: no release: linux-arm64: its addon is not in the tarball\n',
+    output: ['linux-arm64', 'win32-x64']
+      .map((name) => `themis: no release: ${name}: its addon is not in the tarball\n`)
+      .join(''),
   });
 });
 

@@ -8,9 +8,9 @@
  *   gossip     spreads the newest starts and the directory, which the metadata leader updates
  */
 
-import { resolve } from 'node:path';
 import { hostPortOf, invalid, isWildcard, ThemisError } from '../../../runtime/base/index.js';
 import { EventFile } from '../../../runtime/events/index.js';
+import { absolute } from '../../../store/core/index.js';
 import { NodeFolder } from '../../replica/index.js';
 import type { NodeOptions } from '../node.js';
 import type { NodeEnvironment } from '../node-links.js';
@@ -23,7 +23,7 @@ export async function startNodeOn(
   options: NodeOptions,
   environment: NodeEnvironment,
 ): Promise<NodeProcess> {
-  const directory = resolve(options.directory);
+  const directory = absolute(options.directory);
   const folder = await NodeFolder.open(directory, environment.machine);
   try {
     refuseRecovering(environment.machine.fileSystem, directory);

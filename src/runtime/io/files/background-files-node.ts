@@ -1,16 +1,17 @@
 /** Small files through libuv's threads. */
 import { constants, fsync } from 'node:fs';
-import { type FileHandle, open, rename } from 'node:fs/promises';
+import { type FileHandle, open, rename, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { SystemError } from '../system-error.js';
 import { unlessRejected } from '../system-failure.js';
 import type { BackgroundFiles } from './background-files.js';
+import { isWindows, unflushableCodes, whenReleased } from './windows-files.js';
 
 /** New files are private to their owner. */
 const fileMode = 0o600;
 
 export function nodeBackgroundFiles(): BackgroundFiles {
-  return { read, append, rename, replace };
+  return { read, append, rename: (from, to) => whenReleased(() => rename(from, to)), replace };
 }
 
 /** Runs `work` on a file as soon as it is open, and closes the file. */
@@ -64,7 +65,7 @@ async function replace(path: string, bytes: Uint8Array): Promise<void> {
     await handle.writeFile(bytes);
     await syncHandle(handle);
   });
-  await rename(partial, path);
+  await whenReleased(() => rename(partial, path));
   await syncPath(dirname(path));
 }
 
@@ -76,6 +77,8 @@ export function syncHandle({ fd }: FileHandle): Promise<void> {
 }
 
 /** Of a folder or a file. */
-export function syncPath(path: string): Promise<void> {
-  return withHandle(open(path, 'r'), syncHandle);
+export async function syncPath(path: string): Promise<void> {
+  const sync = () => withHandle(open(path, isWindows ? 'r+' : 'r'), syncHandle);
+  const tolerated = isWindows && (await stat(path)).isDirectory() ? unflushableCodes : [];
+  await whenReleased(() => unlessRejected(sync(), ...tolerated));
 }

@@ -1,6 +1,7 @@
 /** Second names of files that never change. Synchronous, like FileSystem. */
 import * as fs from 'node:fs';
 import { codeOf } from '../../base/index.js';
+import { isWindows } from './windows-files.js';
 
 export interface FileLinks {
   /** False if the file system refuses. Throws if `from` is missing or `to` exists. */
@@ -33,6 +34,8 @@ export const hardLinks: FileLinks = {
 export const symbolicLinks: FileLinks = {
   ...hardLinks,
   link: (from, to) => {
+    // Windows asks for a privilege.
+    if (isWindows) return false;
     fs.symlinkSync(fs.realpathSync(from), to);
     return true;
   },

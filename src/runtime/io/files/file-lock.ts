@@ -4,13 +4,15 @@
  * A POSIX record lock, the kind that LevelDB takes, belongs to a process: closing any descriptor of
  * the file drops it, also one that only read the file. A lock of the *open file description* lasts
  * until it is released or its process ends, and conflicts with record locks, those of its own
- * process included. macOS takes one with open(2); Linux has a call that only the addon reaches.
+ * process included. macOS takes one with open(2); Linux has a call that only the addon reaches. On
+ * Windows the writer opens the file exclusively, and a reader only keeps it open.
  *
  * Descriptors of node:fs are closed in child processes, so a child never keeps a lock.
  */
 import * as fs from 'node:fs';
 import { constants } from 'node:os';
 import { codeOf } from '../../base/index.js';
+import { exclusiveFlag, isWindows } from './windows-files.js';
 
 /**
  * Locks or unlocks an open file: fcntl(F_OFD_SETLK). Others may lock it, too, if it was opened for
@@ -45,6 +47,7 @@ export function lockFile(
   const { O_CREAT, O_RDONLY, O_RDWR } = fs.constants;
   const flags = use === 'read' ? O_RDONLY : O_RDWR | O_CREAT;
   if (process.platform === 'darwin') return openLocked(path, flags | lockFlags[use]);
+  if (isWindows) return openLocked(path, use === 'read' ? flags : flags | exclusiveFlag);
   const descriptor = fs.openSync(path, flags, fileMode);
   const status = call?.(descriptor, true);
   if (call !== null && status === 0) {
@@ -67,11 +70,11 @@ export function lockFile(
 
 function openLocked(path: string, lockingFlags: number): FileLock {
   try {
-    const flags = lockingFlags | fs.constants.O_NONBLOCK;
+    const flags = lockingFlags | (fs.constants.O_NONBLOCK ?? 0);
     const descriptor = fs.openSync(path, flags, fileMode);
     return { kind: 'locked', release: () => fs.closeSync(descriptor) };
   } catch (error) {
-    if (codeOf(error) === 'EAGAIN') return { kind: 'in-use' };
+    if (codeOf(error) === (isWindows ? 'EBUSY' : 'EAGAIN')) return { kind: 'in-use' };
     throw error;
   }
 }

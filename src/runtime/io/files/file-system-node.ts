@@ -12,6 +12,7 @@ import { unlessRefused } from '../system-failure.js';
 import type { FileHandle, FileStat, FileSystem, OpenOptions, Space } from './file-system.js';
 import { type QuotaCalls, withinQuotas } from './quota.js';
 import { checkPosition, checkRange } from './transfer.js';
+import { isWindows, type SparseCall, windowsFiles } from './windows-files.js';
 
 /** New files and folders are private to their owner, because they hold user data. */
 const fileMode = 0o600;
@@ -27,8 +28,9 @@ type AllocateCall = (descriptor: number, length: number) => boolean;
 export function nodeFileSystem(
   quotas: QuotaCalls | null = null,
   allocate: AllocateCall = () => false,
+  makeSparse?: SparseCall,
 ): FileSystem {
-  return {
+  const files: FileSystem = {
     open: (path, options) => open(path, options, allocate),
     list: (path) => fs.readdirSync(path).sort(),
     stat,
@@ -41,6 +43,7 @@ export function nodeFileSystem(
     syncDirectory,
     space: quotas === null ? space : (path) => withinQuotas(space(path), path, quotas),
   };
+  return isWindows ? windowsFiles(files, makeSparse) : files;
 }
 
 function open(path: string, options: OpenOptions, allocate: AllocateCall): FileHandle {
@@ -85,7 +88,7 @@ function stat(path: string): FileStat | null {
  * names are as durable as they ever get.
  */
 function syncDirectory(path: string): void {
-  const flags = fs.constants.O_RDONLY | (fs.constants.O_DIRECTORY ?? 0);
+  const flags = isWindows ? 'r+' : fs.constants.O_RDONLY | fs.constants.O_DIRECTORY;
   const descriptor = fs.openSync(path, flags);
   try {
     fs.fsyncSync(descriptor);

@@ -17,6 +17,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { harmless, KiB, MiB } from '../../base/index.js';
 import { syncPath, withHandle } from './background-files-node.js';
+import { heldRetries, isWindows, withSlashes } from './windows-files.js';
 
 const readBytes = 1 * MiB;
 const holeBytes = 64 * KiB;
@@ -41,7 +42,8 @@ export async function copyFolder(
   for (const name of (await readdir(source)).filter(isCopied)) {
     const [from, to] = [join(source, name), join(target, name)];
     const found = await stat(from);
-    if (found.isSocket() || found.isFIFO()) continue;
+    // On Windows nobody can read a lock that is held.
+    if (found.isSocket() || found.isFIFO() || (isWindows && name === 'LOCK')) continue;
     if (found.isDirectory()) {
       await copyFolder(from, to, isNeverChanged, gapBytesOf);
       continue;
@@ -57,8 +59,8 @@ export async function copyFolder(
 }
 
 /**
- * Copies a folder into an existing target, for inspection. Immutable files become links, and files
- * that `use` skips are left out.
+ * Copies a folder into an existing target, for inspection. Immutable files become links, except on
+ * Windows, and files that `use` skips are left out.
  */
 export async function shadowFolder(
   source: string,
@@ -69,7 +71,7 @@ export async function shadowFolder(
     const [from, to] = [join(source, name), join(target, name)];
     const how = use(name);
     if (how === 'skip') continue;
-    if (how === 'link') await symlink(from, to);
+    if (how === 'link' && !isWindows) await symlink(from, to);
     else if ((await stat(from)).isDirectory()) {
       await mkdir(to);
       await shadowFolder(from, to, use);
@@ -78,8 +80,8 @@ export async function shadowFolder(
 }
 
 /** Creates a folder in the system's temporary directory. The caller removes it. */
-export function makeTemporaryFolder(): Promise<string> {
-  return mkdtemp(join(tmpdir(), 'themis-'));
+export async function makeTemporaryFolder(): Promise<string> {
+  return withSlashes(await mkdtemp(join(tmpdir(), 'themis-')));
 }
 
 /** Creates a hard link; false where the file system has none, as on FAT. */
@@ -126,5 +128,5 @@ async function writeData(target: FileHandle, bytes: Buffer, at: number): Promise
 
 /** Nothing happens when it is absent. */
 export async function removeFolder(path: string): Promise<void> {
-  await rm(path, { recursive: true, force: true });
+  await rm(path, { recursive: true, force: true, ...(isWindows && heldRetries) });
 }

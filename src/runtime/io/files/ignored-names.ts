@@ -4,10 +4,10 @@ const names: ReadonlySet<string> = new Set([
   ...['.keep', '.placeholder', '.empty', 'CACHEDIR.TAG'],
   ...['.DS_Store', '.localized', '.metadata_never_index', '.fseventsd', '.Spotlight-V100'],
   ...['.Trashes', '.directory', 'Thumbs.db', 'desktop.ini', 'Desktop.ini'],
-  ...['lost+found', '.snapshot', '.snapshots', '.zfs'],
+  ...['lost+found', '.snapshot', '.snapshots', '.zfs', 'System Volume Information', '$RECYCLE.BIN'],
 ]);
 
 /** A folder that holds only such names counts as empty. `._*` are macOS' resource forks. */
 export function isIgnoredName(name: string): boolean {
-  return names.has(name) || /^\.(?:_|Trash-\d+$)/.test(name);
+  return names.has(name) || /^\.(?:_|themis-deleted-|Trash-\d+$)/.test(name);
 }

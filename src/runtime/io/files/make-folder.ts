@@ -1,4 +1,5 @@
 /** Creates folders. No lock is held yet, so another process may create the same ones. */
+import { dirname as parentOf } from 'node:path';
 import { codeOf, ThemisError } from '../../base/index.js';
 import type { FileSystem } from './file-system.js';
 
@@ -6,7 +7,8 @@ import type { FileSystem } from './file-system.js';
 export function makeWithParents(fileSystem: FileSystem, path: string): void {
   if (fileSystem.stat(path) !== null) return;
   const parent = parentOf(path);
-  makeWithParents(fileSystem, parent);
+  // A drive of Windows may be missing.
+  if (parent !== path) makeWithParents(fileSystem, parent);
   makeFolder(fileSystem, path);
   fileSystem.syncDirectory(parent);
 }
@@ -37,6 +39,4 @@ export function deadLink(path: string): ThemisError {
   return new ThemisError('THEMIS_IO', message);
 }
 
-export function parentOf(path: string): string {
-  return path.slice(0, path.lastIndexOf('/')) || '/';
-}
+export { parentOf };

@@ -1,16 +1,24 @@
 /** Paths that do not depend on the working directory. */
 
 import { realpathSync } from 'node:fs';
-import { basename, dirname, isAbsolute, join, resolve } from 'node:path';
+import { basename, dirname, isAbsolute, join, relative, resolve, sep } from 'node:path';
 import { codeOf } from '../../base/index.js';
 import { unlessRefused } from '../system-failure.js';
 import type { BackgroundFiles } from './background-files.js';
+import { withSlashes } from './windows-files.js';
+
+/** Whether `path` is the folder, or lies in it. */
+export function isWithin(folder: string, path: string): boolean {
+  const way = relative(folder, path);
+  // On Windows, the way to another drive is absolute.
+  return way !== '..' && !way.startsWith(`..${sep}`) && !isAbsolute(way);
+}
 
 /** The path of a folder that may not exist yet, without links. */
 export function wholePath(folder: string): string {
   const path = resolve(folder);
-  const real = unlessRefused(() => realpathSync(path), 'ENOENT');
-  return real ?? join(wholePath(dirname(path)), basename(path));
+  const real = path === dirname(path) ? path : unlessRefused(() => realpathSync(path), 'ENOENT');
+  return withSlashes(real ?? join(wholePath(dirname(path)), basename(path)));
 }
 
 /** Null if it was removed; absolute paths need none. */

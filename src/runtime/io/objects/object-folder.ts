@@ -12,6 +12,7 @@ import { SerialQueue } from '../../base/index.js';
 import { syncHandle, syncPath, withHandle } from '../files/background-files-node.js';
 import { type FileOwner, giveEntry, otherOwnerOf } from '../files/folder-owner.js';
 import { isIgnoredName } from '../files/ignored-names.js';
+import { whenReleased } from '../files/windows-files.js';
 import { unlessRejected } from '../system-failure.js';
 import type { ObjectStore } from './object-store.js';
 
@@ -22,7 +23,7 @@ export const partialFolder = 'partial';
 export function objectFolder(root: string): ObjectStore {
   const queue = new SerialQueue();
   const found = <T>(name: string, work: (path: string) => Promise<T>): Promise<T | null> => {
-    return queue.take(() => unlessRejected(work(join(root, name)), 'ENOENT'));
+    return queue.take(() => whenReleased(() => unlessRejected(work(join(root, name)), 'ENOENT')));
   };
   return {
     get: (name) => found(name, (path) => readFile(path)),
@@ -57,11 +58,12 @@ async function create(root: string, name: string, bytes: Uint8Array): Promise<bo
       await syncHandle(handle);
     });
     const folder = await makeFolders(root, folders, owner);
-    if ((await unlessRejected(link(partial, join(root, name)), 'EEXIST')) === null) return false;
+    const linking = whenReleased(() => link(partial, join(root, name)));
+    if ((await unlessRejected(linking, 'EEXIST')) === null) return false;
     await syncPath(folder);
     return true;
   } finally {
-    await unlessRejected(unlink(partial), 'ENOENT');
+    await whenReleased(() => unlessRejected(unlink(partial), 'ENOENT'));
   }
 }
 

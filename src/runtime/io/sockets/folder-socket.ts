@@ -6,16 +6,18 @@
  *   owner    watches `bell`, listens then, and removes the socket after the last connection
  *
  * An owner that was killed leaves its socket behind; the next one replaces it. If the socket is
- * removed, the next caller's ring makes it again.
+ * removed, the next caller's ring makes it again. Windows has a named pipe instead.
  */
 
 import * as fs from 'node:fs';
 import { connect, Server, type Socket } from 'node:net';
 import { dirname, join, relative } from 'node:path';
+import { isWindows } from '../files/windows-files.js';
 import { unlessRefused } from '../system-failure.js';
 import { connectionBounds } from './connection-bounds.js';
 import type { FramePort } from './frame-port.js';
 import { socketFramePort } from './frame-port-socket.js';
+import { answerOnPipe, callOnPipe } from './windows-pipe.js';
 
 const socketName = 'socket';
 /** Its name beside `bell`, until it has its mode. With `lock/` it is as long as `socketName`. */
@@ -36,6 +38,7 @@ export function answerCalls(
   answer: (connection: Socket) => void,
   isExpected = false,
 ): () => void {
+  if (isWindows) return answerOnPipe(bell, answer);
   let stopListening: (() => void) | null = null;
   const listen = (): void => {
     // Removing the folder also fires the watcher, and a new socket would block the removal.
@@ -129,6 +132,7 @@ export function removeSocketAtExit(folder: string): () => void {
 
 /** Connects to the owner of a folder; null if it is not listening yet, so retry shortly. */
 export async function callOwner(folder: string, bell: string): Promise<FramePort | null> {
+  if (isWindows) return callOnPipe(bell);
   // Refused if the folder does not exist yet.
   const address = unlessRefused(() => addressIn(folder));
   if (address === null) return null;

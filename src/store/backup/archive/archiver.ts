@@ -4,7 +4,6 @@
  * wait for the archive only in an embedded store with `restore: 'if-missing'`.
  */
 
-import { resolve } from 'node:path';
 import {
   assert,
   harmless,
@@ -20,7 +19,7 @@ import {
   type ThemisOptions,
 } from '../../../runtime/config/index.js';
 import type { EventRecorder } from '../../../runtime/events/index.js';
-import { type TimerHandle, wholePath, within } from '../../../runtime/io/index.js';
+import { isWithin, type TimerHandle, wholePath, within } from '../../../runtime/io/index.js';
 import { loadKernel } from '../../../runtime/kernel/index.js';
 import type { MetricsArena } from '../../../runtime/telemetry/index.js';
 import { isReserved } from '../../../storage/state/index.js';
@@ -488,10 +487,7 @@ function placeOf(folder: string, options: ArchiveOptions): ArchiveLocation | nul
     throw invalid('archiveKeyFile or archiveRetentionSeconds is given without archive.');
   }
   const place = archiveLocationOf(options.archive);
-  const [own, other] = [`${wholePath(folder)}/`, `${place.location}/`];
-  const isNested = [own, `${resolve(folder)}/`].some(
-    (one) => one.startsWith(other) || other.startsWith(one),
-  );
-  if (!isNested) return place;
+  const isNested = (own: string) => isWithin(own, place.location) || isWithin(place.location, own);
+  if (place.kind !== 'folder' || ![wholePath(folder), folder].some(isNested)) return place;
   throw invalid(`archive is ${place.location}; give a place apart from the store, ${folder}.`);
 }

@@ -3,6 +3,7 @@
 import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
 import { isThemisError, messageOf, must, usageError } from '../../../runtime/base/index.js';
+import { isWindows } from '../../../runtime/io/index.js';
 import {
   type ChaosDeps,
   type ChaosReport,
@@ -53,6 +54,7 @@ export async function list({ terminal }: CommandContext): Promise<Answer> {
 }
 
 export async function run(context: CommandContext): Promise<Answer> {
+  if (isWindows) throw usageError('chaos needs the signals of Linux or macOS');
   try {
     return await runAll(context);
   } finally {

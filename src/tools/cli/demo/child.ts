@@ -1,5 +1,6 @@
 /** Runs this command line in a child process, which Ctrl-C kills. */
 import { ThemisError } from '../../../runtime/base/index.js';
+import { isWindows } from '../../../runtime/io/index.js';
 import { ChildProgram } from '../../chaos/index.js';
 import type { CommandContext } from '../common/command.js';
 import { throwIfAborted } from '../common/with-store.js';
@@ -32,7 +33,8 @@ export class Child extends ChildProgram {
   /** Asks the process to end, if it does not by itself. Throws THEMIS_TASK_FAILED if it failed. */
   ended(signal?: 'SIGTERM'): Promise<void> {
     if (signal !== undefined) this.signal(signal);
-    return this.#expect(0);
+    // On Windows every signal kills at once.
+    return this.#expect(isWindows ? (signal ?? 0) : 0);
   }
 
   async #expect(wanted: number | string): Promise<void> {

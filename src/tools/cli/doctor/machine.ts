@@ -66,8 +66,8 @@ export function nodeFinding(version: string): Finding {
 
 export function platformFinding(platform: string, arch: string): Finding {
   const text = `${platform} ${arch}`;
-  if (platform === 'linux' || platform === 'darwin') return good('platform', text);
-  return fail('platform', text, 'Themis needs Linux or macOS; folders cannot be synced elsewhere');
+  if (['linux', 'darwin', 'win32'].includes(platform)) return good('platform', text);
+  return fail('platform', text, 'Themis needs Linux, macOS or Windows');
 }
 
 export function processorFinding(count: number): Finding {

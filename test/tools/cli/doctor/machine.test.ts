@@ -22,7 +22,7 @@ test('Node.js', () => {
 
 test('platform, processors, memory', () => {
   assert.is(platformFinding('linux', 'x64').verdict, 'OK');
-  assert.is(platformFinding('win32', 'x64').verdict, 'FAIL');
+  assert.is(platformFinding('aix', 'x64').verdict, 'FAIL');
   assert.is(processorFinding(1).verdict, 'WARN');
   assert.is(processorFinding(2).verdict, 'OK');
   assert.is(memoryFinding(512 * 2 ** 20).verdict, 'WARN');
@@ -44,7 +44,7 @@ test('the thread pool', () => {
 });
 
 test('whatever is not fine says what to do', () => {
-  const findings = [nodeFinding('18.0.0'), platformFinding('win32', 'x64'), processorFinding(1)];
+  const findings = [nodeFinding('18.0.0'), platformFinding('aix', 'x64'), processorFinding(1)];
   for (const { advice } of findings) assert.ok(advice.length > 10);
 });
 
