@@ -2,6 +2,7 @@
 import { archiveBugs } from './archive-bugs.js';
 import { plantedBugs } from './bugs.js';
 import { collectionBugs } from './collection-bugs.js';
+import { commitBugs } from './commit-bugs.js';
 import { consensusBugs } from './consensus-bugs.js';
 import { engineBugs } from './engine-bugs.js';
 import { expiryBugs } from './expiry-bugs.js';
@@ -26,6 +27,7 @@ export const testedBugs = [
   ...moveBugs,
   ...orderBugs,
   ...outcomeBugs,
+  ...commitBugs,
   ...votingBugs,
   ...fiveBugs,
   ...expiryBugs,

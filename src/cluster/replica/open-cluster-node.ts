@@ -325,6 +325,11 @@ function createHost(
       },
       logOnDisk,
       copiesTables: () => node.disks?.copiesTables !== false,
+      shortening: {
+        isAllowed: () => options.compression && node.disks?.readsCompressed !== false,
+        loggedBytes: () => log.appendedBytes,
+        reachBytes: options.snapshotLogBytes / 2,
+      },
       pinnableBytesMax: options.snapshotLogBytes,
       spendReserve: () =>
         void spendReserve(

@@ -6,11 +6,14 @@
 import {
   allEnded,
   type CommittingShard,
+  CommitWaves,
   commandBytesOf,
   commitProtocols,
+  graceMsOf,
   isNeverLogged,
   type TransactionOperation,
   type WriteCheck,
+  weightOf,
   whileUnchanged,
 } from '../../protocols/transaction/index.js';
 import { harmless, isThemisError, must, ThemisError } from '../../runtime/base/index.js';
@@ -42,15 +45,20 @@ export function coordinate(
   // Throws unless this replica leads.
   const { ballot } = home.transactionShard();
   if (ballot !== (transaction.ballot ?? ballot)) return Promise.resolve(notLeader(null));
-  const isStaged = second !== undefined && transaction.deadlines === undefined;
+  const graceMs = second && graceMsOf(transaction.parts.map(weightOfPart));
+  const isStaged = second !== undefined && transaction.deadlines === undefined && !graceMs;
   const inOneRound = isStaged ? commitAtOneLeader(transaction, deps) : null;
-  return (inOneRound ?? commitAtHome(withDeadlines(transaction), home, routeTo)).then(
+  return (inOneRound ?? commitAtHome(withDeadlines(transaction), home, deps, graceMs)).then(
     () => null,
     (error: unknown) => {
       if (isThemisError(error)) return error;
       throw error;
     },
   );
+}
+
+function weightOfPart({ operations, reads }: NumberedPart): number {
+  return weightOf(operations, reads.keys.length + (reads.tracked?.keys.length ?? 0));
 }
 
 /** Limits the `expiresMs` of the parts to the values whose expiries are not held up. */
@@ -87,9 +95,13 @@ export function timedCommit(
 async function commitAtHome(
   transaction: TransactionCommit,
   home: ShardService,
-  routeTo: RouteTo,
+  { routeTo, timers }: NodeCommitDeps,
+  graceMs: number | undefined,
 ): Promise<void> {
-  const { name, protocol, parts, deadlines } = transaction;
+  const { name, protocol, deadlines } = transaction;
+  const parts = graceMs
+    ? transaction.parts.map((part) => ({ ...part, graceMs }))
+    : transaction.parts;
   const first = must(parts[0], 'a commit has a part');
   const shard = home.transactionShard();
   const { ballot, participant } = shard;
@@ -129,9 +141,12 @@ async function commitAtHome(
       return commits.write(ballot, unchecked, (check) => participant.stage(id, at, others, check));
     },
   };
-  const others = parts.slice(1).map((part) => partAt(part, routeTo));
+  const waves = graceMs ? new CommitWaves(timers) : null;
+  const paced = (steps: CommittingShard, part: NumberedPart) =>
+    waves?.paced(steps, weightOfPart(part)) ?? steps;
+  const others = parts.slice(1).map((part) => paced(partAt(part, routeTo), part));
   const outlast = deadlines && (() => outlastAll(transaction, routeTo));
-  return commitProtocols[protocol].commit({ name, home: own, others, outlast });
+  return commitProtocols[protocol].commit({ name, home: paced(own, first), others, outlast });
 }
 
 function outlastAll({ parts, deadlines }: TransactionCommit, routeTo: RouteTo): Promise<unknown> {

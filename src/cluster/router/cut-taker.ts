@@ -6,7 +6,7 @@
 import { isThemisError, type KeyRange, must } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Clock } from '../../runtime/io/index.js';
-import type { Cut, PausedShard, ShardService } from '../../store/contract/index.js';
+import type { Cut, ShardService } from '../../store/contract/index.js';
 import type { ScanMemory } from '../../store/scans/index.js';
 import { cutUnavailable } from './cut-errors.js';
 import type { KeyShards } from './followed-slots.js';
@@ -89,23 +89,17 @@ export class CutTaker {
         const cut = must(service.coordinator, 'a client has only remote nodes').cut(range);
         const taken = leader.unlessDeposed(service, must(cut.taken, 'a remote cut takes time'));
         taken.catch((error) => leader.isLost(service, error));
-        return takenBy(cut, taken);
+        return { ...cut, taken };
       });
     }
     this.#leaders = shards.map(leaderOf);
     const services = this.#leaders.map((leader) => leader.callNow((service) => service));
-    const pause = (service: ShardService, at: number): Promise<PausedShard> => {
-      const paused = service.pause(this.#limitMs, only === null ? undefined : (range ?? undefined));
-      return pausedUnlessDeposed(
-        must(this.#leaders[at], 'a service has its leader'),
-        service,
-        paused,
-      );
-    };
+    const pause = (service: ShardService) =>
+      service.pause(this.#limitMs, only === null ? undefined : (range ?? undefined));
     const held =
       this.#form === 'embedded'
         ? holdShards(services, range !== null)
-        : pauseShards(services, pause, only !== null, clock);
+        : this.#unlessDeposed(services, pauseShards(services, pause, only !== null, clock));
     return new ShardsCut(held, this.#places, this.#deps.memory);
   }
 
@@ -118,6 +112,15 @@ export class CutTaker {
     else if (isLeaderLost(error)) return this.#awaitLeaders(error);
     else throw error;
     return Promise.resolve();
+  }
+
+  /** An attempt does not wait for a silent leader once another node leads. */
+  #unlessDeposed(services: readonly ShardService[], { shards, taken }: HeldShards): HeldShards {
+    const paused = must(taken, 'a pause takes time');
+    const answers = this.#leaders.map((leader, at) =>
+      leader.unlessDeposed(must(services[at], 'a leader has its service'), paused),
+    );
+    return { shards, taken: Promise.race(answers) };
   }
 
   async #recoverScan({ scans }: ScanOfCut, error: unknown): Promise<void> {
@@ -141,31 +144,6 @@ export class CutTaker {
     // Only a leader answers, so all leaders are known afterwards.
     await Promise.all(this.#leaders.map((leader) => leader.whenFound()));
   }
-}
-
-function takenBy(cut: Cut, taken: Promise<void>): Cut {
-  return {
-    taken,
-    getMany: (...read) => cut.getMany(...read),
-    getSync: (key) => cut.getSync(key),
-    iterate: (range) => cut.iterate(range),
-    places: () => cut.places(),
-    mustMove: async () => (await cut.mustMove?.()) === true,
-    release: () => cut.release(),
-  };
-}
-
-function pausedUnlessDeposed(
-  leader: ShardLeader,
-  service: ShardService,
-  answer: Promise<PausedShard>,
-): Promise<PausedShard> {
-  if (!service.isRemote) return answer;
-  return leader
-    .unlessDeposed(service, answer, (late) => late.close())
-    .then((paused) => {
-      return { ...paused, resume: () => leader.unlessDeposed(service, paused.resume()) };
-    });
 }
 
 /**

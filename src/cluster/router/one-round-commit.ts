@@ -18,6 +18,7 @@ import {
 } from '../../protocols/transaction/index.js';
 import { must } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
+import type { Timers } from '../../runtime/io/index.js';
 import {
   notLeader,
   type ShardService,
@@ -29,6 +30,7 @@ export interface NodeCommitDeps {
   readonly routeTo: (shard: number) => Route;
   /** Whether a node runs a release before 0.2.0. */
   readonly isEarlier: (node: number) => boolean;
+  readonly timers: Timers;
 }
 
 export type NumberedPart = TransactionCommit['parts'][number];

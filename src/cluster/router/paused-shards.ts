@@ -38,7 +38,7 @@ export interface HeldShards {
  */
 export function pauseShards(
   services: readonly ShardService[],
-  pauseAt: (service: ShardService, at: number) => Promise<PausedShard>,
+  pauseAt: (service: ShardService) => Promise<PausedShard>,
   isAlone: boolean,
   clock: Clock,
 ): HeldShards {

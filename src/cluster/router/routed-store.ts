@@ -117,8 +117,9 @@ export class RoutedStore implements DataStore {
   readonly coordinator: NodeCoordinator = {
     cut: (range) => this.#cuts.take(range),
     commit: async (transaction) => {
-      const { isEarlier = () => false } = this.#deps;
-      const commit = () => coordinate(transaction, { routeTo: this.#shards.routeTo, isEarlier });
+      const { isEarlier = () => false, timers } = this.#deps;
+      const commit = () =>
+        coordinate(transaction, { routeTo: this.#shards.routeTo, isEarlier, timers });
       const timed = () => timedCommit(this.#deps.commitCalls, transaction, commit);
       return this.#recentCommits.once(transaction.name, timed);
     },

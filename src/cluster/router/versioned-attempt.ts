@@ -237,7 +237,11 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
     });
     const held = await Promise.all(opened);
     this.checkOpen();
-    const cursors = held.map((shard) => shard.iterate(range, this.#wallMs || undefined));
+    const cursors = held.map((shard) => {
+      const cursor = shard.iterate(range, this.#wallMs || undefined);
+      const { leader } = this.#shards.routeTo(shard.service.group);
+      return readBy(cursor, (count) => leader.unlessDeposed(shard.service, cursor.nextv(count)));
+    });
     const merged = new MergedCursor(cursors, range.reverse === true);
     return {
       nextv: (count) => merged.nextv(count),

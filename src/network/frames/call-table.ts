@@ -38,6 +38,8 @@ export interface TableCall<Takes extends ArgumentCodecs, Read, Written = never> 
   readonly isWrite: boolean | ((asked: readonly unknown[]) => boolean);
   /** The call frees something at the other end, so it is sent however many calls are open. */
   readonly makesRoom: boolean;
+  /** The call reads or closes a pin: see Caller. A function decides by the arguments. */
+  readonly usesPin: boolean | ((asked: readonly unknown[]) => boolean);
   /** The lowest feature level that has the call. */
   readonly since: number;
 }

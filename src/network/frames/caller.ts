@@ -1,6 +1,10 @@
 /**
  * The calling end: any number of calls at a time. They are answered in any order; the other end
  * begins them in the order in which they were made.
+ *
+ * When the other end falls silent, calls fail so that they can go elsewhere. But only this
+ * connection can read its cursors and snapshots, its *pins*. So one with pins is *retired* instead
+ * of closed: it has ended for all other calls, and closes with its last pin.
  */
 
 import { assert, ThemisError } from '../../runtime/base/index.js';
@@ -42,13 +46,14 @@ interface OpenCall {
   readonly decode: Decode<unknown>;
   /** The call may have taken effect even if its answer is lost. */
   readonly isWrite: boolean;
+  readonly usesPin: boolean;
 }
 
 const nothing: Decode<void> = () => undefined;
 
 /**
  * Invariants: no two open calls have one number. Each open call settles once, by its answer or with
- * the connection, after whose end no call is open.
+ * the connection, after whose end no call is open. A retired connection has a pin.
  */
 export class Caller {
   readonly #connection: Connection;
@@ -63,6 +68,7 @@ export class Caller {
   #pins = 0;
   #peer: PeerRelease | null = null;
   #ended: ThemisError | null = null;
+  #isRetired = false;
 
   constructor(port: FramePort, deps: CallerDeps) {
     const { timers, hold } = deps;
@@ -74,6 +80,10 @@ export class Caller {
       },
       received: (kind: number, number: number, body: BodyReader) =>
         this.#received(kind, number, body),
+      fellSilent: (error: ThemisError) => {
+        if (this.#pins > 0) this.#end(error, true);
+        return this.#isRetired;
+      },
       ended: (error: ThemisError) => this.#end(deps.endedAs?.(error) ?? error),
     };
     this.#connection = new Connection(port, listener, deps);
@@ -93,6 +103,7 @@ export class Caller {
       assert(this.#pins > 0, 'a pin is counted until it is released');
       this.#pins--;
       isPinned = false;
+      if (this.#isRetired && this.#pins === 0) this.close();
     };
   }
 
@@ -111,7 +122,12 @@ export class Caller {
     return this.#peer;
   }
 
-  /** Why the connection ended; null while it is open. */
+  /** Whether calls with `usesPin` can be made. */
+  get servesPins(): boolean {
+    return this.#ended === null || this.#isRetired;
+  }
+
+  /** Why the connection ended or was retired; null while it is open. */
   get ended(): ThemisError | null {
     return this.#ended;
   }
@@ -128,10 +144,12 @@ export class Caller {
     if (this.#peer !== null && this.#peer.level < since && this.#ended === null) {
       return Promise.reject(unknownCall(this.#peer.version, number));
     }
-    const body = makesRoom ? this.#begin(number) : this.begin(number);
+    const usesPin = typeof method.usesPin === 'boolean' ? method.usesPin : method.usesPin(asked);
+    const isAdmitted = makesRoom || (usesPin && this.#isRetired);
+    const body = isAdmitted ? this.#begin(number, usesPin) : this.begin(number);
     for (let at = 0; at < takes.length; at++) takes[at]?.write(body, asked[at] as never);
     const decode = (answer: BodyReader | null) => gives.decode(answer, asked);
-    return this.#send(decode, typeof isWrite === 'boolean' ? isWrite : isWrite(asked));
+    return this.#send(decode, typeof isWrite === 'boolean' ? isWrite : isWrite(asked), usesPin);
   }
 
   /**
@@ -209,8 +227,8 @@ export class Caller {
     this.#connection.close(new ThemisError('THEMIS_CLOSED', 'The store was closed.'));
   }
 
-  #begin(method: number): BodyWriter {
-    if (this.#ended !== null) throw this.#ended;
+  #begin(method: number, usesPin = false): BodyWriter {
+    if (this.#ended !== null && !(usesPin && this.#isRetired)) throw this.#ended;
     this.#hold.keep();
     do this.#next = (this.#next + 1) >>> 0;
     while (this.#open.get(this.#next) !== undefined);
@@ -219,11 +237,11 @@ export class Caller {
     return body;
   }
 
-  #send<T>(decode: Decode<T>, isWrite: boolean): Promise<T> {
+  #send<T>(decode: Decode<T>, isWrite: boolean, usesPin = false): Promise<T> {
     this.#connection.out.end();
     const number = this.#next;
     return new Promise<T>((resolve, reject) => {
-      this.#open.add({ number, resolve, reject, decode, isWrite });
+      this.#open.add({ number, resolve, reject, decode, isWrite, usesPin });
     });
   }
 
@@ -248,17 +266,20 @@ export class Caller {
     }
   }
 
-  #end(error: ThemisError): void {
-    if (this.#ended !== null) return;
-    this.#ended = error;
+  /** The rejected calls of a retired connection keep their numbers: their answers may still come. */
+  #end(error: ThemisError, isRetired = false): void {
+    if (this.#ended !== null && (isRetired || !this.#isRetired)) return;
+    const listeners = this.#ended === null ? this.#onEnd : [];
+    this.#ended ??= error;
+    this.#isRetired = isRetired;
     const open = this.#open.all(this.#next);
-    for (const { number } of open) this.#open.take(number);
-    assert(this.#open.size === 0, 'no call stays open after the end');
+    if (!isRetired) for (const { number } of open) this.#open.take(number);
+    assert(isRetired || this.#open.size === 0, 'no call stays open after the end');
     const wasSent = error.hints.wasSent !== false;
-    for (const { reject, isWrite } of open) {
-      reject(isWrite && wasSent ? unknownOutcome(error) : error);
+    for (const { reject, isWrite, usesPin } of open) {
+      if (!(usesPin && isRetired)) reject(isWrite && wasSent ? unknownOutcome(error) : error);
     }
-    for (const listener of this.#onEnd) listener(error);
+    for (const listener of listeners) listener(error);
   }
 }
 

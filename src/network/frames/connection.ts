@@ -24,6 +24,8 @@ export interface ConnectionListener {
   received(kind: number, number: number, body: BodyReader): void;
   /** Whether to stop reading until the other end has read the pending output. */
   isBusy?(): boolean;
+  /** See FrameListener. */
+  fellSilent?(error: ThemisError): boolean;
   /** The last callback. Open calls fail with `error`. */
   ended(error: ThemisError): void;
 }
@@ -78,6 +80,7 @@ export class Connection {
         this.out.drained();
         if (this.#isPaused) this.#adjustPause();
       },
+      fellSilent: (error) => this.#error === null && listener.fellSilent?.(error) === true,
       ended: (error) => {
         this.#messagesLeft = Number.POSITIVE_INFINITY;
         this.#take();

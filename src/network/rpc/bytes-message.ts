@@ -58,6 +58,7 @@ export class FrameMessages implements FramePort {
         for (const frame of decodeBytesMessage(message)) this.listener.received(frame);
       },
       drained: () => this.listener.drained(),
+      fellSilent: (error) => this.listener.fellSilent?.(error) === true,
       ended: (error) => this.listener.ended(error),
     };
   }

@@ -24,10 +24,12 @@ export interface RemoteNodeDeps extends Pick<Runtime, 'timers' | 'hold'> {
   readonly lost: (error: ThemisError) => void;
 }
 
-/** Invariant: there is at most one connection, so calls to the node keep their order. */
+/** Invariant: one connection at most takes new calls, so calls to the node keep their order. */
 export class RemoteNode {
   readonly #deps: RemoteNodeDeps;
   #caller: Caller | null = null;
+  /** See Caller. */
+  #retired: Caller[] = [];
   #idleChecks: TimerHandle | null = null;
   #wasIdle = false;
   #isDetour = false;
@@ -61,13 +63,14 @@ export class RemoteNode {
   /** The current connection; connects if there is none. */
   caller(): Caller {
     this.#wasIdle = false;
-    if (this.#isDetour && this.#isIdle) this.close();
+    if (this.#isDetour && this.#isIdle) this.#closeCurrent();
     if (this.#caller !== null && this.#caller.ended === null) return this.#caller;
     const { connect, timers, hold } = this.#deps;
     const caller = new Caller(connect(), { timers, hold, releaseIn });
     this.#caller = caller;
     caller.onEnd((error) => {
       if (this.#caller !== caller) return;
+      this.#retired = [...this.#retired, caller].filter(({ servesPins }) => servesPins);
       this.#detach();
       this.#deps.lost(error);
     });
@@ -76,6 +79,11 @@ export class RemoteNode {
   }
 
   close(): void {
+    for (const caller of this.#retired.splice(0)) caller.close();
+    this.#closeCurrent();
+  }
+
+  #closeCurrent(): void {
     const caller = this.#caller;
     this.#detach();
     caller?.close();
@@ -96,7 +104,7 @@ export class RemoteNode {
   #checkIdle(): void {
     const isIdle = this.#isIdle;
     this.#isDetour = this.#deps.isDetour?.() ?? false;
-    if (isIdle && (this.#wasIdle || this.#isDetour)) this.close();
+    if (isIdle && (this.#wasIdle || this.#isDetour)) this.#closeCurrent();
     this.#wasIdle = isIdle;
   }
 }

@@ -36,10 +36,6 @@ export class RemoteReads {
     });
   }
 
-  get isConnected(): boolean {
-    return this.caller.ended === null;
-  }
-
   async get(key: Uint8Array, at: ReadPoint): Promise<Buffer | undefined> {
     const body = this.caller.begin(methods.get.number);
     body.varint(this.#group);

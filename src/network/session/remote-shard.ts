@@ -120,7 +120,7 @@ export class RemoteShard implements ShardService {
     return this.#answered(async () => {
       const reads = this.#readsAt(at);
       const [first, ...others] = keys;
-      const isGet = first !== undefined && others.length === 0 && keysOnly !== true;
+      const isGet = first !== undefined && others.length === 0 && !keysOnly && at.kind !== 'held';
       return isGet ? [await reads.get(first, at)] : reads.getMany(keys, at, keysOnly);
     });
   }
@@ -221,7 +221,7 @@ export class RemoteShard implements ShardService {
 
   #readsAt(at: ReadPoint): RemoteReads {
     if (at.kind !== 'held') return this.#reads();
-    const holder = this.#holders.get(at.version)?.find(({ isConnected }) => isConnected);
+    const holder = this.#holders.get(at.version)?.find(({ caller }) => caller.servesPins);
     if (holder !== undefined) return holder;
     const message = `The connection to node ${this.node}, which held this snapshot, was lost. Take a new one.`;
     throw new ThemisError('THEMIS_UNAVAILABLE', message);

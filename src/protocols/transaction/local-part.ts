@@ -19,6 +19,8 @@ export interface LocalPartDeps {
   readonly options: WriteCheck;
   /** The ticket of the attempt's turn at each shard leader, by shard. */
   readonly tickets: ReadonlyMap<number, number>;
+  /** See `graceMsOf`. */
+  readonly graceMs: number | undefined;
 }
 
 const done = Promise.resolve();
@@ -47,7 +49,7 @@ export class LocalPart implements CommittingShard {
     const writes = operations.map(({ key }) => nameOf(key));
     this.#guarded = guarded ?? { keys: writes, spans: noSpans };
     const reads = guarded === null ? noReads : unwritten(guarded, writes);
-    this.keys = { writes, reads, ticket: deps.tickets.get(begun.number) };
+    this.keys = { writes, reads, ticket: deps.tickets.get(begun.number), graceMs: deps.graceMs };
   }
 
   get number(): number {

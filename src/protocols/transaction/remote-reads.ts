@@ -87,9 +87,9 @@ function namesOf({ keys, ranges, tracked }: VersionedReads): Reads {
 }
 
 /** The locks that a part needs: a key that it writes needs no shared lock. */
-export function lockedKeysOf({ reads, operations, ticket }: ShardPart): LockedKeys {
+export function lockedKeysOf({ reads, operations, ticket, graceMs }: ShardPart): LockedKeys {
   const writes = operations.map(({ key }) => nameOf(key));
-  return { writes, reads: unwritten(namesOf(reads), writes), ticket: ticket ?? undefined };
+  return { writes, reads: unwritten(namesOf(reads), writes), ticket: ticket ?? undefined, graceMs };
 }
 
 /**

@@ -30,6 +30,7 @@ import {
 } from './attempts.js';
 import { allEnded, isRefused } from './common/cross-shard-commit.js';
 import { keyOf, nameOf } from './common/key-span.js';
+import { graceMsOf, weightOf } from './common/long-commit.js';
 import type { Reads } from './common/recent-writes.js';
 import type { HeldExpiries, OnVersion } from './common/write-check.js';
 import { LocalPart } from './local-part.js';
@@ -218,7 +219,10 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
     };
     const several = this.#several;
     const { tickets } = this.#deps;
-    const deps = { several, options: { check }, check: this.#checkGuarded, tickets };
+    const graceMs = graceMsOf(
+      this.#begun.map(({ number, keys }) => weightOf(written.get(number) ?? [], keys.length)),
+    );
+    const deps = { several, options: { check }, check: this.#checkGuarded, tickets, graceMs };
     const parts = Array.from(written, ([number, operations]) => {
       const begun = must(this.#begunAt(number), 'the attempt began there');
       return new LocalPart(begun, operations, this.#isSerializable ? begun : null, deps);

@@ -114,6 +114,8 @@ export const timeoutBackoffHoldMs = 5 * 60_000;
 /** A write of this many bytes, or a batch of this many operations, may stall the event loop. */
 export const longWriteBytes = 128 * KiB;
 export const longWriteOperations = 2_048;
+/** A commit refers to its prepared writes from this many bytes on, and repeats fewer. */
+export const referencedBytesMin = 1 * KiB;
 /** Leaderships that a node loses within this time count as one loss. */
 export const sameLossMs = 1_000;
 /** This many unplanned losses within this time are a finding, until `lossFindingMs` after the last. */

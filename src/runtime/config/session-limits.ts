@@ -58,6 +58,8 @@ export const moveAttemptsMax = 40;
 export const savedBytesMax = 64 * MiB;
 /** Counted for each such key beside its bytes. It also bounds the keys that one tick sorts. */
 export const savedKeyBytes = 1 * KiB;
+/** How long open scans and snapshots wait for a node that gives no sign of life. */
+export const silentReadMs = 30_000;
 /** Longest time that a caller's writes wait for a scan or snapshot that it has begun before. */
 export const readOrderMs = 5_000;
 /** Longest time that a write of a locked key holds up the later writes of its session. */
@@ -65,10 +67,19 @@ export const lockedSessionMs = 20;
 /** Bytes of a transaction's first shard that a node writes with the entry of its decision. */
 export const decisionWritesBytesMax = 64 * KiB;
 /**
- * Bytes of its first shard up to which a transaction commits in one round. That logs them twice
- * instead of once, and saves a block of the log of this size.
+ * Bytes of its first shard up to which a transaction commits in one round. That may log them
+ * twice, and saves a block of the log of this size.
  */
 export const oneRoundBytesMax = 4 * KiB;
+/** In the weight of a commit, each key that it reads or writes counts as this many more bytes. */
+export const keyWeightBytes = 256;
+/** A heavier commit over several shards runs in waves of this weight, or of one shard. */
+export const commitWaveBytes = 4 * MiB;
+/** Longest wait of a wave for the one before it. */
+export const commitWaveMsMax = 2_000;
+/** Shards wait for such a commit as long as it takes at this rate, up to the bound. */
+export const commitBytesPerSecondMin = 4 * MiB;
+export const commitGraceMsMax = 120_000;
 /** Default of `maxStalenessMs` for reads at the nearest replica. */
 export const staleReadMs = 1_000;
 /** Upper bound of `maxStalenessMs`. */

@@ -63,6 +63,7 @@ export {
   operationBytes,
   operationExpiry,
   operationHeaderBytes,
+  operationKey,
   operationKeyBytes,
   operationKind,
   operationKinds,
@@ -102,6 +103,15 @@ export {
   versionFloorKey,
   writeReceiptsStart,
 } from './records/reserved-keys.js';
+export {
+  isShortCommand,
+  type RecordReference,
+  recordIn,
+  referencesIn,
+  shortCommand,
+  wholeCommandBytes,
+  writeWholeCommand,
+} from './records/short-command.js';
 export {
   type Expiry,
   historyBound,

@@ -9,6 +9,7 @@ import {
   commandHeaderBytes,
   commandOperations,
   isExpiryCommand,
+  isShortCommand,
   lapsedCount,
   nextOperation,
   operationHeaderBytes,
@@ -17,6 +18,7 @@ import {
   operationKinds,
   operationValue,
   territoryKey,
+  wholeCommandBytes,
 } from '../../storage/state/index.js';
 
 export interface ChangePage {
@@ -53,6 +55,7 @@ export class ChangePageBuilder {
   readonly #commands: number[] = [];
   #hasLarge = false;
   #bytes = 0;
+  #wholeBytes = 0;
   #upTo: number;
 
   /** For the commands after `after`. */
@@ -66,15 +69,19 @@ export class ChangePageBuilder {
   }
 
   get isFull(): boolean {
-    return this.#bytes >= pageBytes;
+    return this.#wholeBytes >= pageBytes;
   }
 
-  /** Takes the next command; earlier ones are skipped. Throws THEMIS_REVISION_COMPACTED. */
+  /**
+   * Takes the next command; earlier ones are skipped. A short command passes every filter, and its
+   * reader makes it whole. Throws THEMIS_REVISION_COMPACTED.
+   */
   add(version: number, command: Uint8Array): void {
     if (version <= this.#upTo) return;
     if (version !== this.#upTo + 1) throw changesGone(this.#upTo, version - 1);
     this.#upTo = version;
-    if (!isChangeOf(command, 0, this.#filter)) return;
+    if (!isShortCommand(command) && !isChangeOf(command, 0, this.#filter)) return;
+    this.#wholeBytes += wholeCommandBytes(command);
     const end = this.#bytes + command.length;
     if (end > this.#memory.length) {
       const larger = new Uint8Array(
@@ -103,15 +110,19 @@ export class ChangePageBuilder {
   }
 }
 
-/** The changes of a page, grouped by command. */
-export function* commitsOf({
-  memory,
-  commands,
-}: ChangePage): Generator<{ readonly version: number; readonly changes: readonly LoggedChange[] }> {
+/** The commands of a page, each after its version. */
+export function* commandsIn({ memory, commands }: ChangePage): Generator<[number, Uint8Array]> {
   for (let at = 0; at < commands.length; at++) {
-    const command = memory.subarray(commands.startAt(at), commands.startAt(at + 1));
-    yield { version: commands.versionAt(at), changes: [...changesIn(command)] };
+    yield [commands.versionAt(at), memory.subarray(commands.startAt(at), commands.startAt(at + 1))];
   }
+}
+
+/** The changes of a page, grouped by command. */
+export function* commitsOf(
+  page: ChangePage,
+): Generator<{ readonly version: number; readonly changes: readonly LoggedChange[] }> {
+  for (const [version, command] of commandsIn(page))
+    yield { version, changes: [...changesIn(command)] };
 }
 
 /** The changes of one command. */

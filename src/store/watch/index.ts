@@ -15,6 +15,7 @@ export {
   ChangePageBuilder,
   changesGone,
   changesIn,
+  commandsIn,
   commitsOf,
   isChangeOf,
   isOfTerritory,

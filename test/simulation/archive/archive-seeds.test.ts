@@ -4,15 +4,18 @@ import assert from 'node:assert/strict';
 import { test } from 'uvu';
 import { readinessOf } from '../../../src/cluster/member/index.js';
 import { must } from '../../../src/runtime/base/index.js';
+import { limits } from '../../../src/runtime/config/index.js';
 import { seededRandom } from '../../../src/runtime/io/index.js';
 import { loadKernel } from '../../../src/runtime/kernel/index.js';
 import type { Archiver } from '../../../src/store/backup/index.js';
 import { DirectedCluster } from '../nodes/directed-cluster.js';
 import { SimClientProcess } from '../nodes/sim-client-process.js';
-import type { SimLife } from '../nodes/sim-life.js';
+import { SimLife } from '../nodes/sim-life.js';
 import type { SimMachine } from '../nodes/sim-machine.js';
 import type { Scheduler } from '../scheduler.js';
 import { testSeeds } from '../seed-tests.js';
+import { SimClock } from '../sim-clock.js';
+import { ArchiveOracles, contentsOf } from './archive-oracles.js';
 import { SimBucket } from './sim-bucket.js';
 
 testSeeds(test, 'an archive keeps its invariants', {
@@ -150,6 +153,29 @@ test('nodes that have lost their disks serve nobody until they get another archi
     assert.match(connects.at(-1) ?? '', /is connected/);
   };
   return DirectedCluster.with(1, script, {}, { archiverFor, layout: { shards: 2, areBusy: true } });
+});
+
+test('a restore has the commits by reference up to its time, and no later ones', () => {
+  const { archiverFor, bucketOf } = simulatedArchive();
+  const script = (cluster: DirectedCluster): void => {
+    const operator = new SimLife('operator', new SimClock(cluster.run.scheduler, 1, 0));
+    const oracles = new ArchiveOracles(bucketOf(), operator, Number.POSITIVE_INFINITY);
+    const points = ['first', 'second'].map((mark) => {
+      const value = mark.padEnd(limits.referencedBytesMin);
+      const keys = Array.from({ length: 24 }, (_, at) => `key ${at}`);
+      cluster.wait(cluster.db.batch(keys.map((key) => ({ type: 'put', key, value }))));
+      cluster.pass(3_000);
+      return {
+        atMs: oracles.nowMs - 500,
+        contents: Object.fromEntries(keys.map((key) => [key, value])),
+      };
+    });
+    for (const [at, { atMs, contents }] of points.entries()) {
+      const point = must(cluster.wait(oracles.pointAt(at === 0 ? atMs : null)), 'it is archived');
+      assert.deepEqual(cluster.wait(contentsOf(point)), contents);
+    }
+  };
+  return DirectedCluster.with(1, script, {}, { archiverFor });
 });
 
 test('the event of a clear names its client', () =>

@@ -60,6 +60,7 @@ export class SimMachine {
   readonly healing: HealingOracle;
   /** The packets of consensus that its nodes have sent, without heartbeats. */
   packets = 0;
+  packetBytes = 0;
   #running: Running | null = null;
   #starts = 0;
   #isUsed = false;
@@ -239,6 +240,7 @@ export class SimMachine {
         const send = transport.send.bind(transport);
         transport.send = (to, packet, isUrgent) => {
           if (isUrgent !== true) this.packets++;
+          if (isUrgent !== true) this.packetBytes += packet.length;
           send(to, packet, isUrgent);
         };
         return transport;

@@ -7,6 +7,7 @@
 import type { RoutedStore } from '../../../src/cluster/router/index.js';
 import type { Attempt, ProtocolName } from '../../../src/protocols/transaction/index.js';
 import { ThemisError } from '../../../src/runtime/base/index.js';
+import { limits } from '../../../src/runtime/config/index.js';
 import type { Random, RandomStream } from '../../../src/runtime/io/index.js';
 import type { Anomaly } from '../../../src/tools/checker/index.js';
 import type {
@@ -86,7 +87,9 @@ export class TransactionUser implements WorkloadDatabase {
     const commit = (attempt: Attempt): Promise<void> => {
       const { operations } = attempt;
       if (operations.length === 0) return attempt.commit([]);
-      const marks = places.map((place) => put(`${place}${number % markSets}`, `${number}`));
+      // Every other transaction is long enough to commit by reference.
+      const mark = `${number}`.padEnd((number % 2) * limits.referencedBytesMin);
+      const marks = places.map((place) => put(`${place}${number % markSets}`, mark));
       return attempt.commit([...operations, ...marks]);
     };
     const protocol = protocols[number % protocols.length] ?? 'three-phase';

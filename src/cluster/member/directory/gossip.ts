@@ -65,7 +65,7 @@ export class Gossip {
     return answers.every(({ featureLevel = 0 }) => featureLevel >= levelOfTableCopies);
   }
 
-  /** Whether every node, also one that is away, is known to read compressed large values. */
+  /** Whether every node, also one that is away, is known to read compressed values and logs. */
   get readsCompressed(): boolean {
     return this.#deps
       .addresses()

@@ -17,7 +17,7 @@ import type { DiskWatch } from '../../../store/core/index.js';
 export interface PeerDisks {
   /** False while one of them runs a release that cannot receive tables. */
   readonly copiesTables?: boolean;
-  /** False while one of them may run a release that cannot read compressed large values. */
+  /** False while one of them may run a release without compressed values and short commands. */
   readonly readsCompressed?: boolean;
   /** Nodes at `deletesOnly` or above. */
   readonly fullNodes: ReadonlySet<number>;

@@ -289,18 +289,19 @@ export class ReplicaNode {
 
   /**
    * A long write follows. Neither this node nor its peers take its stalls for a failure, until a
-   * little after the returned function is called: a prepared part is written after its answer.
+   * little after the returned function is called. `graceMs` extends the limit of that time.
    */
-  expectStalls(): () => void {
+  expectStalls(graceMs = 0): () => void {
+    const { clock } = this.#options;
+    const untilMs = clock.monotonicMs() + limits.adaptiveTimeoutMsMax + graceMs;
     this.#longWrites++;
-    this.#setBusy(limits.adaptiveTimeoutMsMax);
+    this.#setBusy(Math.max(untilMs, this.fitness.busyUntilMs));
     return () => {
-      if (--this.#longWrites === 0) this.#setBusy(limits.heartbeatTimeoutMs);
+      if (--this.#longWrites === 0) this.#setBusy(clock.monotonicMs() + limits.heartbeatTimeoutMs);
     };
   }
 
-  #setBusy(forMs: number): void {
-    const untilMs = this.#options.clock.monotonicMs() + forMs;
+  #setBusy(untilMs: number): void {
     this.fitness.busyUntilMs = untilMs;
     this.#step({ type: 'busy', untilMs });
   }

@@ -8,7 +8,8 @@
  *
  * Indexes in the ring are those of the group, without a gap: an entry that is no command appears as
  * an empty command. When leadership is lost the ring is rewound to its committed end; another
- * leader may still commit the later proposals.
+ * leader may still commit the later proposals. Commands in the ring are whole, and may be shorter
+ * as entries: see prepared-writes.ts.
  */
 
 import {
@@ -22,7 +23,13 @@ import {
   type WriteNumber,
 } from '../../../protocols/consensus/index.js';
 import { assert } from '../../../runtime/base/index.js';
-import { commandHeaderBytes, writeCommandHeader } from '../../../storage/state/index.js';
+import {
+  commandHeaderBytes,
+  isShortCommand,
+  wholeCommandBytes,
+  writeCommandHeader,
+  writeWholeCommand,
+} from '../../../storage/state/index.js';
 import {
   RingReader,
   RingWriter,
@@ -32,6 +39,7 @@ import {
   writeRecordHeader,
 } from '../../../storage/wal/index.js';
 import { notLeader } from '../../../store/contract/index.js';
+import type { PreparedWrites } from './prepared-writes.js';
 import type { ProposalRounds } from './replica-node.js';
 
 export type LoggedReplica = Pick<
@@ -58,6 +66,7 @@ export interface ShardLogOptions {
   /** Throws THEMIS_DISK_FULL while the group refuses deletes too. */
   readonly checkDeletes?: () => void;
   readonly rounds: Pick<ProposalRounds, 'join'>;
+  readonly prepared: PreparedWrites;
 }
 
 /** While it lasts, the log reports no commit after its index. */
@@ -191,10 +200,11 @@ export class ShardLog implements ReplicatedLog {
   propose(commandBytes: number, number = noNumber, canWait = false): number {
     const offset = this.#reserved + recordHeaderBytes;
     const index = this.#take(this.#reserved, commandBytes, this.#ballot);
-    const payload = this.memory.subarray(offset, offset + commandBytes);
+    const command = this.memory.subarray(offset, offset + commandBytes);
+    const payload = this.#options.prepared.shorten(command, index);
     const { client, sequence: clientSequence } = number;
     this.#drafts.push({ kind: entryKinds.command, payload, client, clientSequence });
-    this.#draftBytes += commandBytes;
+    this.#draftBytes += payload.length;
     this.#joinRound(canWait);
     return index;
   }
@@ -226,7 +236,7 @@ export class ShardLog implements ReplicatedLog {
   release(position: number): void {
     this.#ring.release(position);
     this.#releasedPosition = position;
-    this.#copyBacklog();
+    this.copyBacklog();
   }
 
   /** Visits the commands in the ring, and from now on those that were not proposed here. */
@@ -246,7 +256,7 @@ export class ShardLog implements ReplicatedLog {
         this.#backlogBytes += block.bytes;
       }
     }
-    this.#copyBacklog();
+    this.copyBacklog();
     this.#reportCommits();
   }
 
@@ -277,6 +287,7 @@ export class ShardLog implements ReplicatedLog {
    */
   leadershipLost(): number {
     this.#ballot = 0;
+    this.#options.prepared.leadershipLost();
     const firstUnproposed = this.#ringIndex - this.#drafts.length + 1;
     this.#drafts = [];
     this.#draftBytes = 0;
@@ -298,8 +309,8 @@ export class ShardLog implements ReplicatedLog {
     return true;
   }
 
-  /** Copies committed entries into the ring, as far as it has room. */
-  #copyBacklog(): void {
+  /** Copies committed entries into the ring, as far as it has room and they can be made whole. */
+  copyBacklog(): void {
     let copied = 0;
     for (const block of this.#backlog) {
       if (!this.#copyBlock(block)) break;
@@ -325,10 +336,16 @@ export class ShardLog implements ReplicatedLog {
   #copy({ index, ballot, kind, payload }: Entry): boolean {
     assert(index === this.#ringIndex + 1, 'entries follow each other in the ring');
     const isCommand = kind === entryKinds.command;
-    const bytes = isCommand ? payload.length : commandHeaderBytes;
+    const { prepared } = this.#options;
+    const records = isCommand && isShortCommand(payload) ? prepared.recordsFor(payload) : undefined;
+    if (records === null) return false;
+    const bytes = isCommand ? wholeCommandBytes(payload) : commandHeaderBytes;
     const offset = this.#ring.reserve(bytes);
     if (offset < 0) return false;
-    if (isCommand) this.memory.set(payload, offset + recordHeaderBytes);
+    if (records !== undefined) {
+      writeWholeCommand(payload, records, this.memory, offset + recordHeaderBytes);
+      prepared.copied();
+    } else if (isCommand) this.memory.set(payload, offset + recordHeaderBytes);
     else writeCommandHeader(this.memory, offset + recordHeaderBytes, 0);
     this.#take(offset, bytes, ballot);
     this.#copied?.(offset + recordHeaderBytes, index);

@@ -17,6 +17,7 @@ import {
 } from '../../../protocols/transaction/index.js';
 import type { ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
+import { pause } from '../../../runtime/io/index.js';
 import {
   blobOf,
   commandHeaderBytes,
@@ -57,6 +58,7 @@ import { ShardValues } from '../values/shard-values.js';
 import type { ValueRepair } from '../values/value-repair.js';
 import { GroupChanges, type ReadJournalChanges } from './group-changes.js';
 import { type GroupMemory, groupBuffers, type NodeMemory, usingMemory } from './node-memory.js';
+import { PreparedWrites, type ShorteningRules } from './prepared-writes.js';
 import { ReadBarriers } from './read-barriers.js';
 import type { ReplicaNode } from './replica-node.js';
 import type { ReplicaState } from './replica-state.js';
@@ -77,6 +79,7 @@ export interface HostedDeps {
   readonly auditPace: AuditPace | null;
   readonly commandBytesMax: number;
   readonly blockBytesMax: number;
+  readonly shortening: ShorteningRules;
   /** Other shards, for cross-shard transactions. */
   readonly peerOf: (shard: number) => TransactionPeer;
   /** The newest slot map that the node knows. */
@@ -114,6 +117,7 @@ export class ShardReplica implements StoreReplica {
   /** Used only while this replica serves: entries of other leaders bypass the pending index. */
   readonly #cache: ReadCache;
   readonly #memory: GroupMemory;
+  readonly #prepared: PreparedWrites;
   readonly #sessions: WriteSessions;
   readonly #values: ShardValues;
   /** The bytes of log that `#memory` has been told of. */
@@ -127,6 +131,7 @@ export class ShardReplica implements StoreReplica {
   constructor(deps: ShardReplicaDeps) {
     const { backend, metrics, state, opened } = deps;
     this.#deps = deps;
+    this.#prepared = this.#createPrepared();
     this.log = this.#createLog();
     const meter = usingMemory(metrics.cachedReads, () => this.#memory);
     this.#cache = new ReadCache(backend.cacheBytes, meter);
@@ -148,6 +153,7 @@ export class ShardReplica implements StoreReplica {
     });
     this.store = this.#createStore();
     const { log, store } = this;
+    store.committer.locks.expectStalls = (graceMs) => deps.node.expectStalls(graceMs);
     this.territory = new ShardTerritory({ ...deps, log, store, confirm: () => this.confirm() });
     this.barriers = new ReadBarriers(log, store, backend.timers);
   }
@@ -379,6 +385,7 @@ export class ShardReplica implements StoreReplica {
 
   async #serveApplied(ballot: number): Promise<void> {
     const { state, serves, peerOf } = this.#deps;
+    while (this.#prepared.reading !== null) await this.#prepared.reading;
     const { committedIndex } = this.log;
     const isApplied = await state.client.tryToApply(committedIndex);
     // This state cannot serve; the host hands leadership to another replica.
@@ -425,7 +432,41 @@ export class ShardReplica implements StoreReplica {
       checkGrowth: () => node.room?.checkGrowth(group),
       checkDeletes: () => node.room?.checkDeletes(group),
       rounds: node.rounds,
+      prepared: this.#prepared,
     });
+  }
+
+  #createPrepared(): PreparedWrites {
+    const { group, node, shortening } = this.#deps;
+    return new PreparedWrites({
+      rules: shortening,
+      entryAt: (index) => {
+        const [entry] = node.replica(group)?.blocksBetween(index, index)[0]?.entries() ?? [];
+        return entry?.payload;
+      },
+      readRecord: (key, index) => this.#readPrepared(key, index),
+      read: () => {
+        if (this.isReadable && node.isRunning) this.log.copyBacklog();
+      },
+    });
+  }
+
+  /** See PreparedWritesDeps.readRecord. It pauses after a failure, because the log asks again. */
+  async #readPrepared(key: Uint8Array, index: number): Promise<Uint8Array | null> {
+    const { backend, group, node, state } = this.#deps;
+    try {
+      // A stalled state has the record in the pending index.
+      if ((await state.client.tryToApply(index)) || this.isStalled) {
+        const [version] = await this.store.reader.newestVersions([key]);
+        const value = await this.store.getRecord(key);
+        if (version === index && value !== undefined) return value;
+        if (this.isReadable) node.stateDiverged(group, index);
+      }
+    } catch (error) {
+      if (this.isReadable) backend.events.workFailed(`A commit in shard ${group}`, error);
+    }
+    if (this.isReadable) await pause(backend.timers, limits.acceptRetryMs);
+    return null;
   }
 
   #createValues(): ShardValues {

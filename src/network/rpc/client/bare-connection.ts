@@ -154,12 +154,15 @@ export class BareClientConnection implements ClientConnection, RecordTaker {
   }
 
   /** Starts the heartbeat timeout. It ignores time in which this process is too busy to read. */
-  #awaitSign(): void {
+  #awaitSign(silentMs: number = limits.rpcKeepaliveMs): void {
     const bytes = encryptedBytesRead(this.#socket);
     const judge = (): void => {
       if (this.#silence !== silence) return;
+      const error = silentFor(silentMs);
       if (encryptedBytesRead(this.#socket) > bytes) this.#awaitSign();
-      else this.close(silentFor(limits.rpcKeepaliveMs));
+      else if (silentMs < limits.silentReadMs && this.#call?.outlasts(this.#address, error)) {
+        this.#awaitSign(silentMs + limits.rpcKeepaliveMs);
+      } else this.close(error);
     };
     // Deferred, so that a process that was suspended first reads the bytes that have arrived.
     const passed = (): void => this.#timers.defer(judge);

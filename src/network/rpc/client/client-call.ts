@@ -139,9 +139,21 @@ export class ClientCall implements FramePort {
    * sent, because the server may have run it. On a stream, the sender tracks its own messages.
    */
   lose(address: string, cause: unknown): void {
+    this.finish(this.#lost(address, cause));
+  }
+
+  /** Whether the call still needs a connection that would be lost for its silence. */
+  outlasts(address: string, silence: ThemisError): boolean {
+    return (
+      this.#state.kind === 'open' &&
+      this.listener.fellSilent?.(this.#lost(address, silence)) === true
+    );
+  }
+
+  #lost(address: string, cause: unknown): ThemisError {
     const code = this.#isHalfClosed ? 'THEMIS_OUTCOME_UNKNOWN' : 'THEMIS_UNAVAILABLE';
     const message = `The connection to ${address} was lost: ${reasonOf(cause)}.`;
-    this.finish(new ThemisError(code, message, cause));
+    return new ThemisError(code, message, cause);
   }
 
   #pause(isPaused: boolean): void {

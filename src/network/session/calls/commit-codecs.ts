@@ -32,6 +32,7 @@ import {
   varint,
   varintOrNull,
 } from '../../../runtime/codec/index.js';
+import { limits } from '../../../runtime/config/index.js';
 import type { CommitOutcome, TransactionCommit } from '../../../store/contract/index.js';
 import { type AnswerCodec, answerOf, orDone, readError, writeError } from '../../frames/index.js';
 import {
@@ -42,6 +43,7 @@ import {
   operations,
   readValues,
   trackedPoint,
+  trailing,
   trailingFlag,
   writeValues,
 } from './codecs.js';
@@ -101,10 +103,11 @@ export const untrackedReads = fields<VersionedReads>({
   expiresMs: absent(undefined),
 });
 
-/** Copies, because a prepared transaction outlives the message. */
+/** Copies, because a prepared part would keep a whole frame. A longer message has its own memory. */
 const keptOperations: Codec<readonly CommandOperation[]> = {
   write: operations.write,
   read: (body) => {
+    if (body.bytes.length > limits.frameBytesMax) return operations.read(body);
     return operations.read(body).map((operation) => {
       const key = Buffer.from(operation.key);
       if (operation.type === 'del') return { ...operation, key };
@@ -114,11 +117,16 @@ const keptOperations: Codec<readonly CommandOperation[]> = {
 };
 
 const partFields = { reads, operations: keptOperations, ticket: varintOrNull };
-const part = fields<ShardPart>(partFields);
+const part = fields<Omit<ShardPart, 'graceMs'>>(partFields);
 
-export const commitRequest = fields<CommitRequest>({ home: varintOrNull, ...partFields });
+/** Feature levels below 4 ignore `graceMs`. */
+export const commitRequest = fields<CommitRequest>({
+  home: varintOrNull,
+  ...partFields,
+  graceMs: trailing(varint),
+});
 
-export const untrackedRequest = fields<CommitRequest>({
+export const untrackedRequest = fields<Omit<CommitRequest, 'graceMs'>>({
   home: varintOrNull,
   reads: untrackedReads,
   operations: keptOperations,

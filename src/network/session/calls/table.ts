@@ -32,6 +32,7 @@ import type { RepairJob } from '../../../storage/blob/index.js';
 import type {
   ComparisonRequest,
   NodeReport,
+  ReadPoint,
   RepairStepReport,
   ShardComparison,
   ValueStat,
@@ -75,6 +76,7 @@ type ChosenTraits = Partial<Pick<SessionMethod, keyof typeof defaults>>;
 const defaults = {
   isWrite: false,
   makesRoom: false,
+  usesPin: false,
   since: 0,
   changes: null,
   isDirect: false,
@@ -121,6 +123,11 @@ const changes = { changes: 'shard' } as const;
 const writes = { changes: 'shard', isWrite: true } as const;
 const isWrite = { isWrite: true } as const;
 const since1 = { since: 1 } as const;
+const usesPin = { usesPin: true } as const;
+const pinSince1 = { ...usesPin, ...since1 };
+const atPoint = (place: number): ChosenTraits => ({
+  usesPin: (asked) => (asked[place] as ReadPoint).kind === 'held',
+});
 const changesSince1 = { ...changes, ...since1 };
 const readsSince1 = { ...since1, load: 'read' } as const;
 
@@ -128,15 +135,15 @@ export const methods = {
   // Reads of a shard or of a whole store.
   /** | shard | point | key |, answered by the value or `done`. */
   get: byHand(1, read, { load: 'read' }),
-  getMany: row(2, read, [shard, point, c.keyViews, keysOnly], c.values),
+  getMany: row(2, read, [shard, point, c.keyViews, keysOnly], c.values, atPoint(1)),
   stat: row(3, read, [shard, lastView], orDone(undefined, jsonAnswer<ValueStat>())),
   /** The flag marks the hold of a backup; nodes ignore it. */
   hold: row(4, read, [shard, resource, c.trailingFlag], aNumber),
   /** The last argument is the `wallMs` of a held point. */
-  openCursor: row(5, read, [shard, resource, point, range, c.trailing(varint)], done),
+  openCursor: row(5, read, [shard, resource, point, range, c.trailing(varint)], done, atPoint(2)),
   /** A count, and a key to seek first. */
-  nextEntries: row(20, read, [resource, varint, c.trailing(bytes)], c.cursorPage),
-  close: row(21, 'peer', [resource], done, { makesRoom: true }),
+  nextEntries: row(20, read, [resource, varint, c.trailing(bytes)], c.cursorPage, usesPin),
+  close: row(21, 'peer', [resource], done, { ...usesPin, makesRoom: true }),
   /** A compaction also needs the role `write`. */
   space: row(10, read, [shard, c.spaceRequest, bytes, bytes], c.spaceAnswer),
 
@@ -222,11 +229,11 @@ export const methods = {
     load: 'read',
   }),
   openCut: row(126, read, [resource, orNull(range)], done, since1),
-  readCut: row(127, read, [resource, keys, keysOnly], c.values, since1),
-  cursorInCut: row(128, read, [resource, resource, range], done, since1),
-  cutPlaces: row(129, read, [resource], answerOf(c.cutPlaces), since1),
+  readCut: row(127, read, [resource, keys, keysOnly], c.values, pinSince1),
+  cursorInCut: row(128, read, [resource, resource, range], done, pinSince1),
+  cutPlaces: row(129, read, [resource], answerOf(c.cutPlaces), pinSince1),
   /** See Cut. The resource is a cut or a cursor. */
-  mustMove: row(135, read, [resource], c.yesOrNo, { since: 2 }),
+  mustMove: row(135, read, [resource], c.yesOrNo, { ...usesPin, since: 2 }),
 
   // Commits: see NodeCoordinator and ShardCommits.
   commit: row(125, both, [t.transactionCommit], t.commitFailure, {
@@ -370,7 +377,7 @@ export function atShard(answered: Answered, group: number): AtShard {
 
 /** Closes the resource with this number, without waiting for the answer. */
 export function closeResource(caller: Caller, number: number): void {
-  if (caller.ended !== null) return;
+  if (!caller.servesPins) return;
   caller.call(methods.close, number).catch(harmless('the end of the connection closes it'));
 }
 

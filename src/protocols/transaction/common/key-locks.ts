@@ -12,6 +12,7 @@
  */
 
 import { assert, type KeyRange, must, ThemisError } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
 import { isInRange, isInSpans, joined, type KeySpan } from './key-span.js';
 import { orderKeyOf, withOrderKeys } from './ordered-keys.js';
 import type { Reads } from './recent-writes.js';
@@ -22,6 +23,8 @@ export interface LockedKeys {
   readonly reads: Reads;
   /** Ticket of the transaction's turn. Default: `noTicket`. */
   readonly ticket?: number | undefined;
+  /** See `graceMsOf`. */
+  readonly graceMs?: number | undefined;
 }
 
 /** All locks of one transaction in this shard. The caller keeps this handle for the release. */
@@ -33,6 +36,10 @@ export interface Lock {
   readonly spans: readonly KeySpan[];
   readonly readNames: ReadonlySet<string>;
   readonly waiting: (() => void)[];
+  /** How much longer than usual the transaction may hold the lock. */
+  readonly graceMs: number;
+  /** The result of `expectStalls`, for a long transaction. */
+  readonly endStalls: (() => void) | null;
 }
 
 /** The ticket of a caller without a claim: every claim precedes it. */
@@ -50,6 +57,8 @@ export class KeyLocks {
   released: () => void = () => undefined;
   /** Called with the change in the number of waiters. */
   blocked: (change: number) => void = () => undefined;
+  /** Called for a lock whose commit may stall the event loop; its result, at the release. */
+  expectStalls: ((graceMs: number) => () => void) | null = null;
   #locks: Lock[] = [];
   readonly #writers = new Map<string, Lock>();
   /** The number of shared locks on each key. */
@@ -94,12 +103,16 @@ export class KeyLocks {
   }
 
   /** Takes locks without a conflict check, as an earlier leader held them. */
-  restore({ writes: written, reads }: LockedKeys): Lock {
+  restore({ writes: written, reads, graceMs: wantedMs = 0 }: LockedKeys): Lock {
     const writes = withOrderKeys(written);
     const spans = reads.spans.length === 0 ? noSpans : joined(reads.spans);
     const [firstRead] = reads.keys;
     const readNames = firstRead === undefined ? noNames : new Set(reads.keys);
-    const lock: Lock = { index: this.#locks.length, writes, readNames, spans, waiting: [] };
+    const graceMs = Math.min(wantedMs, limits.commitGraceMsMax);
+    const isLong = graceMs > 0 || writes.length + readNames.size >= limits.longWriteOperations;
+    const endStalls = (isLong && this.expectStalls?.(graceMs)) || null;
+    const index = this.#locks.length;
+    const lock: Lock = { index, writes, readNames, spans, waiting: [], graceMs, endStalls };
     this.#locks.push(lock);
     for (const name of writes) this.#writers.set(name, lock);
     for (const name of lock.readNames) this.#readers.set(name, (this.#readers.get(name) ?? 0) + 1);
@@ -127,6 +140,7 @@ export class KeyLocks {
     this.#ranges.delete(lock);
     const locked = this.#writers.size + this.#readers.size + this.#ranges.size;
     assert(this.#locks.length > 0 || locked === 0, 'no key stays locked without a transaction');
+    lock.endStalls?.();
     for (const resolve of lock.waiting) resolve();
     this.released();
   }
@@ -140,7 +154,10 @@ export class KeyLocks {
   reset(): void {
     const locks = this.#locks;
     this.#locks = [];
-    for (const lock of locks) lock.index = -1;
+    for (const lock of locks) {
+      lock.index = -1;
+      lock.endStalls?.();
+    }
     this.#writers.clear();
     this.#readers.clear();
     this.#ranges.clear();

@@ -92,6 +92,7 @@ export const recordKeys: KeyRange = {
 const keyStart = Buffer.from(transactionKeysStart).toString('latin1');
 /** Transaction names contain no slash. */
 const voteSuffix = '/vote';
+const receiptSuffix = '/receipt';
 
 /** Transaction names are ASCII. */
 export function recordKey(transaction: string): Uint8Array {
@@ -100,7 +101,12 @@ export function recordKey(transaction: string): Uint8Array {
 
 /** A key that never exists. A remote commit deletes it, so that home's log shows the outcome. */
 export function receiptKey(transaction: string): Uint8Array {
-  return recordKey(`${transaction}/receipt`);
+  return recordKey(transaction + receiptSuffix);
+}
+
+/** Whether a key's name is that of a record or a vote. A receipt is one of a part's operations. */
+export function isRecordName(name: string): boolean {
+  return name.startsWith(keyStart) && !name.endsWith(receiptSuffix);
 }
 
 export function voteKey(transaction: string): Uint8Array {

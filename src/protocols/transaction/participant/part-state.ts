@@ -36,7 +36,7 @@ export interface Part {
   isOrphan: boolean;
   /** The part is in the queue of orphan recovery. */
   isQueued: boolean;
-  /** The part's age, counted in sweeps. */
+  /** The part's age, counted in sweeps; below zero during the grace of a long commit. */
   sweeps: number;
   /** Monotonic time of the lock, or of the commit once that is logged; for metrics. */
   sinceMs: number;

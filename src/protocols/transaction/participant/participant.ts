@@ -438,7 +438,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
       operations,
       isOrphan: false,
       isQueued: false,
-      sweeps: 0,
+      sweeps: -lock.graceMs / sweepMs,
       sinceMs: nowMs,
       isCommitted: state.kind === 'committed' || state.kind === 'written' ? true : null,
     };

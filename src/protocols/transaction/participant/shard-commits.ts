@@ -83,6 +83,8 @@ export interface ShardPart {
   readonly operations: readonly CommandOperation[];
   /** Ticket of the transaction's turn at this shard, or null. */
   readonly ticket: number | null;
+  /** Set by the coordinator of a long commit: see `graceMsOf`. */
+  readonly graceMs?: number | undefined;
 }
 
 export interface CommitRequest extends ShardPart {

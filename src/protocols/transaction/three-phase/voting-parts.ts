@@ -363,7 +363,7 @@ export class VotingParts {
       state,
       operations,
       isOrphan: false,
-      sweepsLeft: sweepsMax + position.place,
+      sweepsLeft: sweepsMax + position.place + (lock?.graceMs ?? 0) / sweepMs,
       elected: 0,
       sinceMs: this.#deps.nowMs(),
     };

@@ -1,3 +1,5 @@
+import type { ThemisError } from '../../base/index.js';
+
 /**
  * One end of a connection that carries frames in order, each whole: over a gRPC stream, a socket or
  * memory. Frames are lost only when the connection ends.
@@ -17,6 +19,11 @@ export interface FrameListener {
   received(frame: Uint8Array): void;
   /** There is room again after `send` returned false. */
   drained(): void;
+  /**
+   * The other end has given no sign of life, and the port is about to end with this error. Return
+   * true to keep it for a while, after which the port asks again.
+   */
+  fellSilent?(error: ThemisError): boolean;
   /** The last call: the connection ended, by a failure if `error` is given. */
   ended(error: Error | null): void;
 }

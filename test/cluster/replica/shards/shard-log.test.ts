@@ -1,6 +1,7 @@
 /** The log of a shard: a ring before a group, with a scripted replica in the group's place. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { PreparedWrites } from '../../../../src/cluster/replica/shards/prepared-writes.js';
 import { ProposalRounds } from '../../../../src/cluster/replica/shards/replica-node.js';
 import { PositionQueue, ShardLog } from '../../../../src/cluster/replica/shards/shard-log.js';
 import {
@@ -70,6 +71,12 @@ function world(ringBytes = 4 * KiB, blockBytesMax = 1 * KiB, checkDeletes = (): 
     isOverloaded: () => false,
     checkDeletes,
     rounds,
+    prepared: new PreparedWrites({
+      rules: { isAllowed: () => false, loggedBytes: () => 0, reachBytes: 0 },
+      entryAt: () => undefined,
+      readRecord: async () => null,
+      read: () => undefined,
+    }),
     committed: (index, position) => told.push([index, position]),
   });
   const endTurn = (): void => {

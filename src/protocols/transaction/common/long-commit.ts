@@ -1,0 +1,69 @@
+/**
+ * Commits over several shards that take long, by their bytes or their keys.
+ *
+ * All at once, their parts would stall the event loop of a node that leads them, and fill its log
+ * and its links for seconds. So the coordinator runs each step in waves, and other calls pass
+ * between two waves. The shards wait longer before they take such a commit for abandoned.
+ */
+import { limits } from '../../../runtime/config/index.js';
+import { type Timers, within } from '../../../runtime/io/index.js';
+import { type CommandOperation, commandBytesOf } from './command-operations.js';
+import type { CommittingShard } from './cross-shard-commit.js';
+
+/** The work of a part, in bytes. `readKeys`: the number of keys that it has read. */
+export function weightOf(operations: readonly CommandOperation[], readKeys: number): number {
+  return commandBytesOf(operations) + (operations.length + readKeys) * limits.keyWeightBytes;
+}
+
+/** The extra time of a commit whose parts have these weights; undefined unless it is long. */
+export function graceMsOf(weights: readonly number[]): number | undefined {
+  const weight = weights.reduce((sum, one) => sum + one, 0);
+  if (weight <= limits.commitWaveBytes) return undefined;
+  return Math.ceil((1_000 * weight) / limits.commitBytesPerSecondMin);
+}
+
+/** Invariant: a wave weighs at most `commitWaveBytes`, unless it is a single step. */
+export class CommitWaves {
+  readonly #timers: Timers;
+  /** Resolves when the newest wave may begin. */
+  #begun: Promise<unknown> = Promise.resolve();
+  #steps: Promise<unknown>[] = [];
+  #weight = Number.POSITIVE_INFINITY;
+
+  constructor(timers: Timers) {
+    this.#timers = timers;
+  }
+
+  /** The same part, whose steps with its keys or writes wait for their wave. */
+  paced(part: CommittingShard, weight: number): CommittingShard {
+    const inWave = <T>(step: () => T | Promise<T>): Promise<T> => this.#inWave(weight, step);
+    return {
+      ...part,
+      lock: (name) => inWave(async () => void (await part.lock(name))),
+      prepare: (name, home) => inWave(() => part.prepare(name, home)),
+      stage: (name, home, others) => inWave(() => part.stage(name, home, others)),
+      finish: (name, isCommitted) => {
+        return isCommitted ? inWave(() => part.finish(name, true)) : part.finish(name, false);
+      },
+      ask: (name, message) => {
+        const isLong = message.kind === 'prepare' || message.kind === 'finish';
+        return isLong ? inWave(() => part.ask(name, message)) : part.ask(name, message);
+      },
+    };
+  }
+
+  #inWave<T>(weight: number, step: () => T | Promise<T>): Promise<T> {
+    if (this.#weight + weight > limits.commitWaveBytes) {
+      const [timers, ended] = [this.#timers, Promise.allSettled(this.#steps)];
+      this.#begun = this.#begun
+        // A shard without a leader must not keep the others locked.
+        .then(() => within(timers, limits.commitWaveMsMax, ended))
+        .then(() => new Promise<void>((resolve) => timers.defer(resolve)));
+      [this.#steps, this.#weight] = [[], 0];
+    }
+    const result = this.#begun.then(step);
+    this.#steps.push(result);
+    this.#weight += weight;
+    return result;
+  }
+}

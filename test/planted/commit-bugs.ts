@@ -1,0 +1,49 @@
+/** Bugs in commits by reference, in long commits, and in readers that wait for a stalled node. */
+import type { PlantedBug } from './run-planted.js';
+
+const commits = 'test/simulation/nodes/big-commits.test.js';
+const references = 'test/cluster/replica/shards/prepared-writes.test.js';
+const readers = 'test/simulation/nodes/stalled-readers.test.js';
+
+export const commitBugs: readonly PlantedBug[] = [
+  {
+    name: 'a leader refers to a prepare that the next leader may have replaced',
+    file: 'src/cluster/replica/shards/prepared-writes.js',
+    find: 'this.#proposed.clear();',
+    replace: '',
+    test: references,
+    expects: 'a commit stays whole unless',
+  },
+  {
+    name: 'history skips a commit whose prepare is gone',
+    file: 'src/cluster/replica/shards/group-changes.js',
+    find: 'throw changesGone(after, version);',
+    replace: 'continue;',
+    test: references,
+    expects: 'history without a prepare begins after its commit',
+  },
+  {
+    name: 'a follower keeps the records of one short command for the next',
+    file: 'src/cluster/replica/shards/prepared-writes.js',
+    find: 'this.#stored = null;',
+    replace: '',
+    test: references,
+    expects: 'a follower and a reader of the log get the commands',
+  },
+  {
+    name: 'the shards abort a long commit after the usual time',
+    file: 'src/protocols/transaction/participant/participant.js',
+    find: '-lock.graceMs / sweepMs',
+    replace: '0',
+    test: commits,
+    expects: 'a long commit by',
+  },
+  {
+    name: 'a silent node costs its connection with all cursors',
+    file: 'src/network/frames/caller.js',
+    find: 'this.#end(error, true);',
+    replace: 'return false;',
+    test: readers,
+    expects: 'readers outlast the stall of each node',
+  },
+];
