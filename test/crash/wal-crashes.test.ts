@@ -1,6 +1,8 @@
 /** Power cuts and failing calls over the log, in sizes that fit the test run. */
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { testProbes } from '../simulation/probe-table.js';
 import { sweepCrashes, sweepFaults, sweepRepairCrashes } from './wal-sweeps.js';
 
 for (const syncMode of ['dsync', 'fdatasync', 'buffered'] as const) {
@@ -30,4 +32,5 @@ test('ENOSPC at any call fails typed, and what was durable is there', () => {
   assert.ok((outcomes['failed'] ?? 0) > 20);
 });
 
+testProbes(test, import.meta.url);
 test.run();

@@ -1,5 +1,7 @@
 /** Bugs that `themis chaos` must find in a cluster of processes, each by a scenario of its own. */
+
 import type { ChaosReport } from '../../src/tools/chaos/index.js';
+import { forgottenSession } from './outcome-bugs.js';
 import type { Edit, Plantation } from './run-planted.js';
 
 export interface ChaosBug extends Edit {
@@ -26,6 +28,12 @@ const durability: readonly ChaosBug[] = [
     replace: 'if (write.sequence !== 0 && write.sequence <= newest + 1)',
     words: 'leader-isolated --workloads registers',
     checks: ['writes', 'registers'],
+  },
+  {
+    name: 'chaos: a write whose answer was lost takes effect twice',
+    ...forgottenSession,
+    words: 'connection-resets --workloads overwrites',
+    checks: ['overwrites'],
   },
   {
     name: 'chaos: a split leaves the last writes behind',
@@ -109,6 +117,14 @@ const transactions: readonly ChaosBug[] = [
     replace: 'isCommitted: false',
     words: 'leader-kill-in-commit --protocol two-phase',
     checks: ['commits', 'sagas'],
+  },
+  {
+    name: 'chaos: a new leader commits a transaction that one shard has not logged',
+    file: 'src/protocols/transaction/participant/orphans.js',
+    find: 'isCommitted: !missing.has(transaction)',
+    replace: 'isCommitted: true',
+    words: 'sole-leader-kill-in-commit --workloads commits --seconds 5',
+    checks: ['commits'],
   },
 ];
 

@@ -1,9 +1,22 @@
 /** Bugs in the search for a commit's outcome: a transaction that runs twice, or not at all. */
-import type { PlantedBug } from './run-planted.js';
+import type { Edit, PlantedBug } from './run-planted.js';
 
 const test = 'test/simulation/nodes/planned-restart.test.js';
 
+/** A client that attaches again finds none of its writes in the log, and repeats them. */
+export const forgottenSession: Edit = {
+  file: 'src/cluster/replica/shards/write-sessions.js',
+  find: 'const session = this.#table.get(client);',
+  replace: 'const session = this.#table.get(client) && { sequence: 0 };',
+};
+
 export const outcomeBugs: readonly PlantedBug[] = [
+  {
+    name: 'a repeated put is logged again',
+    ...forgottenSession,
+    test,
+    expects: 'a put whose answer is lost takes effect once',
+  },
   {
     name: 'a receipt in the log is overlooked',
     file: 'src/cluster/router/commit-outcome.js',

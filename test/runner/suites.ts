@@ -125,16 +125,21 @@ function chaosPart(suite: string, scenario: ListedScenario, flags: readonly stri
   return script(`${suite}/${name}`, 40, ['../bundle/admin/cli/main.js', ...words, ...flags], alone);
 }
 
+/** The first two always run. `overwrites` is costly, and takes the turn where a scenario needs it. */
+const withoutTurn = ['writes', 'registers', 'overwrites'];
+
 /** One round of each scenario that then takes under a minute. The workloads take turns. */
 function shortChaosParts(): Part[] {
   const parts = playedScenarios.map((scenario, at) => {
     const fitting = workloadNames.filter((name) => {
-      return name !== 'writes' && name !== 'registers' && !scenario.without?.includes(name);
+      return !withoutTurn.includes(name) && !scenario.without?.includes(name);
     });
-    const workloads = `registers,${fitting[at % fitting.length]}`;
+    const turn = scenario.needs === 'overwrites' ? scenario.needs : fitting[at % fitting.length];
+    const workloads = `registers,${turn}`;
     return chaosPart('chaos', scenario, ['--seconds', '5', '--workloads', workloads]);
   });
-  return withCosts(parts).filter(({ seconds }) => seconds < 60);
+  // `mixed` is meant for long runs: its first round has only faults of other scenarios.
+  return withCosts(parts).filter(({ name, seconds }) => seconds < 60 && name !== 'chaos/mixed');
 }
 
 function operationParts(): Part[] {

@@ -2,12 +2,14 @@
  * The simulator, behind `npm run simulate`:
  *
  *   node dist/test/simulation/main.js [--seed n | --seeds n [--from n]] [--profile name]
- *                                     [--faults a,b,...] [--trace] [--no-shrink]
+ *                                     [--faults a,b,...] [--trace] [--no-shrink] [--probes]
  *
  * Exit code 0: all seeds passed. 1: one failed; it is told with the command that repeats it.
  * 2: unknown option.
  */
+
 import { parseArgs } from 'node:util';
+import { reachedProbes } from '../../src/runtime/base/index.js';
 import { shrink } from './shrink.js';
 import { atTask, simulate } from './simulation.js';
 import type { SimulationOptions, SimulationResult } from './simulation-result.js';
@@ -23,6 +25,8 @@ interface Options {
   readonly faults: readonly number[] | null;
   readonly trace: boolean;
   readonly shrinks: boolean;
+  /** Prints in how many seeds each code probe was reached. */
+  readonly probes: boolean;
 }
 
 function readOptions(): Options {
@@ -34,6 +38,7 @@ function readOptions(): Options {
       profile: { type: 'string', default: 'swarm' },
       faults: { type: 'string' },
       trace: { type: 'boolean', default: false },
+      probes: { type: 'boolean', default: false },
       'no-shrink': { type: 'boolean', default: false },
     },
   });
@@ -48,8 +53,8 @@ function readOptions(): Options {
   return { from, count, profile, faults: wanted, ...behaviour(values) };
 }
 
-function behaviour(values: { trace: boolean; 'no-shrink': boolean }) {
-  return { trace: values.trace, shrinks: !values['no-shrink'] };
+function behaviour(values: { trace: boolean; probes: boolean; 'no-shrink': boolean }) {
+  return { trace: values.trace, probes: values.probes, shrinks: !values['no-shrink'] };
 }
 
 function run(options: Options): boolean {
@@ -62,10 +67,14 @@ function run(options: Options): boolean {
   const began = performance.now();
   let told = began;
   const total = { events: 0, operations: 0 };
+  const [reached, seedsOfProbe] = [new Set<unknown>(), new Map<unknown, number>()];
+  reachedProbes.subscribe((probe) => reached.add(probe));
   for (let done = 0; done < count; done++) {
     const result = simulate({ ...shared, seed: from + done });
     total.events += result.events;
     total.operations += result.operations;
+    for (const probe of reached) seedsOfProbe.set(probe, 1 + (seedsOfProbe.get(probe) ?? 0));
+    reached.clear();
     if (result.failure !== null) {
       tell(result, options);
       return false;
@@ -79,6 +88,7 @@ function run(options: Options): boolean {
         `${total.operations} operations answered, last hash ${result.hash}`,
     );
   }
+  if (options.probes) console.table(Object.fromEntries(seedsOfProbe));
   return true;
 }
 

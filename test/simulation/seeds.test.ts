@@ -3,9 +3,11 @@
  * oracle and recover. A seed that fails prints the command that repeats it. Some seeds run twice:
  * the same seed is the same run.
  */
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { testSeeds } from './seed-tests.js';
+import { testProbes } from './probe-table.js';
+import { mustPass, testSeeds } from './seed-tests.js';
 import { atTask, simulate } from './simulation.js';
 
 const what = 'they break nothing and recover';
@@ -22,4 +24,5 @@ test('faults that are left out do not happen, and the seed decides all', async (
   assert.is.not(all.hash, other.hash);
 });
 
+testProbes(test, import.meta.url, (n) => mustPass(41 + n, 'swarm'));
 test.run();

@@ -10,7 +10,7 @@ import {
   type MembershipChange,
   memberOf,
 } from '../../protocols/consensus/index.js';
-import { assert, Deferred, isThemisError, Waiters } from '../../runtime/base/index.js';
+import { assert, Deferred, isThemisError, probe, Waiters } from '../../runtime/base/index.js';
 import { type TimerHandle, type Timers, within } from '../../runtime/io/index.js';
 import type { ReplicaNode } from './shards/replica-node.js';
 
@@ -84,7 +84,10 @@ export class MembershipReconciler {
       // Another leader removes this one, so that no call waits for an election.
       if (change.type === 'remove' && change.node === self.node) {
         isDone = await this.#leave(leader, group);
-      } else await leader.changeMembership(group, change);
+      } else {
+        await leader.changeMembership(group, change);
+        if (change.type !== 'addLearner') probe(`members: ${change.type}`);
+      }
     } catch (error) {
       if (!isThemisError(error)) throw error;
       isDone = false;

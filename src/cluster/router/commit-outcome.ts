@@ -13,7 +13,13 @@ import {
   type TrackedPoint,
   versionLost,
 } from '../../protocols/transaction/index.js';
-import { harmless, isThemisError, must, type ThemisError } from '../../runtime/base/index.js';
+import {
+  harmless,
+  isThemisError,
+  must,
+  probe,
+  type ThemisError,
+} from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import { floorOf, versionFloorKey } from '../../storage/state/index.js';
@@ -140,6 +146,7 @@ async function isLogged(
   name: string,
   sent: TrackedPoint,
 ): Promise<boolean | null> {
+  probe('commit outcome read from the log');
   // A part that home has logged ends now. Afterwards nothing can write the receipt.
   if ((await calls.resolve(name)) === true) return true;
   const index = await receiptIndex(leader, name, sent);

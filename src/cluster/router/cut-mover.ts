@@ -16,6 +16,7 @@ import {
   isThemisError,
   type KeyRange,
   must,
+  probe,
   SerialQueue,
   ThemisError,
 } from '../../runtime/base/index.js';
@@ -150,6 +151,7 @@ export class CutMover {
       });
       await expiryClock.whenSet();
       cut.moveTo(next, new LaterWrites(entries, expiryClock), before);
+      probe('snapshot moved');
       reader.copies = copies;
       reader.bytes += spentBytes;
     } catch (error) {

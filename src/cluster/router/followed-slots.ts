@@ -9,7 +9,7 @@
 import type { CallPolicy } from '../../network/resilience/index.js';
 import { type SlotMap, slotOf } from '../../protocols/metadata/index.js';
 import type { KeyRange } from '../../runtime/base/index.js';
-import { assert, harmless, isThemisError, ThemisError } from '../../runtime/base/index.js';
+import { assert, harmless, isThemisError, probe, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { heldPause, RunDeadline, type Runtime, within } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
@@ -66,6 +66,7 @@ export class FollowedSlots {
         return await work();
       } catch (error) {
         if (!isThemisError(error, 'THEMIS_SLOT_MOVED')) throw error;
+        probe('call followed a split');
         await this.follow(slots);
         if (mayRepeat?.() === false) throw slotsMove(error);
       }

@@ -18,6 +18,7 @@ import {
   fellSilent,
   isThemisError,
   must,
+  probe,
   ThemisError,
   Waiters,
 } from '../../runtime/base/index.js';
@@ -435,8 +436,10 @@ export class SessionWriter {
     this.#lastSent = newest;
     for (const write of this.#unanswered()) {
       if (this.#attached !== attached) return;
-      if (write.sequence !== 0 && write.sequence <= newest) this.#written(write);
-      else if (!this.#isOver) this.#sendAgain(attached, write);
+      if (write.sequence !== 0 && write.sequence <= newest) {
+        probe('write found in the log');
+        this.#written(write);
+      } else if (!this.#isOver) this.#sendAgain(attached, write);
     }
   }
 

@@ -4,6 +4,7 @@
  *
  * Invariant: it sends `prepare` only once its own promise is durable, so no ballot is used twice.
  */
+import { probe } from '../../runtime/base/index.js';
 import { type Ballot, ballotAbove } from './ballot.js';
 import type { GroupState } from './group-state.js';
 import type { PromisedLog } from './log-choice.js';
@@ -149,6 +150,7 @@ export class Candidacy {
           this.outcome = 'failed';
           return;
         }
+        probe('candidate fetched entries');
         this.#phase.taken(block.lastIndex);
       }
     }

@@ -2,7 +2,7 @@
  * State that the roles of one replica share: the log, the journal, the promise, the commit index,
  * and the memberships in the log. All changes to them are made here.
  */
-import { assert, lowerBound } from '../../runtime/base/index.js';
+import { assert, lowerBound, probe } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { RandomStream } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
@@ -265,6 +265,7 @@ export class GroupState {
 
   /** Journals a block that filled a hole. */
   repaired(block: EntryBlock): void {
+    probe('log hole filled');
     this.journal.append({ type: 'repair', block }, this.effects);
     this.#learnMemberships(block);
   }
@@ -333,6 +334,7 @@ export class GroupState {
 
   /** Cuts the log at the first hole: later entries were never chosen, the hole's may have been. */
   cutAtHole(): void {
+    probe('log cut at a hole');
     // Skips the check of `cutAfter`: committed slots in the hole come back from other logs.
     this.#cut(this.log.wholeTo);
     this.#tailKnown = false;
@@ -344,6 +346,7 @@ export class GroupState {
   /** Removes the entries after `index`; the next accept makes that durable. */
   cutAfter(index: number): void {
     assert(index >= this.#commitIndex, 'what is committed stays');
+    probe('uncommitted entries replaced');
     this.#cut(index);
   }
 

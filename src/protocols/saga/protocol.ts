@@ -11,7 +11,7 @@
  * steps after the pivot must succeed: they are retried, and too many failures park the saga. The
  * same applies to a pivot without compensation that may have taken effect.
  */
-import { must } from '../../runtime/base/index.js';
+import { must, probe } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import {
   type Direction,
@@ -91,6 +91,7 @@ function changeOf(
       return { state: { ...state, lost: 0 }, runner: noRunner, ...doubtOf(state, plan) };
     case 'claimed': {
       if (record.runner === noRunner) return {};
+      probe('saga resumed');
       if (state.lost < limits.sagaCallsLostMax) {
         return { state: { ...state, lost: state.lost + 1 }, ...doubtOf(state, plan) };
       }

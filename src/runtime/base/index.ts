@@ -59,6 +59,7 @@ export {
 export { KeyOrder } from './key-order.js';
 export { lowerBound } from './lower-bound.js';
 export { beginningOf, printableText } from './printable-bytes.js';
+export { type Probe, probe, probes, reachedProbes } from './probes.js';
 export { Deferred, eachInLanes, inLanes, SerialQueue, untilAborted, Waiters } from './promises.js';
 export { ScratchBytes } from './scratch-bytes.js';
 export { fromTagged, toTagged } from './tagged-json.js';

@@ -4,7 +4,7 @@
  * Invariants: a series never changes its slots; nothing is defined after `layout()`, so that every
  * thread has the same series; slots never exceed limits.metricSlotsMax.
  */
-import { assert, must } from '../base/index.js';
+import { assert, must, probe, probes } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { Counter, Gauge, Histogram } from './instruments.js';
 import { type ArenaLayout, laneSlots, metricLanes } from './lane.js';
@@ -46,7 +46,14 @@ export class MetricsArena {
   /** Defines a counter and returns it for the main thread. THEMIS_ASSERTION when out of room. */
   counter(name: string, help: string, labels: Labels = {}): Counter {
     const at = this.#define({ name, help, kind: 'counter', labels, bounds: [] });
-    return new Counter(this.#main, at);
+    const counter = new Counter(this.#main, at);
+    const listed = probes.find((one) => one === name);
+    if (listed === undefined) return counter;
+    counter.inc = () => {
+      counter.add(1);
+      probe(listed);
+    };
+    return counter;
   }
 
   /** Defines a counter for each value of one label, and returns them by that value. */

@@ -11,7 +11,7 @@
  * Damage is returned, not thrown: only the engine can check whether the state already contains the
  * damaged records. It must not use the log unless that is proved.
  */
-import { defect, ThemisError } from '../../runtime/base/index.js';
+import { defect, probe, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { systemFailure, withFile } from '../../runtime/io/index.js';
 import { type Damage, DamageLedger, type StreamRange } from './damage.js';
@@ -318,6 +318,7 @@ function removeTail(
   const { fileSystem, directory } = deps;
   const { segment, offset, end } = stop;
   if (end.kind === 'clean') return null;
+  if (end.kind === 'torn') probe('torn tail cut');
   const aside = [saveAside(fileSystem, directory, segment, offset, end.dataEnd)];
   // Newest first, so that an interruption leaves no hole in the sequences.
   for (const later of [...segments].reverse()) {

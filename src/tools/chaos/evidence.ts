@@ -2,9 +2,7 @@
 import { machineMs } from '../../runtime/io/index.js';
 import { type Evidence, isLacking } from './report/run-report.js';
 import type { Clients } from './rig/clients.js';
-import type { HostEvent } from './rig/own-cluster.js';
 import { allWorkloads } from './workloads/all-workloads.js';
-import type { CommitEntry } from './workloads/commits.js';
 import type { WorkloadName } from './workloads/workload-names.js';
 
 type ClientRecords = Pick<Clients, 'records'>;
@@ -21,7 +19,6 @@ export interface RunProgress {
   readonly nextRound: () => Promise<void> | null;
 }
 
-const commitsBetweenNodesNeeded = 20;
 const pollMs = 250;
 /** The least time without a fault between two further rounds. */
 const calmMsMin = 5_000;
@@ -31,25 +28,6 @@ export function evidenceOf(name: WorkloadName, clients: ClientRecords): Evidence
   return allWorkloads[name].needs.map(({ what, needed, counts }) => {
     return { what, found: entries.filter(counts).length, needed, tries: null };
   });
-}
-
-/** The acknowledged commits over all shards that began while no single node led those shards. */
-export function commitsBetweenNodes(
-  entries: readonly CommitEntry[],
-  events: readonly HostEvent[],
-): Evidence {
-  const leaders = new Map<number, number>();
-  const elections = events.filter(({ event }) => event === 'leader elected');
-  const periods = elections.map(({ atMs, line }) => {
-    const { shard, leader } = JSON.parse(line) as { shard: number; leader: number };
-    if (shard > 0) leaders.set(shard, leader);
-    return { atMs, isSpread: new Set(leaders.values()).size > 1 };
-  });
-  const { length } = entries.filter(({ commit, startMs }) => {
-    return commit === 'done' && periods.findLast(({ atMs }) => atMs < startMs)?.isSpread;
-  });
-  const what = 'commits between nodes';
-  return { what, found: length, needed: commitsBetweenNodesNeeded, tries: null };
 }
 
 /** Whether the records so far prove a violation, whatever follows. */

@@ -43,6 +43,16 @@ export interface EndedRun {
   readonly course: ChaosCheck;
 }
 
+/** A failed step is a violation; the histories are still checked. */
+export async function attempt(site: Site, violations: string[], step: () => Promise<void>) {
+  try {
+    await step();
+  } catch (error) {
+    if (site.deps.signal.aborted) site.throwIfEnded();
+    violations.push(messageOf(error));
+  }
+}
+
 /** Throws THEMIS_ABORTED. */
 export async function judgeRun(run: EndedRun): Promise<ChaosResult> {
   const { site, clients, place, startMs, spans = [] } = run;

@@ -1,9 +1,8 @@
 /** Plays a scenario on a cluster of its own: start, rounds of faults, recovery, verdict. */
 
-import { messageOf } from '../../runtime/base/index.js';
 import { machineMs } from '../../runtime/io/index.js';
-import { commitsBetweenNodes, evidenceOf, prolong, showViolation } from './evidence.js';
-import { judgeRun } from './judge-run.js';
+import { evidenceOf, prolong, showViolation } from './evidence.js';
+import { attempt, judgeRun } from './judge-run.js';
 import type { ChaosResult } from './report/page.js';
 import { checkOf, type Evidence } from './report/run-report.js';
 import type { ThemisProgram } from './rig/child-program.js';
@@ -55,13 +54,13 @@ export async function runScenario(
     await clients.startAll();
     const place = placeIn(await cluster.operator(), shared);
     const roundMs = 1000 * Math.min(seconds / roundsOf(scenario, seconds), 2 * roundSeconds);
-    const records = { spans: [], shots: [], violations: [] };
+    const records = { spans: [], shots: [], violations: [], earlyHits: site.hits.length };
     const stage: StageDeps = { site, cluster, clients, place, seed, roundMs, ...records };
     const startMs = machineMs();
-    await attempt(stage, () => play(scenario, stage, played));
+    await attempt(site, stage.violations, () => play(scenario, stage, played));
     const endMs = machineMs();
     site.endsAtCrash = false;
-    await attempt(stage, () => settle(stage));
+    await attempt(site, stage.violations, () => settle(stage));
     const course = checkOf('scenario', stage.violations, evidenceOfFaults(scenario, stage));
     const run = { ...scenario, ...stage, settings: played, startMs, endMs, events, course };
     return await judgeRun(run);
@@ -106,12 +105,16 @@ async function play(scenario: ChaosScenario, deps: StageDeps, settings: ChaosSet
   await prolong(site, { evidence, isViolated, nextRound }, extraSeconds * 1000);
 }
 
-function evidenceOfFaults({ aim, isSpread }: ChaosScenario, deps: StageDeps): Evidence[] {
-  const { shots, clients, cluster } = deps;
+function evidenceOfFaults({ aim, probes = [] }: ChaosScenario, deps: StageDeps): Evidence[] {
+  const { shots, site, cluster, earlyHits } = deps;
+  const hits = [...site.hits.slice(earlyHits), ...cluster.events.map(({ event }) => event)];
   const found = shots.filter((isHit) => isHit()).length;
   return [
     ...(aim === undefined ? [] : [{ ...aim, found, tries: shots.length }]),
-    ...(isSpread ? [commitsBetweenNodes(clients.records('commits'), cluster.events)] : []),
+    ...probes.map((probe) => {
+      const { length } = hits.filter((hit) => hit === probe);
+      return { what: `hits of "${probe}"`, found: length, needed: 1, tries: null };
+    }),
   ];
 }
 
@@ -120,14 +123,4 @@ async function settle({ site, cluster, clients, place }: StageDeps): Promise<voi
   await clients.rest();
   const isIdle = async () => (await place.db.transactions.list()).length === 0;
   await site.until('every transaction has ended', isIdle);
-}
-
-/** A failed step is a violation; the histories are still checked. */
-async function attempt({ site, violations }: StageDeps, step: () => Promise<void>): Promise<void> {
-  try {
-    await step();
-  } catch (error) {
-    if (site.deps.signal.aborted) site.throwIfEnded();
-    violations.push(messageOf(error));
-  }
 }

@@ -1,10 +1,10 @@
 /** The scenario without nodes: clients share one folder, and its owner is killed under their calls. */
 
 import { open, type Themis } from '../../api/database/index.js';
-import { messageOf, must } from '../../runtime/base/index.js';
+import { must } from '../../runtime/base/index.js';
 import { machineMs, seededRandom } from '../../runtime/io/index.js';
 import { evidenceOf, prolong, showViolation } from './evidence.js';
-import { judgeRun } from './judge-run.js';
+import { attempt, judgeRun } from './judge-run.js';
 import type { ChaosResult } from './report/page.js';
 import { checkOf, type Evidence } from './report/run-report.js';
 import { Clients, clientHosts } from './rig/clients.js';
@@ -25,8 +25,9 @@ export async function runShared(
 ): Promise<ChaosResult> {
   const { seed, seconds } = settings;
   const { site, shared } = beginRun(settings, deps, scenario.name);
-  // That workload is about the locks between shards.
-  const workloads = settings.workloads.filter((workload) => workload !== 'commits');
+  // `commits` is about the locks between shards.
+  const unfit = ['commits', ...(scenario.without ?? [])];
+  const workloads = settings.workloads.filter((workload) => !unfit.includes(workload));
   const store = site.path('store');
   const reach = {
     endpoints: [],
@@ -41,7 +42,7 @@ export async function runShared(
     deps.note(`starting ${clientHosts.length} clients on one folder in ${site.folder}`);
     await owners.start();
     const [startMs, violations] = [machineMs(), [] as string[]];
-    try {
+    await attempt(site, violations, async () => {
       const isViolated = () => showViolation(workloads, clients);
       const nextRound = () => owners.replace();
       const evidence = () => [owners.hits, ...workloads.flatMap((one) => evidenceOf(one, clients))];
@@ -49,10 +50,7 @@ export async function runShared(
       while (machineMs() < startMs + 1000 * seconds && !isViolated());
       await prolong(site, { evidence, isViolated, nextRound }, 1000 * settings.extraSeconds);
       await clients.rest();
-    } catch (error) {
-      if (deps.signal.aborted) site.throwIfEnded();
-      violations.push(messageOf(error));
-    }
+    });
     const endMs = machineMs();
     site.endsAtCrash = false;
     db = await open<string, string>(store, { shared: true });

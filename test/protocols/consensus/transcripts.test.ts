@@ -3,11 +3,13 @@
  * have. `node dist/test/protocols/consensus/transcripts.test.js --rewrite` writes the output anew,
  * to be read before it is committed.
  */
+
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { testProbes } from '../../simulation/probe-table.js';
 import { Transcript } from './transcript-commands.js';
 
 const built = dirname(fileURLToPath(import.meta.url));
@@ -41,4 +43,5 @@ test('there are at least sixty scenarios, and each says what it proves', () => {
   for (const name of names) assert.match(readFileSync(join(folder, name), 'utf8'), /^# /);
 });
 
+testProbes(test, import.meta.url);
 test.run();

@@ -1,10 +1,12 @@
 /** A node that has missed writes gets them from the log on disk, or by one copy of the tables. */
 // long: a simulated cluster for each test
 // The diffs of uvu read the clock, which a simulation refuses.
+
 import assert from 'node:assert/strict';
 import { test } from 'uvu';
 import { must } from '../../../src/runtime/base/index.js';
 import { location } from '../engine/engine-disk.js';
+import { testProbes } from '../probe-table.js';
 import { DirectedCluster } from './directed-cluster.js';
 import type { SimMachine } from './sim-machine.js';
 import { whyNotWhole } from './whole-nodes.js';
@@ -148,4 +150,5 @@ test('a damaged table restarts a copy, and a killed leader finishes it as a foll
     absence.finish();
   }));
 
+testProbes(test, import.meta.url);
 test.run();

@@ -1,6 +1,7 @@
 /** Iterators and snapshots keep their point in time while nodes restart, or fail as a whole. */
 // long: a simulated cluster for each test
 // The diffs of uvu read the clock, which a simulation refuses.
+
 import assert from 'node:assert/strict';
 import { test } from 'uvu';
 import { ClusterValues } from '../../../src/cluster/replica/values/cluster-values.js';
@@ -10,6 +11,7 @@ import { MetadataClient, RpcClient } from '../../../src/network/rpc/index.js';
 import { codeOf, must, ThemisError } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import { pause } from '../../../src/runtime/io/index.js';
+import { testProbes } from '../probe-table.js';
 import { SimClock } from '../sim-clock.js';
 import { DirectedCluster } from './directed-cluster.js';
 import { SimLife } from './sim-life.js';
@@ -318,4 +320,5 @@ test('readers end with a node that is killed while they move', () =>
     assert.ok(['old key 101', unavailable.code].includes(`${cluster.wait(read)}`));
   }));
 
+testProbes(test, import.meta.url);
 test.run();

@@ -3,8 +3,10 @@
  * links, clients lose nothing, and the cluster is whole in the end.
  */
 // long: each seed simulates a cluster for seconds
+
 import { test } from 'uvu';
-import { testSeeds } from '../seed-tests.js';
+import { testProbes } from '../probe-table.js';
+import { mustPass, testSeeds } from '../seed-tests.js';
 
 testSeeds(test, 'clusters of nodes lose nothing, and recover', {
   profile: 'nodes',
@@ -13,4 +15,5 @@ testSeeds(test, 'clusters of nodes lose nothing, and recover', {
   batch: 10,
   twiceEvery: 1_003,
 });
+testProbes(test, import.meta.url, (n) => mustPass(1_101 + n, 'nodes'));
 test.run();

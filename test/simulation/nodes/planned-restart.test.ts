@@ -1,12 +1,14 @@
 /** A restart leaves no commit in doubt and ends no open reader, and a long batch deposes nobody. */
 // long: a simulated cluster for each test
 // The diffs of uvu read the clock, which a simulation refuses.
+
 import assert from 'node:assert/strict';
 import { test } from 'uvu';
 import { ReplicaService } from '../../../src/cluster/replica/shards/replica-service.js';
 import type { Themis } from '../../../src/index.js';
 import { must } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
+import { testProbes } from '../probe-table.js';
 import { DirectedCluster } from './directed-cluster.js';
 import type { SimMachine } from './sim-machine.js';
 
@@ -97,6 +99,23 @@ for (const [name, fault] of Object.entries(faults)) {
     }));
 }
 
+test('a put whose answer is lost takes effect once', () =>
+  DirectedCluster.with(1, (cluster) => {
+    const { db, land, client } = cluster;
+    cluster.wait(db.put('key', 'first'));
+    const watch = db.watch({ gte: 'key', lte: 'key' });
+    cluster.wait(watch.started());
+    const leader = cluster.leaderOf(1);
+    land.delay(leader.address, client.name, 1_000);
+    const put = db.put('key', 'unanswered');
+    cluster.pass(150);
+    leader.end('power');
+    cluster.wait(put.then(() => db.put('key', 'last')));
+    const next = () => cluster.wait(watch.next()).value?.changes[0]?.value;
+    assert.deepEqual([next(), next()], ['unanswered', 'last']);
+    cluster.wait(watch.close());
+  }));
+
 test('a commit that arrives under a later ballot is refused, so a "no" of the log is final', () =>
   DirectedCluster.with(1, (cluster) => {
     const { leader } = must(cluster.client.store, 'it is connected').routeTo(1);
@@ -167,4 +186,5 @@ test('a batch that stalls its leader for two seconds does not depose it', () =>
     assert.ok(cluster.nowMs - beganMs < 1_500, 'the usual timeout applies after the batch');
   }));
 
+testProbes(test, import.meta.url);
 test.run();

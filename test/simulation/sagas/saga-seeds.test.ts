@@ -1,10 +1,13 @@
 /** Seeds of the profile `sagas`: each saga ends as its caller is told, with every effect once. */
+
 import { test } from 'uvu';
-import { testSeeds } from '../seed-tests.js';
+import { testProbes } from '../probe-table.js';
+import { mustPass, testSeeds } from '../seed-tests.js';
 
 testSeeds(test, 'sagas end with every effect once', {
   profile: 'sagas',
   seeds: 1,
   twiceEvery: 1,
 });
+testProbes(test, import.meta.url, (n) => mustPass(2 + n, 'sagas'));
 test.run();

@@ -1,12 +1,12 @@
 /** When a run of chaos goes on and when it passes, and the judges that its aimed faults need. */
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import {
-  commitsBetweenNodes,
-  evidenceOf,
-  prolong,
-  showViolation,
-} from '../../../src/tools/chaos/evidence.js';
+import type { Themis } from '../../../src/api/database/index.js';
+import { foundingMembers } from '../../../src/protocols/metadata/index.js';
+import { Deferred } from '../../../src/runtime/base/index.js';
+import { nodeTimers, seededRandom } from '../../../src/runtime/io/index.js';
+import { evidenceOf, prolong, showViolation } from '../../../src/tools/chaos/evidence.js';
 import { checkOf, type Evidence } from '../../../src/tools/chaos/report/run-report.js';
 import { placeIn } from '../../../src/tools/chaos/workloads/all-workloads.js';
 import {
@@ -15,8 +15,13 @@ import {
   committingAt,
 } from '../../../src/tools/chaos/workloads/commits.js';
 import { expiry } from '../../../src/tools/chaos/workloads/expiry.js';
+import { firstShards } from '../../../src/tools/chaos/workloads/first-shards.js';
+import { overwrites } from '../../../src/tools/chaos/workloads/overwrites.js';
+import { everyRead, everyWrite } from '../../../src/tools/chaos/workloads/register-calls.js';
 import { snapshots } from '../../../src/tools/chaos/workloads/snapshots.js';
+import type { WorkloadLane } from '../../../src/tools/chaos/workloads/workload.js';
 import { workloadNames } from '../../../src/tools/chaos/workloads/workload-names.js';
+import { keyValueModel } from '../../../src/tools/checker/index.js';
 import { Machine } from '../cli/in-process.js';
 
 const recordsOf = (entries: readonly unknown[]) => ({ records: <T>() => entries as T[] });
@@ -101,19 +106,9 @@ test('a fault hits the commits that have begun and have no answer', () => {
   assert.equal(hits([open, commit]), [0, 1, 0]);
 });
 
-test('only acknowledged commits under several leading nodes are between nodes', () => {
-  const elected = (atMs: number, shard: number, leader: number) => {
-    return { host: '', atMs, event: 'leader elected', line: JSON.stringify({ shard, leader }) };
-  };
-  const events = [elected(0, 0, 3), elected(0, 1, 1), elected(0, 2, 1), elected(20, 2, 2)];
-  events.push(elected(40, 1, 2));
-  const found = (entry: Partial<CommitEntry>) =>
-    commitsBetweenNodes([{ ...commit, ...entry }], events).found;
-  assert.equal(
-    [10, 30, 50].map((startMs) => found({ startMs })),
-    [0, 1, 0],
-  );
-  assert.is(found({ startMs: 30, commit: 'unknown' }), 0);
+test('no node of four has a replica of every shard, so commits run between nodes', () => {
+  const members = firstShards.map((shard) => foundingMembers(shard, 4));
+  for (const node of [1, 2, 3, 4]) assert.ok(members.some((nodes) => !nodes.includes(node)));
 });
 
 test('a commit takes effect once in all shards or in none, and overwrites no put', () =>
@@ -174,5 +169,59 @@ test('a snapshot and its watch show each write once; a watch that lags is no evi
     assert.is(evidenceOf('snapshots', recordsOf(entries))[0]?.found, found, a);
   }
 });
+
+function laneOf<Entry>(db: Themis, record: (entry: Entry) => void): WorkloadLane<Entry> {
+  return {
+    ...placeIn(db, { name: 'run', protocol: 'two-phase', originMs: 0 }),
+    ...{ number: 0, seat: 0, random: seededRandom(1).stream('lane'), timers: nodeTimers() },
+    nodesClock: { offsetMs: 0, errorMs: 0 },
+    sleep: async () => undefined,
+    record,
+    finished: () => undefined,
+  };
+}
+
+test('every kind of read and write of a register does what its operation says', () =>
+  new Machine().use(async (db) => {
+    const lane = laneOf<never>(db, () => undefined);
+    for (const before of [null, 'old']) {
+      for (const [input, perform] of [...everyRead(lane, 'r'), ...everyWrite(lane, 'r', 'new')]) {
+        await (before === null ? lane.keys.del('r') : lane.keys.put('r', before));
+        const after = keyValueModel.step(before, input, {
+          kind: 'answered',
+          output: await perform(),
+        });
+        assert.is(after, (await lane.keys.get('r')) ?? null, `${perform}`);
+      }
+    }
+  }));
+
+test('overwrites: a repeated put, a snapshot that changes and a foreign value are violations', () =>
+  new Machine().use(async (db) => {
+    const entries: Parameters<typeof overwrites.judge>[0][number][] = [];
+    const twice = new Deferred<void>();
+    const lane = laneOf(db, (entry: (typeof entries)[number]) => {
+      entries.push(entry);
+      if ('violation' in entry && entry.violation.endsWith('twice')) twice.resolve();
+    });
+    const [put, { keys }] = [overwrites.open(lane), lane];
+    const judged = () =>
+      overwrites.judge(entries, { ...lane, records: () => [], comesTrue: async () => true });
+    for (let count = 0; count < 3; count++) await put();
+    await overwrites.open({ ...lane, number: 1, sleep: put })();
+    assert.equal(await judged(), []);
+    const iterator: typeof keys.iterator = ({ snapshot: _, ...range }) => keys.iterator(range);
+    const moving = { ...keys, snapshot: () => keys.snapshot(), iterator };
+    await overwrites.open({ ...lane, keys: moving, number: 1, sleep: put })();
+    const key = '{overwrite}/0/1';
+    await keys.put(key, `${await keys.get(key)}`);
+    await keys.put('{overwrite}/1/1', '1 wrong');
+    await twice.promise;
+    assert.equal(await judged(), [
+      'a snapshot of {overwrite}/0/ changed',
+      'put 1 of {overwrite}/0/ took effect twice',
+      '{overwrite}/1/1 has a value of no put',
+    ]);
+  }));
 
 test.run();

@@ -42,6 +42,21 @@ test('a thread has the disk and the clock of its process', () => {
   }
 });
 
+const killedAtProbe = `
+  import { channel } from 'node:diagnostics_channel';
+  channel('themis:probe').publish('copy installed');
+  process.kill(process.pid, 'SIGKILL');`;
+
+test('the hit of a code probe survives a broken disk and a kill', () => {
+  const cwd = temporaryFolder();
+  writeFileSync(join(cwd, 'node.mjs'), killedAtProbe);
+  const faults = { clockMs: 0, disk: { kind: 'broken' }, detours: {} };
+  writeFileSync(join(cwd, 'faults'), JSON.stringify(faults));
+  const words = ['--import', workerUrls.faults.href, 'node.mjs'];
+  spawnSync(process.execPath, words, { cwd, env: { CHAOS_FAULTS: 'faults' } });
+  assert.is(readFileSync(join(cwd, 'probes'), 'utf8'), 'copy installed\n');
+});
+
 const killedWriter = `
   import * as fs from 'node:fs';
   const { O_DSYNC, O_RDWR } = fs.constants;

@@ -40,7 +40,7 @@ test('a client and a leader are killed in a commit, and every checker passes', a
     ofFaults.map(({ what, found, needed }) => [what, found >= needed]),
     [
       ['kills during a commit', true],
-      ['commits between nodes', true],
+      ['hits of "transaction part restored"', true],
     ],
   );
   assert.ok(checks.some(({ name }) => name === 'watch'));

@@ -34,7 +34,7 @@ import {
   type NodeStart,
   replicasWantedIn,
 } from '../../../protocols/metadata/index.js';
-import { invalid, must, ThemisError } from '../../../runtime/base/index.js';
+import { invalid, must, probe, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { foundedReplicas } from './founding.js';
 import { nodesAt } from './known-nodes.js';
@@ -97,6 +97,7 @@ export function nextStep(state: HandshakeState): HandshakeStep {
   if (refusal !== null) return { kind: 'refuse', error: refusal };
   if (damage !== null) return { kind: 'join', why: damage.message };
   const stale = staleness(own.self, peers);
+  if (stale?.kind === 'older copy') probe('older folder rejected');
   if (stale !== null) return { kind: 'join', why: stalenessText(stale) };
   if (own.phase === 'joining') return { kind: 'enter' };
   return own.phase === 'founding' ? foundingStep(own, state, peers) : startStep(own, peers);

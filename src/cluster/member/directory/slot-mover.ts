@@ -19,7 +19,7 @@ import {
   slotOf,
 } from '../../../protocols/metadata/index.js';
 import { nameOf, readCommand } from '../../../protocols/transaction/index.js';
-import { isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
+import { isThemisError, must, probe, ThemisError } from '../../../runtime/base/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
 import {
   BlobReference,
@@ -96,6 +96,7 @@ export class SlotMover {
 
   async #copy(taken: Taken): Promise<void> {
     const { move, source } = taken;
+    if (move.attempt > 1) probe('split resumed');
     const from = this.#deps.leaderOf(source);
     const to = targetAt(this.#deps.leaderOf(shardNumber(move.to, move.attempt)));
     try {

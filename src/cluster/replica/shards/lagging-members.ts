@@ -7,7 +7,7 @@
  */
 
 import { EntryBlock, type EntryName, type PaxosGroup } from '../../../protocols/consensus/index.js';
-import { isThemisError, messageOf } from '../../../runtime/base/index.js';
+import { isThemisError, messageOf, probe } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { pause, type TimerHandle } from '../../../runtime/io/index.js';
 import type { CopyReport } from '../../../store/contract/index.js';
@@ -77,6 +77,7 @@ export class LaggingMembers {
     const read = await this.#readFrom(first, next?.first === first ? next.position : null);
     if (read === null) return null;
     if (next === null && member.attempts === 0 && this.#isCopyCheaper(read)) return null;
+    probe('entries read from disk');
     member.next = { first: read.block.lastIndex + 1, position: read.position };
     return read.block;
   }

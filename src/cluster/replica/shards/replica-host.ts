@@ -24,6 +24,7 @@ import {
   harmless,
   isThemisError,
   must,
+  probe,
   SerialQueue,
   ThemisError,
 } from '../../../runtime/base/index.js';
@@ -470,6 +471,7 @@ export class ReplicaHost implements GroupListener {
       const event = { type: 'snapshotInstalled', index, ...rest } as const;
       this.#committedIndex = Math.max(this.#committedIndex, index);
       const counted = this.#encodedSessions();
+      probe('copy installed');
       this.node.snapshotInstalled(this.group, { ...event, sessions: counted });
     }
     await this.#serve(replica);

@@ -9,7 +9,7 @@ import {
   type MemberName,
   type SnapshotPart,
 } from '../../../protocols/consensus/index.js';
-import { bufferOf, isThemisError, must, SerialQueue } from '../../../runtime/base/index.js';
+import { bufferOf, isThemisError, must, probe, SerialQueue } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { pause, withFile, writeWhole } from '../../../runtime/io/index.js';
 import { snapshotPath } from '../../../storage/wal/index.js';
@@ -131,6 +131,7 @@ export class SnapshotReceiver {
     const mayBeAdopted = !isThemisError(this.#failure, 'THEMIS_SNAPSHOT_CORRUPT');
     const had =
       list && (await backend.compute('open-incoming', { ...setting, list, mayBeAdopted }));
+    if (had) probe('copy resumed');
     const [received, nowMs] = [head.length + (had ?? 0), backend.clock.monotonicMs()];
     return { from, index, totalBytes, head, list, received, beganMs: nowMs, heardMs: nowMs };
   }

@@ -2,7 +2,7 @@
  * Resolves abandoned transactions, in batches. A shard with a prepared part asks the home shard for
  * the outcome, and a home shard with a commit record sends the commit to the other shards.
  */
-import { must } from '../../../runtime/base/index.js';
+import { must, probe } from '../../../runtime/base/index.js';
 import { OrphanQueue } from './orphan-queue.js';
 import { isStagedAtHome, type Part, type PartEnd } from './part-state.js';
 import type { TransactionPeer } from './shard-commits.js';
@@ -95,6 +95,7 @@ export class Orphans {
       // If the coordinator finished it meanwhile, a missing part only means a deleted record.
       if (part?.state.kind !== 'staged') continue;
       part.isOrphan = true;
+      if (missing.has(transaction)) probe('half-logged commit aborted');
       ends.push({ transaction, isCommitted: !missing.has(transaction) });
     }
     await this.#deps.finishAll(ends);
@@ -117,8 +118,10 @@ export class Orphans {
       }
       await this.#deps.finishAll(ends);
       if (operations.length > 0) return;
+      probe('home finished an abandoned commit');
       await Promise.all(state.others.map((shard) => reach(shard).finishAll(ends)));
     } else {
+      probe('home asked for an outcome');
       const answers = await reach(state.home).areCommitted(transactions);
       const ends = transactions.map((transaction, at) => {
         return { transaction, isCommitted: must(answers[at], 'each has an answer') };

@@ -13,7 +13,7 @@
  *
  * Normally the coordinator finishes a transaction. orphans.ts resolves abandoned transactions.
  */
-import { assert, must, ThemisError } from '../../../runtime/base/index.js';
+import { assert, must, probe, ThemisError } from '../../../runtime/base/index.js';
 import type { TimerHandle, Timers } from '../../../runtime/io/index.js';
 import type { CommandOperation } from '../common/command-operations.js';
 import { type KeyLocks, keysLocked, type Lock, type LockedKeys } from '../common/key-locks.js';
@@ -166,6 +166,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
 
   /** Restores a record of an earlier leader, before this replica serves. */
   restore(key: Uint8Array, value: Buffer): void {
+    probe('transaction part restored');
     const record = decodeRecord(value);
     if (isVotingRecord(record)) this.#voting.restore(transactionOf(key), record);
     else this.#restore(transactionOf(key), record);

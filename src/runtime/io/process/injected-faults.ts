@@ -6,8 +6,10 @@
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { Socket } from 'node:net';
+import { dirname, join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { isMainThread } from 'node:worker_threads';
+import { reachedProbes } from '../../base/index.js';
 import { SystemError } from '../system-error.js';
 
 export type InjectedDisk =
@@ -41,6 +43,7 @@ export function injectFaults(file: string): void {
     }
     return faults;
   };
+  recordProbes(join(dirname(file), 'probes'));
   const { now } = Date;
   Date.now = () => now() + current().clockMs;
   injectIntoLog(() => current().disk);
@@ -50,6 +53,12 @@ export function injectFaults(file: string): void {
   if (!isMainThread) return;
   takeDetours(current().detours);
   exitWithParent();
+}
+
+/** Appends each hit at once and past the disk's faults, so that it survives a kill. */
+function recordProbes(path: string): void {
+  const [{ writeSync }, descriptor] = [fs, fs.openSync(path, 'a')];
+  reachedProbes.subscribe((name) => writeSync(descriptor, `${name}\n`));
 }
 
 function block(ms: number): void {

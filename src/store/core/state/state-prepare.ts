@@ -6,7 +6,7 @@
  * nor a snapshot is moved or removed, so the next open finds what this one has found. The choice of
  * a source does not depend on `onLoss`, so a refusal announces the loss that `accept-loss` causes.
  */
-import { isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
+import { isThemisError, must, probe, ThemisError } from '../../../runtime/base/index.js';
 import {
   asidePath,
   buildState,
@@ -298,6 +298,7 @@ class StateReplacement {
     } catch (error) {
       if (!isThemisError(error, 'THEMIS_SNAPSHOT_CORRUPT') && !isDeviceError(error)) throw error;
       if (snapshot === noSnapshot) throw error;
+      probe('damaged snapshot skipped');
       this.#failed.add(snapshot);
       this.#note('snapshot', isDeviceError(error) ? 'unreadable' : 'damaged');
       this.#deps.stores.remove(path);

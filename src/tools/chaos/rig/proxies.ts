@@ -96,9 +96,10 @@ export class Proxies {
     for (const [socket, link] of this.#sockets) if (links.includes(link)) socket.destroy();
   }
 
-  /** Closes every connection and drops the bytes in flight. */
+  /** Closes every connection, drops the bytes in flight, and heals the links. */
   reset(): void {
     for (const socket of this.#sockets.keys()) socket.destroy();
+    this.heal();
   }
 
   heal(): void {
@@ -107,7 +108,6 @@ export class Proxies {
 
   close(): void {
     for (const server of this.#servers) server.close();
-    this.heal();
     this.reset();
   }
 

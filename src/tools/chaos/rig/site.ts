@@ -7,7 +7,9 @@ import {
   type InjectedFaults,
   machineMs,
   pause,
+  readSmallFile,
   type Timers,
+  withFile,
   writeWhole,
 } from '../../../runtime/io/index.js';
 import { workerUrls } from '../../../runtime/pool/index.js';
@@ -64,6 +66,11 @@ export class Site {
     const faults = { ...none, ...this.#faults.get(host), ...change };
     this.#faults.set(host, faults);
     replaceFile(this.deps.fileSystem, this.path(`${host}.faults`), JSON.stringify(faults));
+  }
+
+  /** The hits of code probes in all processes so far, in order; see injected-faults.ts. */
+  get hits(): string[] {
+    return `${readSmallFile(this.deps.fileSystem, this.path('probes'))}`.split('\n').slice(0, -1);
   }
 
   /** Starts a command of Themis; with a `host`, under the faults of that host. */
@@ -185,15 +192,9 @@ export class Site {
 /** Replaces the file atomically. Skips the sync, which would stall the proxies. */
 function replaceFile(fileSystem: FileSystem, path: string, text: string): void {
   const partial = `${path}.${process.pid}.partial`;
-  const file = fileSystem.open(partial, { access: 'read-write', create: true });
-  try {
-    const bytes = Buffer.from(text);
+  const bytes = Buffer.from(text);
+  withFile(fileSystem, partial, { access: 'read-write', create: true }, (file) => {
     writeWhole(file, bytes, bytes.length, 0);
-    fileSystem.rename(partial, path);
-  } catch (error) {
-    fileSystem.unlink(partial);
-    throw error;
-  } finally {
-    file.close();
-  }
+  });
+  fileSystem.rename(partial, path);
 }

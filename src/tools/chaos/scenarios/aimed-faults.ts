@@ -11,7 +11,7 @@ import { committingAt } from '../workloads/commits.js';
 import { firstShardOf, firstShards } from '../workloads/first-shards.js';
 import type { LeaseEntry } from '../workloads/leases.js';
 import { findInStore } from '../workloads/writes.js';
-import { splitShard, splitsMax } from './operations.js';
+import { makeEveryCall, splitShard, splitsMax } from './operations.js';
 import { killed, killedClient, stoppedClient } from './process-faults.js';
 import type { ChaosScenario, Stage } from './stage.js';
 
@@ -24,7 +24,7 @@ const syncMs = 300;
 /** With `patientNodes`, a leader outlasts a late link, and takes this long to notice a cut. */
 const electionTimeoutMs = limits.adaptiveTimeoutMsMax;
 const patientNodes = () => ['--election-timeout-ms', `${electionTimeoutMs}`];
-/** Lets a get reach a node. */
+/** Lets a call reach a node. */
 const deliveryMs = 200;
 
 /** Has a client keep commits under way; returns the function that ends them and heals the links. */
@@ -65,6 +65,21 @@ async function killInCommit(stage: Stage, victim: 'leader' | 'client' | 'both'):
     shootAtCommit(stage, client, machineMs());
     const restarts = await Promise.all(victims.map(({ kill }) => kill())).finally(cease);
     return () => Promise.all(restarts.map((restart) => restart()));
+  });
+}
+
+/** The followers get some parts of a commit, and the leader is killed before it sends the last. */
+async function killInHalfLoggedCommit(stage: Stage): Promise<void> {
+  const { cluster, clients, site } = stage;
+  const [client, { role, host, peers }] = [stage.client(), await stage.leader()];
+  await stage.act(`hold back a part of a commit, and kill ${role}`, [host], async () => {
+    cluster.links.disturb(peers, [host], { delayMs: Number.POSITIVE_INFINITY });
+    await clients.aim(client, 'held-commit');
+    await site.sleep(4 * deliveryMs);
+    shootAtCommit(stage, client, machineMs());
+    const restart = await killed(stage, [host]);
+    cluster.links.heal();
+    await clients.writesGoOn().finally(restart);
   });
 }
 
@@ -127,25 +142,25 @@ async function killLeaseLeader(stage: Stage): Promise<void> {
 
 /**
  * The other nodes see the connections of a leader close, replace it at once, and take writes. The
- * leader sees only silence, and a client that reaches no other node reads there.
+ * leader sees only silence, and two clients that reach no other node read and write there.
  */
 async function readAtDeposedLeader(stage: Stage): Promise<void> {
   const { cluster, clients, site } = stage;
-  const [reader, { role, host, peers }] = [stage.client(), await stage.leader()];
-  const writers = clientHosts.filter((client) => client !== reader);
-  await clients.rest([reader]);
-  await stage.act(`depose ${role} unnoticed, and read there`, [host, reader], async () => {
+  const [informed, { role, host, peers }] = [stage.client(), await stage.leader()];
+  const misled = clientHosts.filter((client) => client !== informed);
+  await clients.rest(misled);
+  await stage.act(`depose ${role} unnoticed, and call it`, [host, ...misled], async () => {
     const noticedMs = machineMs() + electionTimeoutMs;
-    cluster.links.cut([reader], peers);
-    cluster.links.hangUp([...peers, ...writers], [host]);
-    await clients.aim(stage.pick(writers), 'writes');
-    await clients.aim(reader, 'reads');
-    await site.sleep(deliveryMs);
+    cluster.links.cut(misled, peers);
+    cluster.links.hangUp([...peers, informed], [host]);
+    await clients.aim(informed, 'writes');
+    const cease = await makeEveryCall(stage, misled);
+    await site.sleep(deliveryMs).finally(cease);
     const isHit = machineMs() < noticedMs;
     stage.shot(() => isHit);
     cluster.links.heal();
   });
-  await clients.work([reader]);
+  await clients.work(misled);
 }
 
 /**
@@ -193,6 +208,7 @@ export const aimedScenarios: readonly ChaosScenario[] = [
     summary: 'a leader is killed in the commit of a transaction over several nodes',
     round: (stage) => killInCommit(stage, 'leader'),
     ...inCommit,
+    probes: ['transaction part restored'],
     isSpread: true,
   },
   {
@@ -207,13 +223,17 @@ export const aimedScenarios: readonly ChaosScenario[] = [
     summary: 'a client and a leader are killed together in such a commit',
     round: (stage) => killInCommit(stage, 'both'),
     ...inCommit,
+    probes: ['transaction part restored'],
     isSpread: true,
   },
   {
     name: 'sole-leader-kill-in-commit',
     summary: 'the node that leads all shards of a commit is killed in it',
-    round: (stage) => killInCommit(stage, 'leader'),
+    round: (stage) =>
+      stage.round % 2 ? killInCommit(stage, 'leader') : killInHalfLoggedCommit(stage),
+    flags: patientNodes,
     ...inCommit,
+    probes: ['half-logged commit aborted'],
   },
   {
     name: 'split-in-commit',
@@ -241,11 +261,12 @@ export const aimedScenarios: readonly ChaosScenario[] = [
   },
   {
     name: 'deposed-leader-read',
-    summary: 'a leader is replaced before it notices, and a client reads there',
+    summary: 'a leader is replaced before it notices, and clients read and write there',
     flags: patientNodes,
     round: readAtDeposedLeader,
     needs: 'registers',
     aim: { what: 'reads at a deposed leader', needed: 2 },
+    probes: ['uncommitted entries replaced'],
   },
   {
     name: 'power-cut',

@@ -124,8 +124,8 @@ export const disasterScenarios: readonly ChaosScenario[] = [
     name: 'majority-lost',
     summary: 'two of three nodes are lost with their folders; themis cluster recover goes on',
     round: loseMajority,
-    // Watches have to start over after a recovery.
-    without: ['watch'],
+    // Watches have to start over after a recovery, and one node has too few fragments.
+    without: ['watch', 'overwrites'],
     roundsMax: 1,
   },
   {

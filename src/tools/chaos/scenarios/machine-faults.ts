@@ -1,4 +1,5 @@
 /** Scenarios in which clocks step, and disks are slow, full, broken or lost. */
+
 import type { InjectedDisk } from '../../../runtime/io/index.js';
 import { clientHosts } from '../rig/clients.js';
 import { founders } from '../rig/own-cluster.js';
@@ -7,6 +8,8 @@ import type { ChaosScenario, Stage } from './stage.js';
 /** Below five minutes, the time by which certificates are backdated. */
 const clockStepsSeconds = [3, 45, 240];
 const slowDiskMs = 400;
+/** These stand for 16 MiB of puts. Leaders have then truncated their logs, and must send a copy. */
+const overwriteRecords = 140;
 
 /** Steps one clock forward and another back; ending the fault steps both again. */
 function stepClocks(stage: Stage, hosts: readonly string[]): Promise<void> {
@@ -58,8 +61,9 @@ async function breakDisk(stage: Stage): Promise<void> {
 }
 
 /** Each round picks the next node, so that eventually none has its original folder. */
-function loseDisk(stage: Stage): Promise<void> {
+async function loseDisk(stage: Stage): Promise<void> {
   const { cluster } = stage;
+  await stage.soon(() => stage.clients.records('overwrites').length >= overwriteRecords);
   const host = `node-${1 + (stage.round % founders.length)}`;
   return stage.fault(`kill ${host} and delete its folder`, [host], async () => {
     await cluster.end([host], 'SIGKILL');
@@ -126,12 +130,16 @@ export const machineScenarios: readonly ChaosScenario[] = [
     name: 'disk-lost',
     summary: 'one node after the other comes back with an empty folder',
     round: loseDisk,
+    flags: () => ['--snapshot-log-bytes', '4MiB', '--segment-bytes', '4MiB'],
+    needs: 'overwrites',
+    probes: ['copy installed', 'members: promote', 'repair ended'],
     isSmooth: true,
   },
   {
     name: 'old-folder',
     summary: 'a node comes back with an older copy of its folder',
     round: bringBackOldFolder,
+    probes: ['older folder rejected'],
     isSmooth: true,
   },
 ];

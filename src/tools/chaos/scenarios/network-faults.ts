@@ -67,10 +67,15 @@ async function flap(stage: Stage): Promise<void> {
 
 async function resetConnections(stage: Stage): Promise<void> {
   await stage.act(`reset all connections ${resets} times`, everybody, async () => {
-    for (let count = 0; count < resets; count++) {
+    for (let count = 1; count < resets; count++) {
       stage.cluster.links.reset();
-      await stage.site.sleep(stage.holdMs / resets);
+      await stage.site.sleep(stage.holdMs / resets / 2);
     }
+    await stage.clients.writesGoOn();
+    // The last reset drops the answers of committed writes.
+    stage.cluster.links.disturb(founders, clientHosts, cut);
+    await stage.site.sleep(stage.holdMs / 2);
+    stage.cluster.links.reset();
   });
 }
 
@@ -154,5 +159,6 @@ export const networkScenarios: readonly ChaosScenario[] = [
     name: 'connection-resets',
     summary: 'all connections are reset, again and again',
     round: resetConnections,
+    probes: ['write found in the log', 'themis_rpc_retries_total'],
   },
 ];

@@ -1,6 +1,7 @@
 /** Scenarios in which an operator changes the cluster while clients work. */
 import { messageOf } from '../../../runtime/base/index.js';
 import type { GroupStatus } from '../../../store/contract/index.js';
+import { clientHosts } from '../rig/clients.js';
 import { founders, numberOfNode } from '../rig/own-cluster.js';
 import { firstShards } from '../workloads/first-shards.js';
 import { killNode } from './process-faults.js';
@@ -42,6 +43,17 @@ export async function splitShard(
     await meanwhile?.(shard);
     await stage.site.until(`shard ${shard} is split`, async () => (await filled()) > before);
   });
+}
+
+/** One client makes every kind of read, the next every write, until the result is called. */
+export async function makeEveryCall({ clients }: Stage, hosts: readonly string[]) {
+  await Promise.all(hosts.map((host, at) => clients.aim(host, at ? 'every-write' : 'every-read')));
+  return () => Promise.all(hosts.map((host) => clients.cease(host)));
+}
+
+async function splitUnderEveryCall(stage: Stage): Promise<void> {
+  const cease = await makeEveryCall(stage, clientHosts.slice(1));
+  await splitShard(stage).finally(cease);
 }
 
 async function killWhileSplitting(stage: Stage, shard: number): Promise<void> {
@@ -140,12 +152,14 @@ export const operationScenarios: readonly ChaosScenario[] = [
     roundsMax: 1,
     isUpgrade: true,
     // Earlier releases lack leases, and promise less about expiries, commits and watches.
-    without: ['leases', 'commits', 'expiry', 'snapshots'],
+    without: ['leases', 'commits', 'expiry', 'snapshots', 'overwrites'],
   },
   {
     name: 'shard-split',
     summary: 'shards are split',
-    round: (stage) => splitShard(stage),
+    round: splitUnderEveryCall,
+    needs: 'registers',
+    probes: ['call followed a split'],
     roundsMax: splitsMax,
   },
   {
@@ -166,6 +180,7 @@ export const operationScenarios: readonly ChaosScenario[] = [
     name: 'node-replaced',
     summary: 'a node joins, and another one leaves',
     round: replaceNode,
+    probes: ['members: promote', 'members: remove'],
     roundsMax: 1,
     moreAddresses: 1,
     isSmooth: true,

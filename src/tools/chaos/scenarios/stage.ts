@@ -3,7 +3,7 @@
  * on the cluster, so a seed reproduces the kinds, targets and lengths of the faults. A target is a
  * role, such as the leader of shard 2; the node in that role may differ between runs.
  */
-import { must } from '../../../runtime/base/index.js';
+import { must, type Probe } from '../../../runtime/base/index.js';
 import { machineMs, type RandomStream, seededRandom } from '../../../runtime/io/index.js';
 import { type Clients, clientHosts } from '../rig/clients.js';
 import { founders, type OwnCluster } from '../rig/own-cluster.js';
@@ -24,7 +24,9 @@ export interface ChaosScenario {
   readonly isSmooth?: boolean;
   /** The run needs so many rounds whose fault hit its aim; each round calls `Stage.shot`. */
   readonly aim?: { readonly what: string; readonly needed: number };
-  /** A fourth initial node gives the shards different voters, and so different leaders. */
+  /** The run needs a hit of each. */
+  readonly probes?: readonly Probe[];
+  /** A fourth initial node leaves each node out of one shard, so that no node leads all. */
   readonly isSpread?: boolean;
   /** Addresses needed besides those of the initial nodes. */
   readonly moreAddresses?: number;
@@ -60,6 +62,8 @@ export interface StageDeps {
   readonly spans: FaultSpan[];
   /** For each aimed fault, whether the records show that it hit. */
   readonly shots: (() => boolean)[];
+  /** The hits of code probes before the first fault, which are no evidence. */
+  readonly earlyHits: number;
   /** Violations that a scenario finds itself. */
   readonly violations: string[];
 }

@@ -2,12 +2,13 @@
 import type { Themis } from '../../../api/database/index.js';
 import type { ProtocolName } from '../../../protocols/transaction/index.js';
 import { machineMs } from '../../../runtime/io/index.js';
-import { commits, keepCommitting } from './commits.js';
+import { commitBehindPuts, commits, keepCommitting } from './commits.js';
 import { expiry } from './expiry.js';
 import { holdBeforeCommit, leases } from './leases.js';
 import { bank, lists, watch } from './lists-and-bank.js';
-import type { WorkloadKeys } from './reads.js';
-import { readRegisters, registers, writeRegisters } from './registers.js';
+import { overwrites } from './overwrites.js';
+import { everyRead, everyWrite } from './register-calls.js';
+import { keepCalling, registers, writeRegisters } from './registers.js';
 import { sagas } from './sagas.js';
 import { snapshots } from './snapshots.js';
 import type { AimedCalls, Workload, WorkloadContext } from './workload.js';
@@ -25,25 +26,23 @@ export const allWorkloads: Readonly<Record<WorkloadName, Workload<unknown>>> = {
   commits,
   expiry,
   snapshots,
+  overwrites,
 };
 
-export type AimName = 'commits' | 'reads' | 'writes' | 'short-lease' | 'long-lease';
-
 /** The calls at which a fault aims, and the workload that judges them. */
-interface ChaosAim {
-  readonly workload: WorkloadName;
-  readonly calls: AimedCalls<unknown>;
-}
-
-export const allAims: Readonly<Record<AimName, ChaosAim>> = {
+export const allAims = {
   commits: { workload: 'commits', calls: keepCommitting },
-  reads: { workload: 'registers', calls: readRegisters },
+  'held-commit': { workload: 'commits', calls: commitBehindPuts },
+  'every-read': { workload: 'registers', calls: keepCalling(everyRead) },
+  'every-write': { workload: 'registers', calls: keepCalling(everyWrite) },
   writes: { workload: 'registers', calls: writeRegisters },
   // Ends during a stop of its holder.
   'short-lease': { workload: 'leases', calls: holdBeforeCommit(2_000) },
   // Outlasts an election without a renewal.
   'long-lease': { workload: 'leases', calls: holdBeforeCommit(30_000) },
-};
+} satisfies Record<string, { workload: WorkloadName; calls: AimedCalls<unknown> }>;
+
+export type AimName = keyof typeof allAims;
 
 export interface WorkloadSettings {
   readonly name: string;
@@ -59,9 +58,5 @@ export function placeIn(
   { name, protocol, originMs }: WorkloadSettings,
 ): WorkloadContext {
   const generation = () => Math.floor((machineMs() - originMs) / generationMs);
-  const sublevel = db.sublevel(name);
-  const transaction: Themis['transaction'] = (callback, options) =>
-    db.transaction((tx) => callback(tx.in(sublevel)), options);
-  const keys: WorkloadKeys = Object.assign(sublevel, { transaction });
-  return { db, keys, name, protocol, generation };
+  return { db, keys: db.sublevel(name), name, protocol, generation };
 }

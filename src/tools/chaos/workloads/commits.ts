@@ -4,6 +4,7 @@
  * once in all shards or in none, and no put may be overwritten by a transaction that missed it.
  */
 import { must } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
 import { machineMs } from '../../../runtime/io/index.js';
 import { rangeOf } from '../../checker/index.js';
 import { firstShardOf, firstShards } from './first-shards.js';
@@ -35,6 +36,7 @@ export interface CommitEntry {
 const commitsAtOnce = 8;
 const staggerMs = 20;
 const putDelayMsMax = 100;
+const windowPauseMs = 8;
 
 export const commits: Workload<CommitEntry> = {
   lanes: 1,
@@ -69,6 +71,22 @@ export const keepCommitting: AimedCalls<CommitEntry> = async (lane, aim) => {
     }
   };
   await Promise.all(Array.from({ length: commitsAtOnce }, loop));
+};
+
+/**
+ * For a leader that gets no answers from its followers: fills its window of accepts in the last
+ * shard, and then commits in one round, so that the followers get every part but that shard's.
+ */
+export const commitBehindPuts: AimedCalls<CommitEntry> = async (lane, aim) => {
+  const key = keyIn(lane, 'window/', Math.max(...firstShards));
+  const calls: Promise<unknown>[] = [];
+  // Puts that reach the leader in one tick share an accept.
+  while (calls.push(timed(lane, () => lane.keys.put(key, ''))) < 2 * limits.windowBlocksMax) {
+    await lane.sleep(windowPauseMs);
+  }
+  calls.push(stepOf({ ...lane, protocol: 'two-phase' }, `${lane.number}`)());
+  aim.ready();
+  await Promise.all(calls);
 };
 
 /** The transactions that had begun to commit at that time, and had no answer. */

@@ -1,5 +1,4 @@
 /** List-append and the bank of api-client.ts, and a watch of the lists, as workloads. */
-import { ThemisError } from '../../../runtime/base/index.js';
 import { machineMs, seededRandom } from '../../../runtime/io/index.js';
 import {
   type Anomaly,
@@ -9,14 +8,7 @@ import {
   type WatchedChange,
 } from '../../checker/index.js';
 import { ApiClient } from './api-client.js';
-import {
-  type ClientRecord,
-  callsOf,
-  expectedCalls,
-  isolationOf,
-  judge,
-  tallyOf,
-} from './observations.js';
+import { type ClientRecord, callsOf, isolationOf, judge } from './observations.js';
 import type {
   CallFault,
   Workload,
@@ -31,8 +23,6 @@ export interface WatchedCommit {
 }
 
 const readPauseMsMax = 20;
-/** A history this long must contain every kind of call, or its coverage is incomplete. */
-const recordsForEveryCall = 5_000;
 /** A client number that no lane uses. */
 const lastReader = 1_000_000;
 
@@ -47,11 +37,7 @@ export const lists: Workload<ClientRecord> = {
   open: (lane) => stepOf(lane, (client) => client.callOnLists()),
   async judge(records, ending) {
     const all = [...records, ...(await lastReads(ending))].filter(({ kind }) => kind === 'call');
-    const found = textsOf(forbiddenOf(judge(all), isolationOf(ending.protocol)));
-    const { done } = tallyOf(all);
-    const missing = expectedCalls.lists.filter((call) => !done.has(call));
-    if (found.length > 0 || missing.length === 0 || all.length < recordsForEveryCall) return found;
-    throw new ThemisError('THEMIS_TASK_FAILED', `No ${missing.join(', no ')} succeeded`);
+    return textsOf(forbiddenOf(judge(all), isolationOf(ending.protocol)));
   },
 };
 

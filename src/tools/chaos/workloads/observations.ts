@@ -66,25 +66,3 @@ function judgeOne(one: ClientRecord): Anomaly[] {
   const seen = one.balances.map(([account, balance]) => `${account}=${balance}`).join(' ');
   return sum === 0 ? [] : [anomaly('invariant', `${one.call} found a sum of ${sum}: ${seen}`, [])];
 }
-
-/** Successes by call, and failures by code. */
-export function tallyOf(observations: readonly ClientRecord[]) {
-  const done = new Map<string, number>();
-  const failed = new Map<string, number>();
-  const count = (map: Map<string, number>, name: string) => map.set(name, 1 + (map.get(name) ?? 0));
-  for (const one of observations) {
-    if (one.kind === 'failure') count(failed, one.code ?? 'no code');
-    else if (one.kind !== 'call') count(done, one.kind);
-    else if (one.outcome === 'committed') count(done, one.call);
-  }
-  return { done, failed };
-}
-
-/** A run in which one of these calls never succeeds has incomplete coverage. */
-export const expectedCalls = {
-  lists: [
-    ...['transaction', 'getMany', 'scan', 'snapshot', 'get', 'put', 'batch'],
-    ...['conditional put', 'conditional batch'],
-  ],
-  bank: ['transfer', 'audit'],
-};

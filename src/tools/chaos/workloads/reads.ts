@@ -8,7 +8,8 @@ import type { FoundEntries, ListWrite, PrefixRange } from '../../checker/index.j
 
 /** A store, or a sublevel of one. */
 export interface WorkloadKeys
-  extends Pick<Themis, 'get' | 'getMany' | 'getEntry' | 'put' | 'del' | 'update' | 'transaction'> {
+  extends Pick<Themis, 'get' | 'getMany' | 'getEntry' | 'getStream' | 'has' | 'stat' | 'count'>,
+    Pick<Themis, 'put' | 'putVersioned' | 'putStream' | 'del' | 'update' | 'transaction'> {
   snapshot(): AbstractSnapshot;
   watch(options: WatchOptions<string>): Watch<string, string>;
   batch(writes: ListWrite[]): Promise<void>;

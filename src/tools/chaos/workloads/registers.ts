@@ -1,5 +1,5 @@
 /** Gets, puts, deletes and compare-and-sets of a few keys. Their history must be linearizable. */
-import { groupBy, ThemisError } from '../../../runtime/base/index.js';
+import { groupBy, must, ThemisError } from '../../../runtime/base/index.js';
 import { machineMs } from '../../../runtime/io/index.js';
 import {
   checkLinearizability,
@@ -10,17 +10,19 @@ import {
   keyValueModel,
   mergedOperationsOf,
 } from '../../checker/index.js';
+import { type everyWrite, plainCalls, type RegisterCall } from './register-calls.js';
 import { type AimedCalls, timed, type Workload, type WorkloadLane } from './workload.js';
 
 type RegisterEvent = HistoryEvent<KeyValueInput, KeyValueOutput>;
-type RegisterInput = Exclude<KeyValueInput, { f: 'append' }>;
 
 const registerCount = 6;
 /** Writes of unknown outcome stay open and slow the search, so keys are replaced periodically. */
 const generationsOfKey = 10;
 /** After an unknown outcome, a lane continues under a new process number. */
 const processesOfLane = 1_000_000;
-const processesOfRegister = Math.floor(processesOfLane / registerCount);
+const processesOfLoop = 10_000;
+const loopPauseMs = 50;
+const mix = ['get', 'get', 'get', 'get', 'get', 'del', 'cas', 'put', 'put', 'put'] as const;
 
 export const registers: Workload<RegisterEvent> = {
   lanes: 1,
@@ -42,9 +44,10 @@ export const registers: Workload<RegisterEvent> = {
     const seen = new Map<string, string | null>();
     let count = 0;
     return async () => {
-      const input = nextInput(lane, `${lane.number}.${count++}`, seen);
-      const output = await call(input);
-      if (output !== undefined && typeof output !== 'boolean') seen.set(input.key, output);
+      const key = keyOf(lane, lane.random.below(registerCount));
+      const calls = plainCalls(lane, key, `${lane.number}.${count++}`, seen.get(key) ?? null);
+      const output = await call(calls[mix[lane.random.below(mix.length)] ?? 'get']);
+      if (output !== undefined && typeof output !== 'boolean') seen.set(key, output);
     };
   },
   async judge(events) {
@@ -55,24 +58,32 @@ export const registers: Workload<RegisterEvent> = {
   },
 };
 
-/** Gets all registers at once. Ready when the gets are called. */
-export const readRegisters: AimedCalls<RegisterEvent> = async (lane, aim) => {
-  const gets = Array.from({ length: registerCount }, (_, at) => {
-    return callerOf(lane, lane.number * processesOfLane + at)({ f: 'get', key: keyOf(lane, at) });
-  });
-  aim.ready();
-  await Promise.all(gets);
-};
+/** Repeats each of the calls in a loop of its own, over the registers. Ready when all are called. */
+export function keepCalling(callsOf: typeof everyWrite): AimedCalls<unknown> {
+  return async (lane, aim) => {
+    const loops = callsOf(lane, '', '').map(async (_, at) => {
+      const call = callerOf(lane, lane.number * processesOfLane + at * processesOfLoop);
+      for (let count = 0; !aim.isOver(); count++) {
+        const [key, startMs] = [keyOf(lane, (at + count) % registerCount), machineMs()];
+        await call(must(callsOf(lane, key, `${lane.number}.${at}.${count}`)[at], 'it has a loop'));
+        await lane.sleep(loopPauseMs + Math.min(1_000, Math.floor(machineMs() - startMs)));
+      }
+    });
+    aim.ready();
+    await Promise.all(loops);
+  };
+}
 
-/** Puts all registers at once. Ready when each has a new value. */
-export const writeRegisters: AimedCalls<RegisterEvent> = async (lane, aim) => {
-  const puts = Array.from({ length: registerCount }, async (_, at) => {
-    const call = callerOf(lane, lane.number * processesOfLane + at * processesOfRegister);
+/** Puts half of the registers and deletes the others, at once. Ready when each is written. */
+export const writeRegisters: AimedCalls<unknown> = async (lane, aim) => {
+  const writes = Array.from({ length: registerCount }, async (_, at) => {
+    const call = callerOf(lane, lane.number * processesOfLane + at * processesOfLoop);
     for (let count = 0; !aim.isOver(); count++) {
-      if (await call({ f: 'put', key: keyOf(lane, at), value: `${lane.number}.${count}` })) return;
+      const { put, del } = plainCalls(lane, keyOf(lane, at), `${lane.number}.${count}`, null);
+      if (await call(at % 2 === 0 ? put : del)) return;
     }
   });
-  await Promise.all(puts);
+  await Promise.all(writes);
   aim.ready();
 };
 
@@ -80,9 +91,9 @@ export const writeRegisters: AimedCalls<RegisterEvent> = async (lane, aim) => {
 function callerOf(lane: WorkloadLane<RegisterEvent>, firstProcess: number) {
   const recorder = new HistoryRecorder(() => machineMs() * 1e6, lane.record);
   let process = firstProcess;
-  return async (input: RegisterInput): Promise<KeyValueOutput | undefined> => {
+  return async ([input, perform]: RegisterCall): Promise<KeyValueOutput | undefined> => {
     const id = recorder.invoke(process, input);
-    const call = await timed(lane, () => perform(lane, input));
+    const call = await timed(lane, perform);
     if (call.kind === 'done') {
       recorder.ok(id, call.value);
     } else if (call.kind === 'refused' || input.f === 'get') {
@@ -97,38 +108,4 @@ function callerOf(lane: WorkloadLane<RegisterEvent>, firstProcess: number) {
 
 function keyOf({ generation }: WorkloadLane<RegisterEvent>, register: number): string {
   return `register/${Math.floor(generation() / generationsOfKey)}/${register}`;
-}
-
-function nextInput(
-  lane: WorkloadLane<RegisterEvent>,
-  value: string,
-  seen: ReadonlyMap<string, string | null>,
-): RegisterInput {
-  const { random } = lane;
-  const key = keyOf(lane, random.below(registerCount));
-  const choice = random.below(10);
-  if (choice < 5) return { f: 'get', key };
-  if (choice < 6) return { f: 'delete', key };
-  if (choice < 7) return { f: 'cas', key, from: seen.get(key) ?? null, to: value };
-  return { f: 'put', key, value };
-}
-
-async function perform(
-  { keys, protocol }: WorkloadLane<RegisterEvent>,
-  input: RegisterInput,
-): Promise<KeyValueOutput> {
-  const { key } = input;
-  if (input.f === 'get') return (await keys.get(key)) ?? null;
-  if (input.f !== 'cas') {
-    await (input.f === 'put' ? keys.put(key, input.value) : keys.del(key));
-    return true;
-  }
-  return keys.transaction(
-    async (tx) => {
-      const isFound = ((await tx.get(key)) ?? null) === input.from;
-      if (isFound) await tx.put(key, input.to ?? '');
-      return isFound;
-    },
-    { protocol },
-  );
 }

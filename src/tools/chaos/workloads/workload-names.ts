@@ -10,6 +10,7 @@ export const workloadNames = [
   'commits',
   'expiry',
   'snapshots',
+  'overwrites',
 ] as const;
 
 export type WorkloadName = (typeof workloadNames)[number];

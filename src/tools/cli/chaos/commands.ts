@@ -37,7 +37,7 @@ const runFlags: readonly Flag[] = [
     placeholder: 'names',
     description:
       'only these, beside writes: registers, lists, bank, watch, sagas, leases, commits, ' +
-      'expiry, snapshots',
+      'expiry, snapshots, overwrites',
   },
   {
     key: 'protocol',

@@ -1,6 +1,7 @@
 /**
  * How the state is brought up: used as it is, rebuilt from the best snapshot there is, or refused.
  */
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { bufferOf, codeOf } from '../../../../src/runtime/base/index.js';
@@ -8,6 +9,7 @@ import { snapshotPath } from '../../../../src/storage/wal/index.js';
 import { stateDirectory } from '../../../../src/store/core/state/state-copy.js';
 import { prepareState, type StatePrepare } from '../../../../src/store/core/state/state-prepare.js';
 import { FaultyFileSystem, type MemoryFileSystem, MemoryStores } from '../../../doubles/index.js';
+import { testProbes } from '../../../simulation/probe-table.js';
 import {
   dir,
   emptyFolder,
@@ -108,4 +110,5 @@ test('an error that is not about the snapshot ends the preparation as it is', as
   assert.ok(faulty.stat(snapshotPath(dir, 10)) !== null, 'the snapshot stays where it is');
 });
 
+testProbes(test, import.meta.url);
 test.run();

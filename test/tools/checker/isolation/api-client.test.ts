@@ -2,17 +2,16 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open, type Themis } from '../../../../src/index.js';
-import {
-  expectedCalls,
-  isolationOf,
-  judge,
-  tallyOf,
-} from '../../../../src/tools/chaos/workloads/observations.js';
+import { isolationOf, judge } from '../../../../src/tools/chaos/workloads/observations.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
 import { mustBeClean } from '../verdicts.js';
 import { observe } from './api-workload.js';
 
 const options = { durability: 'buffered' } as const;
+const everyCall = [
+  ...['transaction', 'getMany', 'scan', 'snapshot', 'get', 'put', 'batch'],
+  ...['conditional put', 'conditional batch', 'transfer', 'audit'],
+];
 
 for (const protocol of ['two-phase', 'percolator'] as const) {
   test(`all calls of a store together keep the isolation of ${protocol}`, async () => {
@@ -20,9 +19,12 @@ for (const protocol of ['two-phase', 'percolator'] as const) {
     const observations = await observe(db, { protocol, seed: 1, calls: 600 });
     await db.close();
     mustBeClean(judge(observations), isolationOf(protocol));
-    const { done } = tallyOf(observations);
+    const done = observations.flatMap((one) => {
+      if (one.kind !== 'call') return one.kind;
+      return one.outcome === 'committed' ? one.call : [];
+    });
     assert.equal(
-      [...expectedCalls.lists, ...expectedCalls.bank].filter((call) => !done.has(call)),
+      everyCall.filter((call) => !done.includes(call)),
       [],
     );
   });
