@@ -33,10 +33,10 @@ async function writeRecords(store: WrittenStore): Promise<void> {
   }
 }
 
-/** 400 MB of log over 1 MB of data. */
+/** 800 MB of log over 1 MB of data. A log is kept whole, and plain, up to 512 MiB. */
 async function overwriteRecords(store: WrittenStore): Promise<void> {
   const note = 'The order was packed, and left the warehouse on time. '.repeat(18);
-  for (let version = 0; version < 400; version++) {
+  for (let version = 0; version < 800; version++) {
     const puts = Array.from({ length: 1_000 }, (_, id) => {
       return { type: 'put', key: `order:${id}`, value: JSON.stringify({ version, note }) } as const;
     });
@@ -64,8 +64,8 @@ const cases: readonly DiskCase[] = [
     finish: 'drop history',
   },
   {
-    check: 'history of 400 MB of overwrites',
-    limitMiB: 256,
+    check: 'history of 800 MB of overwrites',
+    limitMiB: 320,
     write: overwriteRecords,
     finish: 'nothing',
   },
