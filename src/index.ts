@@ -1,6 +1,6 @@
 /**
- * themis-engine: an embedded storage engine that loses nothing it acknowledged and serves nothing
- * corrupt. The public API, by name.
+ * themis-engine: a durable key-value store with transactions, embedded or as a cluster. The public
+ * API, by name.
  */
 // TypeScript 6 and later load no @types by themselves.
 /// <reference types="node" preserve="true" />
