@@ -1,12 +1,15 @@
 /** A cursor at the other end of a connection; a scan requests each page ahead of time. */
 
 import { harmless } from '../../runtime/base/index.js';
-import type { StoreCursor, StoreEntry } from '../../storage/state/index.js';
+import { BlobReference, type StoreCursor, type StoreEntry } from '../../storage/state/index.js';
 import type { Caller } from '../frames/index.js';
 import { keepResource, methods } from './calls/table.js';
 
 /** Reads of at least this many entries count as a scan. */
 const scanEntriesMin = 100;
+
+/** The connection whose cursor keeps a large value from being deleted. */
+export const holdersOfBlobs = new WeakMap<BlobReference, Caller>();
 
 /** Invariants: at most one page is read ahead. `seek` discards it, and all buffered entries. */
 export class RemoteCursor implements StoreCursor {
@@ -45,6 +48,9 @@ export class RemoteCursor implements StoreCursor {
       // The second page is requested with the first, so that a short scan takes one round trip.
       this.#ahead = isScan && isFirst ? this.#askAhead(count) : null;
       [, this.#entries] = await Promise.all([this.opened, page]);
+      for (const [, value] of this.#entries) {
+        if (value instanceof BlobReference) holdersOfBlobs.set(value, this.#caller);
+      }
       if (isScan && !isFirst && this.#entries.length > 0) this.#ahead = this.#askAhead(count);
     }
     if (this.#entries.length <= count) {

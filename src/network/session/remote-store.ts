@@ -7,7 +7,7 @@ import {
   type Transactions,
   type UnfinishedTransactions,
 } from '../../protocols/transaction/index.js';
-import { harmless, type KeyRange, ThemisError } from '../../runtime/base/index.js';
+import { harmless, isThemisError, type KeyRange, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { EventQuery, ThemisEvent } from '../../runtime/events/index.js';
 import { holdProcess, nodeClock, nodeTimers, RunDeadline } from '../../runtime/io/index.js';
@@ -47,6 +47,7 @@ import type { Caller } from '../frames/index.js';
 import { closeResource, methods } from './calls/table.js';
 import { completeHealth } from './legacy/reports.js';
 import { remoteArbiter } from './remote-coordinator.js';
+import { holdersOfBlobs } from './remote-cursor.js';
 import { noSyncReads, type RemoteReads } from './remote-reads.js';
 import { begunChunks, sendChunks } from './remote-values.js';
 import type { ReadScope, StoreLink } from './store-link.js';
@@ -336,11 +337,21 @@ export class RemoteStore implements PublicStore {
     await this.#link.close();
   }
 
-  async *#readBlob({ manifest }: BlobReference): AsyncGenerator<Buffer, void, undefined> {
-    yield* await this.#link.ask(({ caller }) => {
-      const number = caller.newResource();
-      return begunChunks(caller, number, caller.call(methods.openBlob, number, manifest));
-    });
+  /** A later owner of the folder may have deleted a replaced value, which is no loss. */
+  async *#readBlob(reference: BlobReference): AsyncGenerator<Buffer, void, undefined> {
+    let isHeld = true;
+    try {
+      yield* await this.#link.ask(({ caller }) => {
+        isHeld = (holdersOfBlobs.get(reference) ?? caller) === caller;
+        const number = caller.newResource();
+        const opened = caller.call(methods.openBlob, number, reference.manifest);
+        return begunChunks(caller, number, opened);
+      });
+    } catch (error) {
+      if (isHeld || !isThemisError(error, 'THEMIS_BLOB_LOST')) throw error;
+      const message = 'The process that served the iterator has ended; continue from its last key.';
+      throw new ThemisError('THEMIS_UNAVAILABLE', message, error);
+    }
   }
 
   /** Reads the newest version, or at the connection that holds a snapshot. */

@@ -53,8 +53,6 @@ export const chaosScenarios: readonly ListedScenario[] = [
   {
     name: 'shared-owner-kill',
     summary: 'clients share one folder without nodes, and its owner is killed',
-    // An iterator of the killed owner reports a replaced large value as lost at the next owner.
-    without: ['overwrites'],
     isSmooth: true,
   },
 ];
