@@ -11,8 +11,8 @@ const known = new Set(
    opendir posix_fadvise pread preadv preadv2 pthread_cond_broadcast pthread_cond_destroy
    pthread_cond_init pthread_cond_signal pthread_cond_wait pthread_create pthread_detach
    pthread_mutex_destroy pthread_mutex_init pthread_mutex_lock pthread_mutex_trylock
-   pthread_mutex_unlock pthread_once pthread_self pwrite readdir rename rmdir sleep snprintf
-   stderr strerror strlen strrchr strtoull syscall sysconf unlink usleep vsnprintf`.split(/\s+/),
+   pthread_mutex_unlock pthread_once pthread_self pwrite readdir rename rmdir snprintf stderr
+   strerror strlen strrchr strtoull syscall sysconf unlink usleep vsnprintf`.split(/\s+/),
 );
 
 export function importsOf(addon) {

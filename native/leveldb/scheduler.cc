@@ -29,8 +29,7 @@ namespace {
 
 using Shared = Scheduler::Shared;
 
-// A restart of three replicas takes a second or two, and a compaction would take a core from it.
-constexpr unsigned kFirstSeconds = 2;
+constexpr int kFirstMicroseconds = 500'000;
 
 struct Ticket {
   const std::shared_ptr<Shared> shared;
@@ -71,7 +70,7 @@ void begin_now(const std::shared_ptr<Shared>& shared) {
 
 void* begin_later(void* owned) {
   const std::unique_ptr<Ticket> ticket(static_cast<Ticket*>(owned));
-  sleep(kFirstSeconds);
+  usleep(kFirstMicroseconds);
   const std::lock_guard<std::mutex> lock(ticket->shared->mutex);
   begin_now(ticket->shared);
   return nullptr;

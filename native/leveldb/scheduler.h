@@ -2,7 +2,7 @@
 // time, which writes the full memtable if there is one, and compacts otherwise.
 //
 //   a compaction     in the one thread for all folders, so that the disk needs space for one only;
-//                    not in the first two seconds, when it would slow the open
+//                    not in the first half second, when it would slow the open
 //   a full memtable  in a second thread: writers wait for it, and must not wait for other folders
 #pragma once
 
@@ -21,7 +21,7 @@ class Scheduler {
   void schedule(void (*run)(void*), void* db);
   // Moves the job that waits, if any, to the thread for memtables.
   void hurry();
-  // Ends the first two seconds.
+  // Ends the first half second.
   void begin();
 
   struct Shared;
