@@ -54,4 +54,18 @@ test('a cache that cannot be written is no error, and old ones are deleted', () 
   assert.is(kept.sort().join(''), '1234567v');
 });
 
+test('the package loads when a loader hook supplies the source of CommonJS', () => {
+  const urlOf = (code: string) => `data:text/javascript,${encodeURIComponent(code)}`;
+  const hook = `import { readFileSync } from 'node:fs';
+    export async function load(url, context, next) {
+      const loaded = await next(url, context);
+      if (loaded.format !== 'commonjs') return loaded;
+      return { ...loaded, source: readFileSync(new URL(url)) };
+    }`;
+  const main = `(await import('node:module')).register(${JSON.stringify(urlOf(hook))});
+    process.stdout.write(typeof (await import('./dist/bundle/index.js')).open);`;
+  const flags = ['--input-type=module', '--eval', main];
+  assert.is(execFileSync(process.execPath, flags, { cwd: packageFolder }).toString(), 'function');
+});
+
 test.run();
