@@ -146,7 +146,9 @@ test('idempotency keys and watches outlast a leader, and stale reads a quorum', 
     for (const request of requests) await Promise.all([request(first), request(second)]);
     const keys = [...(await entriesAt(first)).map(([key = '']) => key), 'a1'];
     assert.is(keys.length, 4 * 5 + 1, 'the records are hidden');
-    const seen = (await early.next()).value;
+    let seen = start;
+    // On a slow host, progress marks come before the first commit.
+    while (seen.changes.length === 0) seen = (await early.next()).value;
     assert.equal(seen.changes, [{ key: bytes('a'), value: bytes('once'), isDeleted: false }]);
     await early.return(undefined);
     for (const key of keys) await first.call(service, methods.put, putOf(key, 'later'), inTime);
