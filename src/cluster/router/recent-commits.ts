@@ -1,7 +1,7 @@
 /**
  * The outcomes of a node's latest commits, for clients that lost the answer with their connection.
  */
-import { assert, ThemisError } from '../../runtime/base/index.js';
+import { ThemisError } from '../../runtime/base/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import type { CommitOutcome } from '../../store/contract/index.js';
 
@@ -20,6 +20,8 @@ export class RecentCommits {
   readonly #clock: Clock;
   #older: CommitGeneration;
   #newer: CommitGeneration;
+  /** Commits reported as lost. A stalled connection may deliver one many generations later. */
+  readonly #refused = new Set<string>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -29,26 +31,26 @@ export class RecentCommits {
 
   /** Calls `commit`, unless the name is known. Nothing is stored if `commit` throws. */
   once(name: string, commit: () => CommitResult): CommitResult {
-    const known = this.#find(name);
+    if (this.#refused.has(name)) return Promise.resolve(neverCame);
+    const known = this.#newer.results.get(name) ?? this.#older.results.get(name);
     if (known !== undefined) return known;
     const result = commit();
     if (this.#newer.results.size === generationMax) {
       this.#older = this.#newer;
       this.#newer = this.#generation();
     }
-    assert(this.#newer.results.size < generationMax, 'a generation is bounded');
     this.#newer.results.set(name, result);
     return result;
   }
 
   async outcomeOf(name: string): Promise<CommitOutcome> {
     const pastMs = Math.floor(this.#clock.monotonicMs() - this.#older.sinceMs);
-    const failure = await this.once(name, async () => neverCame);
+    const failure = await this.once(name, async () => {
+      const [oldest = ''] = this.#refused.add(name);
+      if (this.#refused.size > generationMax) this.#refused.delete(oldest);
+      return neverCame;
+    });
     return { failure, knownMs: failure === neverCame ? pastMs : null };
-  }
-
-  #find(name: string): CommitResult | undefined {
-    return this.#newer.results.get(name) ?? this.#older.results.get(name);
   }
 
   #generation(): CommitGeneration {
