@@ -125,6 +125,8 @@ function save() {
   const files = unsaved.splice(0);
   if (files.length === 0) return;
   try {
+    // Root would leave folders that the owner of the package cannot delete. Windows has no ids.
+    if (process.geteuid && process.geteuid() !== fs.statSync(__dirname).uid) return;
     if (fs.mkdirSync(folder, { recursive: true, mode: 0o755 }) !== undefined) deleteOldFolders();
     fs.accessSync(folder, fs.constants.W_OK);
     for (const { script, path, sourceCrc, saves } of files) {

@@ -19,7 +19,8 @@ function tinyPackage() {
   const write = (word: string) =>
     fs.writeFileSync(join(bundle, 'word.cjs'), `module.exports = () => '${word}';`);
   write('apple');
-  const run = () => execFileSync(process.execPath, [join(bundle, 'main.cjs')]).toString();
+  const run = (...flags: string[]) =>
+    execFileSync(process.execPath, [...flags, join(bundle, 'main.cjs')]).toString();
   return { cache, write, run };
 }
 
@@ -52,6 +53,15 @@ test('a cache that cannot be written is no error, and old ones are deleted', () 
   assert.is(run(), 'apple');
   const kept = fs.readdirSync(cache).map((name) => name[0]);
   assert.is(kept.sort().join(''), '1234567v');
+});
+
+test('only the owner of the package saves a cache, or anyone where users have no ids', () => {
+  const { cache, run } = tinyPackage();
+  const runWith = (geteuid: string) =>
+    run(`--import=data:text/javascript,process.geteuid=${geteuid}`);
+  const otherUser = `()=>${(process.geteuid?.() ?? 0) + 1}`;
+  assert.equal([runWith(otherUser), fs.existsSync(cache)], ['apple', false]);
+  assert.equal([runWith('undefined'), fs.existsSync(cache)], ['apple', true]);
 });
 
 test('the package loads when a loader hook supplies the source of CommonJS', () => {
