@@ -39,6 +39,14 @@ export const commitBugs: readonly PlantedBug[] = [
     expects: 'a long commit by',
   },
   {
+    name: 'a log gets a short command before its superblock has the new version',
+    file: 'src/cluster/replica/shards/journal-queue.js',
+    find: 'this.#options.hasShortCommand?.(record.block) !== true',
+    replace: 'true',
+    test: commits,
+    expects: 'no node logs a short command',
+  },
+  {
     name: 'a silent node costs its connection with all cursors',
     file: 'src/network/frames/caller.js',
     find: 'this.#end(error, true);',

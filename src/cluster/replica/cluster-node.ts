@@ -6,6 +6,7 @@
 import {
   type ConsensusTiming,
   connectivityTiming,
+  entryKinds,
   logStart,
   type MemberName,
   type Membership,
@@ -32,6 +33,7 @@ import { limits, type ValidatedOptions } from '../../runtime/config/index.js';
 import { type Network, pause, systemFailure, type Transport } from '../../runtime/io/index.js';
 import { outcomeOf } from '../../runtime/pool/index.js';
 import type { ShardRepair } from '../../storage/blob/index.js';
+import { isShortCommand } from '../../storage/state/index.js';
 import { giveUpSegments, type Log, spaceLevels } from '../../storage/wal/index.js';
 import type { CopyReport, FragmentNode, ShardService } from '../../store/contract/index.js';
 import { type AuditProgress, sumOfAudits } from '../../store/contract/index.js';
@@ -330,6 +332,7 @@ export class ClusterNode {
       clusterId,
       boot: this.report.boot,
       ballotCeiling: this.report.ballotCeiling,
+      hasShortCommand: (block) => block.hasKind(entryKinds.command, isShortCommand),
       log: this.#log,
       kernel: backend.kernel.kernel,
       clock,

@@ -9,7 +9,6 @@ import {
   CommitWaves,
   commandBytesOf,
   commitProtocols,
-  graceMsOf,
   isNeverLogged,
   type TransactionOperation,
   type WriteCheck,
@@ -43,12 +42,13 @@ export function coordinate(
   const home = routeTo(first.shard).leader.services.find(({ isRemote }) => !isRemote);
   if (home === undefined) throw notLeader(null);
   // Throws unless this replica leads.
-  const { ballot } = home.transactionShard();
+  const { ballot, participant } = home.transactionShard();
   if (ballot !== (transaction.ballot ?? ballot)) return Promise.resolve(notLeader(null));
-  const graceMs = second && graceMsOf(transaction.parts.map(weightOfPart));
+  const graceMs = second && participant.grace.msOf(transaction.parts.map(weightOfPart));
   const isStaged = second !== undefined && transaction.deadlines === undefined && !graceMs;
   const inOneRound = isStaged ? commitAtOneLeader(transaction, deps) : null;
-  return (inOneRound ?? commitAtHome(withDeadlines(transaction), home, deps, graceMs)).then(
+  const commit = inOneRound ?? commitAtHome(withDeadlines(transaction), home, deps, graceMs);
+  return (graceMs ? participant.grace.observe(commit) : commit).then(
     () => null,
     (error: unknown) => {
       if (isThemisError(error)) return error;

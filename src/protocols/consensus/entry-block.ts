@@ -89,6 +89,8 @@ export interface EntryName {
 
 export const logStart: EntryName = { index: 0, ballot: 0, chain: 0 };
 
+type PayloadTest = (memory: Uint8Array, offset: number, bytes: number) => boolean;
+
 interface BlockFields {
   readonly firstIndex: number;
   readonly count: number;
@@ -197,11 +199,14 @@ export class EntryBlock {
     return entries;
   }
 
-  hasKind(kind: EntryKind): boolean {
+  /** Whether an entry is of this kind, and its payload passes `test`. Allocates nothing. */
+  hasKind(kind: EntryKind, test?: PayloadTest): boolean {
     const view = this.#frameView;
     for (let offset = 0; offset < view.byteLength; ) {
-      if (view.getUint8(offset + at.kind) === kind) return true;
-      offset = frameEnd(offset, view.getUint32(offset, true));
+      const bytes = view.getUint32(offset, true);
+      const isOfKind = view.getUint8(offset + at.kind) === kind;
+      if (isOfKind && (test?.(this.frames, offset + frameHeaderBytes, bytes) ?? true)) return true;
+      offset = frameEnd(offset, bytes);
     }
     return false;
   }

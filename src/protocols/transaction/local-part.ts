@@ -19,7 +19,7 @@ export interface LocalPartDeps {
   readonly options: WriteCheck;
   /** The ticket of the attempt's turn at each shard leader, by shard. */
   readonly tickets: ReadonlyMap<number, number>;
-  /** See `graceMsOf`. */
+  /** See `CommitGrace`. */
   readonly graceMs: number | undefined;
 }
 

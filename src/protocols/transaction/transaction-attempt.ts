@@ -30,7 +30,7 @@ import {
 } from './attempts.js';
 import { allEnded, isRefused } from './common/cross-shard-commit.js';
 import { keyOf, nameOf } from './common/key-span.js';
-import { graceMsOf, weightOf } from './common/long-commit.js';
+import { weightOf } from './common/long-commit.js';
 import type { Reads } from './common/recent-writes.js';
 import type { HeldExpiries, OnVersion } from './common/write-check.js';
 import { LocalPart } from './local-part.js';
@@ -219,7 +219,9 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
     };
     const several = this.#several;
     const { tickets } = this.#deps;
-    const graceMs = graceMsOf(
+    const first = must(this.#begunAt(Math.min(...written.keys())), 'the attempt began there');
+    const { grace } = first.shard.participant;
+    const graceMs = grace.msOf(
       this.#begun.map(({ number, keys }) => weightOf(written.get(number) ?? [], keys.length)),
     );
     const deps = { several, options: { check }, check: this.#checkGuarded, tickets, graceMs };
@@ -238,7 +240,8 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
       const name = typeof named === 'string' ? named : await named;
       const { held } = this.#deadlines;
       const outlast = held.size === 0 ? undefined : () => outlastAll(parts, held);
-      await this.#deps.protocol.commit({ name, home, others, outlast });
+      const commit = this.#deps.protocol.commit({ name, home, others, outlast });
+      await (graceMs ? grace.observe(commit) : commit);
     } catch (error) {
       const mayRepeat = isRefused(error) || (!isDecided && this.#isLeaderLost(error));
       this.unlocked ??= Promise.all(parts.map((part) => part.whenFree()));

@@ -59,6 +59,7 @@ export {
   readSuperblock,
   type Superblock,
   superblockPath,
+  superblockVersions,
   writeSuperblock,
 } from './superblock.js';
 export type { SyncMode } from './sync-mode.js';

@@ -7,7 +7,7 @@ const requests = [
   'dropHistory',
   'holdHistory',
   'makeRoom',
-  'raiseBallotCeiling',
+  'raiseInSuperblock',
   'restartStream',
   'sealSegment',
   'status',

@@ -23,7 +23,7 @@ import { SealedSegments } from './sealed-segments.js';
 import { type LogIdentity, segmentDataOffset, segmentTag } from './segment.js';
 import { SegmentStore, type SegmentStoreDeps } from './segment-store.js';
 import type { SpacePlan } from './space-plan.js';
-import { raiseInSuperblock } from './superblock.js';
+import { type RaisedField, raiseInSuperblock } from './superblock.js';
 import { openSynced, type SyncedFile, type SyncMode, syncModes } from './sync-mode.js';
 import type { LentTail, WriterTail } from './tail-loan.js';
 
@@ -282,15 +282,10 @@ export class LogWriter {
     this.#streams.restart(stream);
   }
 
-  /**
-   * Persists a higher ballot ceiling in the superblock; returns the effective ceiling. Until this
-   * returns, a restart may find either value, so nothing may be promised above the old ceiling.
-   */
-  raiseBallotCeiling(ballotCeiling: number): number {
+  /** Returns the durable value. Until then, a restart may find the old value or the new one. */
+  raiseInSuperblock(field: RaisedField, value: number): number {
     const { fileSystem, directory, kernel } = this.#deps;
-    return this.#attempt(() => {
-      return raiseInSuperblock(fileSystem, directory, kernel, 'ballotCeiling', ballotCeiling);
-    });
+    return this.#attempt(() => raiseInSuperblock(fileSystem, directory, kernel, field, value));
   }
 
   /**

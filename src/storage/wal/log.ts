@@ -17,6 +17,7 @@ import type { LogWriter, LogWriterStatus } from './log-writer.js';
 import { recordHeaderBytes, recordKinds, writeRecordHeader } from './record.js';
 import { logPhases, logWords, RingWriter, refusalBits, unitsBetween } from './ring.js';
 import { levelWithState, type SpaceLevel, spaceLevels } from './space-plan.js';
+import type { RaisedField } from './superblock.js';
 
 export interface LogListener {
   /** Records of `stream` up to `index` are durable; they end at ring position `position`. */
@@ -288,12 +289,9 @@ export class Log {
     return this.#request('restartStream', stream);
   }
 
-  /**
-   * Resolves with the durable ceiling; ballots below it may then be promised. The request runs
-   * between batches, and an error ends the log.
-   */
-  raiseBallotCeiling(ballotCeiling: number): Promise<number> {
-    return this.#request('raiseBallotCeiling', ballotCeiling);
+  /** Resolves with the durable value. The request runs between batches; an error ends the log. */
+  raiseInSuperblock(field: RaisedField, value: number): Promise<number> {
+    return this.#request('raiseInSuperblock', field, value);
   }
 
   status(): Promise<LogWriterStatus> {

@@ -3,7 +3,7 @@
  *
  *   offset  size  field
  *        0     8  magic            "THEMISSB"
- *        8     4  format version   2; 1 has no ballot ceiling
+ *        8     4  format version   2; 3 if the log may have short commands; 1 has no ballot ceiling
  *       12     4  checksum         algorithm: 1 = CRC32C
  *       16    16  clusterId
  *       32    16  nodeId
@@ -58,13 +58,16 @@ import { type Kernel, sealBlock } from '../../runtime/kernel/index.js';
 import { checkIdentity, type Identity, identityBytes } from './identity.js';
 
 export const superblockCopies = 4;
-export const superblockVersion = 2;
+/** Version 3 has the fields of version 2. Its only purpose is that 0.2.0 refuses the folder. */
+export const superblockVersions = { plain: 2, shortCommands: 3 } as const;
+const superblockVersion = superblockVersions.shortCommands;
 
 const magic = 'THEMISSB';
 const checksumCrc32c = 1;
 const crcOffset = limits.sectorBytes - 4;
 
 export interface Superblock extends Identity {
+  readonly version: number;
   readonly incarnation: number;
   readonly sequence: number;
   readonly ballot: number;
@@ -76,6 +79,8 @@ export interface Superblock extends Identity {
   /** Raised before segments are retired: a log that begins later lost its first files. */
   readonly firstSequence: number;
 }
+
+export type RaisedField = 'version' | 'ballotCeiling' | 'logPosition' | 'firstSequence';
 
 export type SuperblockRead =
   | { readonly kind: 'absent' }
@@ -150,7 +155,7 @@ export function raiseInSuperblock(
   fs: FileSystem,
   directory: string,
   kernel: Kernel,
-  field: 'ballotCeiling' | 'logPosition' | 'firstSequence',
+  field: RaisedField,
   value: number,
   owner?: Identity,
 ): number {
@@ -178,7 +183,7 @@ export function encodeSuperblock(kernel: Kernel, superblock: Superblock): Uint8A
   writeU64(view, 88, superblock.logPosition);
   writeU64(view, 96, superblock.firstSequence);
   const sector = block.subarray(0, limits.sectorBytes);
-  sealBlock(kernel, sector, { magic, version: superblockVersion });
+  sealBlock(kernel, sector, { magic, version: superblock.version });
   return block;
 }
 
@@ -192,6 +197,7 @@ function decodeCopy(kernel: Kernel, block: Uint8Array): SuperblockCopy {
   const known = version >= 1 && view.getUint32(12, true) === checksumCrc32c;
   if (!known || !isZero(block.subarray(limits.sectorBytes))) return { kind: 'invalid' };
   const superblock: Superblock = {
+    version: Math.max(version, superblockVersions.plain),
     clusterId: block.slice(16, 16 + identityBytes),
     nodeId: block.slice(32, 32 + identityBytes),
     incarnation: readU64(view, 48),
@@ -261,6 +267,7 @@ function corrupt(path: string, why: string): ThemisError {
 
 function equal(a: Superblock, b: Superblock): boolean {
   return (
+    a.version === b.version &&
     bufferOf(a.clusterId).equals(b.clusterId) &&
     bufferOf(a.nodeId).equals(b.nodeId) &&
     a.incarnation === b.incarnation &&

@@ -5,10 +5,14 @@ import assert from 'node:assert/strict';
 import { test } from 'uvu';
 import { PreparedWrites } from '../../../src/cluster/replica/shards/prepared-writes.js';
 import { MetadataClient, RpcClient } from '../../../src/network/rpc/index.js';
+import { entryKinds, readRecord } from '../../../src/protocols/consensus/index.js';
 import { Participant } from '../../../src/protocols/transaction/index.js';
-import { Deferred, KiB, must } from '../../../src/runtime/base/index.js';
+import { Deferred, KiB, MiB, must, viewOf } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
+import { pause } from '../../../src/runtime/io/index.js';
+import { portableKernel } from '../../../src/runtime/kernel/index.js';
 import { isShortCommand } from '../../../src/storage/state/index.js';
+import { superblockPath } from '../../../src/storage/wal/index.js';
 import { Log } from '../../../src/storage/wal/log.js';
 import { location } from '../engine/engine-disk.js';
 import { SimClock } from '../sim-clock.js';
@@ -216,6 +220,103 @@ for (const [name, [between, source]] of Object.entries(interleavings)) {
       whenEqual(cluster, 4);
     }));
 }
+
+test('no node logs a short command while 0.2.0 would open its folder', () =>
+  DirectedCluster.with(1, (cluster) => {
+    const { machines } = cluster;
+    const versions = () =>
+      machines.map(({ disk }) =>
+        viewOf(disk.files.bytesOf(superblockPath(location))).getUint32(8, true),
+      );
+    cluster.wait(commit(cluster, 'two-phase', 20));
+    whenEqual(cluster, 4);
+    assert.deepEqual(versions(), [2, 2, 2]);
+    const [raised, appended] = [new Set<Log>(), new Set<Log>()];
+    const noting = (raise: Log['raiseInSuperblock']): Log['raiseInSuperblock'] =>
+      async function (this: Log, field, value) {
+        const durable = await raise.call(this, field, value);
+        if (field === 'version') raised.add(this);
+        return durable;
+      };
+    let offset = 0;
+    const reserving = (reserve: Log['reserve']): Log['reserve'] =>
+      function (this: Log, ...parameters) {
+        offset = reserve.apply(this, parameters);
+        return offset;
+      };
+    const early: number[] = [];
+    const checking = (append: Log['append']): Log['append'] =>
+      function (this: Log, stream, index, ballot, bytes) {
+        const record = readRecord(this.memory.subarray(offset, offset + bytes), portableKernel);
+        if ('block' in record && record.block.hasKind(entryKinds.command, isShortCommand)) {
+          appended.add(this);
+          if (!raised.has(this)) early.push(index);
+        }
+        return append.call(this, stream, index, ballot, bytes);
+      };
+    wrapping(Log.prototype, 'raiseInSuperblock', noting, () =>
+      wrapping(Log.prototype, 'reserve', reserving, () =>
+        wrapping(Log.prototype, 'append', checking, () => {
+          cluster.wait(commit(cluster, 'two-phase', 400));
+          cluster.pass(100);
+          whenEqual(cluster, 4);
+        }),
+      ),
+    );
+    assert.deepEqual([appended.size, early], [3, []]);
+    restart(cluster, machines);
+    assert.deepEqual(versions(), [3, 3, 3]);
+  }));
+
+test('a long commit that overruns its grace gets more at its next run', () =>
+  DirectedCluster.with(1, (cluster) => {
+    const { timers } = new SimLife('delays', new SimClock(cluster.run.scheduler, 1, 0));
+    const length = limits.commitWaveBytes / limits.keyWeightBytes;
+    const deletes = Array.from({ length }, (_, at) => ({ type: 'del', key: `${at}` }) as const);
+    const slow = (decide: Participant['decide']): Participant['decide'] =>
+      function (this: Participant, ...parameters) {
+        return pause(timers, 5_000).then(() => decide.apply(this, parameters));
+      };
+    let runs = 0;
+    wrapping(Participant.prototype, 'decide', slow, () => {
+      const options = { protocol: 'two-phase', attemptsMax: 3 } as const;
+      cluster.wait(
+        cluster.db.transaction((tx) => {
+          runs++;
+          return tx.batch(deletes);
+        }, options),
+      );
+    });
+    assert.equal(runs, 2);
+  }));
+
+test('followers that stall on the entries of a long write cost no leader', () =>
+  DirectedCluster.with(
+    1,
+    (cluster) => {
+      const { db, machines } = cluster;
+      const seen = machines.map(({ events }) => events.length);
+      const leader = cluster.leaderOf(2);
+      const keyOf = (at: number) => `{one shard} ${at}`;
+      const value = 'v'.repeat(KiB);
+      const length = limits.longWriteBytes / KiB;
+      cluster.wait(
+        db.batch(
+          Array.from({ length }, (_, at) => ({ type: 'put', key: keyOf(at), value }) as const),
+        ),
+      );
+      cluster.pass(500);
+      for (const machine of machines) if (machine !== leader) cluster.pause(machine, 2_000);
+      cluster.pass(3_000);
+      const events = machines.flatMap(({ events }, at) => events.slice(seen[at]));
+      assert.deepEqual(
+        events.filter(({ event }) => event === 'leader lost'),
+        [],
+      );
+    },
+    {},
+    { layout: { shards: 2, areBusy: false, segmentBytes: MiB, ringBytes: 4 * MiB } },
+  ));
 
 const shards = 16;
 

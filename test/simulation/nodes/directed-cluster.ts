@@ -25,7 +25,9 @@ const kernel = loadKernel();
 
 interface Chosen extends Partial<MachineDeps> {
   /** Busy nodes spread their leaders. */
-  readonly layout?: Pick<MachineDeps['swarm'], 'shards' | 'areBusy'>;
+  readonly layout?: Partial<
+    Pick<MachineDeps['swarm'], 'shards' | 'areBusy' | 'segmentBytes' | 'ringBytes'>
+  >;
 }
 
 export class DirectedCluster {

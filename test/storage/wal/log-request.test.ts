@@ -22,6 +22,7 @@ test('a promise ceiling is durable before it is answered, and its failure ends t
   let fs = folder();
   const before = {
     ...identity,
+    version: 2,
     sequence: 1,
     ballot: 7,
     membershipEpoch: 1,
@@ -31,7 +32,7 @@ test('a promise ceiling is durable before it is answered, and its failure ends t
   };
   writeSuperblock(fs, `${dir}/superblock`, kernel, before);
   const raise = (writer: LogWriter, ballotCeiling: number) =>
-    answerRequest(writer, 'raiseBallotCeiling', [ballotCeiling]);
+    answerRequest(writer, 'raiseInSuperblock', ['ballotCeiling', ballotCeiling]);
   const { writer } = openLog(fs);
   assert.is(raise(writer, 300), 300);
   assert.is(raise(writer, 200), 300);

@@ -35,6 +35,7 @@ function put(bytes: Uint8Array, name = file): void {
 
 function superblockOf(sequence: number, change: Partial<Superblock> = {}): Superblock {
   return {
+    version: 2,
     clusterId: new Uint8Array(16).fill(7),
     nodeId: new Uint8Array(16).fill(9),
     incarnation: 2 ** 40 + sequence,
@@ -139,7 +140,7 @@ test('a file cut anywhere keeps the copies that are whole', () => {
 
 test('a newer format is refused by its version, a foreign cluster or node by its name', () => {
   const newer = blockOf(5);
-  viewOf(newer).setUint32(8, 3, true);
+  viewOf(newer).setUint32(8, 4, true);
   viewOf(newer).setUint32(508, tableKernel.crc32c(newer, 0, 508, 0), true);
   assert.is(outcome([newer, newer, newer, newer]), 'THEMIS_FORMAT_NEWER');
   assert.is(outcome([newer, newer, blockOf(5), blockOf(5)]), 'THEMIS_FORMAT_NEWER');
@@ -170,6 +171,15 @@ test('version 1 is read: it has no ballot ceiling, and the next write is of vers
     repaired: 0,
   });
   assert.is(viewOf(fs.bytesOf(file)).getUint32(8, true), 2);
+});
+
+test('a raised version is in every copy, and later writes keep it', () => {
+  writeSuperblock(fs, file, tableKernel, superblockOf(1, { logPosition: 10 }));
+  raiseInSuperblock(fs, '', tableKernel, 'version', 3);
+  raiseInSuperblock(fs, '', tableKernel, 'logPosition', 20);
+  const view = viewOf(fs.bytesOf(file));
+  const versions = [0, 1, 2, 3].map((copy) => view.getUint32(copy * blockBytes + 8, true));
+  assert.equal(versions, [3, 3, 3, 3]);
 });
 
 test('the position of the log is raised and never lowered', () => {

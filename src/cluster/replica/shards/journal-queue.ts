@@ -1,12 +1,13 @@
 /**
  * Appends the journals of all groups to the node's log, in the order in which the replicas wrote
- * them. Records wait here while the ring is full, or while the ballot ceiling is raised for a
- * promise.
+ * them. Records wait here while the ring is full, or while the superblock is raised for a record:
+ * its ballot ceiling for a promise, and its version for the first short command.
  */
 
 import {
   type Ballot,
   ceilingFor,
+  type EntryBlock,
   type JournalRecord,
   recordBytes,
   writeRecord,
@@ -14,13 +15,15 @@ import {
 import { assert, isThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
-import type { Log } from '../../../storage/wal/index.js';
+import { type Log, superblockVersions } from '../../../storage/wal/index.js';
 
 export interface JournalQueueOptions {
   readonly log: Log;
   readonly kernel: Kernel;
   /** Ballots below it may be promised. */
   readonly ballotCeiling: Ballot;
+  /** Absent if the commands are not those of a store. */
+  readonly hasShortCommand?: ((block: EntryBlock) => boolean) | undefined;
   /** Bytes that may wait before the node refuses new entries. */
   readonly waitingBytesMax?: number | undefined;
   /** Called when the log refuses a record for lack of space. */
@@ -40,7 +43,8 @@ interface QueuedRecord {
 
 /**
  * Invariants: records reach the log in the order of `append`; no promise at or above the durable
- * ballot ceiling is written; `#waitingBytes` is the size of `#waiting`.
+ * ballot ceiling is written, and no short command while 0.2.0 would open the folder;
+ * `#waitingBytes` is the size of `#waiting`.
  */
 export class JournalQueue {
   readonly #options: JournalQueueOptions;
@@ -48,6 +52,8 @@ export class JournalQueue {
   #waiting: QueuedRecord[] = [];
   #waitingBytes = 0;
   #ballotCeiling: Ballot;
+  /** A lower bound of the superblock's durable version. */
+  #version: number = superblockVersions.plain;
   #raising = false;
   #isEnded = false;
 
@@ -113,20 +119,23 @@ export class JournalQueue {
     }
   }
 
-  /**
-   * Whether the record promises a ballot beyond the superblock's ceiling; if so, starts to raise
-   * it.
-   */
+  /** Whether the superblock must be raised before the record is written; if so, starts that. */
   #mustRaise(record: JournalRecord): boolean {
-    if (record.type !== 'promise' && record.type !== 'base') return false;
-    if (record.promised < this.#ballotCeiling) return false;
+    if (record.type === 'accept' || record.type === 'repair') {
+      if (this.#version >= superblockVersions.shortCommands) return false;
+      if (this.#options.hasShortCommand?.(record.block) !== true) return false;
+    } else if (record.promised < this.#ballotCeiling) return false;
     this.#raising = true;
-    this.#raise(record.promised).catch((error: unknown) => this.#fail(error));
+    this.#raise(record).catch((error: unknown) => this.#fail(error));
     return true;
   }
 
-  async #raise(ballot: Ballot): Promise<void> {
-    this.#ballotCeiling = await this.#options.log.raiseBallotCeiling(ceilingFor(ballot));
+  async #raise(record: JournalRecord): Promise<void> {
+    const { log } = this.#options;
+    if ('promised' in record) {
+      const ceiling = ceilingFor(record.promised);
+      this.#ballotCeiling = await log.raiseInSuperblock('ballotCeiling', ceiling);
+    } else this.#version = await log.raiseInSuperblock('version', superblockVersions.shortCommands);
     this.#raising = false;
     this.flush();
   }

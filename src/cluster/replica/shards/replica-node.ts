@@ -17,6 +17,7 @@ import {
   type EntryName,
   type Envelope,
   encodePacket,
+  entryKinds,
   type GroupEvent,
   type GroupMessage,
   type GroupObserver,
@@ -59,7 +60,7 @@ import {
   Requests,
   stopped,
 } from './hosted-replica.js';
-import { JournalQueue } from './journal-queue.js';
+import { JournalQueue, type JournalQueueOptions } from './journal-queue.js';
 import { LeaderLosses } from './leader-losses.js';
 
 export interface ReplicaNodeOptions extends Omit<Runtime, 'hold'> {
@@ -69,6 +70,7 @@ export interface ReplicaNodeOptions extends Omit<Runtime, 'hold'> {
   readonly boot: number;
   /** Ballots below it may be promised; the log raises it. */
   readonly ballotCeiling: Ballot;
+  readonly hasShortCommand?: JournalQueueOptions['hasShortCommand'];
   readonly log: Log;
   readonly kernel: Kernel;
   readonly transport: Transport;
@@ -143,6 +145,7 @@ export class ReplicaNode {
       log,
       kernel,
       ballotCeiling,
+      hasShortCommand: options.hasShortCommand,
       full: () => this.#logIsFull(),
       countsAsDeletes: () => options.room?.isNeededWhileFull === true,
       failed: (error) => this.#fail(error),
@@ -522,6 +525,11 @@ export class ReplicaNode {
 
   #receive(envelope: Envelope): void {
     const { message } = envelope;
+    if (bringsLongWrite(message)) {
+      // The entry may stall this follower again when it is committed, and so may the next wave.
+      const untilMs = this.#options.clock.monotonicMs() + limits.commitWaveMsMax;
+      this.#setBusy(Math.max(untilMs, this.fitness.busyUntilMs));
+    }
     if (this.#hasRoomFor(envelope)) this.#step({ type: 'receive', envelope });
     else if (message.type === 'accept' && this.#isNewLeader(message)) {
       // A replica without a state drops entries, but must learn the leader to ask it for a
@@ -599,6 +607,12 @@ export class ReplicaNode {
     this.rounds.close();
     for (const { requests } of this.#hosted.values()) requests.fail(why);
   }
+}
+
+function bringsLongWrite(message: Envelope['message']): boolean {
+  const block = message.type === 'accept' ? message.block : null;
+  if (block === null || block.bytes < limits.longWriteBytes) return false;
+  return block.hasKind(entryKinds.command, (_memory, _at, bytes) => bytes >= limits.longWriteBytes);
 }
 
 /**

@@ -23,7 +23,7 @@ export interface LockedKeys {
   readonly reads: Reads;
   /** Ticket of the transaction's turn. Default: `noTicket`. */
   readonly ticket?: number | undefined;
-  /** See `graceMsOf`. */
+  /** See `CommitGrace`. */
   readonly graceMs?: number | undefined;
 }
 

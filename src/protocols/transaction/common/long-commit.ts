@@ -8,18 +8,35 @@
 import { limits } from '../../../runtime/config/index.js';
 import { type Timers, within } from '../../../runtime/io/index.js';
 import { type CommandOperation, commandBytesOf } from './command-operations.js';
-import type { CommittingShard } from './cross-shard-commit.js';
+import { type CommittingShard, isRefused } from './cross-shard-commit.js';
 
 /** The work of a part, in bytes. `readKeys`: the number of keys that it has read. */
 export function weightOf(operations: readonly CommandOperation[], readKeys: number): number {
   return commandBytesOf(operations) + (operations.length + readKeys) * limits.keyWeightBytes;
 }
 
-/** The extra time of a commit whose parts have these weights; undefined unless it is long. */
-export function graceMsOf(weights: readonly number[]): number | undefined {
-  const weight = weights.reduce((sum, one) => sum + one, 0);
-  if (weight <= limits.commitWaveBytes) return undefined;
-  return Math.ceil((1_000 * weight) / limits.commitBytesPerSecondMin);
+/** The extra time of the long commits of one home shard. It adapts to a slow host. */
+export class CommitGrace {
+  #factor = 1;
+
+  /** For a commit whose parts have these weights; undefined unless it is long. */
+  msOf(weights: readonly number[]): number | undefined {
+    const weight = weights.reduce((sum, one) => sum + one, 0);
+    if (weight <= limits.commitWaveBytes) return undefined;
+    return Math.ceil((this.#factor * 1_000 * weight) / limits.commitBytesPerSecondMin);
+  }
+
+  /** Awaits a long commit. An overrun ends like a conflict, so every refusal raises the grace. */
+  async observe(commit: Promise<void>): Promise<void> {
+    try {
+      await commit;
+      this.#factor = Math.max(1, this.#factor / 2);
+    } catch (error) {
+      const factorMax = limits.commitGraceMsMax / 1_000;
+      if (isRefused(error)) this.#factor = Math.min(4 * this.#factor, factorMax);
+      throw error;
+    }
+  }
 }
 
 /** Invariant: a wave weighs at most `commitWaveBytes`, unless it is a single step. */

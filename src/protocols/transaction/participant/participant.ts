@@ -13,11 +13,13 @@
  *
  * Normally the coordinator finishes a transaction. orphans.ts resolves abandoned transactions.
  */
+
 import { assert, must, probe, ThemisError } from '../../../runtime/base/index.js';
 import type { TimerHandle, Timers } from '../../../runtime/io/index.js';
 import type { CommandOperation } from '../common/command-operations.js';
 import { type KeyLocks, keysLocked, type Lock, type LockedKeys } from '../common/key-locks.js';
 import { nameOf } from '../common/key-span.js';
+import { CommitGrace } from '../common/long-commit.js';
 import type { AbortReason, TransactionMeter } from '../common/metrics.js';
 import {
   type DecidedRecord,
@@ -85,6 +87,7 @@ const done = Promise.resolve();
  * - The sweep runs only while this replica leads.
  */
 export class Participant implements TransactionPeer, PartsOfShard {
+  readonly grace = new CommitGrace();
   readonly #deps: ParticipantDeps;
   readonly #parts = new Map<string, Part>();
   readonly #voting: VotingParts;

@@ -83,7 +83,7 @@ export interface ShardPart {
   readonly operations: readonly CommandOperation[];
   /** Ticket of the transaction's turn at this shard, or null. */
   readonly ticket: number | null;
-  /** Set by the coordinator of a long commit: see `graceMsOf`. */
+  /** Set by the coordinator of a long commit: see `CommitGrace`. */
   readonly graceMs?: number | undefined;
 }
 

@@ -6,7 +6,7 @@
  * A *reference* stands for those bytes.
  *
  *   offset  size  field
- *        0     4  zero            the operations of a command; 0.2.0 refuses what follows
+ *        0     4  zero            the operations of a command
  *        4     4  references      how many follow, at least 1; a command has zero here
  *        8     4  wholeBytes      length of the whole command
  *   then for each reference, in ascending order of `at`:
@@ -14,6 +14,9 @@
  *        8     4  at              where the omitted bytes belong; the record's operation follows
  *       12     4  bytes           how many they are; they end the record's value
  *   then the command (command.ts) without the omitted bytes
+ *
+ * The history of 0.2.0 would take it for an empty command, so the superblock gets a version that
+ * 0.2.0 refuses before a log gets its first short command.
  *
  * All integers are little-endian. No entry between the two writes the record, so every state that
  * is about to apply the short command has the record, with `index` as its version.

@@ -32,6 +32,7 @@ import {
   type SyncMode,
   segmentBytesOf,
   superblockPath,
+  superblockVersions,
   type TailLoan,
   writeSuperblock,
 } from '../../../storage/wal/index.js';
@@ -97,7 +98,7 @@ export interface LogReport {
   /** The ballot of this run, higher than that of any earlier run. */
   readonly ballot: number;
   readonly incarnation: number;
-  /** Ballots below this may be promised in this run; Log.raiseBallotCeiling for more. */
+  /** Ballots below this may be promised in this run; Log.raiseInSuperblock for more. */
   readonly ballotCeiling: number;
   /** It was missing or damaged, so the log may have lost its end unnoticed. */
   readonly isSuperblockLost: boolean;
@@ -491,6 +492,7 @@ function promisesOf({ ballot, sequence: boot, incarnation, ballotCeiling }: Supe
 function firstSuperblock(identity: Identity): Superblock {
   const { clusterId, nodeId } = identity;
   return {
+    version: superblockVersions.plain,
     clusterId,
     nodeId,
     incarnation: 1,

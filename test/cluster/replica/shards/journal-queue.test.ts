@@ -29,7 +29,7 @@ function world(ballotCeiling = ballotOf(1_000_000, 0, 1)) {
       return 0;
     },
     append: (_stream: number, sequence: number) => appended.push(sequence),
-    raiseBallotCeiling: (ceiling: number) =>
+    raiseInSuperblock: (_field: string, ceiling: number) =>
       new Promise<number>((done) => raises.push({ ceiling, done })),
   };
   const queue = new JournalQueue({

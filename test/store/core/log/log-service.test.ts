@@ -109,7 +109,7 @@ test('the ceiling is raised through the log, and holds at the next start', async
   const driver = new LogInlineDriver(started.loop, started.writer, (task) => task());
   const log = new Log(around.memory, around.control, driver);
   const ballotCeiling = 10 * started.report.ballotCeiling;
-  assert.is(await log.raiseBallotCeiling(ballotCeiling), ballotCeiling);
+  assert.is(await log.raiseInSuperblock('ballotCeiling', ballotCeiling), ballotCeiling);
   assert.ok(start(fs.crash('drop-unsynced')).report.ballotCeiling > ballotCeiling);
   await log.close();
 });
