@@ -6,7 +6,7 @@
  * database). Such a copy is older than the batch that holds it, so a candidate counts only when its
  * number is above the last one seen.
  */
-import { alignUp, KiB } from '../../runtime/base/index.js';
+import { alignUp, isZero, KiB } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { FileHandle } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
@@ -78,6 +78,8 @@ function memoryFor(bytes: number): Uint8Array {
 
 /** Bytes up to the last nonzero word of a block. */
 function usedBytes(window: SegmentWindow, at: number, length: number): number {
+  // Most of the last segment is empty, and this loop is not compiled yet during an open.
+  if (isZero(window.bytes.subarray(at, at + length))) return 0;
   const first = at >>> 2;
   for (let word = ((at + length) >>> 2) - 1; word >= first; word--) {
     if (window.words[word] !== 0) return (word - first + 1) * 4;
