@@ -19,8 +19,9 @@ const block = new Uint8Array(4096);
 function diskWith(entries: readonly string[]): MemoryFileSystem {
   const disk = new MemoryFileSystem();
   for (const entry of entries) {
-    makeWithParents(disk, parentOf(path + entry));
-    if (entry.endsWith('/')) continue;
+    const isFolder = entry.endsWith('/');
+    makeWithParents(disk, isFolder ? path + entry.slice(0, -1) : parentOf(path + entry));
+    if (isFolder) continue;
     const file = disk.open(path + entry, { access: 'read-write', create: true });
     file.write(block, 0, block.length, 0);
     file.close();
