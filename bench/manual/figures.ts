@@ -97,6 +97,19 @@ export const large: Table = {
   ),
 };
 
+export const queries: Table = {
+  name: 'queries',
+  columns: { Themis: ['themis'], SQLite: ['better-sqlite3'] },
+  peers: ['SQLite'],
+  figures: of(
+    'queries',
+    ['page of 20 by an index', rate, 'queries/page'],
+    ['latest 5 of a customer', rate, 'queries/latest'],
+    ['count of 15,000', rate, 'queries/count'],
+    ['save of a record', rate, 'queries/save'],
+  ),
+};
+
 export const writes: Table = {
   name: 'writes',
   ...stores,
@@ -242,6 +255,7 @@ const restarts: Table = {
 export const tables = [
   cached,
   large,
+  queries,
   writes,
   ...Object.values(sizes),
   soak,

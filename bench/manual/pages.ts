@@ -10,9 +10,9 @@ import {
   byMerit,
   cached,
   type Figure,
-  isRate,
   large,
   nodes,
+  queries,
   sizes,
   type Table,
   tables,
@@ -33,7 +33,7 @@ export function readResults(root: string): Results {
 export function filesOf(root: string, results: Results): Map<string, string> {
   const blocks: Record<string, string[]> = {
     run: [...runLines(results), ...warning(results)],
-    headlines: [...headlines(results), '', ...sizeHeadlines(results), ...warning(results)],
+    headlines: [...headlines(results), ...warning(results)],
     ...Object.fromEntries(tables.map((table) => [table.name, tableLines(results, table)])),
   };
   const pages = ['README.md', 'docs/BENCHMARKS.md'].map((page): [string, string] => {
@@ -110,47 +110,37 @@ function tableLines(results: Results, table: Table): string[] {
   return [first, `|---|${'--:|'.repeat(head.length - 1)}`, ...rest];
 }
 
-/** Every rate against the fastest peer: wins, draws and losses. */
-function headlines(results: Results): string[] {
-  const kinds = [
-    ['Faster', (ratio: number) => ratio > 1 + noise],
-    ['Within a tenth', (ratio: number) => ratio <= 1 + noise && ratio >= 1 - noise],
-    ['Slower', (ratio: number) => ratio < 1 - noise],
-  ] as const;
-  const compared = [cached, large, writes, nodes];
-  const rows = kinds.map(([kind, isOfKind]) => {
-    const cells = compared.map((table) => {
-      const items = table.figures.filter(isRate).flatMap((figure) => {
-        const { ratio } = standingOf(results, table, figure);
-        return isOfKind(Number.parseFloat(ratioText(ratio)))
-          ? `${figure.title}: ${ratioText(ratio)}`
-          : [];
-      });
-      return items.join('<br>') || 'none';
-    });
-    return `| ${kind} | ${cells.join(' | ')} |`;
-  });
-  const shown = compared.flatMap(({ figures }) => figures);
-  return [
-    `| On ${processorsOf(results, shown)} | Reads within the cache | Reads of 3,000,000 keys | Durable writes | Three nodes, against etcd |`,
-    '|---|---|---|---|---|',
-    ...rows,
-  ];
-}
+/** The README's rows: common jobs, with wins and losses. */
+const jobs: readonly (readonly [job: string, Table, title: string])[] = [
+  ['Durable puts, 64 writers', writes, 'puts, 64 writers'],
+  ['Durable puts, one writer', writes, 'puts, one writer'],
+  ['Transactions, 64 at once', writes, 'transfers, 64 in flight'],
+  ['Gets within the cache', cached, '`get`, one at a time'],
+  ['Gets beyond the cache', large, '`get`, one at a time'],
+  ['Scans of 100 keys', cached, 'scans of 100'],
+  ['Pages of 20 records by an index', queries, 'page of 20 by an index'],
+  ['Open of 1 GB after a kill', sizes['1 GB'], 'open after a kill'],
+  ['Disk for 1 GB of JSON', sizes['1 GB'], 'disk'],
+  ['Puts on three nodes', nodes, 'puts, 64 in flight'],
+  ['Gets on three nodes', nodes, 'gets, 64 in flight'],
+];
 
-function sizeHeadlines(results: Results): string[] {
-  const titles = ['open after a close', 'open after a kill', 'disk'];
-  const rows = Object.entries(sizes).map(([size, { figures }]) => {
-    const cells = figures
-      .filter(({ title }) => titles.includes(title))
-      .map((figure) => {
-        const { Themis: own, 'classic-level': peer } = lineOf(results, figure);
-        return own && peer ? `${valueText(figure, own[0])} (${valueText(figure, peer[0])})` : '';
-      });
-    return `| ${size} of JSON | ${cells.join(' | ')} | ${processorsOf(results, figures)} |`;
+function headlines(results: Results): string[] {
+  const shown: Figure[] = [];
+  const rows = jobs.map(([job, table, title]) => {
+    const figure = must(
+      table.figures.find((one) => one.title === title),
+      `a figure called ${title}`,
+    );
+    shown.push(figure);
+    const { peer, ratio } = standingOf(results, table, figure);
+    const { Themis: own, [peer]: best } = lineOf(results, figure);
+    if (own === undefined || best === undefined) return `| ${job} | not measured | | |`;
+    const values = [valueText(figure, own[0]), `${valueText(figure, best[0])} (${peer})`];
+    return `| ${job} | ${values.join(' | ')} | ${ratioText(ratio)} |`;
   });
-  const head = `| Themis (classic-level) | ${titles.join(' | ')} | on |`;
-  return [head, '|---|--:|--:|--:|---|', ...rows];
+  const head = `| On ${processorsOf(results, shown)} | Themis | Best peer | Ratio; below 1 loses |`;
+  return [head, '|---|--:|--:|--:|', ...rows];
 }
 
 function processorsOf(results: Results, figures: readonly Figure[]): string {

@@ -16,6 +16,7 @@ const size = { suite: 'size', keptIn: null } as const;
 const sections = {
   reads: [{ ...embedded, workloads: ['strings', 'json'] }],
   large: [{ ...embedded, workloads: ['large'] }],
+  queries: [{ suite: 'service', workloads: ['queries'] }],
   transfers: [{ ...embedded, workloads: ['transfers'] }],
   writes: [{ ...embedded, workloads: ['writes'] }],
   size1: [{ ...size, records: 1_000_000, overwrites: 2 }],

@@ -55,7 +55,7 @@ test('a peer counts with its best variant, and a loss is shown as one', () => {
     page,
     '| p99 of one writer | 1 ms | **0.25 ms** | 111 ms | 111 ms | 111 ms | 0.25× |',
   );
-  assert.match(files.get('README.md') ?? '', /^\| Slower \|.*puts, 64 writers: 0.25×/m);
+  assert.match(files.get('README.md') ?? '', '64 writers | 1,000/s | 4,000/s (lmdb) | 0.25× |');
 });
 
 test('saved reports give a section the rows of its size, and a quick run gives none', () => {
