@@ -383,6 +383,7 @@ export const collections: Topic = {
     const orders = await openOrders(trial);
     const watch = trial.own(orders.watch({ gte: [1], lte: [1] }));
     await watch.started();
+    assert.not(await orders.del([1]));
     await orders.putMany([order(0), order(1), order(2)]);
     await orders.del([1]);
     assert.equal(

@@ -44,7 +44,7 @@ export async function outputOfUpdate(
     if (base === null ? !isKept : hasAllOf(base[field], value)) continue;
     if (isKept && isDeepStrictEqual(output[field], base?.[field])) output[field] = value;
     else {
-      const advice = 'Use getEntry and put, or a schema that leaves stored values as they are.';
+      const advice = 'Update it with a schema that leaves stored values as they are.';
       throw invalidRecord(`has a stored ${field} that its schema would alter. ${advice}`, [field]);
     }
   }

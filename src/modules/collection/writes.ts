@@ -50,10 +50,14 @@ export async function writeChanges(
   const removed = keys.flatMap((key, at) => oldEntries(layout, indexes, key, olds[at]));
   const added: IndexEntry[] = [];
   const writes: ByteOperation[] = [];
-  for (const change of changes.values()) {
-    const { key, value } = change;
-    writes.push(value === undefined ? { type: 'del', key } : { type: 'put', key, value });
-    if (change.value === undefined) continue;
+  for (const [at, change] of [...changes.values()].entries()) {
+    const { key } = change;
+    if (change.value === undefined) {
+      // A watch must not report the deletion of a record that did not exist.
+      if (olds[at] !== undefined) writes.push({ type: 'del', key });
+      continue;
+    }
+    writes.push({ type: 'put', key, value: change.value });
     const pointer = layout.pointerTo(key, change.value);
     for (const entry of entriesOf(layout, indexes, change)) {
       added.push(entry);
