@@ -24,7 +24,7 @@ import { costOfEntries, type LoopBudget } from './loop-budget.js';
 import type { RecordPage } from './record-page.js';
 import { VersionedRecords } from './versioned-records.js';
 
-/** Maximum entries per cursor that are read from or added to the cache. */
+/** Maximum entries per cursor that are read from or added to the cache. A count has no maximum. */
 const cachedEntriesMax = 1_000;
 
 export interface VersionedCursorDeps {
@@ -92,6 +92,7 @@ export class VersionedCursor {
       }
       const isFirst = !this.#hasRead;
       this.#hasRead = true;
+      if (isFirst && form.keys === 'unused' && form.values === 'unused') this.#cacheable = Infinity;
       if (this.#records === null) {
         if (this.#rest === null && !isFirst) return [];
         const entries = this.#cached(form, count);
@@ -159,7 +160,7 @@ export class VersionedCursor {
   #verified(page: RecordPage, wasPeeked: boolean): void {
     const { cache, newest } = this.#deps;
     if (cache === null || this.#cacheable <= 0 || this.#rest === null) return;
-    if (wasPeeked && !cache.admitsPeeked()) {
+    if (cache.mark !== this.#mark || (wasPeeked && !cache.admitsPeeked())) {
       this.#cacheable = 0;
       return;
     }
