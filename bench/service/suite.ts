@@ -82,6 +82,8 @@ function withSubjects<Subject extends Pick<OrderStore, 'close'>>(
 
 const ordersPerCustomer = 15;
 const statuses = 10;
+/** Pages of 20 then read each record four times on average. */
+const ordersPerWarmUp = 5;
 const scattered = (number: number, bound: number): number =>
   (Math.imul(number + 1, 2654435761) >>> 0) % bound;
 
@@ -131,6 +133,8 @@ async function measureQueries(
       const run = async (count: number): Promise<void> => {
         for (const end = calls + count; calls < end; calls++) await operation(store, calls);
       };
+      // SQLite's cache is filled by the load, and that of Themis by reads.
+      if (name === 'page' || name === 'latest') await run(Math.ceil(orders / ordersPerWarmUp));
       const hash = digest.hex();
       contestants.push({
         name: contestant,
