@@ -82,8 +82,8 @@ function withSubjects<Subject extends Pick<OrderStore, 'close'>>(
 
 const ordersPerCustomer = 15;
 const statuses = 10;
-/** Pages of 20 then read each record four times on average. */
-const ordersPerWarmUp = 5;
+/** These pages of 20 read each of 150,000 records four times on average. */
+const warmUpCallsMax = 30_000;
 const scattered = (number: number, bound: number): number =>
   (Math.imul(number + 1, 2654435761) >>> 0) % bound;
 
@@ -134,7 +134,7 @@ async function measureQueries(
         for (const end = calls + count; calls < end; calls++) await operation(store, calls);
       };
       // SQLite's cache is filled by the load, and that of Themis by reads.
-      if (name === 'page' || name === 'latest') await run(Math.ceil(orders / ordersPerWarmUp));
+      if (name === 'page' || name === 'latest') await run(Math.min(orders, warmUpCallsMax));
       const hash = digest.hex();
       contestants.push({
         name: contestant,
