@@ -27,7 +27,7 @@ import {
 import type { EntryForm, FormedEntry } from '../records/store-cursor.js';
 import type { HasExpired } from '../records/stored-value.js';
 
-/** The entries of the newest page, by their number. An object for each would double a count. */
+/** The entries of the newest page, by their number. Columns spare a scan an object for each. */
 let columns = columnsFor(0);
 
 function columnsFor(entries: number) {
@@ -45,16 +45,18 @@ function columnsFor(entries: number) {
 /** Valid until the next page is made. */
 export class RecordPage {
   readonly #packed: Buffer;
-  #count = 0;
+  readonly #count: number;
 
   /** Changes `packed`. Throws THEMIS_STATE_CORRUPT. */
   constructor(kernel: Kernel, packed: Buffer) {
     this.#packed = packed;
-    if (packed.length === 0) return;
     const view = viewOf(packed);
-    const count = entriesIn(view);
-    if (columns.crcs.length < count) columns = columnsFor(2 * count);
-    for (let at = 0; at < packed.length; ) at = joinKeyAndRecord(packed, view, at, this.#count++);
+    this.#count = entriesIn(view);
+    if (this.#count === 0) return;
+    if (columns.crcs.length < this.#count) columns = columnsFor(2 * this.#count);
+    for (let entry = 0, at = 0; entry < this.#count; entry++) {
+      at = joinKeyAndRecord(packed, view, at, entry);
+    }
     const { ranges, storedCrcs, crcs } = columns;
     kernel.crc32cRanges(packed, ranges, this.#count, crcs);
     for (let entry = 0; entry < this.#count; entry++) {
