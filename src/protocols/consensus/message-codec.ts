@@ -4,7 +4,7 @@
  *   offset  size  field
  *        0     4  checksum      CRC32C of bytes [4, length)
  *        4     4  length        of this message
- *        8     2  version       1
+ *        8     2  version       1; 2 if it has a short command, so that 0.2.0 drops its packet
  *       10     1  type          types below
  *       11     1  from          node
  *       12     1  to            node
@@ -24,11 +24,12 @@ import { assert, ByteReader, invalidMessage, smallBytes } from '../../runtime/ba
 import { limits } from '../../runtime/config/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import { nodeMax } from './ballot.js';
+import type { EntryBlock } from './entry-block.js';
 import { FieldWriter } from './fields.js';
 import type { Envelope, Message } from './message.js';
 import { bodyBytes, putBody, takeBody, typeNumbers } from './message-body.js';
 
-const version = 1;
+const versions = { plain: 1, shortCommands: 2 } as const;
 const headerBytes = 64;
 const clusterIdBytes = 16;
 const what = 'A message';
@@ -41,12 +42,17 @@ export function encodePacket(
   envelopes: readonly Envelope[],
   clusterId: Uint8Array,
   kernel: Kernel,
+  hasShortCommand: (block: EntryBlock) => boolean = () => false,
 ): Uint8Array {
   assert(clusterId.length === clusterIdBytes, 'a cluster id');
   let size = 0;
   for (const { message } of envelopes) size += headerBytes + bodyBytes(message);
   const writer = new FieldWriter(smallBytes(size), 0);
-  for (const envelope of envelopes) writeEnvelope(envelope, writer, clusterId, kernel);
+  for (const envelope of envelopes) {
+    const isShort = hasBlock(envelope.message, hasShortCommand);
+    const version = isShort ? versions.shortCommands : versions.plain;
+    writeEnvelope(envelope, version, writer, clusterId, kernel);
+  }
   assert(writer.at === size, 'a packet is as long as announced');
   return writer.bytes;
 }
@@ -74,8 +80,14 @@ export function decodePacket(bytes: Uint8Array, clusterId: Uint8Array, kernel: K
   return envelopes;
 }
 
+function hasBlock(message: Message, test: (block: EntryBlock) => boolean): boolean {
+  if (message.type === 'accept') return message.block !== null && test(message.block);
+  return 'blocks' in message && message.blocks.some(test);
+}
+
 function writeEnvelope(
   envelope: Envelope,
+  version: number,
   writer: FieldWriter,
   clusterId: Uint8Array,
   kernel: Kernel,
@@ -119,7 +131,8 @@ function readEnvelope(
   reader.check(isIntact, 'it has a wrong checksum');
   reader.skipTo(offset + 8);
   const found = reader.u16();
-  reader.check(found === version, `it is of version ${found}, not ${version}`);
+  const isKnown = found === versions.plain || found === versions.shortCommands;
+  reader.check(isKnown, `it is of version ${found}`);
   const type = reader.u8();
   const node = reader.u8();
   const to = reader.u8();

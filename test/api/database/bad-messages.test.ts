@@ -93,7 +93,7 @@ const rows: readonly {
       const packets = heard.map((packet) => {
         const [changed, view] = [packet.slice(), viewOf(packet)];
         const length = view.getUint32(4, true);
-        viewOf(changed).setUint16(8, 2, true);
+        viewOf(changed).setUint16(8, 3, true);
         viewOf(changed).setUint32(0, kernel.crc32c(changed, 4, length - 4, 0), true);
         return changed;
       });

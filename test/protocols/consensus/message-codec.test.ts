@@ -82,9 +82,23 @@ test('garbage with a right checksum is refused or is what it says, and never rea
 test('another cluster and another version are refused by name', () => {
   const bytes = encode(randomEnvelope(random, 'prepare'));
   assert.match(refusal(bytes, clusterId.slice().fill(9, 3, 4)), 'another cluster');
-  viewOf(bytes).setUint16(8, 2, true);
+  viewOf(bytes).setUint16(8, 3, true);
   reseal(bytes);
-  assert.match(refusal(bytes), 'of version 2, not 1');
+  assert.match(refusal(bytes), 'of version 3');
+});
+
+test('a message has the version that 0.2.0 refuses exactly if it has a short command', () => {
+  for (const type of messageTypes) {
+    for (let round = 0; round < 20; round++) {
+      const envelope = randomEnvelope(random, type);
+      const { message } = envelope;
+      const blocks = 'blocks' in message ? message.blocks : 'block' in message ? [message.block] : [];
+      const short = blocks.at(-1) ?? null;
+      const bytes = encodePacket([envelope], clusterId, portableKernel, (one) => one === short);
+      assert.is(viewOf(bytes).getUint16(8, true), short === null ? 1 : 2, `${type}, seed ${seed}`);
+      assert.equal(decode(bytes), [envelope]);
+    }
+  }
 });
 
 test('messages of one packet keep their order; one bad message condemns it', () => {

@@ -221,7 +221,7 @@ for (const [name, [between, source]] of Object.entries(interleavings)) {
     }));
 }
 
-test('no node logs a short command while 0.2.0 would open its folder', () =>
+test('no node logs a short command, or sends one, where 0.2.0 would read it', () =>
   DirectedCluster.with(1, (cluster) => {
     const { machines } = cluster;
     const versions = () =>
@@ -230,7 +230,8 @@ test('no node logs a short command while 0.2.0 would open its folder', () =>
       );
     cluster.wait(commit(cluster, 'two-phase', 20));
     whenEqual(cluster, 4);
-    assert.deepEqual(versions(), [2, 2, 2]);
+    const sent = () => new Set(machines.flatMap(({ packetVersions }) => [...packetVersions]));
+    assert.deepEqual([versions(), sent()], [[2, 2, 2], new Set([1])]);
     const [raised, appended] = [new Set<Log>(), new Set<Log>()];
     const noting = (raise: Log['raiseInSuperblock']): Log['raiseInSuperblock'] =>
       async function (this: Log, field, value) {
@@ -263,7 +264,7 @@ test('no node logs a short command while 0.2.0 would open its folder', () =>
         }),
       ),
     );
-    assert.deepEqual([appended.size, early], [3, []]);
+    assert.deepEqual([appended.size, early, sent()], [3, [], new Set([1, 2])]);
     restart(cluster, machines);
     assert.deepEqual(versions(), [3, 3, 3]);
   }));

@@ -5,7 +5,7 @@ import type { NodeStoreOptions, RunningNode } from '../../../src/cluster/member/
 import { NodeProcess } from '../../../src/cluster/member/start/node-process.js';
 import { startNodeOn } from '../../../src/cluster/member/start/start-node-on.js';
 import type { NodeEngine, NodeMachine } from '../../../src/cluster/replica/index.js';
-import type { ThemisEvent } from '../../../src/runtime/base/index.js';
+import { type ThemisEvent, viewOf } from '../../../src/runtime/base/index.js';
 import { validateOptions } from '../../../src/runtime/config/index.js';
 import { EventLog } from '../../../src/runtime/events/index.js';
 import {
@@ -58,6 +58,8 @@ export class SimMachine {
   /** The faults of its disk. */
   readonly drive: NodeDrive;
   readonly healing: HealingOracle;
+  /** The format of the first message of each packet that its nodes have sent. */
+  readonly packetVersions = new Set<number>();
   /** The packets of consensus that its nodes have sent, without heartbeats. */
   packets = 0;
   packetBytes = 0;
@@ -241,6 +243,7 @@ export class SimMachine {
         transport.send = (to, packet, isUrgent) => {
           if (isUrgent !== true) this.packets++;
           if (isUrgent !== true) this.packetBytes += packet.length;
+          this.packetVersions.add(viewOf(packet).getUint16(8, true));
           send(to, packet, isUrgent);
         };
         return transport;

@@ -150,8 +150,8 @@ export class ReplicaNode {
       countsAsDeletes: () => options.room?.isNeededWhileFull === true,
       failed: (error) => this.#fail(error),
     });
-    const { transport, clusterId, endOfTurn = queueMicrotask } = options;
-    this.#outbox = new Outbox({ transport, clusterId, kernel, endOfTurn });
+    const { transport, clusterId, hasShortCommand, endOfTurn = queueMicrotask } = options;
+    this.#outbox = new Outbox({ transport, clusterId, kernel, hasShortCommand, endOfTurn });
     this.rounds = new ProposalRounds(options.timers, endOfTurn);
     log.listener = {
       durable: (stream, index, position) => this.#durable(stream, index, position),
@@ -681,6 +681,7 @@ interface OutboxOptions {
   readonly transport: Transport;
   readonly clusterId: Uint8Array;
   readonly kernel: Kernel;
+  readonly hasShortCommand?: JournalQueueOptions['hasShortCommand'];
   /** Runs a task at the end of this tick. */
   readonly endOfTurn: (task: () => void) => void;
 }
@@ -716,7 +717,7 @@ export class Outbox {
   }
 
   #send(): void {
-    const { transport, clusterId, kernel } = this.#options;
+    const { transport, clusterId, kernel, hasShortCommand } = this.#options;
     const all = this.#envelopes;
     this.#envelopes = new Map();
     for (const [to, envelopes] of all) {
@@ -725,7 +726,7 @@ export class Outbox {
       if (heartbeats.length > 0) {
         transport.send(to, encodePacket(heartbeats, clusterId, kernel), true);
       }
-      if (others.length > 0) transport.send(to, encodePacket(others, clusterId, kernel));
+      if (others.length > 0) transport.send(to, encodePacket(others, clusterId, kernel, hasShortCommand));
     }
   }
 }
