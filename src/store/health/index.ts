@@ -8,5 +8,6 @@ export { differenceText } from './difference-text.js';
 export { durabilityOf } from './durability.js';
 export { asFinding, findingSentence } from './findings.js';
 export { judge, verdictCodes } from './judge.js';
+export { notServingYet } from './node-health.js';
 export { withoutNode } from './without-node.js';
 export { capitalized, counted, groupName, named } from './words.js';

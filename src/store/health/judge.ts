@@ -6,7 +6,6 @@
  *   healthy    otherwise
  */
 import { replicasWantedIn } from '../../protocols/metadata/index.js';
-import { groupBy } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { sumOfReports } from '../../storage/blob/index.js';
 import type {
@@ -14,22 +13,27 @@ import type {
   GroupHealth,
   Health,
   HealthReport,
+  NodeHealth,
+  ReportedFinding,
   SingleReport,
 } from '../contract/index.js';
 import { sumOfAudits } from '../contract/index.js';
 import { clusterActivities, repairActivities } from './activities.js';
 import { blobFindings, parityOf, withoutParity } from './blob-findings.js';
 import { caveatsOf } from './caveats.js';
-import { asFinding, findingSentence, type HealthFinding, joinShared } from './findings.js';
+import { findingSentence, joinShared } from './findings.js';
 import { judgeGroups, usedGroups } from './group-health.js';
 import { legacyFinding } from './legacy.js';
 import { withNewestDirectory } from './newest-directory.js';
-import { judgeNodes, nodeFinding } from './node-health.js';
+import { judgeNodes, silenceOf } from './node-health.js';
 import { lackOfNodes, replicaCaveats } from './replica-count.js';
-import { capitalized, counted } from './words.js';
+import { capitalized, counted, groupsName } from './words.js';
 
 /** The values of the gauge themis_health_verdict. */
 export const verdictCodes = { healthy: 0, degraded: 1, failed: 2 } as const;
+
+// The verdict of a cluster is shown to callers without a role, and its events are not.
+const keysInEvents = 'The events name the keys: themis cluster events --level error.';
 
 export function judge(report: HealthReport): Health {
   return report.kind === 'single' ? judgeSingle(report) : judgeCluster(withNewestDirectory(report));
@@ -48,7 +52,7 @@ function judgeSingle({
   audit,
   ...report
 }: SingleReport): Health {
-  const findings = [...report.findings, ...blobFindings(devices, values).map(findingSentence)];
+  const findings = [...report.findings, ...blobFindings(devices, values)];
   const verdict = verdictOf(isFailed || sumOfReports(values).status === 'FAILED', findings);
   const wording = worded(findings, (causes) => {
     return verdict === 'healthy'
@@ -69,36 +73,33 @@ function judgeCluster(cluster: ClusterReport): Health {
   const groups = judgeGroups(cluster);
   const nodes = judgeNodes(cluster, groups, values);
   const used = usedGroups(groups);
-  const ofNodes = cluster.nodes.flatMap((node) => nodeFinding(node, used, cluster) ?? []);
-  const silent = ofNodes.filter(({ kind }) => kind === 'silent');
-  const numbers = silent.map(({ node }) => node);
+  const having = (...conditions: NodeHealth['condition'][]) =>
+    nodes.filter(({ condition }) => conditions.includes(condition));
+  const numbers = having('silent').map(({ node }) => node);
   const outages = outagesOf(used);
-  const problems = [
-    ...ofNodes.filter(({ kind }) => kind !== 'silent' && kind !== 'behind'),
-    ...cluster.nodes.flatMap(
-      ({ report: one }) => one?.problems ?? one?.findings.map(legacyFinding) ?? [],
-    ),
+  const reported = cluster.nodes.flatMap(
+    ({ report: one }) => one?.problems ?? one?.findings.map(legacyFinding) ?? [],
+  );
+  const problemsWith = (ofNodes: readonly ReportedFinding[]): string[] => [
+    ...having('starting', 'expired', 'not storing', 'cut off').map(({ why }) => why),
+    ...ofNodes.map(findingSentence),
     // After the findings, which may have its cause.
-    ...ofNodes.filter(({ kind }) => kind === 'behind'),
+    ...having('behind').map(({ why }) => why),
     ...missingReplicas(used, cluster),
     ...lackOfNodes(cluster),
     ...unequalLogs(cluster),
   ];
-  const notes = embedded?.notes.map(asFinding) ?? [];
-  const whichKeys: HealthFinding[] = sum.status === 'FAILED' ? [{ kind: 'keys in events' }] : [];
+  const notes = embedded?.notes ?? [];
+  const whichKeys = sum.status === 'FAILED' ? [keysInEvents] : [];
   const ofValues = [...blobFindings([], [sum]), ...whichKeys];
-  const findings = sentences([...notes, ...silent, ...problems, ...outages, ...ofValues]);
+  const silent = having('silent').map(({ why }) => why);
+  const findings = distinct(notes, silent, problemsWith(reported), outages, ofValues);
   const verdict = verdictOf(outages.length > 0 || sum.status === 'FAILED', findings);
   const parity = parityOf(cluster);
   const spares = [...used.map(({ mayFail }) => mayFail), sum.redundancyLeft ?? Infinity, parity];
   const mayFail = verdict === 'failed' ? 0 : Math.max(0, Math.min(...spares, nodes.length));
-  const silence: HealthFinding = { kind: 'all silent', nodes: numbers, isEmbedded: !!embedded };
-  const causes = joinShared([
-    ...(silent.length > 0 ? [silence] : []),
-    ...problems,
-    ...ofValues,
-    ...notes,
-  ]);
+  const silence = numbers.length > 0 ? [`${silenceOf(numbers, cluster)}.`] : [];
+  const causes = distinct(silence, problemsWith(joinShared(reported)), ofValues, notes);
   const lost = sum.status === 'FAILED' ? [...ofValues.slice(0, 1), ...whichKeys] : [];
   const spare = `${mayFail || 'no'} ${numbers.length > 0 ? 'further ' : ''}node${mayFail > 1 ? 's' : ''} may fail`;
   const size = `${counted(nodes.length, 'node')}, ${counted(used.filter(({ group }) => group > 0).length, 'shard')}`;
@@ -106,8 +107,8 @@ function judgeCluster(cluster: ClusterReport): Health {
   const available = `All data is available; ${spare}.`;
   const wordings = {
     healthy: worded([], () => `Healthy: ${size}; ${spare}.`),
-    degraded: worded(sentences(causes), (text) => `${text} ${available}`, most),
-    failed: worded(sentences([...outages, ...lost, ...causes]), (text) => text, most),
+    degraded: worded(causes, (text) => `${text} ${available}`, most),
+    failed: worded(distinct(outages, lost, causes), (text) => text, most),
   };
   return {
     verdict,
@@ -144,17 +145,19 @@ function auditOf({ nodes }: ClusterReport): Pick<Health, 'audit'> {
   return audits.length === 0 ? {} : { audit: sumOfAudits(audits) };
 }
 
-function outagesOf(groups: readonly GroupHealth[]): HealthFinding[] {
-  const stopped = groups.filter(({ isReadable, isWritable }) => !isReadable || !isWritable);
-  const byKind = groupBy(stopped, ({ isReadable }) => (isReadable ? 'unwritable' : 'unreadable'));
-  return (['unreadable', 'unwritable'] as const).flatMap((kind) => {
-    const numbers = byKind.get(kind)?.map(({ group }) => group);
-    return numbers ? { kind, groups: numbers } : [];
-  });
+function outagesOf(groups: readonly GroupHealth[]): string[] {
+  const cannot = (what: string, isStopped: (group: GroupHealth) => boolean): string[] => {
+    const numbers = groups.filter(isStopped).map(({ group }) => group);
+    return numbers.length === 0 ? [] : [`${capitalized(groupsName(numbers))} cannot be ${what}.`];
+  };
+  return [
+    ...cannot('read or written', ({ isReadable }) => !isReadable),
+    ...cannot('written', ({ isReadable, isWritable }) => isReadable && !isWritable),
+  ];
 }
 
 /** Groups whose replicas are still being created, as while nodes join. */
-function missingReplicas(groups: readonly GroupHealth[], cluster: ClusterReport): HealthFinding[] {
+function missingReplicas(groups: readonly GroupHealth[], cluster: ClusterReport): string[] {
   const takers = cluster.nodes.filter(({ isSpare }) => !isSpare);
   const possible = Math.min(replicasWantedIn(cluster), takers.length);
   const short = groups
@@ -163,12 +166,12 @@ function missingReplicas(groups: readonly GroupHealth[], cluster: ClusterReport)
       return present.length < Math.max(placed.length, possible);
     })
     .map(({ group }) => group);
-  return short.length === 0 ? [] : [{ kind: 'replicas missing', groups: short }];
+  return short.length === 0 ? [] : [`Not all replicas of ${groupsName(short)} are in place yet.`];
 }
 
 /** Several nodes may report the same finding. */
-function sentences(findings: readonly HealthFinding[]): string[] {
-  return [...new Set(findings.map(findingSentence))];
+function distinct(...findings: (readonly string[])[]): string[] {
+  return [...new Set(findings.flat())];
 }
 
 /** `frame` makes a sentence of the text of some causes. */
@@ -185,10 +188,15 @@ function worded(
 }
 
 /** Nodes of 0.1.0b do not send their segment size to a joining node. */
-function unequalLogs({ nodes }: ClusterReport): HealthFinding[] {
+function unequalLogs({ nodes }: ClusterReport): string[] {
   const known = nodes.flatMap(({ node, report }) => {
     return report?.segmentBytes === undefined ? [] : { node, bytes: report.segmentBytes };
   });
   const limited = new Set(known.map(({ bytes }) => Math.min(bytes, limits.fullSegmentBytes)));
-  return limited.size < 2 ? [] : [{ kind: 'unequal logs', sizes: known }];
+  if (limited.size < 2) return [];
+  const sizes = known.map(({ node, bytes }) => `node ${node}: ${bytes}`).join(', ');
+  return [
+    `The nodes have unequal segmentBytes (${sizes}), and a long write ends those that it ` +
+      'does not fit. Empty the folder of each odd one in turn, and start it with the common size.',
+  ];
 }

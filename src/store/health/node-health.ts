@@ -11,7 +11,6 @@ import type {
   ReportedNode,
 } from '../contract/index.js';
 import { parityOf, withoutParity } from './blob-findings.js';
-import { findingSentence, type NodeFinding } from './findings.js';
 import { usedGroups } from './group-health.js';
 import {
   type QuorumLeft,
@@ -46,7 +45,7 @@ export function judgeNodes(
       ...record,
       version: report?.version ?? null,
       ...(report !== null && { release: releaseName(report) }),
-      ...conditionOf(reported, nodeFinding(reported, used, cluster)),
+      ...conditionOf(reported, used, cluster),
       leads: shards.filter(({ leader }) => leader === node).map(({ group }) => group),
       holds: shards.filter(({ nodes }) => nodes.includes(node)).map(({ group }) => group),
       whyNotStop:
@@ -79,27 +78,23 @@ function drainingInOrder({ nodes }: ClusterReport): number[] {
 }
 
 function conditionOf(
-  { report }: ReportedNode,
-  finding: NodeFinding | null,
-): Pick<NodeHealth, 'condition' | 'why' | 'reason'> {
-  if (finding === null)
-    return { condition: report?.phase === 'draining' ? 'draining' : 'ok', why: '' };
-  const reason = finding.kind === 'silent' && { reason: finding.reason };
-  return { condition: finding.kind, why: findingSentence(finding), ...reason };
-}
-
-export function nodeFinding(
   reported: ReportedNode,
   groups: readonly GroupHealth[],
-  { embedded }: ClusterReport,
-): NodeFinding | null {
+  cluster: ClusterReport,
+): Pick<NodeHealth, 'condition' | 'why' | 'reason'> {
   const { node, report } = reported;
-  if (report === null)
-    return { kind: 'silent', node, isEmbedded: !!embedded, reason: reported.why };
+  if (report === null) {
+    const reason = reported.why;
+    return { condition: 'silent', why: `${silenceOf([node], cluster)}: ${reason}`, reason };
+  }
   const { waitsFor, notStoring } = report;
-  if (waitsFor !== undefined) return { kind: 'starting', node, reason: waitsFor };
-  if (report.isExpired === true) return { kind: 'expired', node };
-  if (notStoring !== undefined) return { kind: 'not storing', node, reason: notStoring };
+  if (waitsFor !== undefined) return { condition: 'starting', why: notServingYet(node, waitsFor) };
+  if (report.isExpired === true) {
+    return { condition: 'expired', why: `The certificate of node ${node} has expired.` };
+  }
+  if (notStoring !== undefined) {
+    return { condition: 'not storing', why: `Node ${node}: ${notStoring}.` };
+  }
   const having = (problem: ReplicaHealth['problem']): number[] => {
     return groups
       .filter(({ replicas }) =>
@@ -108,8 +103,23 @@ export function nodeFinding(
       .map(({ group }) => group);
   };
   const [cutOff, behind] = [having('cut off'), having('behind')];
-  if (cutOff.length > 0) return { kind: 'cut off', node, groups: cutOff };
-  return behind.length > 0 ? { kind: 'behind', node, groups: behind } : null;
+  if (cutOff.length > 0) {
+    const why = `Node ${node} is cut off from the leader of ${groupsName(cutOff)}.`;
+    return { condition: 'cut off', why };
+  }
+  if (behind.length > 0) {
+    return { condition: 'behind', why: `Node ${node} has not caught up in ${groupsName(behind)}.` };
+  }
+  return { condition: report.phase === 'draining' ? 'draining' : 'ok', why: '' };
+}
+
+export function silenceOf(nodes: readonly number[], { embedded }: ClusterReport): string {
+  const verb = `${nodes.length === 1 ? 'does' : 'do'} not ${embedded ? 'run' : 'answer'}`;
+  return `${named('Node', nodes)} ${verb}`;
+}
+
+export function notServingYet(node: number, waitsFor: string): string {
+  return `Node ${node} does not serve yet: ${waitsFor}.`;
 }
 
 /** `stopping`: other nodes that are about to stop. */

@@ -4,15 +4,15 @@ import { groupBy } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { ClusterReport, GroupHealth } from '../contract/index.js';
 import { parityOf } from './blob-findings.js';
-import type { HealthFinding } from './findings.js';
 import { groupsName } from './words.js';
 
 /** A finding. Three replicas are only a default, so one or two nodes do not get it. */
-export function lackOfNodes(cluster: ClusterReport): HealthFinding[] {
+export function lackOfNodes(cluster: ClusterReport): string[] {
   const wanted = replicasWantedIn(cluster);
   const { length } = cluster.nodes.filter(({ isSpare }) => !isSpare);
   if (wanted === limits.replicasDefault || length >= wanted) return [];
-  return [{ kind: 'too few nodes', count: length, wanted }];
+  const advice = 'add nodes, or run themis cluster replicas 3';
+  return [`${wanted} replicas need ${wanted} nodes, and the cluster has ${length}: ${advice}.`];
 }
 
 export function replicaCaveats(cluster: ClusterReport, groups: readonly GroupHealth[]): string[] {

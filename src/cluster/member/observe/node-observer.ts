@@ -29,7 +29,7 @@ import {
   scrapeText,
   unjudgedNode,
 } from '../../../store/core/index.js';
-import { asFinding, findingSentence } from '../../../store/health/index.js';
+import { asFinding, findingSentence, notServingYet } from '../../../store/health/index.js';
 import type { ReplicaSummary } from '../../replica/index.js';
 import { addressesOf, placedGroups } from '../directory/known-nodes.js';
 import { type NodeContext, notServing } from '../directory/node-context.js';
@@ -243,7 +243,7 @@ export class NodeObserver {
     this.#noteLeaders(groups);
     if (phase === 'draining') this.#drainingSinceMs ??= clock.wallMs();
     // Clients of 0.1.0b read only the findings.
-    const starting = findingSentence({ kind: 'starting', node: this.#self, reason: waitsFor });
+    const starting = notServingYet(this.#self, waitsFor);
     const problems = isStarting ? [asFinding(starting)] : this.#problems(archive?.problem);
     return {
       kernel: engine?.kernel.name ?? '',
