@@ -1,34 +1,19 @@
 /**
  * Finds the encodings that decode strings, so that a read needs no Buffer for them. The store's
- * format is `buffer`; abstract-level adapts `utf8` and `json` to it by `toString`, which a string
- * has as well.
+ * format is `buffer`; the built-in `utf8` and `json` decode it by `toString`, which a string has as
+ * well.
  */
 import { AbstractIterator } from 'abstract-level';
 import type { EntryForm, PartForm } from '../../storage/state/index.js';
+import { builtInOf } from './built-in-encodings.js';
 
 export interface Decoder {
-  readonly name: string;
   decode(data: never): unknown;
 }
 
-const takesStringsCache = new WeakMap<Decoder, boolean>();
-
 export function takesStrings(decoder: Decoder): boolean {
-  let takes = takesStringsCache.get(decoder);
-  if (takes === undefined) {
-    takes = ['utf8+buffer', 'json+buffer'].includes(decoder.name) && decodesZero(decoder);
-    takesStringsCache.set(decoder, takes);
-  }
-  return takes;
-}
-
-/** Tests the decoder, because a custom encoding may have the name of a built-in one. */
-function decodesZero(decoder: Decoder): boolean {
-  try {
-    return String(decoder.decode('0' as never)) === '0';
-  } catch {
-    return false;
-  }
+  const name = builtInOf(decoder)?.name;
+  return name === 'utf8+buffer' || name === 'json+buffer';
 }
 
 /** abstract-level puts the encodings into the options of an iterator, under these symbols. */
