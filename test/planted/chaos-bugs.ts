@@ -156,8 +156,8 @@ const leases: readonly ChaosBug[] = [
   {
     name: 'chaos: a delete ignores its lease',
     file: 'src/api/level/conditional-writes.js',
-    find: 'if (fencing !== undefined)',
-    replace: `if (fencing !== undefined && operations.some(({ type }) => type === 'put'))`,
+    find: 'for (const fence of fences)',
+    replace: `for (const fence of operations.some(({ type }) => type === 'put') ? fences : [])`,
     words: 'no-faults',
     checks: ['leases'],
   },

@@ -3,7 +3,12 @@
  * refused write fails the transaction, whether or not the callback awaits it.
  */
 
-import { checkUnexpired, type Fence, type LeaseArbitration } from '../../protocols/leases/index.js';
+import {
+  checkUnexpired,
+  type Fence,
+  type LeaseArbitration,
+  readFence,
+} from '../../protocols/leases/index.js';
 import {
   type Attempt,
   endedError,
@@ -32,7 +37,6 @@ import {
   levelIn,
   noFences,
   type OptionsCheck,
-  readFences,
   storedKey,
   storedRange,
   storedValue,
@@ -213,7 +217,7 @@ export class CallbackWrites {
     assert(this.#fencesRead <= this.fences.length, 'no fence is removed');
     const fences = this.fences.slice(this.#fencesRead);
     this.#fencesRead = this.fences.length;
-    return readFences(this.#attempt, { fences, arbitration: this.#arbitration });
+    for (const fence of fences) await readFence(this.#attempt, this.#arbitration, fence);
   }
 
   /** Emits the events `clear`, and one event `write` at each level, after the commit. */

@@ -3,7 +3,7 @@
  * while a lease is held. A batch is written only if all of its conditions hold.
  */
 
-import { type Fence, type LeaseArbitration, readFence } from '../../protocols/leases/index.js';
+import { type Fence, readFence } from '../../protocols/leases/index.js';
 import {
   type Attempt,
   defaultBudget,
@@ -14,6 +14,7 @@ import {
   type VersionRead,
 } from '../../protocols/transaction/index.js';
 import { invalid, isThemisError, ThemisError } from '../../runtime/base/index.js';
+import type { PublicStore } from '../../store/contract/index.js';
 import { isOptions, shown } from './call-options.js';
 import { quotedKey } from './key-text.js';
 import { type BeforeSend, noSignal, sendCommit } from './signals.js';
@@ -25,12 +26,6 @@ export interface WriteConditions {
   readonly ifAbsent?: boolean | undefined;
   /** Writes only while this lease is held; otherwise rejects with THEMIS_FENCED. */
   readonly lease?: Fence | undefined;
-}
-
-/** The leases that a write needs, and the arbitration of its store. */
-export interface Fencing {
-  readonly fences: readonly Fence[];
-  readonly arbitration: LeaseArbitration;
 }
 
 declare module 'abstract-level' {
@@ -84,15 +79,15 @@ const conditionsAtOnce = 2_048;
  * written then. The caller must not reuse the buffers.
  */
 export function writeUnder(
-  transactions: Transactions,
+  { transactions, arbitration }: Pick<PublicStore, 'transactions' | 'arbitration'>,
   conditions: readonly VersionRead[],
   operations: readonly TransactionOperation[],
+  fences: readonly Fence[],
   sending: BeforeSend = noSignal,
-  fencing?: Fencing,
   onVersion?: OnVersion,
 ): Promise<void> {
   const run = async (attempt: Attempt): Promise<void> => {
-    if (fencing !== undefined) await readFences(attempt, fencing);
+    for (const fence of fences) await readFence(attempt, arbitration, fence);
     for (let at = 0; at < conditions.length; at += conditionsAtOnce) {
       const some = conditions.slice(at, at + conditionsAtOnce);
       await Promise.all(some.map((condition) => checkHolds(attempt, condition)));
@@ -101,11 +96,6 @@ export function writeUnder(
   const commit = (attempt: Attempt) =>
     sendCommit(sending, () => attempt.commit(operations, onVersion));
   return runOwnTransaction(transactions, { run, commit });
-}
-
-/** Throws THEMIS_FENCED. */
-export async function readFences(attempt: Attempt, fencing: Fencing): Promise<void> {
-  for (const fence of fencing.fences) await readFence(attempt, fencing.arbitration, fence);
 }
 
 /** Throws THEMIS_VERSION_CONFLICT unless the stored value has the version. */

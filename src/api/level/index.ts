@@ -12,8 +12,6 @@ export { coded } from './coded-errors.js';
 export {
   checkHolds,
   expectedVersion,
-  type Fencing,
-  readFences,
   runOwnTransaction,
   versionConflict,
   versionOfWrite,

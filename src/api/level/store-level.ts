@@ -422,10 +422,9 @@ function sendIf(
   hooks: WriteHooks | undefined,
   sending: BeforeSend,
 ): Promise<void> {
-  const fencing = { fences, arbitration: store.arbitration };
   const written = store.order.writeIf({ operations, hooks }, (own) => {
     const ready = own as readonly TransactionOperation[];
-    return writeUnder(store.transactions, conditions, ready, sending, fencing, onVersion);
+    return writeUnder(store, conditions, ready, fences, sending, onVersion);
   });
   return store.bounded?.(written, 'write') ?? written;
 }

@@ -7,8 +7,8 @@
  *   value  SHA-256 of the request
  */
 import { createHash } from 'node:crypto';
-import type { RoutedStore } from '../../cluster/router/index.js';
 import type { RequestedWrite } from '../../network/rpc/index.js';
+import type { Fence } from '../../protocols/leases/index.js';
 import { slotOf } from '../../protocols/metadata/index.js';
 import type { VersionRead } from '../../protocols/transaction/index.js';
 import { bufferOf, isThemisError, malformed } from '../../runtime/base/index.js';
@@ -16,7 +16,8 @@ import { limits } from '../../runtime/config/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import { portableKernel } from '../../runtime/kernel/index.js';
 import { requestKeysStart } from '../../storage/state/index.js';
-import { type Fencing, writeUnder } from '../level/index.js';
+import type { PublicStore } from '../../store/contract/index.js';
+import { writeUnder } from '../level/index.js';
 import { writesOf } from './requested-writes.js';
 
 export interface IdempotentRequest {
@@ -30,10 +31,10 @@ const tagBytesMax = 1024;
 
 /** Throws THEMIS_MESSAGE_INVALID for a key that another request has used, and as `writeUnder`. */
 export async function writeOnce(
-  store: Pick<RoutedStore, 'transactions' | 'get'>,
+  store: Pick<PublicStore, 'transactions' | 'arbitration' | 'get'>,
   request: IdempotentRequest,
   clock: Clock,
-  fencing?: Fencing,
+  fences: readonly Fence[] = [],
 ): Promise<void> {
   const { idempotencyKey, conditions } = request;
   const bytes = Buffer.byteLength(idempotencyKey);
@@ -43,15 +44,13 @@ export async function writeOnce(
   }
   const writes = writesOf(request.operations, clock);
   const first = writes[0] ?? conditions[0];
-  const write = (under: readonly VersionRead[], all: typeof writes) =>
-    writeUnder(store.transactions, under, all, undefined, fencing);
-  if (first === undefined) return write(conditions, writes);
+  if (first === undefined) return writeUnder(store, conditions, writes, fences);
   const key = recordKeyOf(bufferOf(first.key), idempotencyKey);
   const value = digestOf(request);
   const expiresMs = clock.wallMs() + limits.idempotencyMs;
   try {
     const all = [...writes, { type: 'put', key, value, expiresMs } as const];
-    await write([{ key, version: 0 }, ...conditions], all);
+    await writeUnder(store, [{ key, version: 0 }, ...conditions], all, fences);
   } catch (error) {
     // A repeat can also fail on the caller's conditions, which the first call has changed, or on a
     // lease that has ended since. The record decides whether the write has happened.

@@ -56,12 +56,11 @@ export function writeRequested(
 ): Promise<void> {
   checkCount('conditions', conditions.length);
   for (const { key } of conditions) checkedKey(key);
-  const fencing = fence && { fences: [fence], arbitration: store.arbitration };
+  const fences = fence === undefined ? [] : [fence];
   if (idempotencyKey !== undefined) {
-    return writeOnce(store, { idempotencyKey, operations, conditions }, clock, fencing);
+    return writeOnce(store, { idempotencyKey, operations, conditions }, clock, fences);
   }
-  const writes = writesOf(operations, clock);
-  return writeUnder(store.transactions, conditions, writes, undefined, fencing);
+  return writeUnder(store, conditions, writesOf(operations, clock), fences);
 }
 
 function checkCount(what: string, count: number): void {
