@@ -1,18 +1,16 @@
 /** The runs of one transaction's callback, and the state that ends with each. */
-import type { Attempt, Transactions } from '../../protocols/transaction/index.js';
+import type { Transactions } from '../../protocols/transaction/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { plainWrites, RepeatedRun, type RepeatedRunDeps } from '../level/index.js';
 import type { CallbackScope } from './callback-scopes.js';
 import type { CallbackWrites } from './callback-writes.js';
-import { OpenIterators } from './open-iterators.js';
 
-/** Invariant: `#guard` and the open iterators belong to the latest run. */
+/** Invariant: `#scope` and `#guard` belong to the latest run. */
 export class CallbackRuns {
   count = 0;
-  readonly iterators = new OpenIterators();
   readonly #deps: Pick<RepeatedRunDeps, 'transactions' | 'isSerializable'>;
   readonly #plainWrites = plainWrites();
-  #attempt: Attempt | null = null;
+  #scope: CallbackScope | null = null;
   #suspects: RepeatedRunDeps['suspects'] | null = null;
   #guard: RepeatedRun | null = null;
 
@@ -22,11 +20,10 @@ export class CallbackRuns {
 
   /** Ends the run before. */
   begin(scope: CallbackScope, writes: CallbackWrites): void {
-    const { attempt } = scope;
-    const before = this.#attempt;
+    const before = this.#scope;
     this.end();
     this.count++;
-    this.#attempt = attempt;
+    this.#scope = scope;
     // Without plain writes, only a nested transaction can be the callback's own write. That cause
     // is rare, so contended transactions pay for the guard late.
     const isSuspect =
@@ -35,8 +32,8 @@ export class CallbackRuns {
     this.#suspects ??= new Map();
     this.#guard = new RepeatedRun({
       ...this.#deps,
-      attempt,
-      before,
+      attempt: scope.attempt,
+      before: before.attempt,
       suspects: this.#suspects,
       isCertain: () => scope.isCurrent,
       refused: (error) => writes.refuse(error),
@@ -48,7 +45,7 @@ export class CallbackRuns {
   }
 
   end(): void {
-    this.iterators.end();
+    this.#scope?.closeIterators();
     this.#guard?.end();
     this.#guard = null;
   }

@@ -6,8 +6,8 @@
  * runs after one of the callback. Before Node.js 24 it also slows every promise of the process.
  */
 
-import type { Attempt, Transactions } from '../../protocols/transaction/index.js';
-import { ThemisError } from '../../runtime/base/index.js';
+import { type Attempt, endedError, type Transactions } from '../../protocols/transaction/index.js';
+import { harmless, ThemisError } from '../../runtime/base/index.js';
 
 const tick = Promise.resolve();
 const ignore = (): void => undefined;
@@ -55,6 +55,11 @@ export function outerScope(transactions: Transactions): CallbackScope | null {
   return current;
 }
 
+interface ClosableIterator {
+  all(options?: object): Promise<unknown>;
+  close(): Promise<void>;
+}
+
 /** Invariant: a scope is current only while its callback, or a continuation of its calls, runs. */
 export class CallbackScope {
   readonly transactions: Transactions;
@@ -62,6 +67,8 @@ export class CallbackScope {
   readonly outer: CallbackScope | null;
   /** The last error that a method of `tx` gave to the callback. */
   failure: unknown = null;
+  /** The iterators that nobody has closed. Null until the first, which most runs never have. */
+  #iterators: Set<ClosableIterator> | null = null;
 
   constructor(transactions: Transactions, attempt: Attempt, outer: CallbackScope | null) {
     this.transactions = transactions;
@@ -106,6 +113,32 @@ export class CallbackScope {
   /** `resuming` for a result that is known. */
   resumingWith<T>(result: T): Promise<T> {
     return new Promise((resolve) => this.#settleSoon(resolve, result));
+  }
+
+  /** Makes `all` resume in this scope, and keeps the iterator for `closeIterators`. */
+  track<T extends ClosableIterator>(iterator: T): T {
+    const { all, close } = iterator;
+    this.#iterators ??= new Set();
+    this.#iterators.add(iterator);
+    return Object.assign(iterator, {
+      all: (options?: object) => this.resuming(all.call(iterator, options)),
+      close: () => {
+        this.#iterators?.delete(iterator);
+        return close.call(iterator);
+      },
+    });
+  }
+
+  /**
+   * Closes the iterators that the callback has left open. Their levels would keep them for good.
+   * Later reads fail as all calls of this run do.
+   */
+  closeIterators(): void {
+    for (const iterator of this.#iterators ?? []) {
+      iterator.close().catch(harmless('the cursor has closed with its attempt'));
+      const refuse = () => this.attempt.getMany([]).then(() => Promise.reject(endedError()));
+      Object.assign(iterator, { next: refuse, nextv: refuse, all: refuse });
+    }
   }
 
   #settleSoon<T>(settle: (result: T) => void, result: T): void {

@@ -30,7 +30,6 @@ import { CallbackRuns } from './callback-runs.js';
 import { CallbackScope, outerScope } from './callback-scopes.js';
 import { CallbackWrites } from './callback-writes.js';
 import type { EntryOptions, TransactionOptions, ValueEntry } from './entry-methods.js';
-import { OpenIterators } from './open-iterators.js';
 import { soleUpdate, Transaction } from './transaction.js';
 import { groupedKey, type SoleUpdate, UpdateGroups } from './update-groups.js';
 
@@ -103,12 +102,7 @@ async function runTransaction<K, V, T>(call: TransactionCall<K, V, T>): Promise<
       writes = new CallbackWrites(attempt, clock, arbitration);
       runs.begin(scope, writes);
       records?.begin(scope);
-      const transaction = new Transaction(db, {
-        scope,
-        writes,
-        iterators: runs.iterators,
-        isolation,
-      });
+      const transaction = new Transaction(db, { scope, writes, isolation });
       const { finish } = writes;
       const thrown = (error: unknown): never => {
         if (error instanceof Error && codeOf(error) !== codeOf(scope.failure)) calls.excuse(error);
@@ -162,8 +156,7 @@ export function readEntry<K, V>(
   const run = (attempt: Attempt) => {
     const scope = new CallbackScope(transactions, attempt, null);
     const writes = new CallbackWrites(attempt, clock, arbitration);
-    const iterators = new OpenIterators();
-    const tx = new Transaction(db, { scope, writes, iterators, isolation: 'serializable' });
+    const tx = new Transaction(db, { scope, writes, isolation: 'serializable' });
     return tx.getEntry(kept(), options);
   };
   return runOwnTransaction(transactions, readingWork(run));

@@ -42,7 +42,6 @@ import { type PendingCall, runChange } from './call-order.js';
 import type { CallbackScope } from './callback-scopes.js';
 import type { CallbackWrites } from './callback-writes.js';
 import type { EntryOptions, UpdateOptions, ValueEntry } from './entry-methods.js';
-import type { OpenIterators } from './open-iterators.js';
 import { type CountOptions, countKeys } from './range-methods.js';
 
 export const soleUpdate = Symbol('soleUpdate');
@@ -75,7 +74,6 @@ export type TransactionBatch<K, V> = readonly (TransactionWriteOptions<K, V> &
 export interface CallbackRun {
   readonly scope: CallbackScope;
   readonly writes: CallbackWrites;
-  readonly iterators: OpenIterators;
   readonly isolation: Isolation;
 }
 
@@ -201,27 +199,22 @@ export class Transaction<K = string, V = string> {
   iterator(
     options: AbstractIteratorOptions<K, V> | TupleScanOptions<K, V> = {},
   ): AbstractIterator<TransactionLevel<K, V>, K, V> {
-    return this.#kept(
-      this.#level.iterator(this.#scanning(options as AbstractIteratorOptions<K, V>)),
-    );
+    const own = this.#scanning(options as AbstractIteratorOptions<K, V>);
+    return this.#run.scope.track(this.#level.iterator(own));
   }
 
   keys(
     options: AbstractKeyIteratorOptions<K> | TupleScanOptions<K, V> = {},
   ): AbstractKeyIterator<TransactionLevel<K, V>, K> {
-    return this.#kept(this.#level.keys(this.#scanning(options as AbstractKeyIteratorOptions<K>)));
+    const own = this.#scanning(options as AbstractKeyIteratorOptions<K>);
+    return this.#run.scope.track(this.#level.keys(own));
   }
 
   values(
     options: AbstractValueIteratorOptions<K, V> | TupleScanOptions<K, V> = {},
   ): AbstractValueIterator<TransactionLevel<K, V>, K, V> {
-    return this.#kept(
-      this.#level.values(this.#scanning(options as AbstractValueIteratorOptions<K, V>)),
-    );
-  }
-
-  #kept<T extends Parameters<OpenIterators['add']>[0]>(iterator: T): T {
-    return this.#run.iterators.add(iterator, this.#run.scope);
+    const own = this.#scanning(options as AbstractValueIteratorOptions<K, V>);
+    return this.#run.scope.track(this.#level.values(own));
   }
 
   /** Reads after the earlier calls of these keys. */
