@@ -4,15 +4,13 @@ import { Deferred } from '../../runtime/base/index.js';
 import { kinds, unmeasured } from '../../runtime/slo/index.js';
 import type { PublicStore } from '../../store/contract/index.js';
 
-type CountingStore = Pick<PublicStore, 'calls'>;
-
-export function timedRead<T>({ calls = unmeasured }: CountingStore, read: () => Promise<T>) {
+export function timedRead<T>({ calls = unmeasured }: PublicStore, read: () => Promise<T>) {
   return calls.end(kinds.read, calls.begin(kinds.read), read());
 }
 
 /** Counts a streamed read and its failure. It is not timed, because its reader sets the pace. */
 export async function* streamedRead(
-  { calls = unmeasured }: CountingStore,
+  { calls = unmeasured }: PublicStore,
   chunks: AsyncGenerator<Buffer, void, undefined>,
 ): AsyncGenerator<Buffer, void, undefined> {
   const { promise: failure, reject: fail } = new Deferred<never>();

@@ -43,14 +43,12 @@ export interface SublevelWatchOptions<K, V> extends WatchRange<K> {
   readonly sublevel: Sublevel<K, V>;
 }
 
-type WatchedStore = Pick<PublicStore, 'watches'>;
-
 export interface WatchedDatabase {
   readonly values: ValueReader;
   /** Null while it is not open. */
-  readonly opened: WatchedStore | null;
+  readonly opened: PublicStore | null;
   /** Waits while the database opens; null when it is closed. */
-  readonly open: () => Promise<WatchedStore | null>;
+  readonly open: () => Promise<PublicStore | null>;
 }
 
 /** Throws THEMIS_CONFIG_INVALID, THEMIS_ABORTED and THEMIS_ACROSS_SHARDS. */
@@ -72,15 +70,12 @@ export function openWatch<K, V>(
     decodeKey: (key) => keys.decode(key.subarray(prefix.length)) as K,
     decodeValue: (value) => values.decode(value) as V,
     signal: options.signal,
-    attach: (watch) => {
-      level.attachResource(watch);
-      return () => level.detachResource(watch);
-    },
+    level,
   });
 }
 
 /** Throws THEMIS_CONFIG_INVALID. */
-function sinceOf(since: WatchRange<unknown>['since'], opened: WatchedStore | null): WatchSince {
+function sinceOf(since: WatchRange<unknown>['since'], opened: PublicStore | null): WatchSince {
   if (since === undefined) return {};
   if (since instanceof ThemisSnapshot && opened !== null) {
     return { snapshot: since.versionIn(opened) };

@@ -35,16 +35,11 @@ import { groupedKey, type SoleUpdate, UpdateGroups } from './update-groups.js';
 
 type Database<K, V> = AbstractLevel<Uint8Array, K, V>;
 
-type TransactionStore = Pick<
-  PublicStore,
-  'order' | 'transactions' | 'arbitration' | 'expiryClock' | 'calls' | 'pins'
->;
-
 interface TransactionCall<K, V, T> {
   readonly db: Database<K, V>;
   readonly clock: Clock;
   /** Throws when the store is not open. */
-  readonly store: () => TransactionStore;
+  readonly store: () => PublicStore;
   readonly callback: (tx: Transaction<K, V>) => Promise<T> | T;
   readonly options: TransactionOptions;
   readonly records?: TransactionRecords;
@@ -60,14 +55,14 @@ export interface TransactionRecords {
 
 /** Runs a transaction and records its latency, which includes the callback and its retries. */
 export function timedTransaction<K, V, T>(
-  store: Pick<PublicStore, 'calls'> | null,
+  store: PublicStore | null,
   call: TransactionCall<K, V, T>,
 ): Promise<T> {
   const calls = store?.calls ?? unmeasured;
   return calls.end(kinds.transaction, calls.begin(kinds.transaction), runGrouped(call));
 }
 
-const updateGroups = new WeakMap<TransactionStore, UpdateGroups>();
+const updateGroups = new WeakMap<PublicStore, UpdateGroups>();
 
 /** Lets an update share its transaction with other updates of its key. */
 async function runGrouped<K, V, T>(call: TransactionCall<K, V, T>): Promise<T> {
@@ -147,7 +142,7 @@ async function runTransaction<K, V, T>(call: TransactionCall<K, V, T>): Promise<
 /** Reads an entry in a transaction that may be called from the callback of another one. */
 export function readEntry<K, V>(
   { db, clock }: Pick<TransactionCall<K, V, never>, 'db' | 'clock'>,
-  { transactions, arbitration }: TransactionStore,
+  { transactions, arbitration }: PublicStore,
   key: K,
   given: EntryOptions,
 ): Promise<ValueEntry<V> | undefined> {

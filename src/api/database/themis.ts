@@ -140,7 +140,6 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
   /** RemoteThemis declares fewer. */
   protected static readonly features: typeof levelManifest = levelManifest;
 
-  readonly #location: string;
   readonly #options: ValidatedOptions;
   readonly #clock: Clock;
   readonly #timers: Timers;
@@ -161,7 +160,6 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
     const open = (flags: OpenFlags) => openWith({ ...validated, ...flags });
     const features = { ...new.target.features, ...(validated.shared && { getSync: false }) };
     super(features, options, { location: validated.location, open, clock, timers });
-    this.#location = validated.location;
     this.#clock = this[expiryClock];
     this.#timers = timers;
     this.#options = validated;
@@ -169,7 +167,7 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
 
   /** The folder that holds the data; after `connect`, the endpoints that it was given. */
   get location(): string {
-    return this.#location;
+    return this.#options.location;
   }
 
   /**
@@ -429,14 +427,14 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
   /** Plain stores only: makes an empty folder a device, or a spare for the next one that fails. */
   addDevice(path: string, options?: SignalOptions & { spare?: boolean }): Promise<DeviceStatus> {
     const isSpare = options?.spare === true;
-    const whole = pinnedIn(this.#location, absolute(path));
+    const whole = pinnedIn(this.#options.location, absolute(path));
     const add = ({ blobs }: PublicStore) => blobs.addDevice(whole, isSpare);
     return this[callStore](options, add, callOptions.addDevice);
   }
 
   /** Replaces a device by an empty folder, and rebuilds its fragments there. */
   replaceDevice(device: number, path: string, options?: SignalOptions): Promise<DeviceStatus> {
-    const whole = pinnedIn(this.#location, absolute(path));
+    const whole = pinnedIn(this.#options.location, absolute(path));
     return this[callStore](options, ({ blobs }) => blobs.replaceDevice(device, whole));
   }
 
@@ -483,7 +481,7 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
     // An open store takes the backup's snapshot during this call.
     if (this.status === 'opening') await abortable(own.signal, () => this.#deferred());
     const { redundancy, redundancyByPrefix, kernel, coder, computeThreads } = this.#options;
-    const source = { store: this[openedStore](), location: wholePath(this.#location) };
+    const source = { store: this[openedStore](), location: wholePath(this.#options.location) };
     const target = {
       folder: wholePath(whole),
       options: { redundancy, redundancyByPrefix, kernel, coder, computeThreads },

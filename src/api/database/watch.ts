@@ -5,10 +5,9 @@
  * Invariants of `Watch`: calls of `next` settle in call order; `position` never passes a commit
  * that `next` has not returned; the database holds the watch only while a `next` is pending.
  */
-import type { AbstractResource } from 'abstract-level';
 import { assert, harmless, ThemisError } from '../../runtime/base/index.js';
 import type { ChangeStream, RawChange } from '../../store/watch/index.js';
-import { abortable, onAbort } from '../level/index.js';
+import { type AnyLevel, abortable, onAbort } from '../level/index.js';
 import { lacksValue, type ValueReader, withLargeValues } from './watched-values.js';
 
 export type Change<K = string, V = string> =
@@ -33,8 +32,8 @@ export interface WatchSource<K, V> {
   readonly decodeValue: (value: Buffer) => V;
   /** Ends the watch, and makes `next` reject. */
   readonly signal?: AbortSignal | undefined;
-  /** Makes the database close the watch with itself, until the returned function is called. */
-  readonly attach: (watch: AbstractResource) => () => void;
+  /** Closes the watch with itself, while the watch is attached. */
+  readonly level: Pick<AnyLevel, 'attachResource' | 'detachResource'>;
 }
 
 export class Watch<K = string, V = string> implements AsyncIterableIterator<Commit<K, V>> {
@@ -46,7 +45,6 @@ export class Watch<K = string, V = string> implements AsyncIterableIterator<Comm
   #last: Promise<unknown> = Promise.resolve();
   /** The position before each commit that the stream has delivered and `next` has not. */
   readonly #undelivered: (string | undefined)[] = [];
-  #detach: () => void = () => undefined;
   readonly #stopListening: () => void;
 
   constructor(source: WatchSource<K, V>) {
@@ -88,7 +86,7 @@ export class Watch<K = string, V = string> implements AsyncIterableIterator<Comm
   /** The next commit that has a change of the range; waits for one. Done when the watch is closed. */
   async next(): Promise<IteratorResult<Commit<K, V>, undefined>> {
     const isFirst = this.#waiting++ === 0;
-    if (isFirst) this.#detach = this.#source.attach(this);
+    if (isFirst) this.#source.level.attachResource(this);
     const next = isFirst ? this.#read() : this.#last.then(() => this.#read());
     this.#last = next.catch(harmless('the caller gets the error'));
     try {
@@ -98,7 +96,7 @@ export class Watch<K = string, V = string> implements AsyncIterableIterator<Comm
       this.#undelivered.shift();
       return { done: false, value };
     } finally {
-      if (--this.#waiting === 0) this.#detach();
+      if (--this.#waiting === 0) this.#source.level.detachResource(this);
     }
   }
 

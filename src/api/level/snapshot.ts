@@ -4,8 +4,6 @@ import { invalid } from '../../runtime/base/index.js';
 import type { PublicStore } from '../../store/contract/index.js';
 import type { SnapshotPin } from '../../store/scans/index.js';
 
-type ReadSnapshotSource = Pick<PublicStore, 'acquireSnapshot' | 'releaseSnapshot' | 'pins'>;
-
 /** abstract-level's types leave out the constructor's options. */
 const Snapshot: new (options: { owner: unknown }) => AbstractSnapshot = AbstractSnapshot;
 
@@ -15,10 +13,10 @@ export class ThemisSnapshot extends Snapshot {
    * and `connect` it only numbers the snapshots: give the snapshot itself to `since`.
    */
   readonly version: number;
-  readonly #store: ReadSnapshotSource;
+  readonly #store: PublicStore;
   readonly #pin: SnapshotPin;
 
-  constructor(options: { owner: unknown }, store: ReadSnapshotSource) {
+  constructor(options: { owner: unknown }, store: PublicStore) {
     // Before `super`, because it may throw, and the superclass registers the snapshot for closing.
     const version = store.acquireSnapshot();
     super(options);
