@@ -1,11 +1,11 @@
 /** Compares the indexes of a collection with its records, at one point in time. */
 import type { Themis } from '../../api/database/index.js';
-import { type SignalOptions, tuplesFrom } from '../../api/level/index.js';
+import type { SignalOptions } from '../../api/level/index.js';
 import { pagesOf } from '../../storage/state/index.js';
 import { type ByteDatabase, definitionIn } from './definition.js';
-import { recordsPerStep } from './index-builds.js';
 import { CollectionLayout, hasStampOf, recordIn } from './layout.js';
 import { readOptions } from './queries.js';
+import { recordsPerStep, wholeSpan } from './ranges.js';
 
 export interface IndexCheck {
   readonly index: string;
@@ -27,10 +27,8 @@ export async function checkCollection(
   const layout = new CollectionLayout(name, key);
   await using snapshot = db.snapshot();
   const options = readOptions({ snapshot, signal });
-  const scan = (prefix: Buffer) => {
-    const [gte, lt] = tuplesFrom([], prefix);
-    return pagesOf(db.iterator({ ...options, gte, lt }), recordsPerStep);
-  };
+  const scan = (prefix: Buffer) =>
+    pagesOf(db.iterator({ ...options, ...wholeSpan(prefix) }), recordsPerStep);
   // A snapshot does not stop the clock: a key that has expired since its scan is no finding.
   const alive = async (keys: Buffer[]) => (await db.hasMany(keys, options)).filter(Boolean).length;
   const { indexes } = definitionIn(layout, await db.get(layout.definitionKey, options));

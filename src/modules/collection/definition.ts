@@ -8,6 +8,7 @@ import { asBuffers, type CollectionLayout, definitionsPrefix, type IndexShape } 
 /** Collections give their encodings with each call, whichever the database has. */
 export type ByteDatabase = Themis<Buffer, Buffer>;
 export type ByteTransaction = Transaction<Buffer, Buffer>;
+export type CollectionReader = ByteDatabase | ByteTransaction;
 
 export interface StoredIndex extends IndexShape {
   /** Tells the index from an earlier one of its name. */
@@ -79,7 +80,7 @@ export function definitionIn(
 }
 
 export async function readDefinition(
-  from: ByteDatabase | ByteTransaction,
+  from: CollectionReader,
   layout: CollectionLayout,
 ): Promise<StoredDefinition> {
   return definitionIn(layout, await from.get(layout.definitionKey, asBuffers));

@@ -3,7 +3,7 @@
  * any number of processes may work on one index, and any of them may be killed.
  */
 import { randomUUID } from 'node:crypto';
-import { quotedKey, type SignalOptions, tuplesFrom } from '../../api/level/index.js';
+import { quotedKey, type SignalOptions } from '../../api/level/index.js';
 import { invalid, isThemisError, ThemisError } from '../../runtime/base/index.js';
 import { inFittingBatches } from '../../store/writes/index.js';
 import {
@@ -18,12 +18,9 @@ import {
   type StoredIndex,
 } from './definition.js';
 import { asBuffers, type CollectionLayout, type IndexShape, recordIn } from './layout.js';
-import { type StoredSpan, spanAfter } from './ranges.js';
+import { keysInSteps, spanAfter, wholeSpan } from './ranges.js';
 import type { IndexProgress } from './types.js';
 import { checkUnique, entriesOf, holdersOf, type IndexEntry } from './writes.js';
-
-/** Records of one step. A longer step would delay the writers of those records. */
-export const recordsPerStep = 256;
 
 export interface BuildOptions extends SignalOptions {
   readonly onProgress?: ((progress: IndexProgress) => unknown) | undefined;
@@ -67,21 +64,12 @@ export class IndexBuilds {
 
   /** Until its last entry is gone, no other index can take the name. */
   async drop(index: StoredIndex): Promise<void> {
-    const [gte, lt] = tuplesFrom([], this.#layout.entries(index.name));
     await this.#transaction((tx) => this.#setState(tx, index, 'dropping'));
-    for (let span: StoredSpan = { gte, lt }; ; ) {
-      const keys = await this.#keysIn(span);
-      const isOwn = await this.#step(index, 'dropping', (tx) => {
-        if (keys.length === 0) return this.#setState(tx, index, null);
-        return tx.batch(
-          keys.map((key) => ({ type: 'del', key })),
-          asBuffers,
-        );
-      });
-      const last = keys.at(-1);
-      if (!isOwn || last === undefined) return;
-      span = spanAfter(span, last);
+    for await (const keys of keysInSteps(this.#db, wholeSpan(this.#layout.entries(index.name)))) {
+      const deletes = keys.map((key) => ({ type: 'del', key }) as const);
+      if (!(await this.#step(index, 'dropping', (tx) => tx.batch(deletes, asBuffers)))) return;
     }
+    await this.#step(index, 'dropping', (tx) => this.#setState(tx, index, null));
   }
 
   /** Throws THEMIS_COLLECTION_CHANGED for an index of that name with other fields. */
@@ -132,15 +120,11 @@ export class IndexBuilds {
     // If this is the progress of a later index of the name, no step below has an effect.
     const saved = await this.#db.get(progressKey, asBuffers);
     let position: BuildPosition | null = saved === undefined ? null : JSON.parse(saved.toString());
-    const [gte, lt] = tuplesFrom([], this.#layout.records);
-    for (let isOwn = true; isOwn; ) {
-      const span =
-        position === null
-          ? { gte, lt }
-          : spanAfter({ gte, lt }, Buffer.from(position.after, 'base64'));
-      // Outside of the transaction, because a record that is added meanwhile has its entries.
-      const keys = await this.#keysIn(span);
-      if (keys.length === 0) break;
+    const whole = wholeSpan(this.#layout.records);
+    const rest = position && spanAfter(whole, Buffer.from(position.after, 'base64'));
+    let isOwn = true;
+    // Outside of the transaction, because a record that is added meanwhile has its entries.
+    for await (const keys of keysInSteps(this.#db, rest ?? whole)) {
       await inFittingBatches(keys, async (some) => {
         const records = (position?.records ?? 0) + some.length;
         const next = { after: String(some.at(-1)?.toString('base64')), records };
@@ -151,6 +135,7 @@ export class IndexBuilds {
         position = next;
         await this.#options.onProgress?.({ index: index.name, records });
       });
+      if (!isOwn) return;
     }
   }
 
@@ -196,10 +181,6 @@ export class IndexBuilds {
       const message = error.message.replace('The record', () => `The record ${quotedKey(key)}`);
       throw new ThemisError(error.code, message, undefined, error.hints);
     }
-  }
-
-  #keysIn(span: StoredSpan): Promise<Buffer[]> {
-    return this.#db.keys({ ...span, keyEncoding: 'buffer', limit: recordsPerStep }).all();
   }
 
   /** Does the work in a transaction. False if another process has changed the state of the index. */

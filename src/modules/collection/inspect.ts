@@ -1,15 +1,15 @@
 /** Stored records for the command line, which knows no types. */
 import type { Themis } from '../../api/database/index.js';
-import { tuplesFrom } from '../../api/level/index.js';
 import { bufferOf, isThemisError, toTagged } from '../../runtime/base/index.js';
 import { asBuffers, CollectionLayout, type Fields, recordIn } from './layout.js';
+import { wholeSpan } from './ranges.js';
 
 /** All records in the order of their keys, at one point in time. */
 export async function* recordsWithExpiries(
   db: Themis,
   name: string,
 ): AsyncGenerator<readonly [record: Fields, expiresMs: number | undefined]> {
-  const [gte, lt] = tuplesFrom([], new CollectionLayout(name, []).records);
+  const { gte, lt } = wholeSpan(new CollectionLayout(name, []).records);
   const options = { ...asBuffers, gte, lt, expiries: true };
   for await (const entry of db.iterator<Buffer, Buffer>(options)) {
     const [key, value, expiresMs] = entry as readonly [Buffer, Buffer, number?];

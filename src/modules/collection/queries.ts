@@ -1,11 +1,10 @@
 /** Reads of ranges, by the key or by an index. */
 import type { AbstractIterator, AbstractSnapshot } from 'abstract-level';
-import { readsApart, shown, tuplesFrom } from '../../api/level/index.js';
+import { readsApart, shown } from '../../api/level/index.js';
 import { invalid } from '../../runtime/base/index.js';
 import { optionsAmong, wholeNumber } from '../common/index.js';
 import {
-  type ByteDatabase,
-  type ByteTransaction,
+  type CollectionReader,
   definitionChanged,
   definitionIn,
   type StoredIndex,
@@ -18,10 +17,10 @@ import {
   type Sorting,
   spanOfBounds,
   wholeKey,
+  wholeSpan,
 } from './ranges.js';
 import type { CollectionIndex, PageOptions, QueryOptions, QueryPage } from './types.js';
 
-export type CollectionReader = ByteDatabase | ByteTransaction;
 type GivenQuery = PageOptions<readonly unknown[]>;
 type ByteEntry = readonly [key: Buffer, value: Buffer];
 type RecordIterator = AbstractIterator<unknown, Buffer, Buffer>;
@@ -140,8 +139,7 @@ export class SortedRecords implements CollectionIndex<Fields, readonly unknown[]
   #recordsAsOfNow(): RecordIterator | null {
     const reader = this.#reader;
     if (this.#index === null || 'snapshot' in reader) return null;
-    const [gte, lt] = tuplesFrom([], this.#layout.records);
-    return reader.iterator({ ...asBuffers, gte, lt });
+    return reader.iterator({ ...asBuffers, ...wholeSpan(this.#layout.records) });
   }
 
   /**

@@ -2,6 +2,7 @@
 import { crc32 } from 'node:zlib';
 import { encodeTuple, shown, tuplesFrom } from '../../api/level/index.js';
 import { invalid, ThemisError } from '../../runtime/base/index.js';
+import type { CollectionReader } from './definition.js';
 import type { QueryBounds } from './types.js';
 
 /** Keys that are sorted by some fields: those of the records, or the entries of an index. */
@@ -20,6 +21,9 @@ export type GivenBounds = QueryBounds<readonly unknown[]>;
 
 export const boundNames = ['prefix', 'gt', 'gte', 'lt', 'lte'] as const;
 
+/** Records of one step. A longer step would delay the writers of those records. */
+export const recordsPerStep = 256;
+
 /** Throws THEMIS_CONFIG_INVALID unless the array has from `least` to all of the fields. */
 function checkParts({ fields }: Sorting, what: string, parts: unknown, least: number): void {
   if (Array.isArray(parts) && parts.length >= least && parts.length <= fields.length) return;
@@ -33,9 +37,15 @@ export function wholeKey(sorting: Sorting, parts: unknown): Buffer {
   return encodeTuple(parts, sorting.prefix);
 }
 
+/** All tuples after a prefix. */
+export function wholeSpan(prefix: Buffer): StoredSpan {
+  const [gte, lt] = tuplesFrom([], prefix);
+  return { gte, lt };
+}
+
 /** The keys within all of the bounds. Throws THEMIS_CONFIG_INVALID. */
 export function spanOfBounds(sorting: Sorting, bounds: GivenBounds): StoredSpan {
-  let [gte, lt] = tuplesFrom([], sorting.prefix);
+  let { gte, lt } = wholeSpan(sorting.prefix);
   for (const name of boundNames) {
     // A prefix usually is a tenant or a user, so a missing one must not pass for all of them.
     if (name === 'prefix' ? !(name in bounds) : bounds[name] === undefined) continue;
@@ -83,4 +93,15 @@ export function afterCursor(
 
 export function spanAfter({ lt }: StoredSpan, key: Buffer): StoredSpan {
   return { gte: Buffer.concat([key, Buffer.of(0)]), lt };
+}
+
+/** Yields the keys of a span for one step at a time. Each page is read after the step before. */
+export async function* keysInSteps(from: CollectionReader, whole: StoredSpan) {
+  for (let span = whole; ; ) {
+    const keys = await from.keys({ ...span, keyEncoding: 'buffer', limit: recordsPerStep }).all();
+    const last = keys.at(-1);
+    if (last === undefined) return;
+    yield keys;
+    span = spanAfter(span, last);
+  }
 }

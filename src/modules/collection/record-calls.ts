@@ -4,8 +4,7 @@ import { shown } from '../../api/level/index.js';
 import { invalid } from '../../runtime/base/index.js';
 import { inFittingBatches } from '../../store/writes/index.js';
 import { optionsAmong } from '../common/index.js';
-import type { ByteTransaction, StoredIndex } from './definition.js';
-import { recordsPerStep } from './index-builds.js';
+import type { ByteTransaction, CollectionReader, StoredIndex } from './definition.js';
 import {
   asBuffers,
   type CollectionLayout,
@@ -15,12 +14,12 @@ import {
   type StoredRecord,
   versionOfRecord,
 } from './layout.js';
-import { type CollectionReader, readNames, SortedRecords } from './queries.js';
+import { readNames, SortedRecords } from './queries.js';
 import {
   boundNames,
   type GivenBounds,
+  keysInSteps,
   type StoredSpan,
-  spanAfter,
   spanOfBounds,
   wholeKey,
 } from './ranges.js';
@@ -189,15 +188,7 @@ export class RecordCalls extends SortedRecords {
   }
 
   async #inSteps(whole: StoredSpan, step: (keys: Buffer[]) => Promise<unknown>): Promise<void> {
-    for (let span = whole; ; ) {
-      const keys = await this.#reader
-        .keys({ ...span, keyEncoding: 'buffer', limit: recordsPerStep })
-        .all();
-      const last = keys.at(-1);
-      if (last === undefined) return;
-      await step(keys);
-      span = spanAfter(span, last);
-    }
+    for await (const keys of keysInSteps(this.#reader, whole)) await step(keys);
   }
 
   /** The write resolves with the version of the first record. */
