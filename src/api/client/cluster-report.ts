@@ -7,7 +7,6 @@ import type {
   NodeAnswer,
   StoreStatus,
 } from '../../store/contract/index.js';
-import type { OldestSnapshot } from '../../store/scans/index.js';
 
 export function reportOf(cluster: KnownCluster, answers: readonly NodeAnswer[]): ClusterReport {
   const nodes = cluster.nodes.flatMap(({ state, incarnation, ...record }) => {
@@ -26,6 +25,7 @@ export function statusOf(answers: readonly NodeAnswer[]): StoreStatus {
   const groups = groupsOf(answers);
   const kernel = answers.find(({ report }) => report !== null)?.report?.kernel ?? 'unknown';
   const leaders = answers.flatMap(({ report }) => report?.groups.filter((g) => g.isServing) ?? []);
+  const snapshots = answers.flatMap(({ report }) => report?.oldestSnapshot ?? []);
   const committedIndex = groups.reduce((sum, { committed }) => sum + committed, 0);
   return {
     location: '',
@@ -41,7 +41,7 @@ export function statusOf(answers: readonly NodeAnswer[]): StoreStatus {
     ringUsedBytes: 0,
     ringBytes: 0,
     liveSnapshots: 0,
-    oldestSnapshot: oldestOf(answers),
+    oldestSnapshot: snapshots.toSorted((a, b) => b.ageMs - a.ageMs)[0] ?? null,
     snapshotIndex: leaders.reduce((sum, { snapshotIndex = 0 }) => sum + snapshotIndex, 0),
     stateRebuilds: 0,
     recovery: {
@@ -64,13 +64,6 @@ function archiveOf(answers: readonly NodeAnswer[]): Pick<StoreStatus, 'archive'>
   const known = answers.flatMap(({ report }) => report?.archive ?? []);
   const archive = known.find(({ state }) => state !== 'standby') ?? known[0];
   return archive === undefined ? {} : { archive };
-}
-
-function oldestOf(answers: readonly NodeAnswer[]): OldestSnapshot | null {
-  const known = answers.flatMap(({ report }) => report?.oldestSnapshot ?? []);
-  return known.reduce<OldestSnapshot | null>((oldest, one) => {
-    return oldest === null || one.ageMs > oldest.ageMs ? one : oldest;
-  }, null);
 }
 
 function leastLag({ replicas }: GroupStatus): number {

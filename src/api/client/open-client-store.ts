@@ -11,6 +11,7 @@ import {
   nodeRuntime,
   pause,
   type Runtime,
+  retrying,
   runTimers,
   systemNames,
   within,
@@ -50,21 +51,27 @@ export async function openClientStore(
   waitMs: number,
   machine: ClientMachine = thisMachine(),
 ): Promise<ClientStore> {
-  const { timers, hold } = machine;
-  const deadlineMs = Math.max(waitMs, limits.clientOpenMs) + limits.clientLeadersMs;
+  const { clock, timers, hold } = machine;
+  const silentWaitMs = Math.max(waitMs, limits.clientOpenMs);
+  const deadlineMs = silentWaitMs + limits.clientLeadersMs;
   const stop = new AbortController();
   const release = hold();
+  const startMs = clock.monotonicMs();
   let advice = 'Check that a majority of its nodes runs and can be reached, and connect again.';
   let isRefused = false;
-  const failed = (error: unknown): void => {
+  const failed = async (error: unknown): Promise<void> => {
+    const isSilent = isSilence(error);
+    if (!isSilent && !isThemisError(error, 'THEMIS_UNAVAILABLE')) throw error;
+    if (clock.monotonicMs() - startMs >= (isSilent ? silentWaitMs : waitMs)) {
+      throw isThemisError(error, 'THEMIS_DEADLINE_EXCEEDED') ? unanswered(places, error) : error;
+    }
     isRefused = isThemisError(error, 'THEMIS_UNAUTHENTICATED');
     advice = `The last attempt ended with: ${messageOf(error)}`;
+    await pause(timers, limits.clientRefreshMs);
+    stop.signal.throwIfAborted();
   };
-  const opening = openRetrying(places, options, waitMs, {
-    ...machine,
-    signal: stop.signal,
-    failed,
-  });
+  const attempt = () => openOnce(places, options, { ...machine, signal: stop.signal });
+  const opening = retrying(attempt, failed);
   return within(runTimers(timers), deadlineMs, opening, () => {
     const message = `The cluster of ${places.join(', ')} did not answer within ${deadlineMs} ms. ${advice}`;
     stop.abort(
@@ -76,38 +83,6 @@ export async function openClientStore(
   }).finally(release);
 }
 
-interface OpeningMachine extends ClientMachine {
-  /** Aborts at the deadline of `openClientStore`. */
-  readonly signal: AbortSignal;
-  /** Called with the error of each attempt that is repeated. */
-  readonly failed: (error: unknown) => void;
-}
-
-async function openRetrying(
-  places: readonly string[],
-  options: ConnectOptions,
-  waitMs: number,
-  machine: OpeningMachine,
-): Promise<ClientStore> {
-  const { clock, timers, signal } = machine;
-  const startMs = clock.monotonicMs();
-  for (;;) {
-    signal.throwIfAborted();
-    try {
-      return await openOnce(places, options, machine);
-    } catch (error) {
-      const isSilent = isSilence(error);
-      if (!isSilent && !isThemisError(error, 'THEMIS_UNAVAILABLE')) throw error;
-      const passedMs = clock.monotonicMs() - startMs;
-      if (passedMs >= (isSilent ? Math.max(waitMs, limits.clientOpenMs) : waitMs)) {
-        throw isThemisError(error, 'THEMIS_DEADLINE_EXCEEDED') ? unanswered(places, error) : error;
-      }
-      machine.failed(error);
-    }
-    await pause(timers, limits.clientRefreshMs);
-  }
-}
-
 function unanswered(places: readonly string[], cause: unknown): ThemisError {
   const message = `No node of ${places.join(', ')} described its cluster in time`;
   const advice =
@@ -116,10 +91,11 @@ function unanswered(places: readonly string[], cause: unknown): ThemisError {
   return new ThemisError('THEMIS_UNAVAILABLE', `${message}; ${advice}.`, cause);
 }
 
+/** `signal` aborts at the deadline of `openClientStore`. */
 async function openOnce(
   places: readonly string[],
   options: ConnectOptions,
-  machine: OpeningMachine,
+  machine: ClientMachine & { readonly signal: AbortSignal },
 ): Promise<ClientStore> {
   const { clock, timers, random, hold, signal } = machine;
   const { certificates = null, zone = null, balancer = 'power-of-two', timeoutMs } = options;
