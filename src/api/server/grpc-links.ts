@@ -83,7 +83,7 @@ export class GrpcLinks implements NodeLinks {
   #places: NodeAddresses | null = null;
 
   static async open(options: GrpcLinksOptions): Promise<GrpcLinks> {
-    const { certificates: path, clock, timers, files, dial, events } = options;
+    const { certificates: path, clock, timers, files, events } = options;
     const clientExpires = (sentence: string): void => {
       events?.record('warn', 'client certificate expires', sentence);
     };
@@ -91,15 +91,12 @@ export class GrpcLinks implements NodeLinks {
       path === null
         ? null
         : await CertificateFolder.open({ path, kind: 'node', files, clock, timers, clientExpires });
-    const client = new RpcClient({ certificates, timers, dial, keepsRefused: true });
-    return new GrpcLinks(options, certificates, client);
+    return new GrpcLinks(options, certificates);
   }
 
-  private constructor(
-    options: GrpcLinksOptions,
-    certificates: CertificateFolder | null,
-    client: RpcClient,
-  ) {
+  private constructor(options: GrpcLinksOptions, certificates: CertificateFolder | null) {
+    const { timers, clock, files, auditPath, dial } = options;
+    const client = new RpcClient({ certificates, timers, dial, keepsRefused: true });
     this.#options = options;
     this.#certificates = certificates;
     this.#client = client;
@@ -108,7 +105,6 @@ export class GrpcLinks implements NodeLinks {
       'themis_rpc_connections_refused_total',
       'Connections that this node did not accept: too many at once, or no file descriptor left.',
     );
-    const { timers, clock, files, auditPath } = options;
     this.#audit = new AuditLog({ path: auditPath, files, clock });
     if (certificates !== null && options.events) recordCertificates(certificates, options.events);
     const places = (): NodeAddresses => must(this.#places, 'a node that is called has a network');

@@ -41,12 +41,8 @@ export function dataHandlers(store: () => NodeData, clock: Clock, timers: Timers
       const position = since === '' ? undefined : since;
       const [{ watches }, keys] = [store(), rangeOf(range)];
       const logs = must(watches.logs, 'a node reads the logs itself');
-      return watchAnswers(watches.open(keys, { position }), timers, signal, (lost) => {
-        return leaders.follow(
-          { shards: () => logs.shardsOf(keys), ask: (shard) => logs.newestOf(shard) },
-          lost,
-        );
-      });
+      const follow = (lost: () => void) => leaders.follow(logs, keys, lost);
+      return watchAnswers(watches.open(keys, { position }), timers, signal, follow);
     },
     scan: async function* ({ range, limit, reverse }, { peer }) {
       const found = store().iterate({ ...rangeOf(range), reverse });

@@ -45,9 +45,10 @@ test('a watch ends when a leader of its shards stays silent, and no other watch 
   const asked: number[] = [];
   const ended: string[] = [];
   let silent = 1;
-  const ask = async (shard: number) => {
+  const newestOf = async (shard: number) => {
     asked.push(shard);
     if (shard === silent) await new Promise(() => undefined);
+    return 0;
   };
   const watch = (...shards: number[]) => {
     const closed = new Deferred<null>();
@@ -57,7 +58,8 @@ test('a watch ends when a leader of its shards stays silent, and no other watch 
       next: () => closed.promise,
       close: () => closed.resolve(null),
     };
-    const follow = (lost: () => void) => leaders.follow({ shards: () => shards, ask }, lost);
+    const logs = { shardsOf: () => shards, newestOf };
+    const follow = (lost: () => void) => leaders.follow(logs, {}, lost);
     const answers = watchAnswers(stream, timers, signal, follow)[Symbol.asyncIterator]();
     answers.next().catch(({ code }) => ended.push(`${shards} ${code}`));
   };
