@@ -1,14 +1,6 @@
 /** Stands for devices where a store has none of its own. */
 import { ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
 import type { BlobSource } from '../contract/index.js';
-
-function refuseValue(): never {
-  const message =
-    `Here values travel in the log, up to ${limits.valueBytesMax} bytes; use a store that has ` +
-    'devices for larger ones.';
-  throw new ThemisError('THEMIS_VALUE_TOO_LARGE', message);
-}
 
 async function refuseWork(): Promise<never> {
   const message =
@@ -17,11 +9,8 @@ async function refuseWork(): Promise<never> {
   throw new ThemisError('THEMIS_CONFIG_INVALID', message);
 }
 
-export const noDevices: BlobSource = {
-  inUse: false,
+export const noDevices: Omit<BlobSource, 'inUse' | 'readStream' | 'repair'> = {
   devices: [],
-  readStream: refuseValue,
-  repair: refuseWork,
   addDevice: refuseWork,
   replaceDevice: refuseWork,
   removeDevice: refuseWork,

@@ -75,12 +75,6 @@ export interface ValueWriterDeps extends Pick<OrderedWritesDeps, 'timers' | 'wri
   readonly rejected: (error: unknown) => void;
 }
 
-/** Operations of a write, and the large values that they refer to. */
-interface StagedWrite {
-  readonly operations: readonly WriteOperation[];
-  readonly drafts: readonly BlobDraft[];
-}
-
 export class ValueWriter {
   readonly order: OrderedWrites;
   readonly #deps: ValueWriterDeps;
@@ -130,9 +124,12 @@ export class ValueWriter {
     const ownKey = Uint8Array.from(key);
     this.order.reporting(() => checkKey(ownKey));
     await this.order.stream(ownKey, async () => {
-      const { operations: read, drafts } = await this.#readStream(ownKey, source);
+      const value = await this.#readStream(ownKey, source);
+      const drafts = draftsOf([value]);
       const expiresMs = await expiry;
-      const operations = read.map((one) => ({ ...one, expiresMs }));
+      const operations = [
+        withValue({ type: 'blob', key: ownKey, value: noManifest, expiresMs }, value),
+      ];
       if (source.restoreOwner === undefined) {
         return {
           write: (queued) => this.#propose(queued, queued.ready(operations), drafts),
@@ -209,7 +206,7 @@ export class ValueWriter {
   }
 
   /** Reads a stream to its end: into memory as long as it may be small, then to the devices. */
-  async #readStream(key: Uint8Array, source: StreamSource): Promise<StagedWrite> {
+  async #readStream(key: Uint8Array, source: StreamSource): Promise<WrittenValue> {
     const { blobs, inlineBytesMax, rejected } = this.#deps;
     const head: Uint8Array[] = [];
     let headBytes = 0;
@@ -230,12 +227,7 @@ export class ValueWriter {
         stream = await must(blobs.openWriteStream?.(key, signal), 'this store takes streams');
         for (const early of head.splice(0)) await stream.write(early);
       }
-      if (stream === null) {
-        return { operations: [{ type: 'put', key, value: Buffer.concat(head) }], drafts: [] };
-      }
-      const value = await stream.finish();
-      const operation = withValue({ type: 'blob', key, value: noManifest }, value);
-      return { operations: [operation], drafts: draftsOf([value]) };
+      return stream === null ? { inline: Buffer.concat(head) } : await stream.finish();
     } catch (error) {
       source.cancel();
       stream?.abort();

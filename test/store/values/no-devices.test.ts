@@ -5,20 +5,9 @@ import { codeOf, messageOf } from '../../../src/runtime/base/index.js';
 import { noDevices } from '../../../src/store/values/index.js';
 
 test('work on devices is refused by name', async () => {
-  const refused: readonly [() => Promise<unknown>, string, RegExp][] = [
-    [() => noDevices.addDevice('/x', false), 'THEMIS_CONFIG_INVALID', /look after their devices/],
-    [
-      () => noDevices.repair({ kind: 'survey' }, () => undefined),
-      'THEMIS_CONFIG_INVALID',
-      /look after their devices/,
-    ],
-  ];
-  for (const [work, code, message] of refused) {
-    const error: unknown = await work().catch((caught: unknown) => caught);
-    assert.is(codeOf(error), code);
-    assert.match(messageOf(error), message);
-  }
-  assert.is(noDevices.inUse, false);
+  const error: unknown = await noDevices.addDevice('/x', false).catch((caught: unknown) => caught);
+  assert.is(codeOf(error), 'THEMIS_CONFIG_INVALID');
+  assert.match(messageOf(error), /look after their devices/);
 });
 
 test.run();
