@@ -40,10 +40,8 @@ const idleMs = 1_000;
  * hub has no members.
  */
 export class ChangeHub {
-  readonly #logs: WatchedLogs;
+  readonly #deps: ChangeHubDeps;
   readonly #shard: number;
-  readonly #readEra: () => Promise<number>;
-  readonly #ended: () => void;
   readonly #members = new Map<Subscription, HubMember>();
   readonly #index = new SpanIndex<Subscription>();
   /** Changes of spans that were not yet sent to the follower: new members, and removed numbers. */
@@ -67,13 +65,11 @@ export class ChangeHub {
   #isCatchingUp = false;
   #isOpen = true;
 
-  constructor({ logs, readEra, ended }: ChangeHubDeps, shard: number) {
-    this.#readEra = readEra;
-    this.#logs = logs;
+  constructor(deps: ChangeHubDeps, shard: number) {
+    this.#deps = deps;
     this.#shard = shard;
-    this.#ended = ended;
-    this.#mapVersion = logs.mapVersion;
-    this.#idleChecks = logs.timers.every(idleMs, () => this.#dropIdle());
+    this.#mapVersion = deps.logs.mapVersion;
+    this.#idleChecks = deps.logs.timers.every(idleMs, () => this.#dropIdle());
     void this.#follow();
   }
 
@@ -118,7 +114,7 @@ export class ChangeHub {
     this.#isOpen = false;
     this.#idleChecks.cancel();
     this.#follower?.close();
-    this.#ended();
+    this.#deps.ended();
     for (const subscription of [...this.#members.keys()]) {
       this.#drop(subscription);
       subscription.wake();
@@ -154,15 +150,15 @@ export class ChangeHub {
   }
 
   #retried<T>(work: () => Promise<T>): Promise<T> {
-    return throughOutages(this.#logs.timers, () => this.#isOpen, work);
+    return throughOutages(this.#deps.logs.timers, () => this.#isOpen, work);
   }
 
   /**
    * Opens the feed, and ends the watches of earlier eras: a recovery may have cut the log's end.
    */
   async #feed(): Promise<ChangeFeed> {
-    const feed = await this.#logs.feedOf(this.#shard);
-    const era = await this.#readEra();
+    const feed = await this.#deps.logs.feedOf(this.#shard);
+    const era = await this.#deps.readEra();
     if (era <= this.#era) return feed;
     this.#era = era;
     this.#fail(
@@ -201,8 +197,8 @@ export class ChangeHub {
 
   /** After a split, watches must look for the new shard. */
   #checkMap(): void {
-    if (this.#mapVersion === this.#logs.mapVersion) return;
-    this.#mapVersion = this.#logs.mapVersion;
+    if (this.#mapVersion === this.#deps.logs.mapVersion) return;
+    this.#mapVersion = this.#deps.logs.mapVersion;
     for (const subscription of this.#members.keys()) subscription.wake();
   }
 
@@ -285,7 +281,7 @@ export class ChangeHub {
     const commits = [...commitsOf(page)];
     const doubtful = commits.flatMap(({ changes }) => changes.filter(isDoubtful));
     if (doubtful.length === 0) return commits;
-    const feed = await this.#logs.feedOf(this.#shard);
+    const feed = await this.#deps.logs.feedOf(this.#shard);
     const areGone = await feed.areGone(doubtful.map(({ key }) => key));
     const kept = new Set(doubtful.filter((_, at) => areGone[at] !== true));
     return commits.map(({ version, changes }) => {
