@@ -317,7 +317,6 @@ export class OrderedWrites {
 
   /** Lets a write replace the running streams of its keys, if it succeeds. */
   #replacing(call: WriteCall, keys: readonly Uint8Array[], written: Promise<void>): Promise<void> {
-    if (this.#streams.isEmpty) return written;
     // A conditional write has registered at its call; its commit may come after later streams.
     if (!this.#conditional.has(call.operations)) this.#streams.written(keys, written);
     return written;

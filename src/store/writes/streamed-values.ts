@@ -45,10 +45,6 @@ export class StreamedValues {
   /** In the order of their calls, by key. */
   readonly #values = new Map<string, StreamedValue[]>();
 
-  get isEmpty(): boolean {
-    return this.#values.size === 0;
-  }
-
   keys(): Buffer[] {
     return Array.from(this.#values.keys(), keyOf);
   }
