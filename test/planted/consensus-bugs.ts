@@ -79,8 +79,8 @@ const leader: readonly SimulatedBug[] = [
     `return node === self.node ? durableIndex + this.#state.log.lastIndex - durableIndex :`,
   ]),
   bug('a quorum has one member too few', 'protocols/consensus/leadership.js', [
-    `reachedBy(quorumsOf(membership).phaseTwo,`,
-    `reachedBy(quorumsOf(membership).phaseTwo - 1,`,
+    `reachedBy(quorumOf(membership),`,
+    `reachedBy(quorumOf(membership) - 1,`,
   ]),
   bug('a learner is counted', 'protocols/consensus/membership.js', [
     `if (other.role === 'voter' && reached(other.node) >= candidate)`,
@@ -111,8 +111,8 @@ const reads: readonly SimulatedBug[] = [
 
 const elections: readonly SimulatedBug[] = [
   bug('one promise too few elects', 'protocols/consensus/log-choice.js', [
-    `if (promises.size < quorums.phaseOne || known < neverNeeded(quorums))`,
-    `if (promises.size < quorums.phaseOne - 1)`,
+    `if (known < quorum)`,
+    `if (promises.size < quorum - 1)`,
   ]),
   bug('the longest log is the best', 'protocols/consensus/log-choice.js', [
     `return (a.lastBallot > b.lastBallot || (a.lastBallot === b.lastBallot && a.lastIndex > b.lastIndex));`,

@@ -8,12 +8,7 @@
  * wrote when they closed (log-ends.ts).
  */
 
-import {
-  type MemberName,
-  quorumsOf,
-  type RecoveredGroup,
-  votersOf,
-} from '../../protocols/consensus/index.js';
+import { type MemberName, type RecoveredGroup, votersOf } from '../../protocols/consensus/index.js';
 import { must } from '../../runtime/base/index.js';
 import type { Backend } from '../../store/core/index.js';
 import type { ClusterNode } from './cluster-node.js';
@@ -162,17 +157,18 @@ function nodeNamed({ nodes }: OpenedLogs, name: MemberName): ClusterNode | undef
 }
 
 /**
- * True only if no quorum has accepted an entry that this log lacks. The bound is the `never`
- * quorum, which is no larger than a write quorum of this membership or of the previous one.
+ * True only if no quorum has accepted an entry that this log lacks. The bound is half of the
+ * voters, which is no larger than a write quorum of this membership or of the previous one.
  */
 function hasAll({ recovered }: NodeLog, logs: OpenedLogs, group: number): boolean {
   const end = endOf(recovered);
   const membership = newestMembership(recovered, logs.backend.kernel.kernel);
-  const uncertain = votersOf(membership).filter((voter) => {
+  const voters = votersOf(membership);
+  const uncertain = voters.filter((voter) => {
     const known = nodeNamed(logs, voter)?.logEnd(group) ?? logs.lostEnds?.get(voter.node)?.[group];
     return endsAfter(known ?? unknownEnd, end);
   });
-  return uncertain.length < quorumsOf(membership).never;
+  return uncertain.length < voters.length / 2;
 }
 
 function lastIndexOf({ blocks, baseIndex }: RecoveredGroup): number {

@@ -7,7 +7,7 @@ import { limits } from '../../runtime/config/index.js';
 import type { RandomStream } from '../../runtime/io/index.js';
 import { nodeOf } from './ballot.js';
 import type { ClusterView } from './cluster-view.js';
-import { isVoter, type MemberName, type Membership, memberOf, quorumsOf } from './membership.js';
+import { isVoter, type MemberName, type Membership, memberOf, quorumOf } from './membership.js';
 
 /** Times of one group, in milliseconds. A wait for other nodes grows by `ClusterView.graceMs`. */
 export interface ConsensusTiming {
@@ -77,7 +77,7 @@ export function hasQuorum(view: ClusterView, membership: Membership, self: numbe
   for (const { node, role } of membership.members) {
     if (role === 'voter' && areConnected(view, self, node)) connected++;
   }
-  return connected >= quorumsOf(membership).phaseOne;
+  return connected >= quorumOf(membership);
 }
 
 export function mayLead(view: ClusterView, membership: Membership, self: MemberName): boolean {
@@ -129,5 +129,5 @@ export function whyLost(
     if (hears && (!isHeard || view.heardBy(node).has(other))) connected++;
   }
   const itself = connected > 0 || isHeard ? 1 : 0;
-  return connected + itself < quorumsOf(membership).phaseOne ? 'silent' : null;
+  return connected + itself < quorumOf(membership) ? 'silent' : null;
 }

@@ -34,14 +34,7 @@ export type { GroupReplica } from './group-replica.js';
 export { readRecord, recordBytes, writeRecord } from './journal-codec.js';
 export type { BaseRecord, JournalRecord } from './journal-record.js';
 export { JournalReplay, type LostSequences } from './journal-replay.js';
-export {
-  type Member,
-  type MemberName,
-  type Membership,
-  memberOf,
-  quorumsOf,
-  votersOf,
-} from './membership.js';
+export { type Member, type MemberName, type Membership, memberOf, votersOf } from './membership.js';
 export { decodeMembership, encodeMembership } from './membership-codec.js';
 export type { Envelope, GroupMessage, SnapshotPart, SnapshotProgress } from './message.js';
 export { decodePacket, encodePacket } from './message-codec.js';

@@ -20,14 +20,7 @@ import { FollowerProgress } from './follower-progress.js';
 import type { MembershipChange } from './group-event.js';
 import type { GroupState } from './group-state.js';
 import type { PromisedLog } from './log-choice.js';
-import {
-  isVoter,
-  type MemberName,
-  memberOf,
-  quorumsOf,
-  reachedBy,
-  votersOf,
-} from './membership.js';
+import { isVoter, type MemberName, memberOf, quorumOf, reachedBy, votersOf } from './membership.js';
 import { type ChangeResult, changeOf } from './membership-change.js';
 import { encodeMembership } from './membership-codec.js';
 import type { GroupMessage } from './message.js';
@@ -164,7 +157,7 @@ export class Leadership {
   durable(): void {
     const state = this.#state;
     const { membership } = state;
-    const index = reachedBy(quorumsOf(membership).phaseTwo, membership, this.#matchOf);
+    const index = reachedBy(quorumOf(membership), membership, this.#matchOf);
     // Entries of earlier ballots are committed with one of this ballot, never by counting.
     if (index < this.#noopIndex || index <= state.commitIndex) return;
     const wasReady = this.isReady;
@@ -372,7 +365,7 @@ export class Leadership {
   #confirmed(): void {
     const { membership, self, effects } = this.#state;
     if (this.#reads.size === 0 && !this.#reads.isUnderWay) return;
-    const round = reachedBy(quorumsOf(membership).phaseOne, membership, (node) => {
+    const round = reachedBy(quorumOf(membership), membership, (node) => {
       return node === self.node ? never : (this.#progress.get(node)?.round ?? 0);
     });
     for (const { id, index } of this.#reads.confirmed(round)) {

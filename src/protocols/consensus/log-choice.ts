@@ -3,18 +3,17 @@
  * new leader adopts, and whether unreadable slots may be discarded. Pure functions over promises.
  *
  * The best log is the one with the highest (lastBallot, lastIndex): it has every entry that may
- * have been chosen (Ongaro, 3.6.1, for the leader's log), provided that a never quorum of voters
+ * have been chosen (Ongaro, 3.6.1, for the leader's log), provided that a quorum of voters
  * have a known tail. A replica with an unknown tail may have accepted more than it reports; it does
  * not count, but its log may be the best (Alagappan et al., Protocol-Aware Recovery).
  *
- * A slot that is a hole in the best log may be discarded when a never quorum of voters certainly do
- * not hold its entry: then fewer than a phase-two quorum can have accepted it.
+ * A slot that is a hole in the best log may be discarded when a quorum of voters certainly do not
+ * hold its entry: then fewer than a quorum can have accepted it.
  *
- * With an even number of voters a never quorum is smaller than a majority, and does not meet the
- * quorums of the membership before or after. Memberships may differ by one change between the
- * candidate's and the chosen one, so a majority is needed then.
+ * Within one membership, half of an even number of voters would do for both rules (TigerBeetle's
+ * nack quorum). But half does not meet the quorums of the membership before or after, and the
+ * candidate's membership may differ from the chosen one by one change.
  */
-import type { Quorums } from './membership.js';
 import type { Promised } from './message.js';
 
 export type PromisedLog = Omit<Promised, 'type'>;
@@ -35,7 +34,7 @@ export function isBetter(
  */
 export function bestOf(
   promises: ReadonlyMap<number, PromisedLog>,
-  quorums: Quorums,
+  quorum: number,
   preferred: number,
 ): number | null {
   let known = 0;
@@ -43,30 +42,19 @@ export function bestOf(
   let end: PromisedLog | null = null;
   for (const [node, promise] of promises) {
     if (promise.tailKnown) known++;
-    const isEqual = end !== null && !isBetter(end, promise) && !isBetter(promise, end);
-    const wins = end === null || isBetter(promise, end);
-    const prefers = isEqual && end !== null && isPreferred(node, promise, end, preferred);
-    if (!wins && !prefers) continue;
+    if (end !== null && !wins(promise, end, node === preferred)) continue;
     best = node;
     end = promise;
   }
-  if (promises.size < quorums.phaseOne || known < neverNeeded(quorums)) return null;
+  if (known < quorum) return null;
   return best;
 }
 
-/** Voters that must be certain before something counts as never chosen. */
-export function neverNeeded({ never, phaseOne }: Quorums): number {
-  return Math.max(never, phaseOne);
-}
-
-function isPreferred(
-  node: number,
-  promise: PromisedLog,
-  end: PromisedLog,
-  preferred: number,
-): boolean {
+function wins(promise: PromisedLog, end: PromisedLog, isPreferred: boolean): boolean {
+  if (isBetter(promise, end)) return true;
+  if (isBetter(end, promise)) return false;
   if (promise.holes.length !== end.holes.length) return promise.holes.length < end.holes.length;
-  return node === preferred;
+  return isPreferred;
 }
 
 /** Whether a voter holds the best log's entry at a slot. */

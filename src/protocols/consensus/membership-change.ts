@@ -8,7 +8,7 @@
  */
 import { nodeMax } from './ballot.js';
 import type { MembershipChange } from './group-event.js';
-import { type Member, type Membership, memberOf, quorumsOf, votersOf } from './membership.js';
+import { type Member, type Membership, memberOf, quorumOf, votersOf } from './membership.js';
 
 export type ChangeResult =
   | { readonly kind: 'changed'; readonly membership: Membership }
@@ -67,9 +67,9 @@ function checked(next: Membership, reachable: Reachable): ChangeResult {
   const voters = votersOf(next);
   if (voters.length === 0) return refused('no voter would be left');
   const heard = voters.filter(({ node }) => reachable.isReachable(node)).length;
-  const { phaseTwo } = quorumsOf(next);
-  if (heard < phaseTwo) {
-    return refused(`only ${heard} of ${voters.length} voters are reachable, ${phaseTwo} must be`);
+  const quorum = quorumOf(next);
+  if (heard < quorum) {
+    return refused(`only ${heard} of ${voters.length} voters are reachable, ${quorum} must be`);
   }
   return { kind: 'changed', membership: { ...next, epoch: next.epoch + 1 } };
 }

@@ -5,9 +5,8 @@
  * because an acceptor that lost its promises breaks the intersection of quorums. It is then another
  * member, and a learner until a leader has brought it up to date.
  *
- * Quorums: any q1 of phase one and any q2 of phase two have a member in common, q1 + q2 > n. A slot
- * may be discarded when n - q2 + 1 members certainly do not hold it: fewer than q2 can (the *never*
- * quorum; TigerBeetle's nack quorum). Both q1 and q2 are majorities.
+ * Every quorum is a majority of the voters. So any two quorums have a member in common, also those
+ * of two memberships that differ by one change.
  */
 import { assert } from '../../runtime/base/index.js';
 
@@ -31,24 +30,16 @@ export interface Membership {
   readonly removed: readonly MemberName[];
 }
 
-export interface Quorums {
-  readonly voters: number;
-  readonly phaseOne: number;
-  readonly phaseTwo: number;
-  /** Voters that must certainly not hold a slot before it may be discarded. */
-  readonly never: number;
-}
-
 export function votersOf(membership: Membership): Member[] {
   return membership.members.filter(({ role }) => role === 'voter');
 }
 
-export function quorumsOf(membership: Membership): Quorums {
+/** The number of voters in a quorum. */
+export function quorumOf(membership: Membership): number {
   let voters = 0;
   for (const { role } of membership.members) if (role === 'voter') voters++;
   assert(voters >= 1, 'a group has a voter');
-  const majority = Math.floor(voters / 2) + 1;
-  return { voters, phaseOne: majority, phaseTwo: majority, never: voters - majority + 1 };
+  return Math.floor(voters / 2) + 1;
 }
 
 /** The highest number that `count` of the voters have reached; 0 when there are fewer voters. */

@@ -14,7 +14,7 @@ import type { GroupEvent, RecoveredGroup } from './group-event.js';
 import type { GroupReplica } from './group-replica.js';
 import { type GroupDeps, GroupState } from './group-state.js';
 import { Leadership } from './leadership.js';
-import { isVoter, type MemberName, type Membership, quorumsOf, votersOf } from './membership.js';
+import { isVoter, type MemberName, type Membership, quorumOf, votersOf } from './membership.js';
 import type { GroupMessage } from './message.js';
 
 const never = Number.POSITIVE_INFINITY;
@@ -311,7 +311,7 @@ export class PaxosGroup implements GroupReplica {
     if (leader !== null && !isBusy) this.#loss = loss ?? 'election';
     const hasLeader = leader !== null && !this.#isLost;
     if (hasLeader) this.#hasWaited = true;
-    const isAlone = quorumsOf(membership).voters === 1;
+    const isAlone = quorumOf(membership) === 1;
     const mayRun = mayLead(view, membership, self) && (this.#state.isStateUsable || !isAlone);
     if (isBusy || hasLeader || !mayRun) {
       this.#electionAtMs = never;

@@ -1,7 +1,7 @@
 /**
  * Phase one of a candidate (docs/internals/CONSENSUS.md, Phase one): collects promises, takes over
  * the best log, fills holes from any node that has the entries, and discards only slots that a
- * never quorum rules out.
+ * quorum rules out.
  *
  * The candidate's own log becomes the best log piece by piece. That is safe at every moment: its
  * promise keeps lower ballots out, every entry that could have been chosen is in the best log, and
@@ -12,8 +12,8 @@
  * so the choice is made again among the voters of the newer one, until nothing newer turns up.
  */
 import type { GroupLog } from './group-log.js';
-import { bestOf, holdingOf, neverNeeded, type PromisedLog } from './log-choice.js';
-import { type Membership, quorumsOf, votersOf } from './membership.js';
+import { bestOf, holdingOf, type PromisedLog } from './log-choice.js';
+import { type Membership, quorumOf, votersOf } from './membership.js';
 
 export type PhaseOneStep =
   /** More promises or answers are needed. */
@@ -94,7 +94,7 @@ export class PhaseOne {
 
   #choose(log: GroupLog, commitIndex: number): boolean {
     const counted = new Map([...this.#promises].filter(([node]) => this.#voters.has(node)));
-    const best = bestOf(counted, quorumsOf(this.#membership), this.#self);
+    const best = bestOf(counted, quorumOf(this.#membership), this.#self);
     if (best === null) return false;
     this.#best = best;
     const { lastBallot, lastIndex } = this.#promises.get(best) as PromisedLog;
@@ -142,7 +142,7 @@ export class PhaseOne {
     }
     // The entries survive only in a node's state: that node can lead and send a snapshot.
     if (beyond !== null) return { kind: 'yield', to: beyond };
-    const isRuledOut = never >= neverNeeded(quorumsOf(this.#membership));
+    const isRuledOut = never >= quorumOf(this.#membership);
     const committed = Math.max(...[...this.#promises.values()].map((end) => end.commitIndex));
     return isRuledOut && hole.last > committed ? { kind: 'giveUp' } : { kind: 'wait' };
   }

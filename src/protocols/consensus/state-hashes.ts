@@ -3,7 +3,7 @@
  * that of a quorum has diverged, through a defect or damage that no checksum caught (as in etcd
  * 3.5's silent divergence). Without an agreeing quorum, no member is reported.
  */
-import { isMember, type MemberName, type Membership, memberOf, quorumsOf } from './membership.js';
+import { isMember, type MemberName, type Membership, memberOf, quorumOf } from './membership.js';
 
 /** Number of indexes kept; older ones are not compared. */
 const indexesKept = 8;
@@ -44,12 +44,12 @@ export class StateHashes {
 
 /** The hash that a quorum of voters has, or null. */
 function quorumHash(hashes: ReadonlyMap<number, bigint>, membership: Membership): bigint | null {
-  const { phaseTwo } = quorumsOf(membership);
+  const quorum = quorumOf(membership);
   const votes = new Map<bigint, number>();
   for (const [node, hash] of hashes) {
     if (memberOf(membership, node)?.role !== 'voter') continue;
     const count = (votes.get(hash) ?? 0) + 1;
-    if (count >= phaseTwo) return hash;
+    if (count >= quorum) return hash;
     votes.set(hash, count);
   }
   return null;

@@ -5,13 +5,7 @@
  */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import {
-  bestOf,
-  holdingOf,
-  isBetter,
-  neverNeeded,
-} from '../../../src/protocols/consensus/log-choice.js';
-import type { Quorums } from '../../../src/protocols/consensus/membership.js';
+import { bestOf, holdingOf, isBetter } from '../../../src/protocols/consensus/log-choice.js';
 import { seededRandom } from '../../../src/runtime/io/index.js';
 import {
   accept,
@@ -26,10 +20,7 @@ import {
   type ModelState,
 } from './choice-model.js';
 
-const quorumsOf = (voters: number): Quorums => {
-  const majority = Math.floor(voters / 2) + 1;
-  return { voters, phaseOne: majority, phaseTwo: majority, never: voters - majority + 1 };
-};
+const quorumOf = (voters: number): number => Math.floor(voters / 2) + 1;
 
 function subsets(nodes: number): number[][] {
   const all: number[][] = [];
@@ -48,8 +39,8 @@ function check(state: ModelState, voters: readonly number[], damages: readonly D
   const promises = new Map(
     voters.map((voter, i) => [voter, endOf(logs[i] as ModelLog, damages[i] as Damage)]),
   );
-  const quorums = quorumsOf(state.logs.length);
-  const best = bestOf(promises, quorums, voters[0] as number);
+  const quorum = quorumOf(state.logs.length);
+  const best = bestOf(promises, quorum, voters[0] as number);
   if (best === null) return;
   choices++;
   const { length, holes } = damages[voters.indexOf(best)] as Damage;
@@ -63,7 +54,7 @@ function check(state: ModelState, voters: readonly number[], damages: readonly D
       const isOther = (state.logs[node] as ModelLog)[slot - 1] !== log[slot - 1];
       if (holding === 'never' || (holding === 'holds' && isOther && promise.tailKnown)) never++;
     }
-    if (never < neverNeeded(quorums)) continue;
+    if (never < quorum) continue;
     ruledOut++;
     if (state.chosen.length >= slot) assert.unreachable(what());
   }
@@ -165,14 +156,14 @@ test('three and five acceptors, longer logs and more ballots: samples', () => {
 test('too few promises, or too few ends that are known, choose nothing', () => {
   const end = endOf([1, 1], intact([1, 1]));
   const open = { ...end, tailKnown: false };
-  assert.is(bestOf(new Map([[1, end]]), quorumsOf(3), 1), null);
+  assert.is(bestOf(new Map([[1, end]]), quorumOf(3), 1), null);
   assert.is(
     bestOf(
       new Map([
         [1, end],
         [2, open],
       ]),
-      quorumsOf(3),
+      quorumOf(3),
       1,
     ),
     null,
@@ -184,7 +175,7 @@ test('too few promises, or too few ends that are known, choose nothing', () => {
         [2, open],
         [3, end],
       ]),
-      quorumsOf(3),
+      quorumOf(3),
       1,
     ),
     1,
@@ -199,8 +190,7 @@ test('an even number of voters needs a majority of known ends', () => {
     [2, end],
     [3, open],
   ]);
-  assert.is(neverNeeded(quorumsOf(4)), 3);
-  assert.is(bestOf(two, quorumsOf(4), 1), null);
+  assert.is(bestOf(two, quorumOf(4), 1), null);
 });
 
 test('of equal logs the one with fewer holes is the best, then the preferred one', () => {
@@ -212,7 +202,7 @@ test('of equal logs the one with fewer holes is the best, then the preferred one
         [1, hole],
         [2, whole],
       ]),
-      quorumsOf(3),
+      quorumOf(3),
       1,
     ),
     2,
@@ -223,7 +213,7 @@ test('of equal logs the one with fewer holes is the best, then the preferred one
         [1, whole],
         [2, whole],
       ]),
-      quorumsOf(3),
+      quorumOf(3),
       2,
     ),
     2,

@@ -7,7 +7,7 @@ import type {
   Membership,
   MembershipChange,
 } from '../../../src/protocols/consensus/index.js';
-import { memberOf, quorumsOf, votersOf } from '../../../src/protocols/consensus/membership.js';
+import { memberOf, quorumOf, votersOf } from '../../../src/protocols/consensus/membership.js';
 import { changeOf, type Reachable } from '../../../src/protocols/consensus/membership-change.js';
 
 const all: Reachable = { isReachable: () => true, isCaughtUp: () => true };
@@ -93,7 +93,7 @@ test('changes move at most one voter at a time and never forget an incarnation',
         const after = new Set(votersOf(membership).map((m) => `${m.node}.${m.incarnation}`));
         const moved = [...before, ...after].filter((m) => before.has(m) !== after.has(m));
         assert.ok(moved.length <= 1, `${moved}`);
-        const overlap = quorumsOf(now).phaseOne + quorumsOf(membership).phaseTwo;
+        const overlap = quorumOf(now) + quorumOf(membership);
         assert.ok(overlap > Math.max(before.size, after.size));
         const nodes = membership.members.map((member) => member.node);
         assert.equal(

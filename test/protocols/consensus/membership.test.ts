@@ -6,7 +6,7 @@ import {
   type Member,
   type Membership,
   memberOf,
-  quorumsOf,
+  quorumOf,
   votersOf,
 } from '../../../src/protocols/consensus/membership.js';
 
@@ -17,23 +17,18 @@ function membershipOf(voters: number, learners = 0): Membership {
   return { epoch: 1, members, removed: [{ node: 9, incarnation: 1 }] };
 }
 
-test('every quorum of phase one meets every one of phase two, and never quorums meet those', () => {
+test('any two quorums have a voter in common, and learners do not count', () => {
   for (let voters = 1; voters <= 9; voters++) {
-    const quorums = quorumsOf(membershipOf(voters, 2));
-    assert.is(quorums.voters, voters);
-    assert.ok(quorums.phaseOne + quorums.phaseTwo > voters);
-    assert.ok(quorums.never + quorums.phaseTwo > voters);
-    assert.ok(quorums.phaseTwo <= voters && quorums.phaseOne <= voters);
+    const quorum = quorumOf(membershipOf(voters, 2));
+    assert.ok(2 * quorum > voters && quorum <= voters);
   }
-  assert.equal(quorumsOf(membershipOf(3)), { voters: 3, phaseOne: 2, phaseTwo: 2, never: 2 });
-  assert.equal(quorumsOf(membershipOf(5)), { voters: 5, phaseOne: 3, phaseTwo: 3, never: 3 });
+  assert.equal([quorumOf(membershipOf(3)), quorumOf(membershipOf(5))], [2, 3]);
 });
 
 test('one change of the voters keeps a member in common with every majority before', () => {
   for (let voters = 1; voters < 9; voters++) {
-    const [before, after] = [quorumsOf(membershipOf(voters)), quorumsOf(membershipOf(voters + 1))];
-    assert.ok(before.phaseOne + after.phaseTwo > voters + 1);
-    assert.ok(after.phaseOne + before.phaseTwo > voters + 1);
+    const [before, after] = [quorumOf(membershipOf(voters)), quorumOf(membershipOf(voters + 1))];
+    assert.ok(before + after > voters + 1);
   }
 });
 
@@ -45,7 +40,7 @@ test('learners are members and do not vote; a group without voters is a defect',
   );
   assert.is(memberOf(membership, 3)?.role, 'learner');
   assert.is(memberOf(membership, 4), undefined);
-  assert.throws(() => quorumsOf(membershipOf(0, 1)), /a group has a voter/);
+  assert.throws(() => quorumOf(membershipOf(0, 1)), /a group has a voter/);
 });
 
 test('a member is a node in one incarnation', () => {

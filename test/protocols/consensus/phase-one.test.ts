@@ -78,7 +78,7 @@ test('a hole of the own log is filled from whoever has its last slot', () => {
   assert.equal(other.next(damaged(), 0), { kind: 'fetch', from: 3, first: 3, last: 4 });
 });
 
-test('a hole is given up when a never quorum certainly has something else, or nothing', () => {
+test('a hole is given up when a quorum certainly has something else, or nothing', () => {
   const own = endOf(6, { holes: hole });
   const phase = phaseWith({ 1: own, 2: endOf(2), 3: endOf(4) });
   assert.equal(phase.next(damaged(), 0), { kind: 'fetch', from: 3, first: 3, last: 4 });
