@@ -12,7 +12,6 @@ import type { FieldWriter } from './fields.js';
 import type {
   Accept,
   Entries,
-  GroupMessage,
   Heartbeat,
   IndexRange,
   Message,
@@ -49,7 +48,7 @@ export function bodyBytes(message: Message): number {
     case 'prepare':
       return 24;
     case 'promise':
-      return 37 + 16 * Math.min(message.holes.length, limits.promiseHolesMax);
+      return 37 + 16 * message.holes.length;
     case 'nack':
       return 8;
     case 'fetch':
@@ -97,17 +96,6 @@ export function putBody(writer: FieldWriter, message: Message, kernel: Kernel): 
       writer.u32(Number(message.hash & 0xffff_ffffn));
       writer.u32(Number(message.hash >> 32n));
       break;
-    default:
-      putSmall(writer, message);
-  }
-}
-
-/** Writes the message types that have only a few numeric fields. */
-function putSmall(
-  writer: FieldWriter,
-  message: Exclude<GroupMessage, Promised | Entries | Accept | SnapshotPart>,
-): void {
-  switch (message.type) {
     case 'prepare':
       writer.u64(message.lastBallot);
       writer.u64(message.lastIndex);
@@ -142,26 +130,20 @@ function putSmall(
   }
 }
 
-/** The message whose number is `type`; the reader throws when it is invalid. */
+/** The message whose type has this number; the reader throws when it is invalid. */
 export function takeBody(
   reader: ByteReader,
-  type: number,
+  typeNumber: number,
   group: number,
   ballot: Ballot,
   kernel: Kernel,
 ): Message {
-  const name = typeNames.get(type);
-  if (name === 'heartbeat') {
-    reader.check(group === 0 && ballot === 0, 'a heartbeat is of no group');
-    return takeHeartbeat(reader);
-  }
-  if (name === 'stateHash') {
-    reader.check(ballot === 0, 'a state hash has no ballot');
-    const index = reader.u64();
-    const low = BigInt(reader.u32());
-    return { type: name, group, index, hash: (BigInt(reader.u32()) << 32n) | low };
-  }
-  switch (name) {
+  const type = typeNames.get(typeNumber);
+  const next = () => reader.u64();
+  switch (type) {
+    case 'heartbeat':
+      reader.check(group === 0 && ballot === 0, 'a heartbeat is of no group');
+      return takeHeartbeat(reader);
     case 'promise':
       return takePromise(reader, group, ballot);
     case 'entries':
@@ -170,19 +152,12 @@ export function takeBody(
       return takeAccept(reader, group, ballot, kernel);
     case 'snapshot':
       return takeSnapshot(reader, group, ballot);
-    default:
-      return takeSmall(reader, name, group, ballot);
-  }
-}
-
-function takeSmall(
-  reader: ByteReader,
-  type: Message['type'] | undefined,
-  group: number,
-  ballot: Ballot,
-): GroupMessage {
-  const next = () => reader.u64();
-  switch (type) {
+    case 'stateHash': {
+      reader.check(ballot === 0, 'a state hash has no ballot');
+      const index = next();
+      const low = BigInt(reader.u32());
+      return { type, group, index, hash: (BigInt(reader.u32()) << 32n) | low };
+    }
     case 'prepare':
       return { type, group, ballot, lastBallot: next(), lastIndex: next(), commitIndex: next() };
     case 'nack':
@@ -256,7 +231,8 @@ function takeHeartbeat(reader: ByteReader): Heartbeat {
 }
 
 function putPromise(writer: FieldWriter, message: Promised): void {
-  const holes = boundedRanges(message.holes, limits.promiseHolesMax);
+  const { holes } = message;
+  assert(holes.length <= limits.promiseHolesMax, 'holes of a promise are bounded');
   writer.u64(message.firstIndex);
   writer.u64(message.lastBallot);
   writer.u64(message.lastIndex);
@@ -297,14 +273,6 @@ function takePromise(reader: ByteReader, group: number, ballot: Ballot): OfGroup
     tailKnown,
     holes,
   };
-}
-
-/** Covers the same slots, and possibly more, with at most `max` runs; an unknown slot is safe. */
-function boundedRanges(ranges: readonly IndexRange[], max: number): readonly IndexRange[] {
-  const last = ranges.at(-1);
-  const joined = ranges[max - 1];
-  if (ranges.length <= max || last === undefined || joined === undefined) return ranges;
-  return [...ranges.slice(0, max - 1), { first: joined.first, last: last.last }];
 }
 
 function putEntries(writer: FieldWriter, message: Entries, kernel: Kernel): void {

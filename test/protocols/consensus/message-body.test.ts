@@ -10,7 +10,6 @@ import {
   typeNumbers,
 } from '../../../src/protocols/consensus/message-body.js';
 import { ByteReader, isThemisError } from '../../../src/runtime/base/index.js';
-import { limits } from '../../../src/runtime/config/index.js';
 import { seededRandom } from '../../../src/runtime/io/index.js';
 import { portableKernel } from '../../../src/runtime/kernel/index.js';
 import { messageTypes, randomEnvelope } from './message-fixture.js';
@@ -88,18 +87,6 @@ test('holes are in order, apart, and not behind the end of the log', () => {
     const bytes = encode(promiseOf({ holes }));
     assert.throws(() => decode(bytes, typeNumbers.promise), isRefused('out of order'));
   }
-});
-
-test('more holes than a message names become one that covers the rest', () => {
-  const holes = Array.from({ length: limits.promiseHolesMax + 9 }, (_, i) => ({
-    first: 10 * i + 1,
-    last: 10 * i + 2,
-  }));
-  const decoded = decode(encode(promiseOf({ holes })), typeNumbers.promise) as Promised;
-  const max = limits.promiseHolesMax;
-  assert.is(decoded.holes.length, max);
-  assert.equal(decoded.holes.slice(0, -1), holes.slice(0, max - 1));
-  assert.equal(decoded.holes.at(-1), { first: 10 * (max - 1) + 1, last: 10 * (max + 8) + 2 });
 });
 
 test('the block of an accept follows the entry that the accept names', () => {
