@@ -103,11 +103,6 @@ export class Leadership {
     this.#confirm();
   }
 
-  /** The last entry that a member has made durable, as far as it has answered. */
-  storedBy(node: number): number {
-    return this.#matchOf(node);
-  }
-
   /** Where a member's next entries come from; null for another node. */
   sourceFor(node: number): 'memory' | 'disk' | 'snapshot' | null {
     const progress = this.#progress.get(node);
@@ -157,7 +152,7 @@ export class Leadership {
   durable(): void {
     const state = this.#state;
     const { membership } = state;
-    const index = reachedBy(quorumOf(membership), membership, this.#matchOf);
+    const index = reachedBy(quorumOf(membership), membership, this.storedBy);
     // Entries of earlier ballots are committed with one of this ballot, never by counting.
     if (index < this.#noopIndex || index <= state.commitIndex) return;
     const wasReady = this.isReady;
@@ -364,7 +359,7 @@ export class Leadership {
   /** Completes the reads whose round a quorum has answered. */
   #confirmed(): void {
     const { membership, self, effects } = this.#state;
-    if (this.#reads.size === 0 && !this.#reads.isUnderWay) return;
+    if (this.#reads.size === 0) return;
     const round = reachedBy(quorumOf(membership), membership, (node) => {
       return node === self.node ? never : (this.#progress.get(node)?.round ?? 0);
     });
@@ -380,7 +375,7 @@ export class Leadership {
     if (transfer === null || transfer.asked) return;
     const { log, commitIndex, group } = this.#state;
     const isCaughtUp =
-      this.#matchOf(transfer.to) === log.lastIndex && commitIndex === log.lastIndex;
+      this.storedBy(transfer.to) === log.lastIndex && commitIndex === log.lastIndex;
     if (!isCaughtUp) return;
     transfer.asked = true;
     this.#state.send(transfer.to, { type: 'transfer', group, ballot: this.ballot });
@@ -446,8 +441,8 @@ export class Leadership {
     }
   }
 
-  /** The index up to which a member has stored this log durably. */
-  readonly #matchOf = (node: number): number => {
+  /** The index up to which a member has stored this log durably, as far as it has answered. */
+  readonly storedBy = (node: number): number => {
     const { self, durableIndex } = this.#state;
     return node === self.node ? durableIndex : (this.#progress.get(node)?.matchIndex ?? 0);
   };
@@ -474,10 +469,10 @@ interface PendingRead {
  * again (etcd #20418: a late answer to an earlier attempt confirmed a later one).
  */
 export class ReadIndex {
+  /** By ascending round. A round is in flight while a read waits for it. */
   #waiting: PendingRead[] = [];
   /** The current or most recent round. */
   #round = 0;
-  #underWay = false;
 
   /** The newest round; accepts carry it. */
   get round(): number {
@@ -488,27 +483,20 @@ export class ReadIndex {
     return this.#waiting.length;
   }
 
-  /** A round was begun and no quorum has answered it yet. */
-  get isUnderWay(): boolean {
-    return this.#underWay;
-  }
-
   add(id: number, commitIndex: number): void {
     this.#waiting.push({ id, index: commitIndex, round: this.#round + 1 });
   }
 
   /** Begins the round that waiting reads need, unless one is in flight. True if it began. */
   begin(): boolean {
-    const last = this.#waiting.at(-1);
-    if (this.#underWay || last === undefined || last.round <= this.#round) return false;
+    const [oldest] = this.#waiting;
+    if (oldest === undefined || oldest.round <= this.#round) return false;
     this.#round++;
-    this.#underWay = true;
     return true;
   }
 
   /** A quorum answered this round or a later one: takes the reads that it confirms. */
   confirmed(round: number): { readonly id: number; readonly index: number }[] {
-    if (round >= this.#round) this.#underWay = false;
     const ready = this.#waiting.filter((read) => read.round <= round);
     if (ready.length > 0) this.#waiting = this.#waiting.filter((read) => read.round > round);
     return ready;
@@ -518,7 +506,6 @@ export class ReadIndex {
   takeAll(): number[] {
     const ids = this.#waiting.map(({ id }) => id);
     this.#waiting = [];
-    this.#underWay = false;
     return ids;
   }
 }
