@@ -18,6 +18,7 @@ import { isVoter, type MemberName, type Membership, quorumOf, votersOf } from '.
 import type { GroupMessage } from './message.js';
 
 const never = Number.POSITIVE_INFINITY;
+const answerTypes = new Set(['promise', 'entries', 'accepted', 'refused', 'snapshotProgress']);
 
 /** Invariant: at most one of `#candidacy` and `#leadership` is set; with neither, it follows. */
 export class PaxosGroup implements GroupReplica {
@@ -245,7 +246,7 @@ export class PaxosGroup implements GroupReplica {
       return;
     }
     // Answers carry the ballot of their request; only requests may bring a higher one.
-    if (this.#isAnswer(message)) {
+    if (answerTypes.has(message.type)) {
       if (message.ballot !== state.promised) return;
       // In every role: a former leader finishes the copy that it has begun.
       if (message.type === 'snapshotProgress')
@@ -268,17 +269,6 @@ export class PaxosGroup implements GroupReplica {
     const hasPromised = state.promiseSequence > promiseSequence;
     // Gives the candidate time to finish.
     if (message.type === 'prepare' && hasPromised) this.#waitForElection(state.phaseOneMs);
-  }
-
-  #isAnswer(message: GroupMessage): boolean {
-    const { type } = message;
-    return (
-      type === 'promise' ||
-      type === 'entries' ||
-      type === 'accepted' ||
-      type === 'refused' ||
-      type === 'snapshotProgress'
-    );
   }
 
   /** Another node promised a higher ballot, which ends this one. */

@@ -65,7 +65,6 @@ export class PaxosNode<Replica extends GroupReplica = GroupReplica> {
   readonly #admitted = new Map<number, number>();
   /** Messages of this step, by receiver. */
   #outgoing = new Map<number, Envelope[]>();
-  #dropped = 0;
 
   constructor({ self, boot, timing, observer }: PaxosNodeDeps) {
     this.#self = self;
@@ -80,11 +79,6 @@ export class PaxosNode<Replica extends GroupReplica = GroupReplica> {
   /** Monotonic time at which `tick` is due; Infinity when nothing is. */
   get wakeAtMs(): number {
     return Math.min(this.#connectivity.wakeAtMs, this.#wakes.nextMs);
-  }
-
-  /** Messages that were not admitted. */
-  get dropped(): number {
-    return this.#dropped;
   }
 
   group(group: number): Replica | undefined {
@@ -123,7 +117,7 @@ export class PaxosNode<Replica extends GroupReplica = GroupReplica> {
   step(event: NodeEvent, nowMs: number, effects: NodeEffect[]): void {
     switch (event.type) {
       case 'receive':
-        if (!this.#receive(event.envelope, nowMs, effects)) this.#dropped++;
+        this.#receive(event.envelope, nowMs, effects);
         break;
       case 'disconnected':
         this.#connectivity.disconnected(event.node);
@@ -154,30 +148,28 @@ export class PaxosNode<Replica extends GroupReplica = GroupReplica> {
     this.#outgoing = new Map();
   }
 
-  /** False when the message is dropped. */
-  #receive(envelope: Envelope, nowMs: number, effects: NodeEffect[]): boolean {
+  #receive(envelope: Envelope, nowMs: number, effects: NodeEffect[]): void {
     const { from, to, toIncarnation, message } = envelope;
     const isForUs = toIncarnation === 0 || toIncarnation === this.#self.incarnation;
-    if (to !== this.#self.node || !isForUs || from.node === to) return false;
+    if (to !== this.#self.node || !isForUs || from.node === to) return;
     if (message.type === 'heartbeat') {
       const isMember = this.#members.has(from.node);
-      if (isMember ? !this.#isKnown(from) : !this.#isGuest(from)) return false;
+      if (isMember ? !this.#isKnown(from) : !this.#isGuest(from)) return;
       // Each incarnation counts its boots from 1. Combine both, so that groups notice its first
       // boot.
       const boot = (from.incarnation - 1) * bootsOfIncarnation + message.boot;
       this.#connectivity.receive(from.node, { ...message, boot }, nowMs);
-      return true;
+      return;
     }
     const hosted = this.#hosted.get(message.group);
-    if (hosted === undefined) return false;
+    if (hosted === undefined) return;
     const { membership } = hosted.replica;
-    if (!mayEnter(from, message, membership)) return false;
+    if (!mayEnter(from, message, membership)) return;
     if (from.incarnation > incarnationOf(from.node, membership)) {
       this.#newer.set(from.node, from.incarnation);
     }
     if (message.type === 'stateHash') this.#compare(hosted, from, message, effects);
     else this.#stepGroup(hosted, { type: 'message', from, message }, nowMs, effects);
-    return true;
   }
 
   /** Ticks the groups whose time has come, and those whose leader's connectivity changed. */

@@ -274,15 +274,13 @@ test('former incarnations, strangers and letters to others are not listened to',
   ];
   for (const [i, event] of dropped.entries()) {
     step(event, i);
-    assert.is(node.dropped, i + 1, `event ${i}`);
+    assert.is(stepsOf(replicas), 0, `event ${i}`);
   }
-  assert.is(stepsOf(replicas), 0);
   assert.not.ok(node.view.hears(2));
   step(receive(accept(0), from(4, 3)), 99);
   step(receive(accept(0), from(2, 5)), 99);
   step(receive(transfer(0), { toIncarnation: 0 }), 99);
   assert.is(stepsOf(replicas), 3, 'but a leader that this replica does not know yet');
-  assert.is(node.dropped, dropped.length);
 });
 
 test('who asks under a newer name is answered, also later, and heard as that node', () => {
