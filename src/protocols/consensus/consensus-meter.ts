@@ -3,12 +3,7 @@
  * and effect, not per entry.
  */
 import { type Ballot, epochOf } from './ballot.js';
-import {
-  type ConsensusMetrics,
-  type PaxosInstruments,
-  type RoleLabel,
-  roleValues,
-} from './consensus-metrics.js';
+import type { ConsensusMetrics, PaxosInstruments } from './consensus-metrics.js';
 import type { GroupEffect, GroupRole } from './group-effect.js';
 import type { GroupEvent } from './group-event.js';
 import type { GroupReplica } from './group-replica.js';
@@ -16,13 +11,6 @@ import type { GroupMessage } from './message.js';
 
 /** Maximum blocks, and batches of proposals, timed at once; more are not timed. */
 const timedMax = 1_024;
-
-const roleLabels = {
-  leader: 'LEADER',
-  candidate: 'PROPOSER',
-  follower: 'ACCEPTOR',
-  learner: 'LEARNER',
-} as const satisfies Record<GroupRole['kind'], RoleLabel>;
 
 /** Start times by index, reported when that index commits. */
 class Timed {
@@ -64,7 +52,7 @@ export class ConsensusMeter {
     this.#role = replica.role;
     this.#committed = replica.commitIndex;
     this.#instruments.gauges?.committedSlot.set(this.#committed);
-    this.#showRole();
+    this.#instruments.gauges?.showRole(this.#role);
   }
 
   stepped(
@@ -177,7 +165,7 @@ export class ConsensusMeter {
       if (!Number.isNaN(sinceMs)) convergenceSeconds.observe((nowMs - sinceMs) / 1000);
       this.#leaderlessMs = Number.NaN;
     }
-    this.#showRole();
+    this.#instruments.gauges?.showRole(this.#role);
   }
 
   #see(ballot: Ballot): void {
@@ -191,15 +179,6 @@ export class ConsensusMeter {
     if (round <= this.#round) return;
     this.#round = round;
     this.#instruments.gauges?.round.set(round);
-  }
-
-  #showRole(): void {
-    const { gauges } = this.#instruments;
-    if (gauges === null) return;
-    const present = roleLabels[this.#role.kind];
-    for (const label of Object.keys(roleValues) as RoleLabel[]) {
-      gauges.role[label].set(label === present ? roleValues[label] : 0);
-    }
   }
 }
 

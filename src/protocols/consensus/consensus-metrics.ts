@@ -5,15 +5,19 @@
  */
 import { limits } from '../../runtime/config/index.js';
 import {
-  type Gauge,
   type Histogram,
   logLinearBounds,
   type MetricsArena,
 } from '../../runtime/telemetry/index.js';
+import type { GroupRole } from './group-effect.js';
 
 /** The label `role`, and the gauge's value while a replica has it. */
-export const roleValues = { LEADER: 3, PROPOSER: 2, ACCEPTOR: 1, LEARNER: 0.5 } as const;
-export type RoleLabel = keyof typeof roleValues;
+const roles = [
+  { kind: 'leader', label: 'LEADER', value: 3 },
+  { kind: 'candidate', label: 'PROPOSER', value: 2 },
+  { kind: 'follower', label: 'ACCEPTOR', value: 1 },
+  { kind: 'learner', label: 'LEARNER', value: 0.5 },
+] as const;
 
 export type PaxosInstruments = Readonly<ReturnType<typeof defineInstruments>>;
 
@@ -42,17 +46,15 @@ type ShardLabels = { readonly shard_id: string };
 type PaxosGauges = ReturnType<typeof defineGauges>;
 
 function defineGauges(arena: MetricsArena, labels: ShardLabels) {
-  const role = (name: RoleLabel): Gauge => {
-    const help = 'Role of this replica: leader 3, proposer 2, acceptor 1, learner 0.5.';
-    return arena.gauge('themis_paxos_role', help, { ...labels, role: name });
-  };
+  const help = 'Role of this replica: leader 3, proposer 2, acceptor 1, learner 0.5.';
+  const roleGauges = roles.map((role) => {
+    const gauge = arena.gauge('themis_paxos_role', help, { ...labels, role: role.label });
+    return { ...role, gauge };
+  });
   return {
-    /** The value of the present role; 0 for the others. */
-    role: {
-      LEADER: role('LEADER'),
-      PROPOSER: role('PROPOSER'),
-      ACCEPTOR: role('ACCEPTOR'),
-      LEARNER: role('LEARNER'),
+    /** Sets the value of the present role; 0 for the others. */
+    showRole: (present: GroupRole): void => {
+      for (const { kind, value, gauge } of roleGauges) gauge.set(kind === present.kind ? value : 0);
     },
     round: arena.gauge('themis_paxos_round', 'Epoch of the ballot in force.', labels),
     highestProposal: arena.gauge(
