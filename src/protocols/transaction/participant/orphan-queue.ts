@@ -7,12 +7,10 @@
  * - A part is queued at most once, which its `isQueued` marks.
  */
 import { assert, isThemisError } from '../../../runtime/base/index.js';
-import { isStagedAtHome, type Part } from './part-state.js';
+import type { Part } from './part-state.js';
 
 /** Transactions in one state that need the same shards for their next step. */
 interface OrphanLane {
-  /** A representative part. */
-  readonly sample: Pick<Part, 'state' | 'operations'>;
   readonly batches: string[][];
   isRunning: boolean;
 }
@@ -28,9 +26,8 @@ const batchSizeMax = 1_024;
 
 export class OrphanQueue {
   readonly #deps: OrphanQueueDeps;
-  #lanes: OrphanLane[] = [];
-  /** Incremented by `clear`, so that a running batch can detect the loss of leadership. */
-  #term = 0;
+  /** By `laneKeyOf`. `clear` replaces the map, so a running batch detects a loss of leadership. */
+  #lanes = new Map<string, OrphanLane>();
 
   constructor(deps: OrphanQueueDeps) {
     this.#deps = deps;
@@ -39,43 +36,36 @@ export class OrphanQueue {
   add(transaction: string, part: Part): void {
     if (part.isQueued) return;
     part.isQueued = true;
-    const lane = this.#laneOf(part);
+    const key = laneKeyOf(part);
+    const lane: OrphanLane = this.#lanes.get(key) ?? { batches: [], isRunning: false };
+    this.#lanes.set(key, lane);
     const last = lane.batches.at(-1);
     if (last === undefined || last.length === batchSizeMax) lane.batches.push([transaction]);
     else last.push(transaction);
-    if (!lane.isRunning) void this.#run(lane);
+    if (!lane.isRunning) void this.#run(key, lane);
   }
 
   /** Retries the batches whose shards did not answer. */
   retry(): void {
-    for (const lane of this.#lanes) if (!lane.isRunning) void this.#run(lane);
+    for (const [key, lane] of this.#lanes) if (!lane.isRunning) void this.#run(key, lane);
   }
 
   /** Called when this replica loses leadership. */
   clear(): void {
-    for (const { batches } of this.#lanes) batches.length = 0;
-    this.#lanes = [];
-    this.#term++;
+    for (const { batches } of this.#lanes.values()) batches.length = 0;
+    this.#lanes = new Map();
   }
 
-  #laneOf(part: Part): OrphanLane {
-    for (const lane of this.#lanes) if (isAlike(lane.sample, part)) return lane;
-    const sample = { state: part.state, operations: part.operations };
-    const lane: OrphanLane = { sample, batches: [], isRunning: false };
-    this.#lanes.push(lane);
-    return lane;
-  }
-
-  async #run(lane: OrphanLane): Promise<void> {
-    const { batches, sample } = lane;
-    const term = this.#term;
+  async #run(key: string, lane: OrphanLane): Promise<void> {
+    const { batches } = lane;
+    const lanes = this.#lanes;
     assert(!lane.isRunning, 'one batch of a kind runs at a time');
     lane.isRunning = true;
     // Lets the first batch collect the additions of this tick.
     await Promise.resolve();
     for (let batch = batches.shift(); batch !== undefined; batch = batches.shift()) {
-      const isDone = await this.#end(sample, batch);
-      if (term !== this.#term) return;
+      const isDone = await this.#end(key, batch);
+      if (lanes !== this.#lanes) return;
       if (!isDone) {
         // The lane's other batches need the same shards, so all of them wait for `retry`.
         batches.push(batch);
@@ -86,19 +76,19 @@ export class OrphanQueue {
         if (part === undefined) continue;
         part.isQueued = false;
         // Requeue a part that has more steps. A part that has not advanced waits for a sweep.
-        if (!isAlike(sample, part)) this.add(transaction, part);
+        if (laneKeyOf(part) !== key) this.add(transaction, part);
       }
     }
     lane.isRunning = false;
-    if (batches.length === 0) this.#lanes = this.#lanes.filter((one) => one !== lane);
+    if (batches.length === 0) lanes.delete(key);
   }
 
   /** False when a shard did not answer. */
-  async #end(sample: OrphanLane['sample'], transactions: readonly string[]): Promise<boolean> {
+  async #end(key: string, transactions: readonly string[]): Promise<boolean> {
     let first: Part | undefined;
     const same = transactions.filter((transaction) => {
       const part = this.#deps.partOf(transaction);
-      if (part === undefined || !isAlike(sample, part)) return false;
+      if (part === undefined || laneKeyOf(part) !== key) return false;
       first ??= part;
       return true;
     });
@@ -113,25 +103,10 @@ export class OrphanQueue {
   }
 }
 
-/** Whether the next step of two parts needs the same shards. */
-function isAlike(a: OrphanLane['sample'], b: OrphanLane['sample']): boolean {
-  if (a.state.kind !== b.state.kind) return false;
-  const isHome = a.state.kind === 'committed' || isStagedAtHome(a.state);
-  if (!isHome) return !isStagedAtHome(b.state) && homeOf(a.state) === homeOf(b.state);
+/** Equal for parts in one state whose next step needs the same shards. */
+function laneKeyOf({ state, operations }: Part): string {
   // The home shard applies its own writes and releases its locks without other shards.
-  const isWriting = a.state.kind === 'committed' && a.operations.length > 0;
-  if (a.state.kind === 'committed' && isWriting !== b.operations.length > 0) return false;
-  return isWriting || areEqual(othersOf(a.state), othersOf(b.state));
-}
-
-function homeOf(state: Part['state']): number | null {
-  return 'home' in state ? state.home : null;
-}
-
-function othersOf(state: Part['state']): readonly number[] {
-  return 'others' in state ? state.others : [];
-}
-
-function areEqual(a: readonly number[], b: readonly number[]): boolean {
-  return a.length === b.length && a.every((shard, at) => shard === b[at]);
+  if (state.kind === 'committed' && operations.length > 0) return 'writing';
+  if ('others' in state && state.others.length > 0) return `${state.kind} with ${state.others}`;
+  return 'home' in state ? `${state.kind} at ${state.home}` : state.kind;
 }
