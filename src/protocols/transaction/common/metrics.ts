@@ -7,27 +7,11 @@ import { logLinearBounds, type MetricsArena } from '../../../runtime/telemetry/i
 /** `refused`: a key was locked or had changed. `abandoned`: its coordinator was gone or too slow. */
 export type AbortReason = 'refused' | 'abandoned';
 
-export interface TransactionMeter {
-  /** Change in the number of transactions with locks or a record here. */
-  active(change: number): void;
-  /** Change in the number of transactions and reads that wait for locks. */
-  blocked(change: number): void;
-  /** The home shard has logged the commit, `seconds` after it locked its keys. */
-  committed(seconds: number): void;
-  /** All shards have applied their writes, `seconds` after the commit. */
-  written(seconds: number): void;
-  aborted(reason: AbortReason): void;
-  /** A shard has logged its part. */
-  answered(phase: 'prepare' | 'commit', seconds: number): void;
-  readonly voting: VotingMeter;
-  readonly percolator: PercolatorMeter;
-  /** For staged parts of the default protocol, which count as two-phase commits. */
-  readonly oneRound: StagingMeter;
-}
+export type TransactionMeter = Readonly<ReturnType<typeof defineTransactionMetrics>>;
 
 const byResult = ['result', ['success', 'failure']] as const;
 
-export function defineTransactionMetrics(arena: MetricsArena): TransactionMeter {
+export function defineTransactionMetrics(arena: MetricsArena) {
   const bounds = logLinearBounds(0.0001, 10);
   const { success, failure } = arena.counters(
     'themis_2pc_transactions_total',
@@ -77,34 +61,33 @@ export function defineTransactionMetrics(arena: MetricsArena): TransactionMeter 
     aborts[reason].inc();
     if (reason === 'abandoned') timeouts.inc();
   };
+  const oneRound: StagingMeter = {
+    intents: () => undefined,
+    staged: (seconds) => latencies.prepare.observe(seconds),
+    released: () => undefined,
+    ended: (isCommitted, seconds) => (isCommitted ? committed(seconds) : aborted('refused')),
+  };
   return {
-    active: (change) => active.add(change),
-    blocked: (change) => blocked.add(change),
+    /** Change in the number of transactions with locks or a record here. */
+    active: (change: number) => active.add(change),
+    /** Change in the number of transactions and reads that wait for locks. */
+    blocked: (change: number) => blocked.add(change),
+    /** The home shard has logged the commit, `seconds` after it locked its keys. */
     committed,
-    written: (seconds) => commitSeconds.observe(seconds),
+    /** All shards have applied their writes, `seconds` after the commit. */
+    written: (seconds: number) => commitSeconds.observe(seconds),
     aborted,
-    answered: (phase, seconds) => latencies[phase].observe(seconds),
+    /** A shard has logged its part. */
+    answered: (phase: 'prepare' | 'commit', seconds: number) => latencies[phase].observe(seconds),
     voting: defineVotingMetrics(arena, bounds),
     percolator: definePercolatorMetrics(arena, bounds),
-    oneRound: {
-      intents: () => undefined,
-      staged: (seconds) => latencies.prepare.observe(seconds),
-      released: () => undefined,
-      ended: (isCommitted, seconds) => (isCommitted ? committed(seconds) : aborted('refused')),
-    },
+    /** For staged parts of the default protocol, which count as two-phase commits. */
+    oneRound,
   };
 }
 
 /** Three-phase commits, counted by the leader of the first shard that they write. */
-export interface VotingMeter {
-  /** The shard has received the commit, `seconds` after it prepared. */
-  committed(seconds: number): void;
-  aborted(): void;
-  /** A shard takes over an abandoned transaction, before or after it logged an attempt. */
-  takenOver(phase: 'prepare' | 'pre-commit'): void;
-}
-
-function defineVotingMetrics(arena: MetricsArena, bounds: readonly number[]): VotingMeter {
+function defineVotingMetrics(arena: MetricsArena, bounds: readonly number[]) {
   const { success, failure } = arena.counters(
     'themis_3pc_transactions_total',
     'Three-phase commits that all shards had prepared, by result.',
@@ -121,12 +104,14 @@ function defineVotingMetrics(arena: MetricsArena, bounds: readonly number[]): Vo
     ['phase', ['prepare', 'pre-commit']],
   );
   return {
-    committed: (duration) => {
+    /** The shard has received the commit, `duration` seconds after it prepared. */
+    committed: (duration: number) => {
       success.inc();
       seconds.observe(duration);
     },
     aborted: () => failure.inc(),
-    takenOver: (phase) => timeouts[phase].inc(),
+    /** A shard takes over an abandoned transaction, before or after it logged an attempt. */
+    takenOver: (phase: 'prepare' | 'pre-commit') => timeouts[phase].inc(),
   };
 }
 

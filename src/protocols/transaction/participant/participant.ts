@@ -106,7 +106,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
 
   constructor(deps: ParticipantDeps) {
     this.#deps = deps;
-    const { meter, timers } = deps;
+    const { timers } = deps;
     this.#writes = new TickWrites(deps);
     this.#ends = new EndWriter({
       ...deps,
@@ -134,8 +134,6 @@ export class Participant implements TransactionPeer, PartsOfShard {
     });
     this.#voting = new VotingParts({
       ...deps,
-      meter: meter.voting,
-      active: (change) => meter.active(change),
       nextNumber: () => ++this.#lastNumber,
       locked: {
         get: (transaction) => {

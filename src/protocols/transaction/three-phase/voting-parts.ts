@@ -12,7 +12,7 @@ import { pause, type TimerHandle, type Timers } from '../../../runtime/io/index.
 import type { CommandOperation } from '../common/command-operations.js';
 import { type KeyLocks, keysLocked, type Lock } from '../common/key-locks.js';
 import { nameOf } from '../common/key-span.js';
-import type { VotingMeter } from '../common/metrics.js';
+import type { TransactionMeter } from '../common/metrics.js';
 import type { Reads } from '../common/recent-writes.js';
 import { encodeRecord, recordKey, type VotingRecord, voteKey } from '../common/record.js';
 import type { TickWrite } from '../common/tick-writes.js';
@@ -61,11 +61,9 @@ export interface VotingPartsDeps {
   readonly confirm: () => Promise<void>;
   readonly timers: Timers;
   readonly nowMs: () => number;
-  readonly meter: VotingMeter;
+  readonly meter: TransactionMeter;
   /** Returns the next serial number, which parts of all protocols share. */
   readonly nextNumber: () => number;
-  /** Change in the number of transactions with a record here. */
-  readonly active: (change: number) => void;
 }
 
 interface VotingPart {
@@ -173,7 +171,7 @@ export class VotingParts {
   stop(): void {
     this.#ask = null;
     this.#ending = new Set();
-    this.#deps.active(-this.#parts.size);
+    this.#deps.meter.active(-this.#parts.size);
     this.#parts.clear();
     this.#verdicts.clear();
     this.#sweeps?.cancel();
@@ -325,8 +323,8 @@ export class VotingParts {
     if (!(await this.#write(command, propose, { proposed, delayed }))) return false;
     if (isWritten) locks.ended(lock, endsAt);
     if (position.place > 0) return true;
-    if (isWritten) meter.committed((nowMs() - part.sinceMs) / 1000);
-    else meter.aborted();
+    if (isWritten) meter.voting.committed((nowMs() - part.sinceMs) / 1000);
+    else meter.voting.aborted();
     return true;
   }
 
@@ -368,13 +366,13 @@ export class VotingParts {
       sinceMs: this.#deps.nowMs(),
     };
     this.#parts.set(transaction, part);
-    this.#deps.active(1);
+    this.#deps.meter.active(1);
     if (this.#ask !== null) this.#keepSweeping();
     return part;
   }
 
   #drop(transaction: string): void {
-    if (this.#parts.delete(transaction)) this.#deps.active(-1);
+    if (this.#parts.delete(transaction)) this.#deps.meter.active(-1);
   }
 
   #keepSweeping(): void {
@@ -422,7 +420,7 @@ export class VotingParts {
     const { state, position } = part;
     if (state.kind !== 'prepared') return null;
     const { vote } = state;
-    this.#deps.meter.takenOver(vote.attempt === null ? 'prepare' : 'pre-commit');
+    this.#deps.meter.voting.takenOver(vote.attempt === null ? 'prepare' : 'pre-commit');
     part.sweepsLeft = sweepsRestored + position.place;
     const voters = this.#votersOf(transaction, part);
     const number = Math.max(vote.elected, part.elected) + 1;
