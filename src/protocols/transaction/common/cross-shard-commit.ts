@@ -94,5 +94,8 @@ export function nothingWritten(cause: unknown): unknown {
   return new ThemisError('THEMIS_NOT_LEADER', `${message} Nothing was written.`, cause);
 }
 
+/** Interval of the sweep for abandoned transactions, in milliseconds. */
+export const sweepMs = 500;
+
 /** For cleanup calls, which may fail. */
 export const leftToRecovery = harmless('orphan recovery finishes the parts that are left');

@@ -17,6 +17,7 @@
 import { assert, must, probe, ThemisError } from '../../../runtime/base/index.js';
 import type { TimerHandle, Timers } from '../../../runtime/io/index.js';
 import type { CommandOperation } from '../common/command-operations.js';
+import { sweepMs } from '../common/cross-shard-commit.js';
 import { type KeyLocks, keysLocked, type Lock, type LockedKeys } from '../common/key-locks.js';
 import { nameOf } from '../common/key-span.js';
 import { CommitGrace } from '../common/long-commit.js';
@@ -73,8 +74,6 @@ export interface PreparedPart {
   readonly operations: readonly CommandOperation[];
 }
 
-/** Interval of the sweep for abandoned transactions, in milliseconds. */
-const sweepMs = 500;
 /** Sweeps that a part survives before it counts as abandoned. */
 const sweepsMax = 4;
 
@@ -134,6 +133,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
     });
     this.#voting = new VotingParts({
       ...deps,
+      reach: () => this.#reach,
       nextNumber: () => ++this.#lastNumber,
       locked: {
         get: (transaction) => {
@@ -177,9 +177,9 @@ export class Participant implements TransactionPeer, PartsOfShard {
   start(reach: (shard: number) => TransactionPeer): void {
     this.#reach = (shard) => reach(shard);
     this.#restored.clear();
-    this.#voting.start((shard, transaction, message) => reach(shard).ask(transaction, message));
+    this.#voting.start();
     for (const [transaction, part] of this.#parts) this.#orphans.queue.add(transaction, part);
-    if (this.#parts.size > 0) this.#keepSweeping();
+    if (this.open > 0) this.#keepSweeping();
   }
 
   /** Called when this replica loses leadership. */
@@ -497,7 +497,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
   /** Queues abandoned transactions for recovery; stops the timer when no parts are left. */
   #sweep(): void {
     assert(this.#reach !== null, 'only a leader sweeps');
-    if (this.#parts.size === 0) {
+    if (this.open === 0) {
       this.#sweeps?.cancel();
       this.#sweeps = null;
     }
@@ -505,5 +505,6 @@ export class Participant implements TransactionPeer, PartsOfShard {
       if (++part.sweeps > sweepsMax) this.#orphans.queue.add(transaction, part);
     }
     this.#orphans.queue.retry();
+    this.#voting.sweep();
   }
 }

@@ -8,8 +8,9 @@
 
 import { assert, evictOldest, inLanes, isThemisError, must } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import { pause, type TimerHandle, type Timers } from '../../../runtime/io/index.js';
+import { pause, type Timers } from '../../../runtime/io/index.js';
 import type { CommandOperation } from '../common/command-operations.js';
+import { type CommittingShard, sweepMs } from '../common/cross-shard-commit.js';
 import { type KeyLocks, keysLocked, type Lock } from '../common/key-locks.js';
 import { nameOf } from '../common/key-span.js';
 import type { TransactionMeter } from '../common/metrics.js';
@@ -29,13 +30,6 @@ import {
 import { absent, step } from './participant.js';
 import { answersOf, elect, isLogged, type Voters, verdictOf } from './recovery.js';
 
-/** Sends a message to a shard's current leader. */
-export type AskShard = (
-  shard: number,
-  transaction: string,
-  message: VotingMessage,
-) => Promise<VotingAnswer>;
-
 /** Parts that are locked in memory, before the coordinator's next call selects the protocol. */
 export interface LockedParts {
   get(transaction: string): LockedPart | undefined;
@@ -52,6 +46,8 @@ export interface LockedPart {
 export interface VotingPartsDeps {
   readonly locked: LockedParts;
   readonly locks: KeyLocks;
+  /** Returns the function that reaches a shard's current leader; null unless this replica leads. */
+  readonly reach: () => ((shard: number) => Pick<CommittingShard, 'ask'>) | null;
   readonly write: (write: TickWrite) => Promise<void>;
   /** Queues the transaction's record for deletion. */
   readonly forget: (transaction: string) => void;
@@ -83,8 +79,6 @@ interface VotingPart {
   readonly sinceMs: number;
 }
 
-/** Interval of the sweep for abandoned transactions, in milliseconds. */
-const sweepMs = 500;
 /** Sweeps before the first shard takes over a transaction. */
 const sweepsMax = 4;
 /** Sweeps before the takeover of a restored transaction, or between two takeovers. */
@@ -107,14 +101,16 @@ const justPrepared: VotingState = {
  * Invariants:
  * - Only a prepared part votes, commits or aborts, and its election number never decreases.
  * - A message is answered only when the resulting state is durable.
- * - The sweep runs only while this replica leads.
+ * - `#verdicts` holds at most `recentVerdictsMax` outcomes, all from the current leadership term.
  */
 export class VotingParts {
   readonly #deps: VotingPartsDeps;
   readonly #parts = new Map<string, VotingPart>();
-  readonly #verdicts = new RecentVerdicts();
-  #ask: AskShard | null = null;
-  #sweeps: TimerHandle | null = null;
+  /**
+   * The outcomes of the latest parts, for coordinators that still wait. Without them a coordinator
+   * could not distinguish an abort from a commit whose records are deleted.
+   */
+  readonly #verdicts = new Map<string, CommitVerdict>();
   /** The states whose abandoned parts are being resolved right now. */
   #ending = new Set<VotingState['kind']>();
 
@@ -160,22 +156,17 @@ export class VotingParts {
   }
 
   /** Called when this replica starts serving as leader. */
-  start(ask: AskShard): void {
-    this.#ask = ask;
-    if (this.#parts.size === 0) return;
-    this.#keepSweeping();
-    void this.#resolveDue('written', (transaction, part) => this.#forget(transaction, part));
+  start(): void {
+    void this.#resolveDue('written');
   }
 
   /** Called when this replica loses leadership. */
   stop(): void {
-    this.#ask = null;
     this.#ending = new Set();
     this.#deps.meter.active(-this.#parts.size);
     this.#parts.clear();
+    // An abort that was only proposed may be lost.
     this.#verdicts.clear();
-    this.#sweeps?.cancel();
-    this.#sweeps = null;
   }
 
   /**
@@ -188,7 +179,7 @@ export class VotingParts {
       const before = part?.state ?? this.#lockedOrAbsent(transaction);
       const { state, answer } = step(before, message);
       if (state === before) {
-        const known = this.#verdicts.answer(transaction, message);
+        const known = this.#knownOutcome(transaction, message);
         await this.#deps.confirm();
         return known ?? answer;
       }
@@ -247,6 +238,14 @@ export class VotingParts {
       await pause(this.#deps.timers, part.position.place * electionPauseMs);
     }
     return tooFewAnswer();
+  }
+
+  /** Null unless the message is `outcomeQuestion` and the outcome is stored. */
+  #knownOutcome(transaction: string, message: VotingMessage): VotingAnswer | null {
+    if (message.kind !== 'elect' || message.number !== outcomeQuestion.number) return null;
+    const verdict = this.#verdicts.get(transaction);
+    if (verdict === undefined) return null;
+    return { kind: verdict === 'commit' ? 'written' : 'aborted' };
   }
 
   #lockedOrAbsent(transaction: string): VotingState {
@@ -309,7 +308,8 @@ export class VotingParts {
       if (!isWritten) this.#drop(transaction);
       // A commit without an election came from the coordinator, which will not ask for it.
       if (!isWritten || before.vote.elected > coordinatorNumber) {
-        this.#verdicts.add(transaction, isWritten ? 'commit' : 'abort');
+        this.#verdicts.set(transaction, isWritten ? 'commit' : 'abort');
+        evictOldest(this.#verdicts, limits.recentVerdictsMax);
       }
       endsAt = nextIndex();
       return true;
@@ -367,7 +367,6 @@ export class VotingParts {
     };
     this.#parts.set(transaction, part);
     this.#deps.meter.active(1);
-    if (this.#ask !== null) this.#keepSweeping();
     return part;
   }
 
@@ -375,27 +374,15 @@ export class VotingParts {
     if (this.#parts.delete(transaction)) this.#deps.meter.active(-1);
   }
 
-  #keepSweeping(): void {
-    this.#sweeps ??= this.#deps.timers.every(sweepMs, () => this.#sweep());
-  }
-
-  /** Resolves abandoned transactions; stops the timer when no parts are left. */
-  #sweep(): void {
-    assert(this.#ask !== null, 'only a leader sweeps');
-    if (this.#parts.size === 0) {
-      this.#sweeps?.cancel();
-      this.#sweeps = null;
-    }
+  /** Resolves abandoned transactions. A leader calls it every `sweepMs` while it has parts. */
+  sweep(): void {
     for (const part of this.#parts.values()) part.sweepsLeft--;
     // Separately, so that parts with locks do not wait behind those that need a leaderless shard.
-    void this.#resolveDue('prepared', (transaction, part) => this.#takeOver(transaction, part));
-    void this.#resolveDue('written', (transaction, part) => this.#forget(transaction, part));
+    void this.#resolveDue('prepared');
+    void this.#resolveDue('written');
   }
 
-  async #resolveDue(
-    kind: VotingState['kind'],
-    end: (transaction: string, part: VotingPart) => Promise<unknown>,
-  ): Promise<void> {
+  async #resolveDue(kind: 'prepared' | 'written'): Promise<void> {
     const ending = this.#ending;
     if (ending.has(kind)) return;
     ending.add(kind);
@@ -406,7 +393,8 @@ export class VotingParts {
       const [transaction, part] = must(due[at], 'it is due');
       if (this.#parts.get(transaction) !== part || part.state.kind !== kind) return;
       try {
-        await end(transaction, part);
+        if (kind === 'prepared') await this.#takeOver(transaction, part);
+        else await this.#forget(transaction, part);
       } catch (error) {
         // This replica lost leadership.
         if (!isThemisError(error)) throw error;
@@ -449,36 +437,9 @@ export class VotingParts {
   }
 
   #votersOf(transaction: string, { position }: VotingPart): Voters {
-    const ask = this.#ask;
-    if (ask === null) throw keysLocked();
-    return { shards: position.shards, ask: (shard, message) => ask(shard, transaction, message) };
-  }
-}
-
-/**
- * The outcomes of a leader's latest parts, for coordinators that still wait. Without them a
- * coordinator could not distinguish an abort from a commit whose records are deleted.
- *
- * Invariant: holds at most `recentVerdictsMax` outcomes, all from the current leadership term.
- */
-class RecentVerdicts {
-  readonly #verdicts = new Map<string, CommitVerdict>();
-
-  add(transaction: string, verdict: CommitVerdict): void {
-    this.#verdicts.set(transaction, verdict);
-    evictOldest(this.#verdicts, limits.recentVerdictsMax);
-  }
-
-  /** Null unless the message is `outcomeQuestion` and the outcome is stored. */
-  answer(transaction: string, message: VotingMessage): VotingAnswer | null {
-    if (message.kind !== 'elect' || message.number !== outcomeQuestion.number) return null;
-    const verdict = this.#verdicts.get(transaction);
-    if (verdict === undefined) return null;
-    return { kind: verdict === 'commit' ? 'written' : 'aborted' };
-  }
-
-  /** Call it when leadership ends: an abort that was only proposed may be lost. */
-  clear(): void {
-    this.#verdicts.clear();
+    const reach = this.#deps.reach();
+    if (reach === null) throw keysLocked();
+    const { shards } = position;
+    return { shards, ask: (shard, message) => reach(shard).ask(transaction, message) };
   }
 }
