@@ -1,8 +1,8 @@
 /** Deletes, in batches, the records of transactions that every shard has applied. */
 import { assert, harmless } from '../../../runtime/base/index.js';
 import type { TimerHandle, Timers } from '../../../runtime/io/index.js';
-import type { CommandOperation } from '../common/command-operations.js';
 import { recordKey } from '../common/record.js';
+import type { TickWrites } from '../common/tick-writes.js';
 
 /** Maximum records deleted by one write. */
 const deletedMax = 1_000;
@@ -12,19 +12,16 @@ const gatherMs = 20;
 const deletedMin = 32;
 const gathersMax = 10;
 
-export interface ForgottenRecordsDeps {
-  readonly timers: Timers;
-  readonly write: (operations: readonly CommandOperation[]) => Promise<void>;
-}
-
 /** Invariant: at most one timer is pending. */
 export class ForgottenRecords {
-  readonly #deps: ForgottenRecordsDeps;
+  readonly #writes: TickWrites;
+  readonly #timers: Timers;
   #names: string[] = [];
   #gathering: TimerHandle | null = null;
 
-  constructor(deps: ForgottenRecordsDeps) {
-    this.#deps = deps;
+  constructor(writes: TickWrites, timers: Timers) {
+    this.#writes = writes;
+    this.#timers = timers;
   }
 
   add(transaction: string): void {
@@ -34,7 +31,7 @@ export class ForgottenRecords {
 
   #gather(round: number): void {
     assert(this.#gathering === null, 'one timer gathers the records');
-    this.#gathering = this.#deps.timers.after(gatherMs, () => {
+    this.#gathering = this.#timers.after(gatherMs, () => {
       this.#gathering = null;
       if (this.#names.length < deletedMin && round < gathersMax) this.#gather(round + 1);
       else this.#deleteAll().catch(harmless('the next leader deletes the records'));
@@ -51,7 +48,8 @@ export class ForgottenRecords {
   async #deleteAll(): Promise<void> {
     while (this.#names.length > 0) {
       const names = this.#names.splice(0, deletedMax);
-      await this.#deps.write(names.map((name) => ({ type: 'del', key: recordKey(name) })));
+      const operations = names.map((name) => ({ type: 'del', key: recordKey(name) }) as const);
+      await this.#writes.add({ operations, check: () => undefined, canWait: true });
     }
   }
 }

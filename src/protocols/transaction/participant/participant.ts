@@ -105,7 +105,6 @@ export class Participant implements TransactionPeer, PartsOfShard {
 
   constructor(deps: ParticipantDeps) {
     this.#deps = deps;
-    const { timers } = deps;
     this.#writes = new TickWrites(deps);
     this.#ends = new EndWriter({
       ...deps,
@@ -118,11 +117,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
       term: () => this.#reach,
       confirm: () => this.#confirm(),
     });
-    this.#forgotten = new ForgottenRecords({
-      timers,
-      write: (operations) =>
-        this.#writes.add({ operations, check: () => undefined, canWait: true }),
-    });
+    this.#forgotten = new ForgottenRecords(this.#writes, deps.timers);
     this.#orphans = new Orphans({
       partOf: (transaction) => this.#parts.get(transaction),
       reach: () => this.#reach,
