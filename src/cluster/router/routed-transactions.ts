@@ -9,7 +9,6 @@ import {
   TransactionRunner,
   type TransactionShards,
   type Transactions,
-  type WriteCheck,
 } from '../../protocols/transaction/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Runtime } from '../../runtime/io/index.js';
@@ -30,21 +29,16 @@ export function routedTransactions(deps: RoutedTransactionsDeps): Transactions {
   }
   const shards: TransactionShards = {
     shardOf,
-    shardOfRange: (range) => places().shardOfRange(range),
     open: (shard) => {
       const { leader } = routeTo(shard);
       const opened = leader.served?.transactionShard();
       return opened ?? leader.call(async (service) => service.transactionShard());
     },
-    write: (shard, leader, operations, check) => {
-      const write = (numbered: WriteCheck) => leader.writeChecked(operations, numbered);
-      return routeTo(shard).commits.write(leader.ballot, check, write);
-    },
     several: {
-      all: () => places().slots.shards,
+      shardsOf: (range) => places().shardsOf(range),
       nameAt: (home, { ballot }) => routeTo(home).commits.newName(ballot),
       peerOf: (shard) => routeTo(shard).calls,
-      decide: (home, { ballot }, check, write) => routeTo(home).commits.write(ballot, check, write),
+      write: (shard, { ballot }, ...write) => routeTo(shard).commits.write(ballot, ...write),
     },
   };
   return new TransactionRunner({ ...runner, attempts: localAttempts(shards) });

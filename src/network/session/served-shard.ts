@@ -176,7 +176,6 @@ export function servedReplica(
 function onlyShard(service: ShardService): TransactionShards {
   return {
     shardOf: () => 0,
-    shardOfRange: () => 0,
     open: async () => {
       try {
         return service.transactionShard();
@@ -186,6 +185,5 @@ function onlyShard(service: ShardService): TransactionShards {
         throw new ThemisError('THEMIS_UNAVAILABLE', error.message, error, error.hints);
       }
     },
-    write: (_, leader, operations, check) => leader.writeChecked(operations, check),
   };
 }

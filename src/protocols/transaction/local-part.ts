@@ -81,7 +81,7 @@ export class LocalPart implements CommittingShard {
   decide(transaction: string, others: readonly number[]): Promise<void> {
     const { shard, number } = this;
     const { several, options } = this.#deps;
-    return several.decide(number, shard, options, (numbered) => {
+    return several.write(number, shard, options, (numbered) => {
       return shard.participant.decide(transaction, others, numbered);
     });
   }
@@ -89,7 +89,7 @@ export class LocalPart implements CommittingShard {
   stage(transaction: string, home: number, others: readonly number[]): Promise<void> {
     const { shard, number } = this;
     const { several, options } = this.#deps;
-    return several.decide(number, shard, options, (numbered) => {
+    return several.write(number, shard, options, (numbered) => {
       return shard.participant.stage(transaction, home, others, numbered);
     });
   }

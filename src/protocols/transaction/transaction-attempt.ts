@@ -32,7 +32,7 @@ import { allEnded, isRefused } from './common/cross-shard-commit.js';
 import { keyOf, nameOf } from './common/key-span.js';
 import { weightOf } from './common/long-commit.js';
 import type { Reads } from './common/recent-writes.js';
-import type { HeldExpiries, OnVersion } from './common/write-check.js';
+import type { HeldExpiries, OnVersion, WriteCheck } from './common/write-check.js';
 import { LocalPart } from './local-part.js';
 import { MergedCursor } from './merged-cursor.js';
 import { ShardReads } from './shard-reads.js';
@@ -121,8 +121,7 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
   /** Entries as of this call, including the transaction's own writes. */
   iterate(range: KeyRange): StoreCursor {
     this.checkCallback();
-    const shard = this.#shards.shardOfRange(range);
-    const numbers = shard === null ? this.#several.all() : [shard];
+    const numbers = this.#shards.several?.shardsOf(range) ?? [onlyShard];
     let begun: readonly ShardReads[] = [];
     return this.cursorOver(range, {
       open: async () => {
@@ -200,7 +199,8 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
       const { beforeMs, held } = this.#deadlines;
       const onVersion = this.#onVersion;
       const options = { check, ticket, expiresMs: beforeMs, held: held.get(number), onVersion };
-      await this.#shards.write(number, reads.shard, operations, options);
+      const write = (checked: WriteCheck) => reads.shard.writeChecked(operations, checked);
+      await (this.#shards.several?.write(number, reads.shard, options, write) ?? write(options));
     } catch (error) {
       const mayRepeat = isRefused(error) || (!isProposed && this.#isLeaderLost(error));
       throw mayRepeat ? this.#conflicted(error) : error;
@@ -217,7 +217,7 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
       isDecided = true;
       this.#released();
     };
-    const several = this.#several;
+    const several = must(this.#shards.several, 'one shard has all keys unless there are several');
     const { tickets } = this.#deps;
     const first = must(this.#begunAt(Math.min(...written.keys())), 'the attempt began there');
     const { grace } = first.shard.participant;
@@ -333,10 +333,6 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
     if (this.#readBytes <= limits.transactionBytesMax) return;
     const message = 'The transaction reads too many keys; read them at a snapshot, or split it.';
     throw new ThemisError('THEMIS_BATCH_TOO_LARGE', message);
-  }
-
-  get #several() {
-    return must(this.#shards.several, 'one shard has all keys unless there are several');
   }
 
   #begunAt(number: number): ShardReads | undefined {

@@ -74,37 +74,28 @@ export interface TransactionShard {
 export interface TransactionShards {
   /** Number of the shard that holds a key. */
   shardOf(key: Uint8Array): number;
-  /** Number of the shard that holds all keys of a range, or null when there are several. */
-  shardOfRange(range: KeyRange): number | null;
   /** Returns the shard's last known leader. */
   open(shard: number): Promise<TransactionShard> | TransactionShard;
-  /** Writes an atomic batch at `leader`, unless the check refuses it. */
-  write(
-    shard: number,
-    leader: TransactionShard,
-    operations: readonly TransactionOperation[],
-    check: WriteCheck,
-  ): Promise<void>;
   /** Absent in a store with a single shard, whose number is 0. */
   readonly several?: SeveralShards;
 }
 
-/** The extra services that a cross-shard transaction needs. */
+/** The extra services that transactions need in a cluster. */
 export interface SeveralShards {
-  /** Numbers of all shards that hold keys. */
-  all(): readonly number[];
+  /** Numbers of the shards that may hold keys of a range. */
+  shardsOf(range: KeyRange): readonly number[];
   /** Returns a unique name for a transaction that the shard `home` decides. */
   nameAt(home: number, leader: TransactionShard): Promise<string> | string;
   /** Returns a proxy that sends calls to the shard's current leader. */
   peerOf(shard: number): TransactionPeer;
   /**
-   * Calls `write`, which logs a commit record or a staged part at the shard's leader. If that
+   * Calls `propose`, which logs a commit or a staged part at the shard's leader. If that
    * leader is lost before it answers, asks the next leader whether the write was committed.
    */
-  decide(
+  write(
     shard: number,
     leader: TransactionShard,
     check: WriteCheck,
-    write: (check: WriteCheck) => Promise<void>,
+    propose: (check: WriteCheck) => Promise<void>,
   ): Promise<void>;
 }

@@ -102,12 +102,7 @@ export class PlainStore extends Store implements PublicStore {
       sample: () => this.#sample(),
     });
     this.watches = this.#createWatches();
-    const attempts = localAttempts({
-      shardOf: () => 0,
-      shardOfRange: () => 0,
-      open: () => this.transactionShard,
-      write: (_, shard, operations, check) => shard.writeChecked(operations, check),
-    });
+    const attempts = localAttempts({ shardOf: () => 0, open: () => this.transactionShard });
     const { conflicted } = metrics.transactions.percolator;
     const groups = new ResultGroups(backend.endOfTurn);
     const runner = { ...backend, clock, timers, attempts, conflicted, groups };

@@ -105,12 +105,7 @@ export class SerialWorld {
 
   #runnerOn({ store, backend }: OpenedStore): Runner {
     const shard = this.#plant(store.transactionShard);
-    const shards: TransactionShards = {
-      shardOf: () => 0,
-      shardOfRange: () => 0,
-      open: async () => shard,
-      write: (_, leader, operations, check) => leader.writeChecked(operations, check),
-    };
+    const shards: TransactionShards = { shardOf: () => 0, open: async () => shard };
     return new TransactionRunner({ ...backend, attempts: localAttempts(shards) });
   }
 
