@@ -32,7 +32,7 @@ interface CommitDeps extends RemoteAttemptsDeps {
 
 type CommitAnswer = Promise<ThemisError | null>;
 
-export function remoteAttempts(deps: RemoteAttemptsDeps): Attempts<VersionedAttempt> {
+export function remoteAttempts(deps: RemoteAttemptsDeps): Attempts {
   const { routeTo } = deps;
   const commitDeps = { ...deps, points: new RecentPoints(deps.clock) };
   const shards: RemoteShards = {

@@ -9,7 +9,7 @@
 
 import { groupBy, harmless, type KeyRange, ThemisError } from '../../runtime/base/index.js';
 import type { StoreCursor } from '../../storage/state/index.js';
-import type { AttemptDeps } from './attempts.js';
+import type { CommitProtocol } from './commit-protocol.js';
 import { isInSpans, joined, type KeySpan, keyOf, nameOf, spanOf } from './common/key-span.js';
 import type { Reads } from './common/recent-writes.js';
 import type { HeldExpiries } from './common/write-check.js';
@@ -17,6 +17,25 @@ import { ScanStarts } from './scan-starts.js';
 import { TransactionCursor, type TransactionCursorDeps } from './transaction-cursor.js';
 import type { Attempt } from './transactions.js';
 import { type TransactionOperation, WriteSet } from './write-set.js';
+
+export interface AttemptDeps {
+  readonly protocol: CommitProtocol;
+  /** How long the callback may take, in milliseconds. */
+  readonly timeoutMs: number;
+  /** Shards that the previous attempt read or wrote. */
+  readonly shardsBefore: readonly number[];
+  /** The ticket of the attempt's turn at each shard leader, by shard. */
+  readonly tickets: ReadonlyMap<number, number>;
+  /** True if the attempt has a turn, which makes other transactions on its keys wait. */
+  readonly hasTurn: boolean;
+  /**
+   * By shard, the ranges in which its turn holds up expiries. Has every shard of the previous
+   * attempt if values expire from one attempt to the next; otherwise it is empty.
+   */
+  readonly heldRanges: ReadonlyMap<number, readonly KeySpan[]>;
+  /** Called when the commit is proposed, from when other transactions can read its writes. */
+  readonly proposed: () => void;
+}
 
 /** The callback may use the attempt only while it is open. */
 type AttemptState =
@@ -37,7 +56,7 @@ export abstract class AttemptShell implements Attempt {
   protected readonly writes = new WriteSet();
   /** The operations that were given to `commit`. */
   protected committed: readonly TransactionOperation[] = [];
-  /** The earliest expiry among the values that were read. */
+  /** The earliest expiry among the values that were read; infinite for none. */
   firstExpiryMs = Number.POSITIVE_INFINITY;
   #state: AttemptState = { kind: 'open' };
   #conflict: ThemisError | null = null;
@@ -89,8 +108,9 @@ export abstract class AttemptShell implements Attempt {
   }
 
   /**
-   * The ranges that the attempt has read in part, and where it wrote a key that it had passed. An
-   * attempt without writes may have met its conflict before it could write one.
+   * The ranges that the attempt has read in part, and where it wrote a key that it had passed: the
+   * next attempt will read other keys there. An attempt without writes may have met its conflict
+   * before it could write one.
    */
   contested(): KeySpan[] {
     if (this.#unfinished === null) return [];
@@ -105,10 +125,12 @@ export abstract class AttemptShell implements Attempt {
     return joined([...(this.#unfinished?.keys() ?? [])]);
   }
 
+  /** Refuses calls made after the callback has returned, because the commit would miss them. */
   endCallback(): void {
     if (this.#state.kind === 'open') this.#state = { kind: 'committing' };
   }
 
+  /** Rejects all further reads and writes. */
   end(error = endedError): void {
     if (this.#state.kind !== 'ended') this.#state = { kind: 'ended', error };
     for (const cursor of this.#cursors ?? [])

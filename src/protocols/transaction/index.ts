@@ -27,9 +27,8 @@
  * May import: base, config, io, telemetry, codec, state.
  */
 
-export { AttemptShell, type Deadlines, endedError } from './attempt-shell.js';
+export { type AttemptDeps, AttemptShell, type Deadlines, endedError } from './attempt-shell.js';
 export {
-  type AttemptDeps,
   type Attempts,
   noSingleVersion,
   type RunningAttempt,
@@ -116,7 +115,6 @@ export {
   type TrackedValues,
 } from './remote-transactions.js';
 export { ResultGroups } from './result-groups.js';
-export { TransactionAttempt } from './transaction-attempt.js';
 export { TransactionRunner } from './transaction-runner.js';
 export type { TransactionShard, TransactionShards } from './transaction-shard.js';
 export {

@@ -4,7 +4,7 @@ import type { Attempts } from './attempts.js';
 import { TransactionAttempt } from './transaction-attempt.js';
 import type { TransactionShards } from './transaction-shard.js';
 
-export function localAttempts(shards: TransactionShards): Attempts<TransactionAttempt> {
+export function localAttempts(shards: TransactionShards): Attempts {
   return {
     begin: (deps) => new TransactionAttempt(shards, deps),
     mayHoldShards: true,

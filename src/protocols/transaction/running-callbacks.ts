@@ -24,9 +24,9 @@ export class RunningCallbacks {
   }
 
   /** Runs a callback until it settles, times out, or `interrupt` is called. */
-  run<A extends RunningAttempt, T>(
-    attempt: A,
-    callback: (attempt: A) => Promise<T>,
+  run<T>(
+    attempt: RunningAttempt,
+    callback: (attempt: RunningAttempt) => Promise<T>,
     timeoutMs: number,
   ): Promise<T> {
     return new Promise((resolve, reject) => {

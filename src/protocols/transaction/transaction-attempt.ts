@@ -19,9 +19,8 @@ import {
 import { limits } from '../../runtime/config/index.js';
 import { queueMicrotask } from '../../runtime/io/index.js';
 import { far, type StoreCursor } from '../../storage/state/index.js';
-import { AttemptShell, noDeadlines } from './attempt-shell.js';
+import { type AttemptDeps, AttemptShell, noDeadlines } from './attempt-shell.js';
 import {
-  type AttemptDeps,
   noSingleVersion,
   type RunningAttempt,
   writeConflict,

@@ -17,7 +17,8 @@
 import { assert, Deferred, KeyOrder, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { TimerHandle, Timers } from '../../runtime/io/index.js';
-import type { AttemptDeps, Attempts, LeaderTurn, RunningAttempt } from './attempts.js';
+import type { AttemptDeps } from './attempt-shell.js';
+import type { Attempts, LeaderTurn, RunningAttempt } from './attempts.js';
 import { commitProtocols, defaultProtocol } from './commit-protocol.js';
 import { joined, type KeySpan } from './common/key-span.js';
 import { withOrderKeys } from './common/ordered-keys.js';
@@ -26,8 +27,8 @@ import type { ResultGroups } from './result-groups.js';
 import { RunningCallbacks } from './running-callbacks.js';
 import type { TransactionBudget, Transactions, TransactionWork } from './transactions.js';
 
-export interface TransactionRunnerDeps<A extends RunningAttempt> {
-  readonly attempts: Attempts<A>;
+export interface TransactionRunnerDeps {
+  readonly attempts: Attempts;
   readonly timers: Timers;
   /** Keeps the process alive until the returned function is called. */
   readonly hold: () => () => void;
@@ -73,8 +74,8 @@ const noTurn: Turn = {
  * - A turn ends after `transactionTurnMs` at the latest.
  * - The runner keeps the process alive exactly while a transaction is unfinished.
  */
-export class TransactionRunner<A extends RunningAttempt = RunningAttempt> implements Transactions {
-  readonly #deps: TransactionRunnerDeps<A>;
+export class TransactionRunner implements Transactions {
+  readonly #deps: TransactionRunnerDeps;
   /**
    * Orders the retries of conflicting transactions within this process. After a conflict, a
    * transaction takes a turn on the keys that it touched. Later turns on any of these keys wait
@@ -91,12 +92,12 @@ export class TransactionRunner<A extends RunningAttempt = RunningAttempt> implem
   #release: () => void = () => undefined;
   #closed: ThemisError | null = null;
 
-  constructor(options: TransactionRunnerDeps<A>) {
+  constructor(options: TransactionRunnerDeps) {
     this.#deps = options;
     this.#callbacks = new RunningCallbacks(options.timers);
   }
 
-  async run<T>(work: TransactionWork<T, A>, budget: TransactionBudget): Promise<T> {
+  async run<T>(work: TransactionWork<T>, budget: TransactionBudget): Promise<T> {
     this.#admit();
     const entered = this.#enter(this.#waiting);
     if (entered !== null) await entered;
@@ -104,7 +105,7 @@ export class TransactionRunner<A extends RunningAttempt = RunningAttempt> implem
     const { timeoutMs } = budget;
     const retry = { timedOut: null, firstExpiryMs: Number.POSITIVE_INFINITY, isExpiring: false };
     const protocol = commitProtocols[work.protocol ?? defaultProtocol];
-    let before: A | null = null;
+    let before: RunningAttempt | null = null;
     try {
       for (let number = 1; ; number++) {
         const turn = before === null ? noTurn : await this.#takeTurn(before, number, retry);
@@ -119,7 +120,7 @@ export class TransactionRunner<A extends RunningAttempt = RunningAttempt> implem
           hasTurn,
           proposed,
         };
-        const attempt: A = attempts.begin(options);
+        const attempt: RunningAttempt = attempts.begin(options);
         try {
           if (this.#closed !== null) throw this.#closed;
           const result = await this.#callbacks.run(attempt, work.run, timeoutMs);
@@ -198,7 +199,7 @@ export class TransactionRunner<A extends RunningAttempt = RunningAttempt> implem
   }
 
   /** Waits for the turn of a transaction that met a conflict. */
-  async #takeTurn(before: A, number: number, retry: RetryState): Promise<Turn> {
+  async #takeTurn(before: RunningAttempt, number: number, retry: RetryState): Promise<Turn> {
     await before.unlocked;
     const touched = turnKeysOf(before);
     // Ascending order prevents deadlock.

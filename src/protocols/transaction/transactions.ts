@@ -46,11 +46,11 @@ export const defaultBudget: TransactionBudget = {
   attemptsMax: limits.transactionAttemptsMax,
 };
 
-export interface TransactionWork<T, A = Attempt> {
+export interface TransactionWork<T> {
   /** Reads and writes; called once for each attempt. */
-  readonly run: (attempt: A) => Promise<T>;
+  readonly run: (attempt: Attempt) => Promise<T>;
   /** Commits the writes of `run`. */
-  readonly commit: (attempt: A) => Promise<void>;
+  readonly commit: (attempt: Attempt) => Promise<void>;
   /** Default: `defaultProtocol`. */
   readonly protocol?: ProtocolName;
   /** A read-only transaction causes no conflicts, so it need not wait for the turns of others. */

@@ -7,7 +7,6 @@ import { LeaseArbiter } from '../../protocols/leases/index.js';
 import {
   localAttempts,
   ResultGroups,
-  type TransactionAttempt,
   TransactionRunner,
 } from '../../protocols/transaction/index.js';
 import { codeOf, type KeyRange } from '../../runtime/base/index.js';
@@ -79,7 +78,7 @@ export class PlainStore extends Store implements PublicStore {
   readonly pins: SnapshotPins;
   readonly sagaMeter: EngineMetrics['sagas'];
   readonly watches: Watches;
-  readonly transactions: TransactionRunner<TransactionAttempt>;
+  readonly transactions: TransactionRunner;
   readonly arbitration: LeaseArbiter;
 
   constructor(deps: PlainStoreDeps) {

@@ -6,8 +6,8 @@
  */
 
 import {
+  type Attempt,
   localAttempts,
-  type TransactionAttempt,
   TransactionRunner,
   type TransactionShard,
   type TransactionShards,
@@ -53,7 +53,7 @@ interface Command {
   isAcknowledged: boolean;
 }
 
-type Runner = TransactionRunner<TransactionAttempt>;
+type Runner = TransactionRunner;
 
 export interface SerialResult {
   readonly committed: number;
@@ -145,7 +145,7 @@ export class SerialWorld {
   }
 
   async #transact(runner: Runner, command: Command): Promise<void> {
-    const run = async (attempt: TransactionAttempt): Promise<void> => {
+    const run = async (attempt: Attempt): Promise<void> => {
       this.#attempts++;
       const steps: Step[] = [];
       for (let left = 1 + this.#random.below(5); left > 0; left--) {
@@ -155,11 +155,11 @@ export class SerialWorld {
       command.steps = steps;
       if (steps.some(isWrite)) attempt.write([operationOf(markerOf(command))]);
     };
-    const commit = (attempt: TransactionAttempt) => attempt.commit(attempt.operations);
+    const commit = (attempt: Attempt) => attempt.commit(attempt.operations);
     await runner.run({ run, commit }, budget);
   }
 
-  async #randomStep(attempt: TransactionAttempt): Promise<Step> {
+  async #randomStep(attempt: Attempt): Promise<Step> {
     const kind = this.#random.below(4);
     if (kind === 0) return this.#scan(attempt);
     if (kind === 1) {
@@ -172,7 +172,7 @@ export class SerialWorld {
     return { kind: 'get', key, found: value === undefined ? undefined : textOf(value) };
   }
 
-  async #scan(attempt: TransactionAttempt): Promise<Scan> {
+  async #scan(attempt: Attempt): Promise<Scan> {
     const [from = '', to = ''] = [this.#randomKey(), this.#randomKey()].sort();
     const isReverse = this.#random.below(2) === 0;
     const limit = 1 + this.#random.below(4);

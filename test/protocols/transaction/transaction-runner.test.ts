@@ -1,7 +1,7 @@
 /** Fairness of commits under constant writes, and the memory bound for it. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { RecentWrites, type TransactionAttempt } from '../../../src/protocols/transaction/index.js';
+import { type Attempt, RecentWrites } from '../../../src/protocols/transaction/index.js';
 import { codeOf, Deferred } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import type { PlainStore } from '../../../src/store/core/plain-store.js';
@@ -12,17 +12,17 @@ const key = bytesOf('k');
 /** Reads `k`, lets `meanwhile` happen, and writes `done`; resolves with the number of attempts. */
 async function transact(
   store: PlainStore,
-  meanwhile: (attempt: TransactionAttempt) => Promise<unknown>,
+  meanwhile: (attempt: Attempt) => Promise<unknown>,
   budget = { timeoutMs: 1_000, attemptsMax: 50 },
 ): Promise<number> {
   let attempts = 0;
-  const run = async (attempt: TransactionAttempt): Promise<void> => {
+  const run = async (attempt: Attempt): Promise<void> => {
     attempts++;
     await attempt.get(key);
     await meanwhile(attempt);
     attempt.write([{ type: 'put', key: bytesOf('done'), value: key }]);
   };
-  const commit = (attempt: TransactionAttempt) => attempt.commit(attempt.operations);
+  const commit = (attempt: Attempt) => attempt.commit(attempt.operations);
   await store.transactions.run({ run, commit }, budget);
   return attempts;
 }
@@ -48,13 +48,13 @@ test('under total contention each transaction gets its turn, in bounded attempts
   })();
   const increment = async (): Promise<number> => {
     let attempts = 0;
-    const run = async (attempt: TransactionAttempt): Promise<void> => {
+    const run = async (attempt: Attempt): Promise<void> => {
       attempts++;
       const value = Number(textOf(await attempt.get(key)));
       await attempt.get(bytesOf('other'));
       attempt.write([{ type: 'put', key, value: bytesOf(`${value + 1}`) }]);
     };
-    const commit = (attempt: TransactionAttempt) => attempt.commit(attempt.operations);
+    const commit = (attempt: Attempt) => attempt.commit(attempt.operations);
     await store.transactions.run({ run, commit }, { timeoutMs: 1_000, attemptsMax: 50 });
     return attempts;
   };
@@ -70,11 +70,11 @@ test('under total contention each transaction gets its turn, in bounded attempts
 test('the waiters for one key leave the slots to other transactions', async () => {
   const { store } = await openOn(newMachine());
   const budget = { timeoutMs: 1_000, attemptsMax: 50 };
-  const commit = (attempt: TransactionAttempt) => attempt.commit(attempt.operations);
+  const commit = (attempt: Attempt) => attempt.commit(attempt.operations);
   const [retried, rest] = [new Deferred(), new Deferred()];
   const increment = (name: Uint8Array): Promise<void> => {
     let attempts = 0;
-    const run = async (attempt: TransactionAttempt): Promise<void> => {
+    const run = async (attempt: Attempt): Promise<void> => {
       const value = Number(textOf(await attempt.get(name)) ?? 0);
       if (++attempts > 1) {
         retried.resolve();
@@ -141,11 +141,11 @@ test('a callback that awaits a write of its own database holds up the others onc
 test('what the callback still calls while its commit is under way is refused', async () => {
   const { store } = await openOn(newMachine());
   const late: unknown[] = [];
-  const run = async (attempt: TransactionAttempt) => {
+  const run = async (attempt: Attempt) => {
     attempt.write([{ type: 'put', key, value: key }]);
     return attempt;
   };
-  const commit = async (attempt: TransactionAttempt) => {
+  const commit = async (attempt: Attempt) => {
     const committed = attempt.commit(attempt.operations);
     late.push(await attempt.get(key).catch(codeOf));
     await committed;
