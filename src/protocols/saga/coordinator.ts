@@ -9,10 +9,9 @@
  * - At most one call is awaited at a time.
  */
 import { assert, invalid, isThemisError, must, ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
 import { isOutage, type Timing } from '../../runtime/io/index.js';
 import type { Closing } from './closing.js';
-import type { AnyStep, CompensationContext, StepTransactionOptions } from './definition.js';
+import type { CheckedStep, CompensationContext, StepTransactionOptions } from './definition.js';
 import { advance, type CalledState, isCalled, type SagaEvent, type StepPlan } from './protocol.js';
 import { readAny, readOpen, writeRecord } from './records.js';
 import { repeat, retryDelayMs } from './repeat.js';
@@ -35,17 +34,11 @@ export interface CoordinatorDeps<Tx> extends Timing {
   readonly meter: () => SagaMeter | null;
 }
 
-export function planOf<Tx>(steps: readonly AnyStep<Tx>[]): StepPlan[] {
-  return steps.map(({ name, attemptsMax = 1, isPivot = false, compensate }) => {
-    return { name, attemptsMax, isPivot, isCompensated: compensate !== undefined };
-  });
-}
-
 type CallContext<Tx> = CompensationContext<unknown, Record<string, unknown>, Tx>;
 
 export class Coordinator<Tx> {
   readonly #deps: CoordinatorDeps<Tx>;
-  readonly #steps: readonly AnyStep<Tx>[];
+  readonly #steps: readonly CheckedStep<Tx>[];
   #record: SagaRecord;
   #turnAtLastBeat = 0;
   /** Interrupts the function that is being called. */
@@ -56,7 +49,7 @@ export class Coordinator<Tx> {
   #cause: unknown;
 
   /** The `runner` of `record` must be this process. */
-  constructor(deps: CoordinatorDeps<Tx>, steps: readonly AnyStep<Tx>[], record: SagaRecord) {
+  constructor(deps: CoordinatorDeps<Tx>, steps: readonly CheckedStep<Tx>[], record: SagaRecord) {
     this.#deps = deps;
     this.#steps = steps;
     this.#record = record;
@@ -110,8 +103,8 @@ export class Coordinator<Tx> {
   }
 
   /** Returns the steps if a call for this record began and its outcome is unrecorded; else none. */
-  interruptedPlan({ turn }: SagaRecord): StepPlan[] {
-    return turn === this.#calledTurn ? planOf(this.#steps) : [];
+  interruptedPlan({ turn }: SagaRecord): readonly StepPlan[] {
+    return turn === this.#calledTurn ? this.#steps : [];
   }
 
   #countEnd(): void {
@@ -125,7 +118,7 @@ export class Coordinator<Tx> {
     assert(this.#stop === null, 'a saga awaits one call at a time');
     const step = must(this.#steps[position], 'a step');
     this.#deps.closing.check();
-    const { timeoutMs = limits.sagaCallMs } = step;
+    const { timeoutMs } = step;
     const { closing, timers } = this.#deps;
     const stop = new AbortController();
     const stopped = new Promise<never>((_, reject) => {
@@ -160,7 +153,7 @@ export class Coordinator<Tx> {
 
   #contextOf(
     record: SagaRecord,
-    step: AnyStep<Tx>,
+    step: CheckedStep<Tx>,
     signal: AbortSignal,
     running: Set<Promise<unknown>>,
   ): CallContext<Tx> {
@@ -248,7 +241,7 @@ export class Coordinator<Tx> {
       // An earlier attempt of this write committed, but its answer was lost.
       if (isTurnOf({ ...this.#record, turn: this.#record.turn + 1 }, record)) return record;
       if (!isTurnOf(this.#record, record)) return null;
-      const next = advance(record, planOf(this.#steps), event);
+      const next = advance(record, this.#steps, event);
       const isResult = event.kind === 'answered' && record.state.kind === 'running';
       writeRecord(records, next, isResult ? 'data' : 'notes', clock);
       return next;
@@ -289,7 +282,7 @@ function answerOf(step: string, result: unknown): SagaEvent {
 /** Turns a synchronous throw into a rejection. */
 async function callOf<Tx>(
   kind: Direction,
-  { run, compensate }: AnyStep<Tx>,
+  { run, compensate }: CheckedStep<Tx>,
   context: CallContext<Tx>,
 ): Promise<unknown> {
   if (kind === 'running') return run(context);

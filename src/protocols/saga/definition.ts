@@ -2,6 +2,7 @@
 import type { Transcoder } from 'abstract-level';
 import { invalid } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
+import type { StepPlan } from './protocol.js';
 
 /** A JSON value, as abstract-level types it. */
 export type Json = Transcoder.KnownEncodingOutput<'json'>;
@@ -61,8 +62,15 @@ export interface SagaDefinition<Input, Results, Tx> {
   readonly steps: readonly SagaStep<Input, Results, Tx>[];
 }
 
-/** A step as the coordinator calls it, without the user's JSON types. */
-export type AnyStep<Tx> = SagaStep<unknown, Record<string, unknown>, Tx>;
+/** A step without the user's JSON types. */
+type AnyStep<Tx> = SagaStep<unknown, Record<string, unknown>, Tx>;
+
+/** A step as the coordinator calls it, with the defaults filled in. */
+export interface CheckedStep<Tx> extends StepPlan {
+  readonly run: AnyStep<Tx>['run'];
+  readonly compensate: AnyStep<Tx>['compensate'];
+  readonly timeoutMs: number;
+}
 
 /** The longest delay that a timer supports. */
 const timeoutMsMax = 2 ** 31 - 1;
@@ -71,38 +79,26 @@ const timeoutMsMax = 2 ** 31 - 1;
 export function checkedSteps<Tx>(
   saga: string,
   definition: SagaDefinition<unknown, Record<string, unknown>, Tx>,
-): readonly AnyStep<Tx>[] {
+): readonly CheckedStep<Tx>[] {
   checkName('The name of a saga', saga);
   const steps: unknown = definition?.steps;
   if (!Array.isArray(steps) || steps.length === 0 || steps.length > limits.sagaStepsMax) {
     throw invalid(`Saga ${saga} needs steps: a list of 1 to ${limits.sagaStepsMax}.`);
   }
   const names = new Set<string>();
-  for (const step of definition.steps) {
+  return Array.from(definition.steps, (step) => {
     checkName(`The name of a step of saga ${saga}`, step?.name);
     if (names.has(step.name)) throw invalid(`Saga ${saga} has two steps ${step.name}.`);
     names.add(step.name);
-    checkStep(`step ${step.name} of saga ${saga}`, step);
-  }
-  return definition.steps.map(ownStep);
+    return checkedStep(`step ${step.name} of saga ${saga}`, step);
+  });
 }
 
 /** Copies a step field by field, because a class instance inherits its methods. */
-function ownStep<Tx>(step: AnyStep<Tx>): AnyStep<Tx> {
-  const { name, run, compensate, attemptsMax, timeoutMs, isPivot } = step;
-  return {
-    name,
-    run: run.bind(step),
-    ...(compensate !== undefined && { compensate: compensate.bind(step) }),
-    ...(attemptsMax !== undefined && { attemptsMax }),
-    ...(timeoutMs !== undefined && { timeoutMs }),
-    ...(isPivot !== undefined && { isPivot }),
-  };
-}
-
-function checkStep<Tx>(where: string, step: AnyStep<Tx>): void {
-  const { run, compensate = run, attemptsMax = 1, timeoutMs = limits.sagaCallMs } = step;
-  if (typeof run !== 'function' || typeof compensate !== 'function') {
+function checkedStep<Tx>(where: string, step: AnyStep<Tx>): CheckedStep<Tx> {
+  const { run, compensate, attemptsMax = 1, timeoutMs = limits.sagaCallMs, isPivot = false } = step;
+  const isCompensated = compensate !== undefined;
+  if (typeof run !== 'function' || (isCompensated && typeof compensate !== 'function')) {
     throw invalid(`In ${where}, run must be a function, and so must compensate if it is there.`);
   }
   for (const [name, value] of Object.entries({ attemptsMax, timeoutMs })) {
@@ -111,6 +107,8 @@ function checkStep<Tx>(where: string, step: AnyStep<Tx>): void {
       `In ${where}, ${name} is ${String(value)}; give a whole number from 1 to ${timeoutMsMax}.`,
     );
   }
+  const plan = { name: step.name, attemptsMax, isPivot, isCompensated };
+  return { ...plan, timeoutMs, run: run.bind(step), compensate: compensate?.bind(step) };
 }
 
 /** Throws THEMIS_CONFIG_INVALID. */

@@ -11,8 +11,8 @@ import { assert, harmless, invalid, isThemisError, ThemisError } from '../../run
 import { limits } from '../../runtime/config/index.js';
 import { type Runtime, type TimerHandle, within } from '../../runtime/io/index.js';
 import { Closing } from './closing.js';
-import { Coordinator, type CoordinatorDeps, planOf } from './coordinator.js';
-import { type AnyStep, checkedSteps, checkName, type SagaDefinition } from './definition.js';
+import { Coordinator, type CoordinatorDeps } from './coordinator.js';
+import { type CheckedStep, checkedSteps, checkName, type SagaDefinition } from './definition.js';
 import { advance, isCalled, type SagaEvent } from './protocol.js';
 import { readAny, readOpen, writeRecord } from './records.js';
 import { isOutcomeLost, repeat, warnOfResumption } from './repeat.js';
@@ -54,7 +54,7 @@ interface SeenSaga {
 export class Sagas<Tx> {
   readonly #deps: SagasDeps<Tx>;
   readonly #closing: Closing;
-  readonly #steps = new Map<string, readonly AnyStep<Tx>[]>();
+  readonly #steps = new Map<string, readonly CheckedStep<Tx>[]>();
   readonly #running = new Map<string, RunningSaga<Tx>>();
   /** Sagas whose first record is being written, or read. */
   readonly #beginning = new Map<string, Promise<SagaRecord>>();
@@ -179,7 +179,7 @@ export class Sagas<Tx> {
   #begin(
     name: string,
     input: unknown,
-    steps: readonly AnyStep<Tx>[],
+    steps: readonly CheckedStep<Tx>[],
     id: string,
   ): Promise<SagaRecord> {
     const { database, clock, runner } = this.#deps;
@@ -200,7 +200,7 @@ export class Sagas<Tx> {
     return begun;
   }
 
-  #start(record: SagaRecord, steps: readonly AnyStep<Tx>[]): void {
+  #start(record: SagaRecord, steps: readonly CheckedStep<Tx>[]): void {
     const { id } = record;
     const coordinator = new Coordinator({ ...this.#deps, closing: this.#closing }, steps, record);
     const release = this.#deps.hold();
@@ -305,7 +305,7 @@ export class Sagas<Tx> {
   }
 
   /** Of several competing processes, exactly one gets the saga. */
-  async #claim(seen: SagaRecord, steps: readonly AnyStep<Tx>[]): Promise<void> {
+  async #claim(seen: SagaRecord, steps: readonly CheckedStep<Tx>[]): Promise<void> {
     const { database, clock, runner } = this.#deps;
     const isSame = JSON.stringify(steps.map(nameOf)) === JSON.stringify(seen.steps);
     const event: SagaEvent = isSame
@@ -319,7 +319,7 @@ export class Sagas<Tx> {
       // An earlier attempt of this claim committed, but its answer was lost.
       if (record?.turn === seen.turn + 1 && record.runner === runner) return record;
       if (record?.turn !== seen.turn || record.runner !== seen.runner) return null;
-      const next = { ...advance(record, planOf(steps), event), runner };
+      const next = { ...advance(record, steps, event), runner };
       writeRecord(records, next, 'notes', clock);
       return next;
     };
