@@ -1,7 +1,7 @@
 /** Adapts a shard's store to the interface that the cluster's directory uses. */
 
-import type { EntryRange, MetadataStore, StorePut } from '../../protocols/metadata/index.js';
-import { assert } from '../../runtime/base/index.js';
+import type { MetadataStore } from '../../protocols/metadata/index.js';
+import { assert, type KeyRange } from '../../runtime/base/index.js';
 import { BlobReference, pagesOf, type StoredValue } from '../../storage/state/index.js';
 import type { Store } from '../../store/core/index.js';
 
@@ -13,11 +13,11 @@ export function metadataStoreOn(store: Store): MetadataStore {
       return store.ballot;
     },
     entries: (range) => allEntries(store, range),
-    writeAt: (operationsAt: (index: number) => readonly StorePut[]) => store.writeAt(operationsAt),
+    writeAt: (operationsAt) => store.writeAt(operationsAt),
   };
 }
 
-async function allEntries(store: Store, range: EntryRange) {
+async function allEntries(store: Store, range: KeyRange) {
   const entries: (readonly [Uint8Array, Uint8Array])[] = [];
   for await (const page of pagesOf(store.iterate(range), pageEntries)) {
     for (const [key, value] of page) entries.push([key, bytesOf(value)]);

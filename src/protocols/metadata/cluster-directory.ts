@@ -6,7 +6,7 @@
  * has all committed entries before it may propose, and no other replica commits while its ballot is
  * the highest. So the directory as read is still the newest when the update is committed.
  */
-import { SerialQueue, ThemisError } from '../../runtime/base/index.js';
+import { type KeyRange, SerialQueue, ThemisError } from '../../runtime/base/index.js';
 import {
   type DirectoryRecord,
   decodeRecord,
@@ -63,7 +63,7 @@ export interface MetadataStore {
    */
   readonly ballot: number;
   /** Returns all committed entries of a range, as of the call. */
-  entries(range: EntryRange): Promise<readonly (readonly [Uint8Array, Uint8Array])[]>;
+  entries(range: KeyRange): Promise<readonly (readonly [Uint8Array, Uint8Array])[]>;
   /**
    * Writes an atomic batch, and resolves when it is committed. `operationsAt` builds the batch just
    * before it is proposed, from its log index, and refuses the write by throwing.
@@ -71,12 +71,7 @@ export interface MetadataStore {
   writeAt(operationsAt: (index: number) => readonly StorePut[]): Promise<void>;
 }
 
-export interface EntryRange {
-  readonly gte: Uint8Array;
-  readonly lt: Uint8Array;
-}
-
-export interface StorePut {
+interface StorePut {
   readonly type: 'put';
   readonly key: Uint8Array;
   readonly value: Uint8Array;

@@ -9,10 +9,8 @@
  */
 export {
   ClusterDirectory,
-  type EntryRange,
   type MetadataStore,
   readSlots,
-  type StorePut,
   type Topology,
   type TopologyUpdate,
   type VersionedTopology,
