@@ -26,7 +26,7 @@ export interface CutTakerDeps extends RoutedShards {
   readonly clock: Clock;
   readonly memory: ScanMemory;
   /** How long the attempts may take, in milliseconds. */
-  readonly waitMs: number;
+  readonly leaderWaitMs: number;
   /** Resolves when there is a later slot map than this one. */
   readonly moved: (places: KeyShards) => Promise<void>;
   /** Picks a client's coordinator among the leaders, so that clients use different ones. */
@@ -135,7 +135,7 @@ export class CutTaker {
 
   async #awaitLeaders(error: unknown): Promise<void> {
     const nowMs = this.#deps.clock.monotonicMs();
-    if (nowMs - this.#startMs > this.#deps.waitMs && this.#attempts > 1)
+    if (nowMs - this.#startMs > this.#deps.leaderWaitMs && this.#attempts > 1)
       throw cutUnavailable(error);
     // The round trip between the nodes may be longer than the last pause.
     const tookMs = Math.ceil(nowMs - this.#attemptMs);

@@ -3,9 +3,7 @@
 import { generationOf, groupOf } from '../../protocols/metadata/index.js';
 import type { KeyRange } from '../../runtime/base/index.js';
 import { harmless, isThemisError, must, ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
 import type { Runtime, TimerHandle, Timers } from '../../runtime/io/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
 import type { ShardCut, ShardService } from '../../store/contract/index.js';
 import type {
   ChangeFeed,
@@ -16,19 +14,14 @@ import type {
   WatchedLogs,
   WatchStart,
 } from '../../store/watch/index.js';
-import type { Latches } from '../../store/writes/index.js';
-import type { FollowedSlots } from './followed-slots.js';
 import { withoutOrigin } from './legacy.js';
 import type { RoutedCuts } from './routed-cuts.js';
 import type { RoutedShards } from './shard-route.js';
-import { WatchStarts } from './watch-starts.js';
+import { WatchStarts, type WatchStartsDeps } from './watch-starts.js';
 
-export interface RoutedChangesDeps extends RoutedShards, Pick<Runtime, 'timers' | 'hold'> {
+export interface RoutedChangesDeps extends RoutedShards, Omit<WatchStartsDeps, 'newestAt'> {
   readonly clusterId: string;
-  readonly kernel: Kernel;
-  readonly latches: Latches;
-  readonly leaderWaitMs?: number;
-  readonly followed: Pick<FollowedSlots, 'current' | 'follow'>;
+  readonly hold: Runtime['hold'];
   readonly cuts: Pick<RoutedCuts, 'of'>;
   /** Nodes are remote, so their versions must be requested. */
   readonly isRemote: boolean;
@@ -45,16 +38,11 @@ export class RoutedChanges implements WatchedLogs {
   readonly #deps: RoutedChangesDeps;
 
   constructor(deps: RoutedChangesDeps) {
-    const { clusterId, timers, hold, leaderWaitMs = limits.leaderWaitMs } = deps;
     this.#deps = deps;
-    this.storeId = clusterId;
-    this.timers = timers;
-    this.hold = hold;
-    this.starts = new WatchStarts({
-      ...deps,
-      leaderWaitMs,
-      newestAt: (shard) => this.#newestAt(shard),
-    });
+    this.storeId = deps.clusterId;
+    this.timers = deps.timers;
+    this.hold = deps.hold;
+    this.starts = new WatchStarts({ ...deps, newestAt: (shard) => this.#newestAt(shard) });
   }
 
   get mapVersion(): number {

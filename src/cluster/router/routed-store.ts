@@ -134,8 +134,8 @@ export class RoutedStore implements DataStore {
     this.#deps = deps;
     this.pins = deps.pins ?? new SnapshotPins({ ...deps, secondsMax: 0 });
     this.sagaMeter = deps.sagaMeter ?? silentSagaMeter;
-    const { form, clock, timers } = deps;
-    const common = { ...deps, ...this.#shards };
+    const { form, clock, timers, leaderWaitMs = limits.leaderWaitMs } = deps;
+    const common = { ...deps, ...this.#shards, leaderWaitMs };
     this.unfinished = unfinishedAt(async () => {
       return (await this.#followed.newestShards()).map((shard) => this.routeTo(shard).leader);
     }, timers);
@@ -157,7 +157,6 @@ export class RoutedStore implements DataStore {
       readValue: (reference) => this.#readValue(reference, {}),
       memory: this.pins.memory,
       moved: ({ slots }) => this.#followed.follow(slots),
-      waitMs: deps.leaderWaitMs ?? limits.leaderWaitMs,
       pick: Math.floor(clock.monotonicMs()),
     });
     this.#runner = routedTransactions({

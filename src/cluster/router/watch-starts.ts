@@ -12,14 +12,13 @@ import {
   type Timers,
   throughOutages,
 } from '../../runtime/io/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
 import type { Versions } from '../../store/watch/index.js';
 import type { Latch, Latches } from '../../store/writes/index.js';
-import { type FollowedSlots, KeyShards } from './followed-slots.js';
+import type { FollowedSlots, KeyShards } from './followed-slots.js';
 
 export interface WatchStartsDeps {
   readonly timers: Timers;
-  readonly kernel: Kernel;
+  readonly places: () => KeyShards;
   readonly latches: Latches;
   /** Writes that have waited this many milliseconds for an answer are rejected. */
   readonly leaderWaitMs: number;
@@ -54,9 +53,9 @@ export class WatchStarts {
       fresh.askers.push(isWanted);
       return fresh.versions;
     }
-    const [map, askers] = [this.#deps.followed.current, [isWanted]];
-    const versions = this.#versionsOf(shard, map, () => askers.some((wants) => wants()));
-    const latch = this.#latch(shard, map);
+    const [places, askers] = [this.#deps.places(), [isWanted]];
+    const versions = this.#versionsOf(shard, places.slots, () => askers.some((wants) => wants()));
+    const latch = this.#latch(shard, places);
     const release = (): void => {
       this.#open.delete(latch);
       latch.release();
@@ -74,9 +73,8 @@ export class WatchStarts {
   }
 
   /** Covers the keys that the shard has in this map, so also those that a split moves away. */
-  #latch(shard: number, map: SlotMap): Latch {
-    const { timers, kernel, latches, leaderWaitMs } = this.#deps;
-    const places = new KeyShards(map, kernel);
+  #latch(shard: number, places: KeyShards): Latch {
+    const { timers, latches, leaderWaitMs } = this.#deps;
     const isOfShard = (key: Uint8Array): boolean => places.shardOf(key) === shard;
     return latches.acquire('watch', isOfShard, (latch) => {
       return new RunDeadline(timers, leaderWaitMs, () => latch.refuseWaiters(unanswered(shard)));
