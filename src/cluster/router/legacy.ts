@@ -23,13 +23,13 @@ import { shardSplit } from '../../store/watch/index.js';
 import { partAt } from './coordinated-commit.js';
 import type { Route } from './shard-route.js';
 
-/** Commits from this process if `error` says that the home node coordinates no commit; else null. */
+/** Commits from this process if `error` says that the home node coordinates none; else throws it. */
 export function commitFromClient(
   error: unknown,
   { name, protocol, parts, onVersion }: TransactionCommit,
   routeTo: (shard: number) => Route,
-): Promise<void> | null {
-  if (!isThemisError(error, 'THEMIS_CALL_UNKNOWN')) return null;
+): Promise<void> {
+  if (!isThemisError(error, 'THEMIS_CALL_UNKNOWN')) throw error;
   if (onVersion !== undefined) throw cannotReturnVersion();
   if (parts.some(({ operations }) => operations[0]?.type === 'blob')) throw cannotRestore();
   const [home, ...others] = parts.map((part) => partAt(part, routeTo));

@@ -1,7 +1,7 @@
 /**
  * The outcomes of a node's latest commits, for clients that lost the answer with their connection.
  */
-import { ThemisError } from '../../runtime/base/index.js';
+import { evictOldest, ThemisError } from '../../runtime/base/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import type { CommitOutcome } from '../../store/contract/index.js';
 
@@ -46,8 +46,7 @@ export class RecentCommits {
   async outcomeOf(name: string): Promise<CommitOutcome> {
     const pastMs = Math.floor(this.#clock.monotonicMs() - this.#older.sinceMs);
     const failure = await this.once(name, async () => {
-      const [oldest = ''] = this.#refused.add(name);
-      if (this.#refused.size > generationMax) this.#refused.delete(oldest);
+      evictOldest(this.#refused.add(name), generationMax);
       return neverCame;
     });
     return { failure, knownMs: failure === neverCame ? pastMs : null };

@@ -78,9 +78,7 @@ async function commit(
   try {
     failure = await home.leader.callToEnd((service) => send(deps, service, sending));
   } catch (error) {
-    const committed = commitFromClient(error, transaction, routeTo);
-    if (committed !== null) return committed;
-    throw error;
+    return commitFromClient(error, transaction, routeTo);
   }
   if (failure === null) return;
   // The receipt must not take a commit over a limit.

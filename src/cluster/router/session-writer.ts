@@ -546,15 +546,7 @@ function outcomeUnknown(cause: unknown): ThemisError {
   );
 }
 
-interface AsideWrite {
-  /** Rises with the calls. */
-  readonly number: number;
-  readonly operations: readonly WriteOperation[];
-  /** Counts towards the session's memory limit. */
-  readonly bytes: number;
-  readonly resolve: () => void;
-  readonly reject: (error: unknown) => void;
-}
+type AsideWrite = LeftWrite & Pick<UnansweredWrite, 'number' | 'bytes'>;
 
 interface AsideWritesDeps {
   /** Commits outside of the session. */
