@@ -123,7 +123,7 @@ const elections: readonly SimulatedBug[] = [
     `if (this.#takenTo >= 0)`,
   ]),
   bug('a learner counts when a hole is given up', 'protocols/consensus/phase-one.js', [
-    `if (isNever && this.#voters.has(node))`,
+    `if (isNever && this.#isVoter(node))`,
     `if (isNever)`,
   ]),
   bug('two candidates share a ballot', 'protocols/consensus/ballot.js', [

@@ -56,9 +56,7 @@ export class Leadership {
     this.#state = state;
     this.ballot = ballot;
     this.#noopIndex = state.log.lastIndex + 1;
-    for (const { node, incarnation } of state.membership.members) {
-      this.#follow({ node, incarnation }, ends.get(node));
-    }
+    this.#followMembers(ends);
     this.propose([{ kind: entryKinds.noop, payload: nothing, client: 0, clientSequence: 0 }]);
     this.durable();
   }
@@ -132,7 +130,7 @@ export class Leadership {
     }
     const payload = encodeMembership(result.membership, state.kernel);
     this.propose([{ kind: entryKinds.membership, payload, client: 0, clientSequence: 0 }]);
-    this.#refollow();
+    this.#followMembers();
   }
 
   #changeOf(change: MembershipChange): ChangeResult {
@@ -429,15 +427,15 @@ export class Leadership {
     this.#progress.set(name.node, progress);
   }
 
-  /** Starts replication to new members and stops it to former ones. */
-  #refollow(): void {
+  /** Starts replication to new members and stops it to former ones. `ends`: their promises. */
+  #followMembers(ends?: ReadonlyMap<number, PromisedLog>): void {
     const { members } = this.#state.membership;
     for (const [node, { name }] of this.#progress) {
       const stays = members.some((m) => m.node === node && m.incarnation === name.incarnation);
       if (!stays) this.#progress.delete(node);
     }
     for (const { node, incarnation } of members) {
-      if (!this.#progress.has(node)) this.#follow({ node, incarnation }, undefined);
+      if (!this.#progress.has(node)) this.#follow({ node, incarnation }, ends?.get(node));
     }
   }
 

@@ -13,7 +13,7 @@
  */
 import type { GroupLog } from './group-log.js';
 import { bestOf, holdingOf, type PromisedLog } from './log-choice.js';
-import { type Membership, quorumOf, votersOf } from './membership.js';
+import { type Membership, memberOf, quorumOf } from './membership.js';
 
 export type PhaseOneStep =
   /** More promises or answers are needed. */
@@ -42,7 +42,6 @@ export class PhaseOne {
   readonly #self: number;
   /** The membership whose voters decide. */
   #membership: Membership;
-  #voters: ReadonlySet<number>;
   /** The promises of voters and learners. Only those of voters count towards a quorum. */
   readonly #promises = new Map<number, PromisedLog>();
   /** The node whose log is taken over, once that is known. */
@@ -58,7 +57,6 @@ export class PhaseOne {
   constructor(self: number, membership: Membership) {
     this.#self = self;
     this.#membership = membership;
-    this.#voters = nodesOf(membership);
   }
 
   get membership(): Membership {
@@ -82,7 +80,6 @@ export class PhaseOne {
   /** The candidate's log has a newer membership, whose voters now decide. */
   adopt(membership: Membership, end: PromisedLog): void {
     this.#membership = membership;
-    this.#voters = nodesOf(membership);
     this.replaceOwn(end);
   }
 
@@ -93,7 +90,7 @@ export class PhaseOne {
   }
 
   #choose(log: GroupLog, commitIndex: number): boolean {
-    const counted = new Map([...this.#promises].filter(([node]) => this.#voters.has(node)));
+    const counted = new Map([...this.#promises].filter(([node]) => this.#isVoter(node)));
     const best = bestOf(counted, quorumOf(this.#membership), this.#self);
     if (best === null) return false;
     this.#best = best;
@@ -138,7 +135,7 @@ export class PhaseOne {
       }
       // A different entry proves nothing where damage may have hidden its replacement.
       const isNever = holding === 'never' || (without === 'other' && promise.tailKnown);
-      if (isNever && this.#voters.has(node)) never++;
+      if (isNever && this.#isVoter(node)) never++;
     }
     // The entries survive only in a node's state: that node can lead and send a snapshot.
     if (beyond !== null) return { kind: 'yield', to: beyond };
@@ -183,8 +180,8 @@ export class PhaseOne {
   askAgain(): void {
     this.#asked = null;
   }
-}
 
-function nodesOf(membership: Membership): ReadonlySet<number> {
-  return new Set(votersOf(membership).map(({ node }) => node));
+  #isVoter(node: number): boolean {
+    return memberOf(this.#membership, node)?.role === 'voter';
+  }
 }
