@@ -487,7 +487,7 @@ export class ReadIndex {
 
   /** Begins the round that waiting reads need, unless one is in flight. True if it began. */
   begin(): boolean {
-    const [oldest] = this.#waiting;
+    const oldest = this.#waiting[0];
     if (oldest === undefined || oldest.round <= this.#round) return false;
     this.#round++;
     return true;

@@ -280,7 +280,6 @@ export class PaxosGroup implements GroupReplica {
 
   #tick(nowMs: number): void {
     this.#leadership?.tick();
-    if (this.#leadership?.isOver === true) this.#stepDown(0);
     if (this.#candidacy !== null) {
       if (this.#candidacy.isLate) this.#candidacy = null;
       else this.#candidacy.tick();
