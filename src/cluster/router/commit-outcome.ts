@@ -126,12 +126,11 @@ export async function askedVersion(
   { leader }: Pick<Route, 'leader'>,
   onVersion: OnVersion,
 ): Promise<ThemisError | null> {
-  const readFloor = (service: ShardService) =>
-    service.getMany([versionFloorKey], { kind: 'newest' });
-  const asked = point && Promise.all([receiptIndex(leader, name, point), leader.call(readFloor)]);
-  const [index, records] = (await asked?.catch(harmless('the first error counts'))) ?? [];
+  const asked =
+    point && Promise.all([receiptIndex(leader, name, point), leader.get(versionFloorKey)]);
+  const [index, record] = (await asked?.catch(harmless('the first error counts'))) ?? [];
   if (!index) return versionLost(error);
-  onVersion(floorOf(records?.[0]) + index);
+  onVersion(floorOf(record) + index);
   return null;
 }
 

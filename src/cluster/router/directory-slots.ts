@@ -27,11 +27,7 @@ export class DirectorySlots implements SlotSource {
   }
 
   async #read(): Promise<void> {
-    const slots = await readSlots(async (key) => {
-      const newest = { kind: 'newest' } as const;
-      const [value] = await this.#metadata.call((service) => service.getMany([key], newest));
-      return value;
-    });
+    const slots = await readSlots((key) => this.#metadata.get(key));
     if (slots !== null && slots.version > this.#slots.version) this.#slots = slots;
   }
 }

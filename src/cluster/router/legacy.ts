@@ -23,7 +23,7 @@ import { shardSplit } from '../../store/watch/index.js';
 import { partAt } from './coordinated-commit.js';
 import type { Route } from './shard-route.js';
 
-/** Commits from this process if `error` says that the home node coordinates none; else throws it. */
+/** Commits from this process if the home node coordinates no commit; rethrows another `error`. */
 export function commitFromClient(
   error: unknown,
   { name, protocol, parts, onVersion }: TransactionCommit,

@@ -4,7 +4,7 @@ import { generationOf, groupOf } from '../../protocols/metadata/index.js';
 import type { KeyRange } from '../../runtime/base/index.js';
 import { harmless, isThemisError, must, ThemisError } from '../../runtime/base/index.js';
 import type { Runtime, TimerHandle, Timers } from '../../runtime/io/index.js';
-import type { ShardCut, ShardService } from '../../store/contract/index.js';
+import type { ShardCut } from '../../store/contract/index.js';
 import type {
   ChangeFeed,
   ChangePage,
@@ -16,6 +16,7 @@ import type {
 } from '../../store/watch/index.js';
 import { withoutOrigin } from './legacy.js';
 import type { RoutedCuts } from './routed-cuts.js';
+import type { ShardLeader } from './shard-leader.js';
 import type { RoutedShards } from './shard-route.js';
 import { WatchStarts, type WatchStartsDeps } from './watch-starts.js';
 
@@ -67,15 +68,16 @@ export class RoutedChanges implements WatchedLogs {
   }
 
   originOf(shard: number): Promise<number | null> {
-    return this.#call(shard, (service) => service.origin()).catch(withoutOrigin);
+    const origin = () => this.#leaderOf(shard).call((service) => service.origin());
+    return this.#following(origin).catch(withoutOrigin);
   }
 
   newestOf(shard: number): Promise<number> {
     return this.#following(() => this.#newestAt(this.#numberOf(shard)));
   }
 
-  async record(shard: number, key: Uint8Array): Promise<Uint8Array | undefined> {
-    return (await this.#call(shard, (service) => service.getMany([key], { kind: 'newest' })))[0];
+  record(shard: number, key: Uint8Array): Promise<Uint8Array | undefined> {
+    return this.#following(() => this.#leaderOf(shard).get(key));
   }
 
   async writeRecord(shard: number, key: Uint8Array, value: Uint8Array): Promise<void> {
@@ -102,7 +104,7 @@ export class RoutedChanges implements WatchedLogs {
 
   async feedOf(shard: number): Promise<ChangeFeed> {
     const map = this.#deps.followed.current;
-    const leader = this.#deps.leaderOf(this.#numberOf(shard));
+    const leader = this.#leaderOf(shard);
     const [service, feed] = await this.#following(() => {
       return leader.call(async (asked) => [asked, await asked.changes({})] as const);
     });
@@ -165,7 +167,7 @@ export class RoutedChanges implements WatchedLogs {
       return await feed.read(place, range);
     } catch (error) {
       if (!isThemisError(error, 'THEMIS_REVISION_COMPACTED')) throw error;
-      for (const service of this.#deps.leaderOf(this.#numberOf(shard)).services) {
+      for (const service of this.#leaderOf(shard).services) {
         // If no replica answers, the caller gets the leader's error.
         const page = await service.history(place.after, range).catch(harmless('the next is asked'));
         if (page && page.upTo > place.after) return page;
@@ -209,8 +211,8 @@ export class RoutedChanges implements WatchedLogs {
     return must(current, 'a group that is split keeps slots');
   }
 
-  #call<T>(shard: number, work: (service: ShardService) => Promise<T>): Promise<T> {
-    return this.#following(() => this.#deps.leaderOf(this.#numberOf(shard)).call(work));
+  #leaderOf(shard: number): ShardLeader {
+    return this.#deps.leaderOf(this.#numberOf(shard));
   }
 
   /**

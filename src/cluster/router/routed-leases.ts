@@ -38,9 +38,8 @@ export class RoutedLeases implements LeaseArbitration {
         const { version, sinceMs } = await this.#led(shard).term();
         return { version: shownVersion(shard, version), sinceMs };
       });
-    const read = (service: ShardService) => service.getMany([versionFloorKey], { kind: 'newest' });
-    const floorRecordOf = async (key: Uint8Array) =>
-      (await followed.call(() => deps.leaderOf(shardOf(key)).call(read)))[0];
+    const floorRecordOf = (key: Uint8Array) =>
+      followed.call(() => deps.leaderOf(shardOf(key)).get(versionFloorKey));
     this.#own =
       form === 'client'
         ? null

@@ -153,6 +153,11 @@ export class ShardLeader {
     await this.call((service) => service.getMany([], { kind: 'newest' }));
   }
 
+  /** Reads the newest value of one key. */
+  async get(key: Uint8Array): Promise<Buffer | undefined> {
+    return (await this.call((service) => service.getMany([key], { kind: 'newest' })))[0];
+  }
+
   /** Looks for the leader for `waitMs` at most; resolves with whether one is known. */
   async seek(waitMs: number): Promise<boolean> {
     this.asked();
