@@ -16,8 +16,8 @@ const durability: readonly ChaosBug[] = [
   {
     name: 'chaos: a leader commits alone',
     file: 'src/protocols/consensus/leadership.js',
-    find: 'reachedBy(quorumOf(membership),',
-    replace: 'reachedBy(quorumOf(membership) - 1,',
+    find: 'index = reachedBy(quorumOf(membership),',
+    replace: 'index = reachedBy(quorumOf(membership) - 1,',
     words: 'leader-partitioned --workloads registers',
     checks: ['writes', 'registers'],
   },

@@ -79,8 +79,8 @@ const leader: readonly SimulatedBug[] = [
     `return node === self.node ? durableIndex + this.#state.log.lastIndex - durableIndex :`,
   ]),
   bug('a quorum has one member too few', 'protocols/consensus/leadership.js', [
-    `reachedBy(quorumOf(membership),`,
-    `reachedBy(quorumOf(membership) - 1,`,
+    `index = reachedBy(quorumOf(membership),`,
+    `index = reachedBy(quorumOf(membership) - 1,`,
   ]),
   bug('a learner is counted', 'protocols/consensus/membership.js', [
     `if (other.role === 'voter' && reached(other.node) >= candidate)`,
