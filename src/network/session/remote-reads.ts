@@ -3,13 +3,7 @@
 import { RemoteTransactions } from '../../protocols/transaction/index.js';
 import { harmless, type KeyRange, ThemisError } from '../../runtime/base/index.js';
 import { retainable } from '../../runtime/codec/index.js';
-import type {
-  KeyTotals,
-  PausedShard,
-  ReadPoint,
-  StoreSpace,
-  ValueStat,
-} from '../../store/contract/index.js';
+import type { KeyTotals, ReadPoint, StoreSpace, ValueStat } from '../../store/contract/index.js';
 import type { ChangeFeed, ChangeFollower } from '../../store/watch/index.js';
 import type { Caller } from '../frames/index.js';
 import { point } from './calls/codecs.js';
@@ -18,12 +12,16 @@ import { type FeedSource, orPolling } from './legacy/watches.js';
 import { RemoteCursor } from './remote-cursor.js';
 import { sessionTransaction } from './session-transaction.js';
 
-/** Invariant: `#held` has no empty list, and each of its functions has pinned the connection. */
+/** A version that the other end holds for one connection, until `release`. */
+export interface ConnectionHold {
+  readonly connection: RemoteReads;
+  readonly at: Extract<ReadPoint, { kind: 'held' }>;
+  readonly release: () => void;
+}
+
 export class RemoteReads {
   readonly caller: Caller;
   readonly #group: number;
-  /** For each held version, one release function per hold. */
-  readonly #held = new Map<number, (() => void)[]>();
   readonly space: StoreSpace;
   readonly transactions: RemoteTransactions;
 
@@ -59,32 +57,11 @@ export class RemoteReads {
     return new RemoteCursor(this.caller, number, opened);
   }
 
-  async hold(isBackup = false): Promise<number> {
+  async hold(isBackup = false): Promise<ConnectionHold> {
     const number = this.caller.newResource();
     const version = await this.caller.call(methods.hold, this.#group, number, isBackup);
     const release = keepResource(this.caller, number);
-    this.#held.set(version, [...(this.#held.get(version) ?? []), release]);
-    return version;
-  }
-
-  isHeld(version: number): boolean {
-    return this.#held.has(version);
-  }
-
-  release(version: number): void {
-    const [release, ...others] = this.#held.get(version) ?? [];
-    if (others.length === 0) this.#held.delete(version);
-    else this.#held.set(version, others);
-    release?.();
-  }
-
-  /** See ShardService; only shards of clusters pause. */
-  async pause(limitMs: number): Promise<PausedShard> {
-    const caller = this.caller;
-    const number = caller.newResource();
-    const paused = await caller.call(methods.pause, this.#group, number, limitMs);
-    const resume = () => caller.call(methods.resume, number);
-    return { ...paused, resume, close: keepResource(caller, number) };
+    return { connection: this, at: { kind: 'held', version }, release };
   }
 
   async stat(key: Uint8Array): Promise<ValueStat | undefined> {

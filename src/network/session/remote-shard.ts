@@ -23,7 +23,7 @@ import { ListCursor } from '../../store/scans/index.js';
 import type { ChangeFeed } from '../../store/watch/index.js';
 import type { Caller } from '../frames/index.js';
 import * as codecs from './calls/codecs.js';
-import { type Answered, type AtShard, atShard, methods } from './calls/table.js';
+import { type Answered, type AtShard, atShard, keepResource, methods } from './calls/table.js';
 import { withEarlierCalls } from './legacy/commits.js';
 import { remoteCoordinator } from './remote-coordinator.js';
 import { RemoteCursor } from './remote-cursor.js';
@@ -32,6 +32,12 @@ import { noSyncReads, RemoteReads } from './remote-reads.js';
 import { remoteValues } from './remote-values.js';
 
 const newest = { kind: 'newest' } as const;
+
+/** A connection that holds a version. A pause has no `release`: its own `close` ends it. */
+interface Holder {
+  readonly connection: RemoteReads;
+  readonly release?: () => void;
+}
 
 /**
  * Follows the node from one connection to the next.
@@ -47,7 +53,7 @@ export class RemoteShard implements ShardService {
   readonly #node: RemoteNode;
   #current: RemoteReads | null = null;
   /** By version, the connections that hold it. */
-  readonly #holders = new Map<number, RemoteReads[]>();
+  readonly #holders = new Map<number, Holder[]>();
 
   readonly values: ValueService;
   readonly commits: ShardCommits;
@@ -145,30 +151,31 @@ export class RemoteShard implements ShardService {
 
   hold(): Promise<number> {
     return this.#answered(async () => {
-      const reads = this.#reads();
-      const version = await reads.hold();
-      this.#addHolder(version, reads);
-      return version;
+      const hold = await this.#reads().hold();
+      this.#addHolder(hold.at.version, hold);
+      return hold.at.version;
     });
   }
 
   release(version: number): void {
-    const reads = this.#holders.get(version)?.find((holder) => holder.isHeld(version));
-    if (reads === undefined) return;
-    reads.release(version);
-    this.#removeHolder(version, reads);
+    const holder = this.#holders.get(version)?.find(({ release }) => release !== undefined);
+    if (holder === undefined) return;
+    holder.release?.();
+    this.#removeHolder(version, holder);
   }
 
   pause(limitMs: number): Promise<PausedShard> {
     return this.#answered(async () => {
-      const reads = this.#reads();
-      const paused = await reads.pause(limitMs);
-      const { version } = paused;
-      this.#addHolder(version, reads);
-      const resume = () => this.#answered(() => paused.resume());
+      const holder = { connection: this.#reads() };
+      const { caller } = holder.connection;
+      const number = caller.newResource();
+      const paused = await caller.call(methods.pause, this.group, number, limitMs);
+      const release = keepResource(caller, number);
+      this.#addHolder(paused.version, holder);
+      const resume = () => this.#answered(() => caller.call(methods.resume, number));
       const close = (): void => {
-        paused.close();
-        this.#removeHolder(version, reads);
+        release();
+        this.#removeHolder(paused.version, holder);
       };
       return { ...paused, resume, close };
     });
@@ -221,23 +228,22 @@ export class RemoteShard implements ShardService {
 
   #readsAt(at: ReadPoint): RemoteReads {
     if (at.kind !== 'held') return this.#reads();
-    const holder = this.#holders.get(at.version)?.find(({ caller }) => caller.servesPins);
-    if (holder !== undefined) return holder;
+    const holder = this.#holders.get(at.version)?.find((one) => one.connection.caller.servesPins);
+    if (holder !== undefined) return holder.connection;
     const message = `The connection to node ${this.node}, which held this snapshot, was lost. Take a new one.`;
     throw new ThemisError('THEMIS_UNAVAILABLE', message);
   }
 
-  #addHolder(version: number, reads: RemoteReads): void {
-    this.#holders.set(version, [...(this.#holders.get(version) ?? []), reads]);
+  #addHolder(version: number, holder: Holder): void {
+    this.#holders.set(version, [...(this.#holders.get(version) ?? []), holder]);
   }
 
-  #removeHolder(version: number, reads: RemoteReads): void {
-    const holders = [...(this.#holders.get(version) ?? [])];
-    const at = holders.indexOf(reads);
+  #removeHolder(version: number, holder: Holder): void {
+    const holders = this.#holders.get(version) ?? [];
+    const at = holders.indexOf(holder);
     assert(at >= 0, 'a version is released once for each hold');
     holders.splice(at, 1);
     if (holders.length === 0) this.#holders.delete(version);
-    else this.#holders.set(version, holders);
   }
 
   /** A closed connection becomes THEMIS_UNAVAILABLE, so that the router tries another node. */

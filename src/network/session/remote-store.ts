@@ -48,7 +48,7 @@ import { closeResource, methods } from './calls/table.js';
 import { completeHealth } from './legacy/reports.js';
 import { remoteArbiter } from './remote-coordinator.js';
 import { holdersOfBlobs } from './remote-cursor.js';
-import { noSyncReads, type RemoteReads } from './remote-reads.js';
+import { type ConnectionHold, noSyncReads, type RemoteReads } from './remote-reads.js';
 import { begunChunks, sendChunks } from './remote-values.js';
 import type { ReadScope, StoreLink } from './store-link.js';
 import type {
@@ -60,12 +60,6 @@ import type {
 import { remoteUnfinished } from './unfinished-of.js';
 
 const newest: ReadPoint = { kind: 'newest' };
-
-/** A version that the other end holds for one connection. */
-interface ConnectionHold {
-  readonly connection: RemoteReads;
-  readonly at: Extract<ReadPoint, { kind: 'held' }>;
-}
 
 /** `held` is null until `taken` has resolved. */
 interface RemoteReadSnapshot {
@@ -261,9 +255,7 @@ export class RemoteStore implements PublicStore {
   }
 
   #hold(isBackup: boolean): number {
-    const taken = this.#link.read({}, async (connection): Promise<ConnectionHold> => {
-      return { connection, at: { kind: 'held', version: await connection.hold(isBackup) } };
-    });
+    const taken = this.#link.read({}, (connection) => connection.hold(isBackup));
     const snapshot: RemoteReadSnapshot = { taken, held: null };
     taken.then((held) => {
       snapshot.held = held;
@@ -273,12 +265,8 @@ export class RemoteStore implements PublicStore {
   }
 
   releaseSnapshot(snapshot: number): void {
-    this.#snapshots
-      .get(snapshot)
-      ?.taken.then(
-        ({ connection, at }) => connection.release(at.version),
-        harmless('nothing is held'),
-      );
+    const taken = this.#snapshots.get(snapshot)?.taken;
+    taken?.then(({ release }) => release(), harmless('nothing is held'));
     this.#snapshots.delete(snapshot);
   }
 
