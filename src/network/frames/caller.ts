@@ -61,14 +61,14 @@ export class Caller {
   readonly #hold: EventLoopHold;
   readonly #timers: Timers;
   readonly #open = new OpenCalls<OpenCall>();
-  /** Called when the connection ends, with the reason. */
-  readonly #onEnd = new Set<(error: ThemisError) => void>();
   #next = 0;
   #resources = 0;
   #pins = 0;
   #peer: PeerRelease | null = null;
   #ended: ThemisError | null = null;
   #isRetired = false;
+  /** Called once, when the connection ends or is retired, with the reason. */
+  onEnd: (error: ThemisError) => void = () => undefined;
 
   constructor(port: FramePort, deps: CallerDeps) {
     const { timers, hold } = deps;
@@ -179,12 +179,6 @@ export class Caller {
     return this.#send(nothing, true);
   }
 
-  /** Calls back when the connection ends, until the returned function is called. */
-  onEnd(listener: (error: ThemisError) => void): () => void {
-    this.#onEnd.add(listener);
-    return () => this.#onEnd.delete(listener);
-  }
-
   /**
    * Resolves when all writes so far are answered, or when none of them was answered for
    * limits.closeStalledMs.
@@ -269,7 +263,7 @@ export class Caller {
   /** The rejected calls of a retired connection keep their numbers: their answers may still come. */
   #end(error: ThemisError, isRetired = false): void {
     if (this.#ended !== null && (isRetired || !this.#isRetired)) return;
-    const listeners = this.#ended === null ? this.#onEnd : [];
+    const wasOpen = this.#ended === null;
     this.#ended ??= error;
     this.#isRetired = isRetired;
     const open = this.#open.all(this.#next);
@@ -279,7 +273,7 @@ export class Caller {
     for (const { reject, isWrite, usesPin } of open) {
       if (!(usesPin && isRetired)) reject(isWrite && wasSent ? unknownOutcome(error) : error);
     }
-    for (const listener of listeners) listener(error);
+    if (wasOpen) this.onEnd(error);
   }
 }
 

@@ -96,7 +96,7 @@ export class Connection {
   }
 
   /** Ends the connection after flushing its output. */
-  close(error = new ThemisError('THEMIS_CLOSED', 'The connection was closed.')): void {
+  close(error: ThemisError): void {
     if (this.#error !== null) return;
     this.#error = error;
     this.out.flush();

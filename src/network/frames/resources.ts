@@ -13,10 +13,6 @@ type Kind<T> = abstract new (...args: never[]) => T;
 export class Resources {
   readonly #open = new Map<number, Resource>();
 
-  get size(): number {
-    return this.#open.size;
-  }
-
   add<T extends Resource>(number: number, resource: T): T {
     const isTaken = this.#open.has(number);
     if (!isTaken && this.#open.size < limits.openResourcesMax) {

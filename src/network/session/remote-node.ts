@@ -68,12 +68,12 @@ export class RemoteNode {
     const { connect, timers, hold } = this.#deps;
     const caller = new Caller(connect(), { timers, hold, releaseIn });
     this.#caller = caller;
-    caller.onEnd((error) => {
+    caller.onEnd = (error) => {
       if (this.#caller !== caller) return;
       this.#retired = [...this.#retired, caller].filter(({ servesPins }) => servesPins);
       this.#detach();
       this.#deps.lost(error);
-    });
+    };
     this.#idleChecks = timers.every(limits.clientIdleMs, () => this.#checkIdle());
     return caller;
   }

@@ -10,7 +10,7 @@ import {
 import { harmless, isThemisError, type KeyRange, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { EventQuery, ThemisEvent } from '../../runtime/events/index.js';
-import { holdProcess, nodeClock, nodeTimers, RunDeadline } from '../../runtime/io/index.js';
+import { holdProcess, nodeClock, nodeTimers, runTimers, within } from '../../runtime/io/index.js';
 import type { Measurements, SloQuestion } from '../../runtime/slo/index.js';
 import type { ByteRange, RepairJob } from '../../storage/blob/index.js';
 import type { BlobReference, StoreCursor } from '../../storage/state/index.js';
@@ -400,19 +400,11 @@ export async function ask<Name extends QuestionName>(
 }
 
 /** Closes the connection and throws THEMIS_DEADLINE_EXCEEDED if the owner does not answer. */
-export async function greetOwner(caller: Caller, isReader = false): Promise<Greeting> {
-  let isSilent = false;
-  const timer = new RunDeadline(nodeTimers(), limits.ownerAnswerMs, () => {
-    isSilent = true;
+export function greetOwner(caller: Caller, isReader = false): Promise<Greeting> {
+  const greeting = ask(caller, 'greet', { isReader });
+  return within(runTimers(nodeTimers()), limits.ownerAnswerMs, greeting, (): never => {
     caller.close();
-  });
-  try {
-    return await ask(caller, 'greet', { isReader });
-  } catch (error) {
-    if (!isSilent) throw error;
     const message = 'the process that has the store open does not answer; try again in a moment';
-    throw new ThemisError('THEMIS_DEADLINE_EXCEEDED', message, error);
-  } finally {
-    timer.cancel();
-  }
+    throw new ThemisError('THEMIS_DEADLINE_EXCEEDED', message, caller.ended);
+  });
 }

@@ -86,13 +86,9 @@ function wholeStoreAsShard(store: ServedStore): ServedShard {
     hold: async () => store.acquireSnapshot(),
     release: (version) => store.releaseSnapshot(version),
     stat: (key) => store.stat(key),
-    get space() {
-      return store.space;
-    },
+    space: store.space,
     changes: (range) => store.changes(range),
-    get transactions() {
-      return store.transactions;
-    },
+    transactions: store.transactions,
   };
 }
 

@@ -99,11 +99,6 @@ export class ServedNode {
     this.#load = policy && new NodeLoad(policy, (shard) => serviceOf(shard) !== undefined);
   }
 
-  /** The number of open connections. */
-  get connections(): number {
-    return this.#open.size;
-  }
-
   /**
    * Serves a connection until it ends or is silent for too long. The connection of another node has
    * `admit`, which may refuse each call; only clients are refused for overload.

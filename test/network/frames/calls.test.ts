@@ -266,8 +266,8 @@ test('what is open is closed once, by its caller or with the connection', () => 
     'THEMIS_MESSAGE_INVALID',
   );
   resources.closeAll();
+  resources.closeAll();
   assert.equal(closed, [2, 4, 1, 3]);
-  assert.is(resources.size, 0);
 });
 
 test('a burst of calls lets the event loop turn, and keeps its order', async () => {

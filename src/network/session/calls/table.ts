@@ -121,6 +121,7 @@ const bytesOrNone = orDone(undefined, rawAnswer);
 
 const changes = { changes: 'shard' } as const;
 const writes = { changes: 'shard', isWrite: true } as const;
+const commits = { changes: 'shards', isWrite: true } as const;
 const isWrite = { isWrite: true } as const;
 const since1 = { since: 1 } as const;
 const usesPin = { usesPin: true } as const;
@@ -129,6 +130,7 @@ const atPoint = (place: number): ChosenTraits => ({
   usesPin: (asked) => (asked[place] as ReadPoint).kind === 'held',
 });
 const changesSince1 = { ...changes, ...since1 };
+const commitsSince2 = { ...commits, since: 2 };
 const readsSince1 = { ...since1, load: 'read' } as const;
 
 export const methods = {
@@ -236,21 +238,9 @@ export const methods = {
   mustMove: row(135, read, [resource], c.yesOrNo, { ...usesPin, since: 2 }),
 
   // Commits: see NodeCoordinator and ShardCommits.
-  commit: row(125, both, [t.transactionCommit], t.commitFailure, {
-    ...isWrite,
-    ...since1,
-    changes: 'shards',
-  }),
-  commitUnderBallot: row(139, both, [t.commitUnderBallot], t.commitFailure, {
-    ...isWrite,
-    since: 2,
-    changes: 'shards',
-  }),
-  commitForVersion: row(161, both, [t.commitForVersion], t.commitVersion, {
-    ...isWrite,
-    since: 2,
-    changes: 'shards',
-  }),
+  commit: row(125, both, [t.transactionCommit], t.commitFailure, { ...commits, ...since1 }),
+  commitUnderBallot: row(139, both, [t.commitUnderBallot], t.commitFailure, commitsSince2),
+  commitForVersion: row(161, both, [t.commitForVersion], t.commitVersion, commitsSince2),
   commitOutcome: row(130, both, [t.transactionName], t.commitOutcome, since1),
   trackReads: row(120, read, [shard, t.trackRequest], t.trackedRead, readsSince1),
   checkTracked: row(121, read, [shard, t.reads], done, since1),
