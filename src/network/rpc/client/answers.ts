@@ -1,48 +1,48 @@
 /** The responses of a call, in order. The connection is paused until the caller reads them. */
 import { Waiters } from '../../../runtime/base/index.js';
-import type { FrameListener } from '../../../runtime/io/index.js';
 import type { ClientCall } from './client-call.js';
 
-export class Answers implements FrameListener {
-  readonly #call: ClientCall;
-  readonly #waiting: Uint8Array[] = [];
-  /** Null while the call is open. */
-  #end: { readonly error: Error | null } | null = null;
-  readonly #changes = new Waiters();
-
-  constructor(call: ClientCall) {
-    this.#call = call;
-    call.listener = this;
-  }
-
-  /** Null after the last answer. Rejects with the call's error. */
-  async next(): Promise<Uint8Array | null> {
+/**
+ * Begin the loop in the tick that made the call. It throws the call's error. Leaving the loop
+ * cancels the call, and so does the signal.
+ */
+export async function* answersOf(
+  call: ClientCall,
+  signal: AbortSignal | undefined,
+): AsyncGenerator<Uint8Array> {
+  const waiting: Uint8Array[] = [];
+  const changes = new Waiters();
+  /** Undefined while the call is open, and null once it has succeeded. */
+  let failure: Error | null | undefined;
+  call.listener = {
+    received: (answer) => {
+      waiting.push(answer);
+      call.pause();
+      changes.wake();
+    },
+    drained: () => undefined,
+    ended: (error) => {
+      failure = error;
+      changes.wake();
+    },
+  };
+  const cancel = (): void => call.cancel();
+  signal?.addEventListener('abort', cancel);
+  if (signal?.aborted) cancel();
+  try {
     for (;;) {
-      const answer = this.#waiting.shift();
-      if (answer !== undefined) return answer;
-      if (this.#end !== null) break;
-      const changed = this.#changes.wait();
-      this.#call.resume();
-      await changed;
+      const answer = waiting.shift();
+      if (answer !== undefined) yield answer;
+      else if (failure === null) return;
+      else if (failure !== undefined) throw failure;
+      else {
+        const changed = changes.wait();
+        call.resume();
+        await changed;
+      }
     }
-    if (this.#end.error !== null) throw this.#end.error;
-    return null;
-  }
-
-  cancel(): void {
-    this.#call.cancel();
-  }
-
-  received(bytes: Uint8Array): void {
-    this.#waiting.push(bytes);
-    this.#call.pause();
-    this.#changes.wake();
-  }
-
-  drained(): void {}
-
-  ended(error: Error | null): void {
-    this.#end = { error };
-    this.#changes.wake();
+  } finally {
+    signal?.removeEventListener('abort', cancel);
+    cancel();
   }
 }

@@ -10,7 +10,7 @@ import { ShardingServiceDefinition } from '../generated/themis/v1/sharding.js';
 import { timeoutText } from '../server/grpc-timeout.js';
 import type { ServiceDefinition } from '../server/method.js';
 import { startHeader } from '../server-stream.js';
-import { Answers } from './answers.js';
+import { answersOf } from './answers.js';
 import { ClientCall, type ClientConnection, unreadable } from './client-call.js';
 import { Connector, type ConnectorOptions } from './connector.js';
 import type { Dial } from './dial.js';
@@ -76,18 +76,14 @@ export class RpcChannel {
     request: Request,
     options: CallOptions,
   ): Promise<Response> {
-    const answers = this.#ask(service, method, request, options);
-    const end = cancelledBy(options.signal, answers);
-    try {
-      const answer = await answers.next();
-      // The status follows the answer.
-      if (answer === null || (await answers.next()) !== null) {
-        throw unreadable(`${answer === null ? 'no message' : 'more than one message'} came`);
-      }
-      return decoded(method, answer);
-    } finally {
-      end();
+    let only: Uint8Array | undefined;
+    // The status follows the answer.
+    for await (const answer of this.#ask(service, method, request, options)) {
+      if (only !== undefined) throw unreadable('more than one message came');
+      only = answer;
     }
+    if (only === undefined) throw unreadable('no message came');
+    return decoded(method, only);
   }
 
   /** One request, any number of answers; leaving the loop cancels the call. */
@@ -97,14 +93,8 @@ export class RpcChannel {
     request: Request,
     options: CallOptions,
   ): AsyncGenerator<Response> {
-    const answers = this.#ask(service, method, request, options);
-    const end = cancelledBy(options.signal, answers);
-    try {
-      for (let next = await answers.next(); next !== null; next = await answers.next()) {
-        yield decoded(method, next);
-      }
-    } finally {
-      end();
+    for await (const answer of this.#ask(service, method, request, options)) {
+      yield decoded(method, answer);
     }
   }
 
@@ -145,14 +135,13 @@ export class RpcChannel {
     { name, requestType }: Pick<MethodDefinition<Request, unknown>, 'name' | 'requestType'>,
     request: Request,
     options: CallOptions,
-  ): Answers {
+  ): AsyncGenerator<Uint8Array> {
     const timeoutMs = Math.max(0, Math.ceil(options.timeoutMs));
     const call = new ClientCall({
       ':path': `/${service.fullName}/${name}`,
       'grpc-timeout': timeoutText(timeoutMs),
       traceparent: options.traceparent,
     });
-    const answers = new Answers(call);
     call.send(requestType.encode(request).finish());
     call.end();
     const [{ timers }, { followsLink = false }] = [this.#options, options];
@@ -160,7 +149,7 @@ export class RpcChannel {
     this.#begin(call);
     if (options.keepsConnecting === true) call.abandoned = () => undefined;
     if (!followsLink) call.expireAfter(timeoutMs, timers);
-    return answers;
+    return answersOf(call, options.signal);
   }
 
   #begin(call: ClientCall): void {
@@ -209,17 +198,6 @@ export class RpcChannel {
   #avoid(ip: string): void {
     this.#avoided = [...this.#avoided.filter((one) => one !== ip), ip].slice(-limits.endpointsMax);
   }
-}
-
-/** Cancels a call when the signal fires, or when the returned function is called. */
-function cancelledBy(signal: AbortSignal | undefined, answers: Answers): () => void {
-  const cancel = (): void => answers.cancel();
-  signal?.addEventListener('abort', cancel);
-  if (signal?.aborted) cancel();
-  return () => {
-    signal?.removeEventListener('abort', cancel);
-    cancel();
-  };
 }
 
 function decoded<Response>(
