@@ -69,12 +69,12 @@ const codesOfStatus: Readonly<Partial<Record<StatusName, ErrorCode>>> = {
 };
 
 /** The error that a server sent, or one that describes the transport failure. */
-export function errorOf({ code, message, details }: CallStatus, cause?: unknown): ThemisError {
+export function errorOf({ code, message, details }: CallStatus): ThemisError {
   const sent = details === null ? null : sentError(details);
   if (sent !== null) return sent;
   const name = statusNameOf(code);
   const ours = name === 'OK' ? 'THEMIS_OUTCOME_UNKNOWN' : codesOfStatus[name];
-  return new ThemisError(ours ?? 'THEMIS_OUTCOME_UNKNOWN', `${message} (${name})`, cause);
+  return new ThemisError(ours ?? 'THEMIS_OUTCOME_UNKNOWN', `${message} (${name})`);
 }
 
 function sentError(bytes: Uint8Array): ThemisError | null {

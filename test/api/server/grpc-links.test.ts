@@ -73,7 +73,7 @@ test('certificates of `themis cert init` make a cluster, which logs changes', as
     } catch (error) {
       return codeOf(error);
     } finally {
-      client.close();
+      channel.close();
     }
   };
   try {

@@ -17,7 +17,7 @@ import {
   type RpcChannel,
   RpcClient,
 } from '../../../src/network/rpc/index.js';
-import { consensusService, PeerStream } from '../../../src/network/rpc/network/grpc-network.js';
+import { PeerStream } from '../../../src/network/rpc/network/grpc-network.js';
 import type {
   CertificateFolder,
   CertificateIdentity,
@@ -36,7 +36,13 @@ import {
   nowMs,
   TestFolder,
 } from '../security/certificates.js';
-import { echoes, type Fixture, type FixtureOptions, startFixture } from './rpc-fixture.js';
+import {
+  consensusMethods,
+  echoes,
+  type Fixture,
+  type FixtureOptions,
+  startFixture,
+} from './rpc-fixture.js';
 
 type Certificates = ConstructorParameters<typeof RpcClient>[0]['certificates'];
 
@@ -153,7 +159,7 @@ test('a node backs off after a refusal by either end, until its certificates cha
     }
     closed = await open(trusting(node(2)));
   };
-  await withServer(serverFolder, body, { methods: consensusService(() => undefined) });
+  await withServer(serverFolder, body, { methods: consensusMethods() });
   assert.equal(closed && (await pausesOf(closed, 3)), [first, first, first, first], 'no server');
 });
 

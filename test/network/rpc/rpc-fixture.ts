@@ -2,6 +2,7 @@
 
 import { HealthDefinition } from '../../../src/network/rpc/generated/grpc/health/v1/health.js';
 import {
+  GrpcNetwork,
   healthService,
   type RpcChannel,
   RpcClient,
@@ -62,6 +63,16 @@ export function mapHandlers(values = new Map<string, Buffer>()): ShardingHandler
       };
     },
   };
+}
+
+/** The methods of a node that takes no part in consensus yet, and so drops all packets. */
+export function consensusMethods(): Method[] {
+  const timers = nodeTimers();
+  const client = new RpcClient({ certificates: null, timers });
+  const places = (): never => {
+    throw new Error('the network is never connected');
+  };
+  return new GrpcNetwork({ client, timers, places, isExpired: () => false }).methods;
 }
 
 export interface FixtureOptions {

@@ -5,11 +5,10 @@ import { gzipSync } from 'node:zlib';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { Status } from '../../../src/network/rpc/generated/google/rpc/status.js';
-import { consensusService } from '../../../src/network/rpc/network/grpc-network.js';
 import { must } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import { record } from './records-by-hand.js';
-import { type Fixture, startFixture } from './rpc-fixture.js';
+import { consensusMethods, type Fixture, startFixture } from './rpc-fixture.js';
 
 const put = '/themis.v1.ShardingService/Put';
 
@@ -79,7 +78,7 @@ const inputs: readonly (readonly [string, Input, string])[] = [
 
 test('calls that break the rules end with their error, and the server goes on', async () => {
   // As in a node, another method takes longer messages than Put.
-  const fixture = await startFixture({ methods: consensusService(() => undefined) });
+  const fixture = await startFixture({ methods: consensusMethods() });
   for (const [name, input, expected] of inputs) {
     assert.is(await outcome(fixture, input), expected, name);
   }

@@ -71,8 +71,4 @@ export class MetadataClient implements MetadataCalls {
   async drain(): Promise<void> {
     await this.#channel.call(service, methods.drainNode, {}, { timeoutMs: limits.drainCallMs });
   }
-
-  close(): void {
-    this.#channel.close();
-  }
 }

@@ -18,8 +18,9 @@ import { decodeBytesMessage, encodeBytesMessage } from '../bytes-message.js';
 import { isCertificateRefused } from '../client/connector.js';
 import type { RpcChannel } from '../client/rpc-channel.js';
 import type { RpcClient } from '../client/rpc-client.js';
-import { ConsensusServiceDefinition } from '../generated/themis/v1/consensus.js';
+import { ConsensusServiceDefinition as service } from '../generated/themis/v1/consensus.js';
 import { type Method, port } from '../server/method.js';
+import type { ServerCall } from '../server/server-call.js';
 import { startOf, startText } from '../services/node-start.js';
 
 export interface GrpcNetworkOptions {
@@ -46,10 +47,11 @@ export class GrpcNetwork implements Network {
 
   /** The server methods through which the packets of other nodes arrive. */
   get methods(): Method[] {
-    return consensusService(
-      (packets, sender) => this.#transport?.receive(packets, sender),
-      (sender, change) => this.#count(sender.node, change),
-    );
+    const messageBytesMax = limits.transportBytesMax + limits.frameBytesMax;
+    const accept = (messages: FramePort, { start }: ServerCall): void => {
+      this.#accept(messages, startOf(start));
+    };
+    return [port(service, service.methods.deliver, accept, messageBytesMax)];
   }
 
   connect(): Transport {
@@ -58,6 +60,21 @@ export class GrpcNetwork implements Network {
       this.#transport = null;
     });
     return this.#transport;
+  }
+
+  /** `sender` is null if the calling node did not identify itself. */
+  #accept(messages: FramePort, sender: NodeStart | null): void {
+    if (sender !== null) this.#count(sender.node, 1);
+    messages.listener = {
+      received: (message) => {
+        const packets = decodeBytesMessage(ownBytes(message));
+        this.#transport?.receive(packets, sender);
+      },
+      drained: () => undefined,
+      ended: () => {
+        if (sender !== null) this.#count(sender.node, -1);
+      },
+    };
   }
 
   #count(node: number, change: 1 | -1): void {
@@ -197,9 +214,7 @@ export class PeerStream {
 
   #connect(): void {
     this.#state = { kind: 'connecting' };
-    const { deliver } = ConsensusServiceDefinition.methods;
-    const service = ConsensusServiceDefinition;
-    const port = this.#channel.openStream(service, deliver, this.#start, () => {
+    const port = this.#channel.openStream(service, service.methods.deliver, this.#start, () => {
       if (this.#state.kind !== 'connecting') return port.end();
       this.#state = { kind: 'connected', port, isFull: false };
       this.#flush();
@@ -249,38 +264,6 @@ export class PeerStream {
     this.#packetBytes -= bytes;
     return this.#packets.splice(0, count);
   }
-}
-
-const service = ConsensusServiceDefinition;
-
-/**
- * ConsensusService: packets from other nodes.
- *
- * `receive` gets the packets that arrived together, and the sender's incarnation and boot count, or
- * null if the sender did not identify itself. `counted` gets the start and the end of each stream.
- */
-export function consensusService(
-  receive: (packets: readonly Uint8Array[], sender: NodeStart | null) => void,
-  counted?: (sender: NodeStart, change: 1 | -1) => void,
-): Method[] {
-  return [
-    port(
-      service,
-      service.methods.deliver,
-      (messages, call) => {
-        const sender = startOf(call.start);
-        if (sender !== null) counted?.(sender, 1);
-        messages.listener = {
-          received: (message) => receive(decodeBytesMessage(ownBytes(message)), sender),
-          drained: () => undefined,
-          ended: () => {
-            if (sender !== null) counted?.(sender, -1);
-          },
-        };
-      },
-      limits.transportBytesMax + limits.frameBytesMax,
-    ),
-  ];
 }
 
 /** Entries of a packet are long-lived, so they must not retain the receive buffer. */
