@@ -20,26 +20,20 @@ import { type CallerStanding, type CallHeaders, startHeader } from '../server-st
 export class ConnectionQuota {
   readonly #bounds: ConnectionBounds;
   readonly #refused: () => void;
-  /** All open TCP sockets; with TLS, the underlying sockets. */
-  readonly #open = new Set<ByteSocket>();
-  readonly #unplaced = new SilentSockets();
+  /** Counts all open TCP sockets; with TLS, the underlying sockets. */
+  readonly #unplaced: SilentSockets;
   /** The admitted connections of clients and operators. */
   readonly #taken = new Set<ByteSocket>();
 
   constructor(bounds: ConnectionBounds, refused: () => void) {
     this.#bounds = bounds;
     this.#refused = refused;
+    this.#unplaced = new SilentSockets(bounds.rpc);
   }
 
   /** Registers a newly accepted socket. At the limit, destroys the oldest unadmitted socket. */
   arrive(socket: ByteSocket): void {
-    this.#open.add(socket);
-    this.#unplaced.add(socket);
-    socket.once('close', () => this.#open.delete(socket));
-    if (this.#open.size <= this.#bounds.rpc) return;
-    const oldest = this.#unplaced.destroyOldest();
-    if (oldest !== null) this.#open.delete(oldest);
-    this.#refused();
+    if (!this.#unplaced.add(socket)) this.#refused();
   }
 
   /** Admits a connection. Returns null on success, and otherwise the error for its client. */

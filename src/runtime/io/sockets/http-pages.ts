@@ -7,7 +7,6 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { Socket } from 'node:net';
 import { codeOf, messageOf, must, ThemisError } from '../../base/index.js';
 import { limits } from '../../config/index.js';
-import type { ByteSocket } from './byte-socket.js';
 import { connectionBounds } from './connection-bounds.js';
 import { SilentSockets } from './silent-sockets.js';
 
@@ -95,11 +94,9 @@ export async function serveHttpPages(
 /** Hands each connection to HTTP, at once or after its TLS handshake. */
 class Connections {
   /** Connections that have sent no request yet. */
-  readonly silent = new SilentSockets();
+  readonly silent = new SilentSockets(connectionBounds().http);
   secure: ((socket: Socket) => void) | null = null;
   readonly serve: (socket: Socket) => void;
-  readonly #open = new Set<ByteSocket>();
-  readonly #openMax = connectionBounds().http;
 
   constructor(server: Server) {
     const listeners = server.listeners('connection');
@@ -112,13 +109,8 @@ class Connections {
 
   #accept(socket: Socket): void {
     const { secure } = this;
-    this.silent.add(socket);
-    this.#open.add(socket);
-    socket.once('close', () => this.#open.delete(socket));
     // Idle connections must not lock out a probe. If none is idle, the newest one is closed.
-    if (this.#open.size > this.#openMax) {
-      this.#open.delete(must(this.silent.destroyOldest(), 'the newest one is silent'));
-    }
+    this.silent.add(socket);
     if (socket.destroyed) return;
     if (secure === null) this.serve(socket);
     else this.#choose(socket, secure);
