@@ -3,29 +3,20 @@ import { assert } from '../../base/index.js';
 import { limits } from '../../config/index.js';
 import type { Network, Transport } from './transport.js';
 
-export interface MemoryNetworkOptions {
-  /** Runs a task in a later tick. */
-  readonly defer: (task: () => void) => void;
-  /** Bytes that may wait for one node. */
-  readonly queueBytesMax?: number;
-  readonly queuePacketsMax?: number;
-}
+/** Runs a task in a later tick. */
+type Defer = (task: () => void) => void;
 
 export class MemoryNetwork implements Network {
-  readonly #options: Required<MemoryNetworkOptions>;
+  readonly #defer: Defer;
   readonly #nodes: Transports = new Map();
 
-  constructor(options: MemoryNetworkOptions) {
-    this.#options = {
-      queueBytesMax: limits.transportBytesMax,
-      queuePacketsMax: limits.transportPacketsMax,
-      ...options,
-    };
+  constructor({ defer }: { readonly defer: Defer }) {
+    this.#defer = defer;
   }
 
   connect(node: number): Transport {
     assert(!this.#nodes.has(node), 'a node has one transport');
-    const transport = new MemoryTransport(node, this.#options, this.#nodes);
+    const transport = new MemoryTransport(node, this.#defer, this.#nodes);
     this.#nodes.set(node, transport);
     return transport;
   }
@@ -35,16 +26,16 @@ type Transports = Map<number, MemoryTransport>;
 
 class MemoryTransport implements Transport {
   readonly #node: number;
-  readonly #options: Required<MemoryNetworkOptions>;
+  readonly #defer: Defer;
   readonly #all: Transports;
   receiver: Transport['receiver'] = () => undefined;
   #waiting: Uint8Array[] = [];
   #waitingBytes = 0;
   #isClosed = false;
 
-  constructor(node: number, options: Required<MemoryNetworkOptions>, all: Transports) {
+  constructor(node: number, defer: Defer, all: Transports) {
     this.#node = node;
-    this.#options = options;
+    this.#defer = defer;
     this.#all = all;
   }
 
@@ -61,14 +52,14 @@ class MemoryTransport implements Transport {
   }
 
   deliver(packet: Uint8Array): void {
-    const { queueBytesMax, queuePacketsMax, defer } = this.#options;
-    const isFull = this.#waiting.length >= queuePacketsMax;
+    const bytes = this.#waitingBytes + packet.length;
+    const isFull = this.#waiting.length >= limits.transportPacketsMax;
     // An empty queue accepts a packet of any length. Otherwise one that does not fit is dropped.
-    const isHeavy = this.#waitingBytes > 0 && this.#waitingBytes + packet.length > queueBytesMax;
+    const isHeavy = this.#waitingBytes > 0 && bytes > limits.transportBytesMax;
     if (isFull || isHeavy) return;
     this.#waiting.push(packet);
-    this.#waitingBytes += packet.length;
-    if (this.#waiting.length === 1) defer(() => this.#handOver());
+    this.#waitingBytes = bytes;
+    if (this.#waiting.length === 1) this.#defer(() => this.#handOver());
   }
 
   #handOver(): void {

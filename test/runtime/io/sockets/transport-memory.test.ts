@@ -1,13 +1,14 @@
 /** The memory network: the contract, and that what waits is bounded. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { limits } from '../../../../src/runtime/config/index.js';
 import { MemoryNetwork } from '../../../../src/runtime/io/index.js';
 import { transportContract } from '../../../contract/transport.js';
 
 /** A network whose turns are taken by the test. */
-function playedNetwork(bounds: { queueBytesMax?: number; queuePacketsMax?: number } = {}) {
+function playedNetwork() {
   let tasks: (() => void)[] = [];
-  const network = new MemoryNetwork({ defer: (task) => tasks.push(task), ...bounds });
+  const network = new MemoryNetwork({ defer: (task) => tasks.push(task) });
   const turn = (): void => {
     while (tasks.length > 0) {
       const due = tasks;
@@ -24,17 +25,24 @@ transportContract(test, 'memory', () => {
 });
 
 test('packets beyond the bounds of a queue are lost, those before them arrive', () => {
-  for (const bounds of [{ queuePacketsMax: 2 }, { queueBytesMax: 20 }]) {
-    const { network, turn } = playedNetwork(bounds);
+  const { transportBytesMax, transportPacketsMax } = limits;
+  for (const [bytes, fitting] of [
+    [10, transportPacketsMax],
+    [transportBytesMax / 2, 2],
+  ] as const) {
+    const { network, turn } = playedNetwork();
     const [one, two] = [network.connect(1), network.connect(2)];
-    const got: number[] = [];
-    two.receiver = (packets) => got.push(...packets.map((packet) => packet[0] as number));
-    for (let byte = 0; byte < 5; byte++) one.send(2, new Uint8Array(10).fill(byte));
+    const got: Uint8Array[] = [];
+    two.receiver = (packets) => got.push(...packets);
+    const memory = new Uint8Array(bytes);
+    const sent = Array.from({ length: fitting + 3 }, () => memory.subarray());
+    for (const packet of sent) one.send(2, packet);
     turn();
-    assert.equal(got, [0, 1]);
-    one.send(2, new Uint8Array(100).fill(9));
+    assert.is(got.length, fitting);
+    assert.ok(got.every((packet, at) => packet === sent[at]));
+    one.send(2, new Uint8Array(transportBytesMax + 1));
     turn();
-    assert.equal(got, [0, 1, 9], 'one that is longer than the queue waits for an empty one');
+    assert.is(got.length, fitting + 1, 'one that is longer than the queue waits for an empty one');
   }
 });
 
