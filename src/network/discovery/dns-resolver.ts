@@ -8,6 +8,7 @@ import {
   pause,
   retrying,
   type Timers,
+  unlessRejected,
 } from '../../runtime/io/index.js';
 import { addressOf, isReachable, type Resolver } from './endpoint.js';
 
@@ -44,25 +45,20 @@ interface ServiceDeps {
   readonly files: BackgroundFiles;
 }
 
+const absentCodes = ['ENOTFOUND', 'ENODATA'];
+
 /** Also tries the system's search domains, which Node.js applies only to host lookups, not SRV. */
 async function searchService({ names, files }: ServiceDeps, service: string) {
   try {
     return await names.services(service);
   } catch (error) {
-    if (service.endsWith('.') || !isAbsent(error)) throw error;
+    if (service.endsWith('.') || !absentCodes.includes(codeOf(error) ?? '')) throw error;
     for (const domain of await searchDomains(files)) {
-      try {
-        return await names.services(`${service}.${domain}`);
-      } catch (other) {
-        if (!isAbsent(other)) throw other;
-      }
+      const records = await unlessRejected(names.services(`${service}.${domain}`), ...absentCodes);
+      if (records !== null) return records;
     }
     throw error;
   }
-}
-
-function isAbsent(error: unknown): boolean {
-  return codeOf(error) === 'ENOTFOUND' || codeOf(error) === 'ENODATA';
 }
 
 /** The domains of the last `search` or `domain` line of resolv.conf; none if it is unreadable. */

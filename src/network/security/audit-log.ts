@@ -7,9 +7,9 @@
  * A full file becomes `audit.log.1`, and the one that had this name `audit.log.2`. Text that comes
  * from peers cannot end a line or control a terminal.
  */
-import { codeOf, escapedCharacter, messageOf } from '../../runtime/base/index.js';
+import { escapedCharacter, messageOf } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import type { BackgroundFiles, Clock } from '../../runtime/io/index.js';
+import { type BackgroundFiles, type Clock, unlessRejected } from '../../runtime/io/index.js';
 
 export interface AuditEntry {
   readonly who: string;
@@ -104,12 +104,7 @@ export class AuditLog {
 
   /** If the rename fails, entries keep going to the full file and the next write retries. */
   async #rotate(): Promise<void> {
-    try {
-      await this.#moveOn(0);
-      this.#unmoved = null;
-    } catch (error) {
-      this.#unmoved = messageOf(error);
-    }
+    this.#unmoved = await this.#moveOn(0).then(() => null, messageOf);
   }
 
   /**
@@ -132,12 +127,6 @@ export class AuditLog {
 
   /** Tests for existence by renaming a file to itself, which changes nothing. */
   async #isThere(path: string): Promise<boolean> {
-    try {
-      await this.#options.files.rename(path, path);
-      return true;
-    } catch (error) {
-      if (codeOf(error) === 'ENOENT') return false;
-      throw error;
-    }
+    return (await unlessRejected(this.#options.files.rename(path, path), 'ENOENT')) !== null;
   }
 }

@@ -121,6 +121,7 @@ export {
   type TransientFailure,
   transientFailure,
   unlessRefused,
+  unlessRejected,
 } from './system-failure.js';
 export { alignedTimers } from './time/aligned-timers.js';
 export {

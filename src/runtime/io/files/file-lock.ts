@@ -11,7 +11,7 @@
  */
 import * as fs from 'node:fs';
 import { constants } from 'node:os';
-import { codeOf } from '../../base/index.js';
+import { unlessRefused } from '../system-failure.js';
 import { exclusiveFlag, isWindows } from './windows-files.js';
 
 /**
@@ -69,14 +69,11 @@ export function lockFile(
 }
 
 function openLocked(path: string, lockingFlags: number): FileLock {
-  try {
-    const flags = lockingFlags | (fs.constants.O_NONBLOCK ?? 0);
-    const descriptor = fs.openSync(path, flags, fileMode);
-    return { kind: 'locked', release: () => fs.closeSync(descriptor) };
-  } catch (error) {
-    if (codeOf(error) === (isWindows ? 'EBUSY' : 'EAGAIN')) return { kind: 'in-use' };
-    throw error;
-  }
+  const flags = lockingFlags | (fs.constants.O_NONBLOCK ?? 0);
+  const inUse = isWindows ? 'EBUSY' : 'EAGAIN';
+  const descriptor = unlessRefused(() => fs.openSync(path, flags, fileMode), inUse);
+  if (descriptor === null) return { kind: 'in-use' };
+  return { kind: 'locked', release: () => fs.closeSync(descriptor) };
 }
 
 /**
@@ -86,16 +83,13 @@ function openLocked(path: string, lockingFlags: number): FileLock {
 export function isLockedHere(path: string): boolean {
   const file = fs.statSync(path, { bigint: true, throwIfNoEntry: false });
   if (file === undefined || process.platform !== 'linux') return false;
-  return fs.readdirSync('/proc/self/fd').some((name) => {
-    try {
-      const { dev, ino } = fs.fstatSync(Number(name), { bigint: true });
-      if (dev !== file.dev || ino !== file.ino) return false;
-      // A descriptor that was inherited has no lock of this process.
-      return /^lock:.*POSIX/m.test(fs.readFileSync(`/proc/self/fdinfo/${name}`, 'latin1'));
-    } catch (error) {
-      // Closed since it was listed, as the descriptor of the listing itself always is.
-      if (codeOf(error) === 'EBADF' || codeOf(error) === 'ENOENT') return false;
-      throw error;
-    }
-  });
+  const hasLock = (name: string): boolean => {
+    const { dev, ino } = fs.fstatSync(Number(name), { bigint: true });
+    if (dev !== file.dev || ino !== file.ino) return false;
+    // A descriptor that was inherited has no lock of this process.
+    return /^lock:.*POSIX/m.test(fs.readFileSync(`/proc/self/fdinfo/${name}`, 'latin1'));
+  };
+  // Refused if it was closed since it was listed, as the descriptor of the listing always is.
+  const names = fs.readdirSync('/proc/self/fd');
+  return names.some((name) => unlessRefused(() => hasLock(name), 'EBADF', 'ENOENT'));
 }

@@ -6,7 +6,6 @@
  */
 
 import * as fs from 'node:fs';
-import { codeOf } from '../../base/index.js';
 import { SystemError } from '../system-error.js';
 import { unlessRefused } from '../system-failure.js';
 import type { FileHandle, FileStat, FileSystem, OpenOptions, Space } from './file-system.js';
@@ -68,17 +67,11 @@ function removeTree(path: string): void {
 }
 
 function stat(path: string): FileStat | null {
-  let found: fs.Stats;
-  let isLink: boolean;
-  try {
-    found = fs.lstatSync(path);
-    isLink = found.isSymbolicLink();
-    if (isLink) found = fs.statSync(path);
-  } catch (error) {
-    // Not `throwIfNoEntry`: from Node 22 on it hides ENOTDIR as well.
-    if (codeOf(error) === 'ENOENT') return null;
-    throw error;
-  }
+  // Not `throwIfNoEntry`: from Node 22 on it hides ENOTDIR as well.
+  const own = unlessRefused(() => fs.lstatSync(path), 'ENOENT');
+  const isLink = own?.isSymbolicLink() === true;
+  const found = isLink ? unlessRefused(() => fs.statSync(path), 'ENOENT') : own;
+  if (found === null) return null;
   const kind = found.isFile() ? 'file' : found.isDirectory() ? 'directory' : 'other';
   return { kind, bytes: kind === 'file' ? found.size : 0, ...(isLink && { isLink }) };
 }
@@ -91,9 +84,7 @@ function syncDirectory(path: string): void {
   const flags = isWindows ? 'r+' : fs.constants.O_RDONLY | fs.constants.O_DIRECTORY;
   const descriptor = fs.openSync(path, flags);
   try {
-    fs.fsyncSync(descriptor);
-  } catch (error) {
-    if (codeOf(error) !== 'EINVAL' && codeOf(error) !== 'ENOTSUP') throw error;
+    unlessRefused(() => fs.fsyncSync(descriptor), 'EINVAL', 'ENOTSUP');
   } finally {
     fs.closeSync(descriptor);
   }

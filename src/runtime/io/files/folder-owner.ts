@@ -1,8 +1,7 @@
 /** Keeps the files that root writes usable for the user who owns their folder. */
 import { constants, statSync } from 'node:fs';
 import { type FileHandle, open, readdir, stat } from 'node:fs/promises';
-import { codeOf } from '../../base/index.js';
-import { unlessRefused } from '../system-failure.js';
+import { unlessRefused, unlessRejected } from '../system-failure.js';
 import { withHandle } from './background-files-node.js';
 import { isIgnoredName } from './ignored-names.js';
 
@@ -54,16 +53,12 @@ async function give(
   { uid, gid }: FileOwner,
   inFolder: (handle: FileHandle) => Promise<void>,
 ): Promise<void> {
-  let handle: FileHandle | undefined;
-  try {
-    handle = await open(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
+  const flags = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
+  const given = withHandle(open(path, flags), async (handle) => {
     const found = await handle.stat();
     if (found.isDirectory()) await inFolder(handle);
     if (found.uid === 0) await handle.chown(uid, gid);
-  } catch (error) {
-    // A running store removes files. NFS and containers may deny root the change.
-    if (!['ENOENT', 'EPERM', 'EINVAL'].includes(codeOf(error) ?? '')) throw error;
-  } finally {
-    await handle?.close();
-  }
+  });
+  // A running store removes files. NFS and containers may deny root the change.
+  await unlessRejected(given, 'ENOENT', 'EPERM', 'EINVAL');
 }

@@ -4,7 +4,6 @@
  */
 
 import * as fs from 'node:fs';
-import { codeOf } from '../../base/index.js';
 import { unlessRefused } from '../system-failure.js';
 import type { Space } from './file-system.js';
 
@@ -44,16 +43,12 @@ const reservations = ['rsv_data', 'rsv_meta_pertrans', 'rsv_meta_prealloc'] as c
 function subvolumeQuotas(subvolume: string): readonly number[] {
   const [system, id] = subvolume.split('/');
   const folder = `/sys/fs/btrfs/${system}/qgroups/0_${id}`;
-  try {
-    const read = (name: string): number => Number(fs.readFileSync(`${folder}/${name}`, 'latin1'));
-    return ['referenced', 'exclusive'].flatMap((count) => {
-      const limit = read(`max_${count}`);
-      if (limit === 0) return [];
-      return [limit, reservations.reduce((sum, name) => sum + read(name), read(count))];
-    });
-  } catch (error) {
-    // Quotas are off, or this system does not show them.
-    if (codeOf(error) === undefined) throw error;
-    return [];
-  }
+  const read = (name: string): number => Number(fs.readFileSync(`${folder}/${name}`, 'latin1'));
+  const quotaOf = (count: string): number[] => {
+    const limit = read(`max_${count}`);
+    if (limit === 0) return [];
+    return [limit, reservations.reduce((sum, name) => sum + read(name), read(count))];
+  };
+  // Refused if quotas are off, or this system does not show them.
+  return unlessRefused(() => ['referenced', 'exclusive'].flatMap(quotaOf)) ?? [];
 }

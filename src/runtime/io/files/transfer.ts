@@ -1,7 +1,8 @@
 /** Reads and writes of whole ranges over the file port, whose calls may be short. */
 
-import { codeOf, ThemisError } from '../../base/index.js';
+import { ThemisError } from '../../base/index.js';
 import { SystemError } from '../system-error.js';
+import { unlessRefused } from '../system-failure.js';
 import type { FileHandle, FileSystem, OpenOptions } from './file-system.js';
 
 /** Reads until `length` bytes have come or the file ends; returns how many came. */
@@ -45,12 +46,7 @@ export function readDamaged(
   length: number,
   position: number,
 ): boolean {
-  try {
-    return readWhole(file, target, length, position) === length;
-  } catch (error) {
-    if (codeOf(error) === 'EIO') return false;
-    throw error;
-  }
+  return unlessRefused(() => readWhole(file, target, length, position), 'EIO') === length;
 }
 
 /** Writes all sources in order. Throws THEMIS_IO when a write makes no progress. */
