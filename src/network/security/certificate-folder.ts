@@ -18,7 +18,6 @@ import { ClientCertificates } from './client-certificates.js';
 import { expiryFindings } from './expiry-findings.js';
 import {
   type CertificateSource,
-  noIdentities,
   readAllFiles,
   readCa,
   readIdentities,
@@ -104,14 +103,8 @@ export class CertificateFolder {
    * in use does not.
    */
   requireNode(number: number): void {
-    const before = this.#nodeNumber;
+    this.#check(this.material, number);
     this.#nodeNumber = number;
-    try {
-      this.#check(this.material);
-    } catch (error) {
-      this.#nodeNumber = before;
-      throw error;
-    }
   }
 
   /**
@@ -283,7 +276,7 @@ export class CertificateFolder {
     const trust = { authorities, identities };
     const renewed = await orLast(this.#renewed(trust), null);
     const isSameCa = authorities.file.text === last.authorities.file.text;
-    if (renewed !== null || !isSameCa || identities.text !== last.identities.text) {
+    if (renewed !== null || !isSameCa || identities.file.text !== last.identities.file.text) {
       const material = renewed ?? materialAt(this.material, authorities, place.clock.wallMs());
       this.#adopt({ trust, material, contents: null });
     }
@@ -292,9 +285,8 @@ export class CertificateFolder {
 
   /** Reads the folder's certificate and key; null if that certificate is already in use. */
   async #renewed(trust: Trust): Promise<Material | null> {
-    const { kind, clock, path } = this.#options;
-    const own = await readOwnFiles(this.#options);
-    const files = { ...own, ca: trust.authorities.file, identities: noIdentities(path) };
+    const { kind, clock } = this.#options;
+    const files = await readOwnFiles(this.#options);
     const material = await readMaterial(files, trust, kind, clock.wallMs());
     this.#check(material);
     return String(material.listed) === String(this.material.listed) ? null : material;
@@ -315,7 +307,7 @@ export class CertificateFolder {
   }
 
   /** Checks that a valid certificate may also be used by this process. */
-  #check(material: Material): void {
+  #check(material: Material, nodeNumber = this.#nodeNumber): void {
     const { identity, chain, issuers } = material;
     const { cluster } = this.material.identity;
     const lost = this.#revoked.firstIn([...chain, ...issuers], material.authorities);
@@ -331,9 +323,9 @@ export class CertificateFolder {
       const why = `is of the cluster ${identity.cluster}, not ${cluster}; issue another`;
       throw invalidFile(material, why);
     }
-    if (this.#nodeNumber === null) return;
-    if (identity.kind === 'node' && identity.numbers.has(this.#nodeNumber)) return;
-    const uri = `urn:themis:node:${cluster}:${this.#nodeNumber}`;
+    if (nodeNumber === null) return;
+    if (identity.kind === 'node' && identity.numbers.has(nodeNumber)) return;
+    const uri = `urn:themis:node:${cluster}:${nodeNumber}`;
     throw invalidFile(material, `does not name this node; issue one with the URI ${uri}`);
   }
 }

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { codeOf, decodeFileText, MiB } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { BackgroundFiles } from '../../runtime/io/index.js';
-import type { HolderKind, MaterialFiles } from './material.js';
+import type { HolderKind, MaterialFiles, OwnFiles } from './material.js';
 import { invalidFile, type TextFile, unreadableFile } from './pem-file.js';
 import { type RevokedFile, revokedTooLong } from './revoked-list.js';
 
@@ -31,16 +31,11 @@ export function readCa(place: CertificateSource): Promise<TextFile> {
 }
 
 export async function readIdentities(place: CertificateSource): Promise<TextFile> {
-  return (await optionalFile(place, 'identities')) ?? noIdentities(place.path);
+  const file = await optionalFile(place, 'identities');
+  return file ?? { path: join(place.path, 'identities'), text: '' };
 }
 
-export function noIdentities(folder: string): TextFile {
-  return { path: join(folder, 'identities'), text: '' };
-}
-
-export async function readOwnFiles(
-  place: CertificateSource,
-): Promise<Pick<MaterialFiles, 'certificate' | 'key'>> {
+export async function readOwnFiles(place: CertificateSource): Promise<OwnFiles> {
   for (const stem of stems[place.kind]) {
     const certificate = await optionalFile(place, `${stem}.crt`);
     if (certificate !== null) return { certificate, key: await requiredFile(place, `${stem}.key`) };

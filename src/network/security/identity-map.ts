@@ -21,14 +21,14 @@ const dnsName = /^(?:\*\.)?[\w-]+(?:\.[\w-]+)*$/;
 const uriName = /^(?!urn:themis:)[a-z][a-z0-9+.-]*:[^,"*]+$/;
 
 export class IdentityMap {
-  readonly text: string;
+  readonly file: TextFile;
   /** DNS names have no colon and URIs have one, so the two kinds cannot collide. */
   readonly #uris = new Map<string, readonly string[]>();
 
   /** Throws THEMIS_CERTIFICATE_INVALID: a typo must not change the rights of a peer. */
-  constructor({ path, text }: TextFile) {
-    this.text = text;
-    for (const [index, line] of text.split('\n').entries()) {
+  constructor(file: TextFile) {
+    this.file = file;
+    for (const [index, line] of file.text.split('\n').entries()) {
       const [name = '', ...uris] = line
         .replace(/(?:^|\s)#.*/, '')
         .trim()
@@ -36,7 +36,7 @@ export class IdentityMap {
       if (name === '') continue;
       const key = dnsName.test(name) ? name.toLowerCase() : name;
       const problem = this.#uris.has(key) ? `repeats ${name}` : problemOf(name, uris);
-      if (problem !== null) throw invalidFile({ path: `${path}:${index + 1}` }, problem);
+      if (problem !== null) throw invalidFile({ path: `${file.path}:${index + 1}` }, problem);
       this.#uris.set(key, uris);
     }
   }

@@ -21,12 +21,15 @@ import { IdentityMap } from './identity-map.js';
 import { certificatesIn, invalidFile, privateKeyIn, type TextFile } from './pem-file.js';
 import { isSignatureRefusal, trialHandshake } from './trial-handshake.js';
 
-export interface MaterialFiles {
+export interface OwnFiles {
+  readonly certificate: TextFile;
+  readonly key: TextFile;
+}
+
+export interface MaterialFiles extends OwnFiles {
   readonly ca: TextFile;
   /** Empty if the folder has none. */
   readonly identities: TextFile;
-  readonly certificate: TextFile;
-  readonly key: TextFile;
 }
 
 /** The holder that a certificate must name; `any` accepts both. */
@@ -64,18 +67,17 @@ export interface Material {
 }
 
 /** Throws THEMIS_CERTIFICATE_INVALID, which names the file and what to do. */
-export function readTrust({ ca, identities }: Pick<MaterialFiles, 'ca' | 'identities'>): Trust {
+export function readTrust({ ca, identities }: MaterialFiles): Trust {
   return { authorities: new Authorities(ca), identities: new IdentityMap(identities) };
 }
 
 /** Throws THEMIS_CERTIFICATE_INVALID, which names the file and what to do. */
 export async function readMaterial(
-  files: MaterialFiles,
+  { certificate, key }: OwnFiles,
   trust: Trust,
   kind: HolderKind,
   nowMs: number,
 ): Promise<Material> {
-  const { certificate, key } = files;
   const listed = certificatesIn(certificate);
   const [own] = listed;
   if (!own.checkPrivateKey(privateKeyIn(key))) {
@@ -89,10 +91,10 @@ export async function readMaterial(
     );
   }
   const chains = trust.authorities.chainsOf(listed, nowMs);
-  const chain = validChain(files, trust.authorities, listed, chains.at(-1), nowMs);
+  const chain = validChain(certificate, trust.authorities, listed, chains.at(-1), nowMs);
   const identity = trust.identities.identityOf(own);
   if (identity === null || (kind !== 'any' && identity.kind !== kind)) {
-    throw invalidFile(certificate, identityAdvice(kind, files.identities));
+    throw invalidFile(certificate, identityAdvice(kind, trust.identities.file));
   }
   const material: Material = {
     key: key.text,
@@ -110,7 +112,7 @@ export async function readMaterial(
     throw invalidFile(certificate, why);
   }
   if (material.ambiguity !== null && isSignatureRefusal(refusal)) {
-    throw invalidFile(files.ca, material.ambiguity);
+    throw invalidFile(trust.authorities.file, material.ambiguity);
   }
   throw invalidFile(certificate, `is refused by TLS: ${refusal}; issue another`);
 }
@@ -158,7 +160,7 @@ export function tlsContextOf({
 }
 
 function validChain(
-  { ca, certificate }: MaterialFiles,
+  certificate: TextFile,
   authorities: Authorities,
   listed: Chain,
   chain: Chain | undefined,
@@ -166,10 +168,10 @@ function validChain(
 ): Chain {
   if (chain === undefined) {
     const advice = `add its issuer ${issuerText(listed[0])}, or the CA above that, to ca.crt, or issue again`;
-    throw invalidFile(certificate, `was not issued by a CA in ${ca.path}; ${advice}`);
+    throw invalidFile(certificate, `was not issued by a CA in ${authorities.file.path}; ${advice}`);
   }
   for (const link of chain) {
-    const file = authorities.certificates.includes(link) ? ca : certificate;
+    const file = authorities.certificates.includes(link) ? authorities.file : certificate;
     const which = link === chain[0] ? '' : ` (the CA ${subjectText(link)})`;
     if (startOf(link) > nowMs) {
       const advice = "check this machine's clock";
