@@ -5,14 +5,7 @@ import type { Clock, RandomStream } from '../../runtime/io/index.js';
 import type { CallOutcome, PeerChoice } from '../resilience/index.js';
 import type { Endpoint } from './endpoint.js';
 import { PeerView } from './peer-view.js';
-import {
-  leastLoaded,
-  powerOfTwo,
-  roundRobin,
-  type Strategy,
-  sticky,
-  zoneAware,
-} from './strategies.js';
+import { type Strategy, strategies, zoneAware } from './strategies.js';
 
 export interface BalancerOptions {
   readonly name: BalancerName;
@@ -21,13 +14,6 @@ export interface BalancerOptions {
   readonly clock: Clock;
   readonly random: RandomStream;
 }
-
-const strategies: Readonly<Record<BalancerName, (random: RandomStream) => Strategy>> = {
-  'power-of-two': powerOfTwo,
-  'round-robin': () => roundRobin,
-  'least-loaded': () => leastLoaded,
-  sticky: (random) => sticky(powerOfTwo(random)),
-};
 
 export class Balancer implements PeerChoice {
   readonly #clock: Clock;

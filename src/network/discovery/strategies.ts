@@ -1,9 +1,17 @@
 /** The strategies of load balancing. */
+import type { BalancerName } from '../../runtime/config/index.js';
 import type { RandomStream } from '../../runtime/io/index.js';
 import type { PeerView } from './peer-view.js';
 
 /** `peers` is never empty. */
 export type Strategy = (peers: readonly PeerView[]) => PeerView;
+
+export const strategies: Readonly<Record<BalancerName, (random: RandomStream) => Strategy>> = {
+  'power-of-two': powerOfTwo,
+  'round-robin': () => roundRobin,
+  'least-loaded': () => leastLoaded,
+  sticky: (random) => sticky(powerOfTwo(random)),
+};
 
 /** Chooses the peer with the lowest cost; on a tie, the first. */
 function cheapest(costOf: (peer: PeerView) => number): Strategy {
@@ -14,14 +22,14 @@ function cheapest(costOf: (peer: PeerView) => number): Strategy {
  * For peers of equal capacity and calls of equal cost. Chooses the least recently called peer, so a
  * peer that was chosen but not called stays next.
  */
-export const roundRobin = cheapest(({ lastCall }) => lastCall);
+const roundRobin = cheapest(({ lastCall }) => lastCall);
 
 const weights = { queue: 0.4, slowest: 0.3 };
 /** The queue length and the latency that count as full load. */
 const full = { queue: 200, slowestMs: 200 };
 
 /** Chooses the peer with the lowest weighted score of queue length and latency. */
-export const leastLoaded = cheapest(({ inFlight, slowestMs }) => {
+const leastLoaded = cheapest(({ inFlight, slowestMs }) => {
   const queue = Math.min(1, inFlight / full.queue);
   const slowest = Math.min(1, slowestMs / full.slowestMs);
   return weights.queue * queue + weights.slowest * slowest;
@@ -34,7 +42,7 @@ const leastMs = 0.1;
  * The better of two peers taken at random, by latency and calls in flight. Always taking the best
  * one would send all clients to the same peer at once (Mitzenmacher, 2001).
  */
-export function powerOfTwo(random: RandomStream): Strategy {
+function powerOfTwo(random: RandomStream): Strategy {
   const costOf = ({ latencyMs, inFlight }: PeerView) => (latencyMs + leastMs) * (inFlight + 1);
   return (peers) => {
     const at = random.below(peers.length);
@@ -50,7 +58,7 @@ export function powerOfTwo(random: RandomStream): Strategy {
  * Uses one peer as long as it accepts calls: its caches stay warm, and reads stay in order. `among`
  * chooses the next one.
  */
-export function sticky(among: Strategy): Strategy {
+function sticky(among: Strategy): Strategy {
   let kept: PeerView | null = null;
   return (peers) => {
     if (kept === null || !peers.includes(kept)) kept = among(peers);
