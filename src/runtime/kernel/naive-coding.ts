@@ -2,9 +2,11 @@
  * The oracle of coding: one byte at a time, multiplied bit by bit as the definition of the field
  * has it. To be read and to be compared against, never to be fast.
  */
+import { blockProduct } from './block-product.js';
 import type { CodingKernel, PreparedProduct, ShardProduct } from './coding-kernel.js';
 import { naiveKernel } from './naive.js';
-import { withChecksums } from './shard-checksums.js';
+
+const blockBytes = 4_096;
 
 /** a x b modulo x^8 + x^4 + x^3 + x^2 + 1: b's bits, highest first, by Horner's rule. */
 function product(a: number, b: number): number {
@@ -28,25 +30,14 @@ function prepare(shardProduct: ShardProduct): PreparedProduct {
     return sum;
   }
 
-  return withChecksums(naiveKernel, shardProduct, {
-    multiply({ bytes }, offset, stride, length) {
-      for (const [i, target] of targets.entries()) {
-        for (let at = offset; at < offset + length; at++) {
-          bytes[at + target * stride] = expected(bytes, i, at, stride);
-        }
+  return blockProduct(naiveKernel, shardProduct, blockBytes, (bytes, at, stride, count, take) => {
+    const computed = new Uint8Array(count);
+    for (const [i, target] of targets.entries()) {
+      for (let byte = 0; byte < count; byte++) {
+        computed[byte] = expected(bytes, i, at + byte, stride);
       }
-    },
-    verify({ bytes }, offset, stride, length) {
-      for (let at = offset; at < offset + length; at++) {
-        for (const [i, target] of targets.entries()) {
-          if (bytes[at + target * stride] !== expected(bytes, i, at, stride)) return at - offset;
-        }
-      }
-      return -1;
-    },
-    close() {
-      // Nothing was prepared.
-    },
+      take(target, computed);
+    }
   });
 }
 

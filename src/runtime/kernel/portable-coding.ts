@@ -8,11 +8,10 @@
  * a DataView, which takes any alignment.
  */
 import { must, viewOf } from '../base/index.js';
+import { blockProduct } from './block-product.js';
 import type { CodingKernel, PreparedProduct, ShardProduct } from './coding-kernel.js';
 import { product } from './galois-field.js';
 import { portableKernel } from './portable.js';
-import { withChecksums } from './shard-checksums.js';
-import type { Slab } from './slab.js';
 
 const blockBytes = 4_096;
 /** Targets in a word, one a byte. */
@@ -148,15 +147,6 @@ function cutPair(
   }
 }
 
-/** The first of `count` bytes from `at` on that differs from its lane, or -1. */
-function compare(lane: ByteLane, count: number, view: DataView, at: number): number {
-  const whole = count & ~3;
-  let i = 0;
-  while (i < whole && view.getInt32(at + i, true) === lane.view.getInt32(i, true)) i += 4;
-  while (i < count && view.getUint8(at + i) === lane.bytes[i]) i++;
-  return i < count ? i : -1;
-}
-
 /** Sums of the current block. Calls never overlap, so they can share it. */
 const words = new Int32Array(blockBytes);
 const lanes: Lanes = [new ByteLane(), new ByteLane(), new ByteLane(), new ByteLane()];
@@ -204,46 +194,14 @@ function prepare(shardProduct: ShardProduct): PreparedProduct {
   for (let first = 0; first < shardProduct.targets.length; first += laneCount) {
     groups.push(groupOf(shardProduct, first));
   }
-
-  function writeAll(slab: Slab, offset: number, stride: number, length: number): void {
-    const { bytes } = slab;
-    const view = viewOf(slab.bytes);
-    for (let done = 0; done < length; done += blockBytes) {
-      const at = offset + done;
-      const count = Math.min(blockBytes, length - done);
-      for (const group of groups) {
-        sum(view, at, stride, count, group);
-        for (const [i, target] of group.targets.entries()) {
-          const lane = must(lanes[i], 'a lane');
-          bytes.set(lane.bytes.subarray(0, count), at + target * stride);
-        }
+  return blockProduct(portableKernel, shardProduct, blockBytes, (slab, at, stride, count, take) => {
+    const view = viewOf(slab);
+    for (const group of groups) {
+      sum(view, at, stride, count, group);
+      for (const [i, target] of group.targets.entries()) {
+        take(target, must(lanes[i], 'a lane').bytes.subarray(0, count));
       }
     }
-  }
-
-  return withChecksums(portableKernel, shardProduct, {
-    multiply: writeAll,
-    verify(slab, offset, stride, length) {
-      const view = viewOf(slab.bytes);
-      for (let done = 0; done < length; done += blockBytes) {
-        const at = offset + done;
-        let count = Math.min(blockBytes, length - done);
-        let found = -1;
-        for (const group of groups) {
-          sum(view, at, stride, count, group);
-          for (const [i, target] of group.targets.entries()) {
-            const different = compare(must(lanes[i], 'a lane'), count, view, at + target * stride);
-            // From here on only an earlier difference is of interest.
-            if (different >= 0) [found, count] = [different, different];
-          }
-        }
-        if (found >= 0) return done + found;
-      }
-      return -1;
-    },
-    close() {
-      // The garbage collector frees the tables.
-    },
   });
 }
 

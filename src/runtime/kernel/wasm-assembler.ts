@@ -51,20 +51,15 @@ export const op = {
   set: (local: number): Bytecode => [0x21, ...unsigned(local)],
   i32Const: (value: number): Bytecode => [0x41, ...signed(value)],
   i32Add: [0x6a],
-  i32Sub: [0x6b],
   i32ShrU: [0x76],
   /** Repeats `body` while it leaves a number that is not zero. */
   loopWhile: (body: Bytecode): Bytecode => [0x03, 0x40, ...body, 0x0d, 0x00, 0x0b],
-  /** Runs `body` when the number on the stack is not zero. */
-  ifThen: (body: Bytecode): Bytecode => [0x04, 0x40, ...body, 0x0b],
-  return: [0x0f],
   /** 16 bytes at the address on the stack, at any alignment. */
   v128Load: [0xfd, 0x00, 0x00, 0x00],
   v128Store: [0xfd, 0x0b, 0x00, 0x00],
   v128Const: (bytes: readonly number[]): Bytecode => [0xfd, 0x0c, ...bytes],
   v128And: [0xfd, 0x4e],
   v128Xor: [0xfd, 0x51],
-  v128AnyTrue: [0xfd, 0x53],
   i8x16Swizzle: [0xfd, 0x0e],
   i8x16Splat: [0xfd, 0x0f],
   i16x8ShrU: [0xfd, 0x8d, 0x01],
@@ -73,19 +68,17 @@ export const op = {
 const i32 = 0x7f;
 const v128 = 0x7b;
 
-/** A function of i32 parameters; its v128 locals are numbered after them. */
+/** A function of i32 parameters without a result; its v128 locals are numbered after them. */
 export interface FunctionSource {
   readonly name: string;
   readonly parameters: number;
   readonly vectors: number;
-  /** True when it returns an i32. */
-  readonly returns: boolean;
   readonly body: Bytecode;
 }
 
-function typeOf({ parameters, returns }: FunctionSource): Bytecode {
+function typeOf({ parameters }: FunctionSource): Bytecode {
   const inputs = vector(Array.from({ length: parameters }, () => [i32]));
-  return [0x60, ...inputs, ...vector(returns ? [[i32]] : [])];
+  return [0x60, ...inputs, ...vector([])];
 }
 
 function bodyOf({ vectors, body }: FunctionSource): Bytecode {

@@ -4,38 +4,34 @@
  * The module works in a small memory of its own, one for each thread: V8 reserves 10 GiB of address
  * space for every WebAssembly.Memory. Shards are copied there in blocks:
  *
- *   | 4 targets | a target to compare with | all sources |     blockBytes each
+ *   | 4 targets | all sources |     blockBytes each
  *
- * Targets are summed up four at a time, a source after the other, and copied back. The rest of
- * a shard after the last whole step goes to portable code.
+ * Targets are summed up four at a time, a source after the other, and copied back. The last
+ * step of a block may reach beyond its end; the extra bytes are not copied back.
  */
-import { must } from '../base/index.js';
+import { alignUp, must } from '../base/index.js';
 import { limits } from '../config/index.js';
+import { blockProduct } from './block-product.js';
 import type { CodingKernel, PreparedProduct, ShardProduct } from './coding-kernel.js';
 import { product } from './galois-field.js';
 import { portableKernel } from './portable.js';
-import { portableCoding } from './portable-coding.js';
-import { withChecksums } from './shard-checksums.js';
-import type { Slab } from './slab.js';
 import { codingModule, stepBytes, tiles } from './wasm-module.js';
 import { allocatePages, instantiate, pageBytes } from './web-assembly.js';
 
 /** Targets at once. */
 const lanes = 4;
-/** Bytes of each shard in a block. */
+/** Bytes of each shard in a block; a multiple of stepBytes. */
 const blockBytes = 8_192;
-const comparedAt = lanes * blockBytes;
-const sourcesAt = comparedAt + blockBytes;
+const sourcesAt = lanes * blockBytes;
 const memoryBytes = sourcesAt + limits.shardsMax * blockBytes;
 
-type WasmFunction = (...numbers: readonly number[]) => number | undefined;
+type WasmFunction = (...numbers: readonly number[]) => void;
 
 /** The module's functions, and the memory that they work in. */
 interface Instance {
   readonly bytes: Uint8Array;
   /** Two for each tile: one that writes, one that adds. */
   readonly tiles: readonly WasmFunction[];
-  readonly compare: WasmFunction;
 }
 
 /** One call of a tile: targets summed up over one source, or over several. */
@@ -51,13 +47,6 @@ interface WasmPass {
 interface WasmGroup {
   readonly targets: readonly number[];
   readonly passes: readonly WasmPass[];
-}
-
-/** A block of shards: shard i has `length` bytes, a multiple of stepBytes, from at + i x stride. */
-interface Block {
-  readonly at: number;
-  readonly stride: number;
-  readonly length: number;
 }
 
 /** Products of a coefficient with four powers of two, from 2^first on, one a byte. */
@@ -101,89 +90,24 @@ function sum(instance: Instance, { passes }: WasmGroup, length: number): void {
   }
 }
 
-/** The first byte in which a lane differs from `expected`, or -1. */
-function difference({ bytes, compare }: Instance, lane: number, expected: Uint8Array): number {
-  const { length } = expected;
-  const start = lane * blockBytes;
-  bytes.set(expected, comparedAt);
-  let at = compare(start, comparedAt, length, length) as number;
-  if (at === length) return -1;
-  while (bytes[start + at] === expected[at]) at += 1;
-  return at;
-}
-
 function prepare(instance: Instance, shardProduct: ShardProduct): PreparedProduct {
   const { bytes } = instance;
   const groups: WasmGroup[] = [];
   for (let first = 0; first < shardProduct.targets.length; first += lanes) {
     groups.push(groupOf(shardProduct, first));
   }
-  let portable: PreparedProduct | undefined;
-
-  /** Tables for the bytes after the last whole step; most shards have none. */
-  function remainder(): PreparedProduct {
-    portable ??= portableCoding.prepare(shardProduct);
-    return portable;
-  }
-
-  function copySources(slab: Slab, block: Block): void {
+  return blockProduct(portableKernel, shardProduct, blockBytes, (slab, at, stride, count, take) => {
     for (const [i, source] of shardProduct.sources.entries()) {
-      bytes.set(shardOf(slab, source, block), sourcesAt + i * blockBytes);
+      const start = at + source * stride;
+      bytes.set(slab.subarray(start, start + count), sourcesAt + i * blockBytes);
     }
-  }
-
-  function multiplyBlock(slab: Slab, block: Block): void {
-    copySources(slab, block);
     for (const group of groups) {
-      sum(instance, group, block.length);
+      sum(instance, group, alignUp(count, stepBytes));
       for (const [lane, target] of group.targets.entries()) {
-        const start = lane * blockBytes;
-        shardOf(slab, target, block).set(bytes.subarray(start, start + block.length));
+        take(target, bytes.subarray(lane * blockBytes, lane * blockBytes + count));
       }
     }
-  }
-
-  function verifyBlock(slab: Slab, block: Block): number {
-    copySources(slab, block);
-    let first = block.length;
-    for (const group of groups) {
-      sum(instance, group, block.length);
-      for (const [lane, target] of group.targets.entries()) {
-        const different = difference(instance, lane, shardOf(slab, target, block));
-        if (different >= 0) first = Math.min(first, different);
-      }
-    }
-    return first === block.length ? -1 : first;
-  }
-
-  return withChecksums(portableKernel, shardProduct, {
-    multiply(slab, offset, stride, length, streaming) {
-      const whole = length - (length % stepBytes);
-      for (let done = 0; done < whole; done += blockBytes) {
-        const block = { at: offset + done, stride, length: Math.min(blockBytes, whole - done) };
-        multiplyBlock(slab, block);
-      }
-      if (whole === length) return;
-      remainder().multiply(slab, offset + whole, stride, length - whole, streaming);
-    },
-    verify(slab, offset, stride, length) {
-      const whole = length - (length % stepBytes);
-      for (let done = 0; done < whole; done += blockBytes) {
-        const block = { at: offset + done, stride, length: Math.min(blockBytes, whole - done) };
-        const different = verifyBlock(slab, block);
-        if (different >= 0) return done + different;
-      }
-      if (whole === length) return -1;
-      const rest = remainder().verify(slab, offset + whole, stride, length - whole);
-      return rest < 0 ? -1 : whole + rest;
-    },
-    close: () => portable?.close(),
   });
-}
-
-function shardOf({ bytes }: Slab, shard: number, { at, stride, length }: Block): Uint8Array {
-  const start = at + shard * stride;
-  return bytes.subarray(start, start + length);
 }
 
 function newInstance(): Instance {
@@ -197,7 +121,6 @@ function newInstance(): Instance {
       functionOf(`multiply${targets}x${sources}`),
       functionOf(`add${targets}x${sources}`),
     ]),
-    compare: functionOf('compare'),
   };
 }
 

@@ -8,7 +8,6 @@
  *
  *   multiply<T>x<S>(t1 ... tT, s1 ... sS, length, low, high, ...)    targets = sum
  *   add<T>x<S>     (the same)                                        targets += sum
- *   compare        (a, b, length)           the first 16 bytes that differ, as an offset, or length
  *
  * Addresses and lengths are i32; lengths are multiples of stepBytes, not zero. `low` holds the
  * bytes c, 2c, 4c, 8c and `high` 16c ... 128c, lowest first; there is a pair for each target and
@@ -100,28 +99,7 @@ function tile(targets: number, sources: number, adding: boolean): FunctionSource
     name: `${adding ? 'add' : 'multiply'}${targets}x${sources}`,
     parameters,
     vectors: 2 * pairs + 1 + bits.length + 2 * sources,
-    returns: false,
     body: [...constants, ...prepare.flat(), ...op.loopWhile(body)],
-  };
-}
-
-/** Returns from within the loop where the vectors differ; `left` counts down from the length. */
-function compare(): FunctionSource {
-  const [a, b, length, left] = [0, 1, 2, 3];
-  const found = [...op.get(length), ...op.get(left), ...op.i32Sub, ...op.return];
-  const body = [
-    ...[...op.get(a), ...op.v128Load, ...op.get(b), ...op.v128Load, ...op.v128Xor],
-    ...[...op.v128AnyTrue, ...op.ifThen(found)],
-    ...[...advance(a, stepBytes), ...advance(b, stepBytes)],
-    ...[...advance(left, -stepBytes), ...op.get(left)],
-  ];
-  // `left` is a parameter too, so that functions need locals of one type only.
-  return {
-    name: 'compare',
-    parameters: 4,
-    vectors: 0,
-    returns: true,
-    body: [...op.loopWhile(body), ...op.get(length)],
   };
 }
 
@@ -131,5 +109,5 @@ export function codingModule(): Uint8Array {
     tile(targets, sources, false),
     tile(targets, sources, true),
   ]);
-  return assemble([...functions, compare()]);
+  return assemble(functions);
 }

@@ -2,66 +2,51 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { assemble, type FunctionSource, op } from '../../../src/runtime/kernel/wasm-assembler.js';
+import { assemble, type Bytecode, op } from '../../../src/runtime/kernel/wasm-assembler.js';
 import { allocatePages, instantiate } from '../../../src/runtime/kernel/web-assembly.js';
 
-type Run = (...numbers: number[]) => number;
+type Run = (...numbers: number[]) => void;
 
-function functionsOf(functions: readonly FunctionSource[]): Readonly<Record<string, Run>> {
-  const exported = instantiate(assemble(functions), allocatePages(1));
-  return exported as Readonly<Record<string, Run>>;
+const memory = allocatePages(1);
+
+/** Runs `body` with these arguments, and returns the i32 that it leaves, by way of the memory. */
+function resultOf(body: Bytecode, ...numbers: number[]): number {
+  const result = numbers.length;
+  // Each store fills 16 bytes, of which the next store overwrites all but the first.
+  const stores = [0, 1, 2, 3].flatMap((byte) => [
+    ...op.i32Const(byte),
+    ...[...op.get(result), ...op.i32Const(8 * byte), ...op.i32ShrU, ...op.i8x16Splat],
+    ...op.v128Store,
+  ]);
+  const whole = [...body, ...op.set(result), ...stores];
+  const source = { name: 'run', parameters: result + 1, vectors: 0, body: whole };
+  const { run } = instantiate(assemble([source]), memory) as Record<string, Run>;
+  run?.(...numbers, 0);
+  return new DataView(memory.buffer).getInt32(0, true);
 }
 
 test('constants of every length of encoding come back', () => {
-  const powers = Array.from({ length: 31 }, (_, i) => 2 ** i);
+  const powers = [0, 6, 7, 13, 14, 20, 21, 27, 28, 30].map((exponent) => 2 ** exponent);
   const values = powers.flatMap((power) => [power - 1, power, -power, -power - 1]);
-  const all = [...values, 2 ** 31 - 1, -(2 ** 31)];
-  const functions = functionsOf(
-    all.map((value, i) => ({
-      name: `f${i}`,
-      parameters: 0,
-      vectors: 0,
-      returns: true,
-      body: op.i32Const(value),
-    })),
-  );
-  for (const [i, value] of all.entries()) assert.is(functions[`f${i}`]?.(), value);
+  for (const value of [...values, 2 ** 31 - 1, -(2 ** 31)]) {
+    assert.is(resultOf(op.i32Const(value)), value);
+  }
 });
 
 test('a parameter with a number of two bytes is found', () => {
-  const { last } = functionsOf([
-    { name: 'last', parameters: 300, vectors: 0, returns: true, body: op.get(299) },
-  ]);
-  assert.is(last?.(...Array.from({ length: 300 }, (_, i) => i)), 299);
+  assert.is(resultOf(op.get(299), ...Array.from({ length: 300 }, (_, i) => i)), 299);
 });
 
-test('a loop runs while its body leaves a number, and an early return leaves it', () => {
-  const [left, sum, limit] = [0, 1, 2];
+test('a loop runs while its body leaves a number', () => {
+  const [left, sum] = [0, 1];
   const step = [
     ...[...op.get(sum), ...op.get(left), ...op.i32Add, ...op.set(sum)],
-    ...[
-      ...op.get(sum),
-      ...op.get(limit),
-      ...op.i32ShrU,
-      ...op.ifThen([...op.get(sum), ...op.return]),
-    ],
-    ...[...op.get(left), ...op.i32Const(1), ...op.i32Sub, ...op.set(left), ...op.get(left)],
+    ...[...op.get(left), ...op.i32Const(-1), ...op.i32Add, ...op.set(left), ...op.get(left)],
   ];
-  const { total } = functionsOf([
-    {
-      name: 'total',
-      parameters: 3,
-      vectors: 0,
-      returns: true,
-      body: [...op.loopWhile(step), ...op.get(sum)],
-    },
-  ]);
-  assert.is(total?.(10, 0, 31), 55);
-  assert.is(total?.(10, 0, 4), 19);
+  assert.is(resultOf([...op.loopWhile(step), ...op.get(sum)], 10, 0), 55);
 });
 
 test('a module of vectors reads and writes the memory that is imported', () => {
-  const memory = allocatePages(1);
   const bytes = new Uint8Array(memory.buffer);
   for (let i = 0; i < 16; i++) bytes[i + 1] = 16 - i;
   const body = [
@@ -69,7 +54,7 @@ test('a module of vectors reads and writes the memory that is imported', () => {
     ...[...op.get(0), ...op.v128Load, ...op.v128Const([...Array(16).keys()]), ...op.v128Xor],
     ...op.v128Store,
   ];
-  const source = { name: 'flip', parameters: 2, vectors: 3, returns: false, body };
+  const source = { name: 'flip', parameters: 2, vectors: 3, body };
   const { flip } = instantiate(assemble([source]), memory) as Record<string, Run>;
   flip?.(1, 33);
   assert.equal(
