@@ -50,14 +50,13 @@ const refusedCalls: readonly (readonly [string, (coder: Coder, slab: Slab) => un
   ],
 ];
 
-/** Data, parity, matrix, and the words of the refusal. */
-const refusedShapes: readonly (readonly [number, number, string, string])[] = [
-  [0, 2, 'cauchy', 'data 0 is not a count of shards, from 1.'],
-  [1.5, 2, 'cauchy', 'data 1.5'],
-  [4, 0, 'cauchy', 'parity 0 is not a count of shards, from 1.'],
-  [4, Number.NaN, 'cauchy', 'parity NaN'],
-  [255, 2, 'cauchy', '255 data and 2 parity shards are more than 256'],
-  [4, 2, 'jerasure', 'matrix jerasure is neither vandermonde nor cauchy.'],
+/** Data, parity, and the words of the refusal. */
+const refusedShapes: readonly (readonly [number, number, string])[] = [
+  [0, 2, 'data 0 is not a count of shards, from 1.'],
+  [1.5, 2, 'data 1.5'],
+  [4, 0, 'parity 0 is not a count of shards, from 1.'],
+  [4, Number.NaN, 'parity NaN'],
+  [255, 2, '255 data and 2 parity shards are more than 256'],
 ];
 
 /** The words of a refusal name the values, and what to do. The slab has 1,000 bytes. */
@@ -122,12 +121,11 @@ export function testRefusals(test: Register, kernel: CodingKernel): void {
       [1, 255],
       [128, 128],
     ] as const) {
-      opening(new Coder({ data, parity, matrix: 'cauchy' }, kernel));
+      opening(new Coder({ data, parity }, kernel));
     }
-    assert.is(opening(new Coder({ data: 3, parity: 2 }, kernel)).matrix, 'vandermonde');
     const untouched = { name, prepare: () => assert.unreachable('was asked to prepare') };
-    for (const [data, parity, matrix, words] of refusedShapes) {
-      refuses(() => Reflect.construct(Coder, [{ data, parity, matrix }, untouched]), words, words);
+    for (const [data, parity, words] of refusedShapes) {
+      refuses(() => Reflect.construct(Coder, [{ data, parity }, untouched]), words, words);
     }
   });
 

@@ -20,7 +20,6 @@ export interface Sample {
 export interface SampleShape {
   readonly data: number;
   readonly parity: number;
-  readonly matrix?: 'vandermonde' | 'cauchy';
   readonly length: number;
   readonly stride?: number;
   readonly offset?: number;
@@ -55,9 +54,9 @@ const oracles = new Map<string, Uint8Array>();
 
 /** A stripe, with room for a shard behind it; `expected` is what the oracle makes of it. */
 export function sampleStripe(kernel: CodingKernel, shape: SampleShape): Sample {
-  const { data, parity, matrix = 'vandermonde', length, offset = 70 } = shape;
+  const { data, parity, length, offset = 70 } = shape;
   const stride = shape.stride ?? length;
-  const coder = opening(new Coder({ data, parity, matrix }, kernel));
+  const coder = opening(new Coder({ data, parity }, kernel));
   const slab = opening(Slab.allocate(offset + (data + parity + 1) * stride + 70));
   slab.bytes.fill(guard);
   for (let shard = 0; shard < data; shard++) {
@@ -67,11 +66,11 @@ export function sampleStripe(kernel: CodingKernel, shape: SampleShape): Sample {
       .stream('data')
       .fill(bytes);
   }
-  const key = JSON.stringify([data, parity, matrix, length, stride, offset]);
+  const key = JSON.stringify([data, parity, length, stride, offset]);
   let expected = oracles.get(key);
   if (expected === undefined) {
     const given = Uint8Array.from(slab.bytes);
-    const oracle = opening(new Coder({ data, parity, matrix }, naiveCoding));
+    const oracle = opening(new Coder({ data, parity }, naiveCoding));
     oracle.encode(slab, offset, stride, length);
     expected = Uint8Array.from(slab.bytes);
     slab.bytes.set(given);

@@ -66,13 +66,13 @@ function testEncode(test: Register, kernel: CodingKernel): void {
   const { name } = kernel;
   test(`${name}: parity is what klauspost and ISA-L compute`, () => {
     for (const vector of reedSolomonVectors) {
-      const { data, parity, length, matrix } = vector;
-      const coder = opening(new Coder({ data, parity, matrix }, kernel));
+      const { data, parity, length } = vector;
+      const coder = opening(new Coder({ data, parity }, kernel));
       const slab = opening(Slab.allocate((data + parity) * length));
       fillVector(slab.bytes.subarray(0, data * length));
       coder.encode(slab, 0, length, length);
       const written = slab.bytes.subarray(data * length);
-      const what = `${data}+${parity}, ${length} bytes, ${matrix}`;
+      const what = `${data}+${parity}, ${length} bytes`;
       assert.is(createHash('sha256').update(written).digest('hex'), vector.sha256, what);
       for (const [i, crc] of vector.crc32c.entries()) {
         assert.is(naiveKernel.crc32c(written, i * length, length, 0), crc, what);
@@ -105,12 +105,12 @@ function testEncode(test: Register, kernel: CodingKernel): void {
     }
   });
 
-  test(`${name}: equals the oracle in every shape, with both matrices and kinds of stores`, () => {
+  test(`${name}: equals the oracle in every shape, with both kinds of stores`, () => {
     for (const [data, parity] of shapes) {
-      for (const [matrix, length] of [['vandermonde', 77] as const, ['cauchy', 130] as const]) {
-        const shape = { data, parity, matrix, length };
+      for (const length of [77, 130]) {
+        const shape = { data, parity, length };
         const { slab, coder, offset, stride, expected } = sampleStripe(kernel, shape);
-        const what = `${data}+${parity} ${matrix}`;
+        const what = `${data}+${parity}, ${length} bytes`;
         for (const stores of ['cached', 'streaming'] as const) {
           coder.encode(slab, offset, stride, length, stores);
           same(slab.bytes, expected, `${what} ${stores}`);
@@ -177,17 +177,14 @@ function testReconstruct(test: Register, kernel: CodingKernel): void {
         [10, 4],
       ] as const)) {
     test(`${name}: ${data}+${parity} comes back from every loss of up to ${parity} shards`, () => {
-      for (const matrix of ['vandermonde', 'cauchy'] as const) {
-        const shape = { data, parity, matrix, length: slow ? 5 : 37 };
-        const sample = sampleStripe(kernel, shape);
-        sample.slab.bytes.set(sample.expected);
-        let patterns = 0;
-        for (const lost of lossesUpTo(parity, data + parity)) {
-          loseAndRecover(sample, lost, matrix);
-          patterns += 1;
-        }
-        assert.is(patterns, { 4: 21, 6: 129, 10: 1_470 }[data]);
+      const sample = sampleStripe(kernel, { data, parity, length: slow ? 5 : 37 });
+      sample.slab.bytes.set(sample.expected);
+      let patterns = 0;
+      for (const lost of lossesUpTo(parity, data + parity)) {
+        loseAndRecover(sample, lost, `${data}+${parity}`);
+        patterns += 1;
       }
+      assert.is(patterns, { 4: 21, 6: 129, 10: 1_470 }[data]);
     });
   }
 

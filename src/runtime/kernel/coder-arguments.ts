@@ -9,7 +9,7 @@ function isCount(value: number): boolean {
   return Number.isSafeInteger(value) && value >= 0;
 }
 
-export function checkShape(data: number, parity: number, matrix: string): void {
+export function checkShape(data: number, parity: number): void {
   const { shardsMax } = limits;
   if (!isCount(data) || data < 1) refuse(`data ${String(data)} is not a count of shards, from 1.`);
   if (!isCount(parity) || parity < 1) {
@@ -19,9 +19,6 @@ export function checkShape(data: number, parity: number, matrix: string): void {
     refuse(
       `${data} data and ${parity} parity shards are more than ${shardsMax}, the field's size.`,
     );
-  }
-  if (matrix !== 'vandermonde' && matrix !== 'cauchy') {
-    refuse(`matrix ${String(matrix)} is neither vandermonde nor cauchy.`);
   }
 }
 

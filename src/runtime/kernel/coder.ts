@@ -7,9 +7,8 @@
  *      <-- length -->
  *
  * Shards 0 ... data-1 are the data, the rest is parity; shard i is `length` bytes of the slab from
- * offset + i x stride on. All numbers are bytes. The parity is determined by the shape and the
- * matrix alone: every tier writes the same, and so do Backblaze's, klauspost's, MinIO's codecs
- * (vandermonde) and ISA-L (cauchy).
+ * offset + i x stride on. All numbers are bytes. The parity is determined by the shape alone: every
+ * tier writes the same, and so do Backblaze's, klauspost's and MinIO's codecs.
  *
  * Every call is synchronous. A call that is refused, with THEMIS_KERNEL_ARGUMENT, has read and
  * written nothing. A Coder belongs to its thread; several threads may work on one slab as long
@@ -25,7 +24,7 @@ import {
   checkStripe,
 } from './coder-arguments.js';
 import type { CodingKernel, PreparedProduct } from './coding-kernel.js';
-import { type CodingMatrix, parityRows } from './coding-matrix.js';
+import { parityRows } from './coding-matrix.js';
 import { PlanCache } from './plan-cache.js';
 import { type CodeMatrix, reconstruction } from './reconstruction.js';
 import type { Slab } from './slab.js';
@@ -35,8 +34,6 @@ export interface CoderShape {
   readonly data: number;
   /** Parity shards, from 1; data + parity are at most shardsMax (256). */
   readonly parity: number;
-  /** Absent: vandermonde. */
-  readonly matrix?: CodingMatrix;
 }
 
 /**
@@ -57,13 +54,9 @@ function positions(first: number, count: number): Uint16Array {
 }
 
 export class Coder {
-  readonly data: number;
   readonly parity: number;
   /** data + parity. */
   readonly shards: number;
-  readonly matrix: CodingMatrix;
-  /** Name of the kernel that computes. */
-  readonly kernel: string;
   readonly #code: CodeMatrix;
   readonly #encoding: PreparedProduct;
   readonly #plans: PlanCache;
@@ -72,14 +65,11 @@ export class Coder {
   #closed = false;
 
   /** Throws THEMIS_KERNEL_ARGUMENT when there is no code of that shape. */
-  constructor({ data, parity, matrix = 'vandermonde' }: CoderShape, kernel: CodingKernel) {
-    checkShape(data, parity, matrix);
-    const code = { data, parity, rows: parityRows(matrix, data, parity) };
-    this.data = data;
+  constructor({ data, parity }: CoderShape, kernel: CodingKernel) {
+    checkShape(data, parity);
+    const code = { data, parity, rows: parityRows(data, parity) };
     this.parity = parity;
     this.shards = data + parity;
-    this.matrix = matrix;
-    this.kernel = kernel.name;
     this.#code = code;
     this.#encoding = kernel.prepare({
       coefficients: code.rows,

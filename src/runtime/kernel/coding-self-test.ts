@@ -11,7 +11,6 @@ import { Slab } from './slab.js';
 interface Known {
   readonly data: number;
   readonly parity: number;
-  readonly matrix: 'vandermonde' | 'cauchy';
   /** Bytes in a shard. */
   readonly length: number;
   /** CRC32C of each parity shard, as klauspost/reedsolomon and ISA-L give it. */
@@ -20,22 +19,15 @@ interface Known {
 
 /** The data are the low bytes of a xorshift32 stream: see fill. */
 const known: readonly Known[] = [
-  { data: 3, parity: 2, matrix: 'vandermonde', length: 7, parityCrcs: [0xbec6288b, 0xc93f2195] },
-  { data: 4, parity: 2, matrix: 'vandermonde', length: 1000, parityCrcs: [0x1a362f5e, 0x0f988f2e] },
+  { data: 3, parity: 2, length: 7, parityCrcs: [0xbec6288b, 0xc93f2195] },
+  { data: 4, parity: 2, length: 1000, parityCrcs: [0x1a362f5e, 0x0f988f2e] },
   {
     data: 29,
     parity: 5,
-    matrix: 'cauchy',
     length: 333,
-    parityCrcs: [0xa609e195, 0x2c3546cd, 0x958aa4b4, 0x5c67690a, 0xef6a8294],
+    parityCrcs: [0x32ff0cdc, 0x8a1aa1bf, 0x728b2154, 0x3ebdc9b9, 0xdee89d8b],
   },
-  {
-    data: 17,
-    parity: 3,
-    matrix: 'vandermonde',
-    length: 1048,
-    parityCrcs: [0x3f77e413, 0x1375867d, 0xea2d876c],
-  },
+  { data: 17, parity: 3, length: 1048, parityCrcs: [0x3f77e413, 0x1375867d, 0xea2d876c] },
 ];
 
 function fill(bytes: Uint8Array): void {
@@ -99,8 +91,8 @@ function findsChange(stripe: Stripe): boolean {
 
 /** Runs one known-answer test; returns the failure, or null. */
 function failureOf(kernel: CodingKernel, slab: Slab, entry: Known): string | null {
-  const { data, parity, matrix, length, parityCrcs } = entry;
-  const coder = new Coder({ data, parity, matrix }, kernel);
+  const { data, parity, length, parityCrcs } = entry;
+  const coder = new Coder({ data, parity }, kernel);
   try {
     const stripeBytes = slab.bytes.subarray(offset, offset + coder.shards * length);
     stripeBytes.fill(0xa5);

@@ -88,7 +88,7 @@ export class LostShards {
     let known = this.#products.get(key);
     if (known === undefined) {
       if (this.#products.size >= limits.codingPlansMax) this.#products.clear();
-      const rows = parityRows('vandermonde', data, parity);
+      const rows = parityRows(data, parity);
       const wanted = ((1n << BigInt(data)) - 1n) & ~present;
       known = reconstruction({ data, parity, rows }, present, wanted);
       this.#products.set(key, known);

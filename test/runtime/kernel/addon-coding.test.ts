@@ -46,7 +46,6 @@ test('a slab is registered on first use, once for all coders, until it is closed
   const [a, b] = addonCoding(addon).map((kernel) => new Coder({ data: 2, parity: 1 }, kernel));
   const slab = Slab.allocate(100);
   const { bytes } = slab;
-  assert.is(a?.kernel, 'addon/a');
   calls.splice(0);
   a?.encode(slab, 1, 20, 10, 'streaming');
   assert.is(b?.verify(slab, 2, 30, 20), 3);
@@ -63,7 +62,7 @@ test('every kind of call goes to the function of its name', () => {
   const { addon, calls } = recorded();
   const [kernel] = addonCoding(addon);
   if (kernel === undefined) return assert.unreachable('there are two');
-  const coder = new Coder({ data: 2, parity: 1, matrix: 'cauchy' }, kernel);
+  const coder = new Coder({ data: 2, parity: 1 }, kernel);
   const slab = Slab.allocate(100);
   const results = new Uint32Array(6);
   coder.encodeWithChecksums(slab, 0, 10, 10, 5, results);

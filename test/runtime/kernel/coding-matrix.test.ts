@@ -1,11 +1,11 @@
 /**
- * The matrices are the known ones, and any `data` of their rows are invertible: all choices for
+ * The matrix is the known one, and any `data` of its rows are invertible: all choices for
  * small shapes. The vectors of other implementations are in the contract (coder.test.ts).
  */
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type CodingMatrix, parityRows } from '../../../src/runtime/kernel/coding-matrix.js';
+import { parityRows } from '../../../src/runtime/kernel/coding-matrix.js';
 import { product } from '../../../src/runtime/kernel/galois-field.js';
 import { inverseOf } from '../../../src/runtime/kernel/matrix-inverse.js';
 import { reconstruction } from '../../../src/runtime/kernel/reconstruction.js';
@@ -41,21 +41,14 @@ test('vandermonde is the matrix of powers times the inverse of its top', () => {
     [17, 3],
     [60, 196],
   ]) {
-    const rows = parityRows('vandermonde', data as number, parity as number);
+    const rows = parityRows(data as number, parity as number);
     assert.equal(rows, byInversion(data as number, parity as number), `${data}+${parity}`);
   }
 });
 
-test('cauchy is 1 / (row xor column)', () => {
-  const rows = parityRows('cauchy', 10, 4);
-  for (const [i, coefficient] of rows.entries()) {
-    assert.is(product(coefficient, (10 + Math.floor(i / 10)) ^ (i % 10)), 1);
-  }
-});
-
 /** Identity above parity, only the rows of the shards that are left. */
-function survivors(matrix: CodingMatrix, data: number, parity: number, lost: number[]): Uint8Array {
-  const rows = parityRows(matrix, data, parity);
+function survivors(data: number, parity: number, lost: number[]): Uint8Array {
+  const rows = parityRows(data, parity);
   const left: number[] = [];
   for (let shard = 0; shard < data + parity; shard++) {
     if (lost.includes(shard)) continue;
@@ -68,13 +61,11 @@ function survivors(matrix: CodingMatrix, data: number, parity: number, lost: num
 }
 
 test('any `data` rows are invertible, for every shape of up to ten shards', () => {
-  for (const matrix of ['vandermonde', 'cauchy'] as const) {
-    for (let data = 1; data <= 9; data++) {
-      for (let parity = 1; data + parity <= 10; parity++) {
-        for (const lost of lossesUpTo(parity, data + parity)) {
-          if (lost.length < parity) continue;
-          inverseOf(survivors(matrix, data, parity, lost), data);
-        }
+  for (let data = 1; data <= 9; data++) {
+    for (let parity = 1; data + parity <= 10; parity++) {
+      for (const lost of lossesUpTo(parity, data + parity)) {
+        if (lost.length < parity) continue;
+        inverseOf(survivors(data, parity, lost), data);
       }
     }
   }
@@ -87,7 +78,7 @@ test('the check above finds a matrix that is not fit: powers below an identity',
 });
 
 test('data is read before parity, and no more parity than data is lost', () => {
-  const code = { data: 5, parity: 4, rows: parityRows('vandermonde', 5, 4) };
+  const code = { data: 5, parity: 4, rows: parityRows(5, 4) };
   const plan = reconstruction(code, maskOf([0, 2, 3, 5, 6, 7, 8]), maskOf([1]));
   assert.equal([...plan.sources], [0, 2, 3, 5, 6]);
   assert.equal([...plan.targets], [1]);
