@@ -1,68 +1,45 @@
 /** The addon's coders as coding kernels. */
-import { type Addon, type AddonCoder, converted, guarded } from './addon.js';
+import { type Addon, type AddonCoder, guarded } from './addon.js';
 import type { CodingKernel, PreparedProduct, ShardProduct } from './coding-kernel.js';
-import type { Attachment, Slab } from './slab.js';
-
-/** A slab that is registered with the addon under this number. */
-interface RegisteredSlab extends Attachment {
-  readonly number: number;
-}
-
-/** All coders of one addon in this thread share the registrations of slabs. */
-interface Registrar {
-  attach(slab: Slab): RegisteredSlab;
-}
+import type { Slab } from './slab.js';
 
 function prepare(
   coder: AddonCoder,
-  registrar: Registrar,
+  numberOf: (slab: Slab) => number,
   { coefficients, sources, targets }: ShardProduct,
 ): PreparedProduct {
-  const { multiply, multiplyChecksums, verify } = coder;
   const plan = guarded(coder.planOpen)(coefficients, sources, targets);
-  // Written out: a closure for each call would cost a tenth of a short one.
+  // Guarded once: a closure for each call would cost a tenth of a short one.
+  const multiply = guarded(coder.multiply);
+  const multiplyChecksums = guarded(coder.multiplyChecksums);
+  const verify = guarded(coder.verify);
   return {
     multiply(slab, offset, stride, length, streaming) {
-      const { number } = slab.attachment(registrar);
-      try {
-        multiply(plan, number, offset, stride, length, streaming ? 1 : 0);
-      } catch (error) {
-        throw converted(error);
-      }
+      multiply(plan, numberOf(slab), offset, stride, length, streaming ? 1 : 0);
     },
     multiplyChecksums(slab, offset, stride, length, streaming, block, results) {
-      const { number } = slab.attachment(registrar);
       const stores = streaming ? 1 : 0;
-      try {
-        multiplyChecksums(plan, number, offset, stride, length, stores, block, results);
-      } catch (error) {
-        throw converted(error);
-      }
+      multiplyChecksums(plan, numberOf(slab), offset, stride, length, stores, block, results);
     },
-    verify(slab, offset, stride, length) {
-      const { number } = slab.attachment(registrar);
-      try {
-        return verify(plan, number, offset, stride, length);
-      } catch (error) {
-        throw converted(error);
-      }
-    },
+    verify: (slab, offset, stride, length) => verify(plan, numberOf(slab), offset, stride, length),
     close: () => coder.planClose(plan),
   };
 }
 
-/** All coders of an addon, best first. */
+/** All coders of an addon, best first. They share the registrations of slabs. */
 export function addonCoding(addon: Addon): readonly CodingKernel[] {
-  const registrar: Registrar = {
-    attach: (slab) => {
-      const number = guarded(addon.slabOpen)(slab.bytes);
-      return { number, close: () => addon.slabClose(number) };
-    },
+  const numbers = new WeakMap<Slab, number>();
+  const register = (slab: Slab): number => {
+    const number = guarded(addon.slabOpen)(slab.bytes);
+    numbers.set(slab, number);
+    slab.onClose(() => addon.slabClose(number));
+    return number;
   };
+  const numberOf = (slab: Slab): number => numbers.get(slab) ?? register(slab);
   return addon.coders.map((coder) =>
     Object.freeze({
       name: `addon/${coder.name}`,
-      prepare: (product: ShardProduct) => prepare(coder, registrar, product),
+      prepare: (product: ShardProduct) => prepare(coder, numberOf, product),
     }),
   );
 }

@@ -225,7 +225,7 @@ function has(
 export const addonBytesMin = 48;
 
 /** Converts the addon's argument errors to ThemisErrors; returns other errors unchanged. */
-export function converted(error: unknown): unknown {
+function converted(error: unknown): unknown {
   if (codeOf(error) !== 'THEMIS_KERNEL_ARGUMENT') return error;
   const advice = 'Pass ranges inside their buffer.';
   return new ThemisError('THEMIS_KERNEL_ARGUMENT', `${messageOf(error)}. ${advice}`, error);

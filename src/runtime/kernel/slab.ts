@@ -2,17 +2,12 @@
  * Memory for coding: shared by all threads, page-aligned, outside V8's heap, and used in place by
  * the addon and by TypeScript.
  *
- * A slab goes to another thread as its `memory`, from which `Slab.over` makes that thread's Slab. A
- * kernel attaches its own state to a slab on first use in each thread; `close` detaches it.
+ * A slab goes to another thread as its `memory`, from which `Slab.over` makes that thread's Slab. The
+ * addon registers a slab on first use in each thread, until `close`.
  */
 import { isBytes, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { alignedBytes } from '../io/index.js';
-
-/** A kernel's state for one slab. */
-export interface Attachment {
-  close(): void;
-}
 
 /** The form in which a slab is posted to another thread. */
 export interface SlabMemory {
@@ -28,7 +23,7 @@ export class Slab {
   readonly memory: Uint8Array<SharedArrayBuffer>;
   /** Bytes that the owner may use. */
   readonly byteLength: number;
-  readonly #attachments = new Map<object, Attachment>();
+  readonly #closeListeners: (() => void)[] = [];
   #bytes: Uint8Array;
   #closed = false;
 
@@ -46,7 +41,7 @@ export class Slab {
     return new Slab(alignedBytes(byteLength), byteLength);
   }
 
-  /** The slab that another thread posted: its own Slab, with its own attachments. */
+  /** The slab that another thread posted: its own Slab, which is closed separately. */
   static over({ memory, byteLength }: SlabMemory): Slab {
     if (!isBytes(memory) || !(memory.buffer instanceof SharedArrayBuffer)) {
       refuse('memory is not the memory of a slab.');
@@ -67,14 +62,9 @@ export class Slab {
     return this.#closed;
   }
 
-  /** The state of `owner` for this slab in this thread, created on first use. */
-  attachment<T extends Attachment>(owner: { attach(slab: Slab): T }): T {
-    const known = this.#attachments.get(owner);
-    // The entry under an owner is always the one that it attached, so it has type T.
-    if (known !== undefined) return known as T;
-    const opened = owner.attach(this);
-    this.#attachments.set(owner, opened);
-    return opened;
+  /** Registers a listener that the first `close` calls. */
+  onClose(listener: () => void): void {
+    this.#closeListeners.push(listener);
   }
 
   /**
@@ -84,7 +74,6 @@ export class Slab {
   close(): void {
     this.#closed = true;
     this.#bytes = new Uint8Array(0);
-    for (const attachment of this.#attachments.values()) attachment.close();
-    this.#attachments.clear();
+    for (const listener of this.#closeListeners.splice(0)) listener();
   }
 }

@@ -1,4 +1,4 @@
-/** A slab is one memory for all threads, with attachments that are opened and closed. */
+/** A slab is one memory for all threads and is closed in each of them. */
 
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
@@ -59,23 +59,14 @@ test('a slab goes to another thread and comes back written', async () => {
   assert.ok(slab.bytes.every((byte) => byte === 9));
 });
 
-test('an attachment is opened once for each owner, and closed with the slab', () => {
+test('the first close calls the listeners', () => {
   const slab = Slab.allocate(100);
   const log: string[] = [];
-  const owner = (name: string) => ({
-    attach: (attached: Slab) => {
-      assert.is(attached, slab);
-      log.push(`open ${name}`);
-      return { name, close: () => log.push(`close ${name}`) };
-    },
-  });
-  const [one, two] = [owner('one'), owner('two')];
-  assert.is(slab.attachment(one).name, 'one');
-  assert.is(slab.attachment(two).name, 'two');
-  assert.is(slab.attachment(one), slab.attachment(one));
+  for (const name of ['one', 'two']) slab.onClose(() => log.push(name));
+  assert.equal(log, []);
   slab.close();
   slab.close();
-  assert.equal(log, ['open one', 'open two', 'close one', 'close two']);
+  assert.equal(log, ['one', 'two']);
 });
 
 test('a closed slab has no bytes', () => {
