@@ -22,26 +22,8 @@ export function checkShape(data: number, parity: number): void {
   }
 }
 
-/** Explains why checkStripe refuses; a separate function, since it may be slow. */
-function refuseStripe(
-  slab: Slab,
-  offset: number,
-  stride: number,
-  length: number,
-  shards: number,
-): never {
-  if (!(slab instanceof Slab)) return refuse('slab is not a Slab.');
-  if (slab.closed) return refuse('The slab was closed. Pass one that is open.');
-  for (const [name, value] of Object.entries({ offset, stride, length })) {
-    if (!isCount(value)) return refuse(`${name} ${String(value)} is not a count of bytes.`);
-  }
-  if (stride < length) {
-    return refuse(`Shards of ${length} bytes every ${stride} overlap. Pass a stride >= length.`);
-  }
-  return refuse(
-    `${shards} shards of ${length} bytes every ${stride} from ${offset} on leave the ` +
-      `${slab.byteLength} bytes of the slab.`,
-  );
+function checkByteCount(name: string, value: number): void {
+  if (!isCount(value)) refuse(`${name} ${String(value)} is not a count of bytes.`);
 }
 
 /** Shards 0 ... shards-1, each `length` bytes from offset + i x stride on, lie in the slab. */
@@ -52,15 +34,19 @@ export function checkStripe(
   length: number,
   shards: number,
 ): void {
-  const fits =
-    slab instanceof Slab &&
-    !slab.closed &&
-    isCount(offset) &&
-    isCount(stride) &&
-    isCount(length) &&
-    stride >= length &&
-    offset + (shards - 1) * stride + length <= slab.byteLength;
-  if (!fits) refuseStripe(slab, offset, stride, length, shards);
+  if (!(slab instanceof Slab)) refuse('slab is not a Slab.');
+  if (slab.closed) refuse('The slab was closed. Pass one that is open.');
+  checkByteCount('offset', offset);
+  checkByteCount('stride', stride);
+  checkByteCount('length', length);
+  if (stride < length) {
+    refuse(`Shards of ${length} bytes every ${stride} overlap. Pass a stride >= length.`);
+  }
+  if (offset + (shards - 1) * stride + length <= slab.byteLength) return;
+  refuse(
+    `${shards} shards of ${length} bytes every ${stride} from ${offset} on leave the ` +
+      `${slab.byteLength} bytes of the slab.`,
+  );
 }
 
 export function checkStores(stores: string): void {
