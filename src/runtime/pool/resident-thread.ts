@@ -23,13 +23,6 @@ export interface ResidentThreadOptions {
   readonly url: URL;
 }
 
-/** A request and its answer, paired by number. */
-interface PendingRequest {
-  readonly resolve: (value: unknown) => void;
-  readonly reject: (error: unknown) => void;
-  readonly task: string;
-}
-
 interface ThreadAnswer {
   readonly id: number;
   readonly outcome: Outcome<unknown>;
@@ -54,23 +47,25 @@ export interface ThreadPart {
 }
 
 export class ResidentThread implements ThreadPart {
+  reported: (event: unknown) => void = () => undefined;
+  onExit: (error: ThemisError) => void = () => undefined;
   readonly #name: string;
   readonly #piscina: Piscina;
   readonly #port: MessagePort;
   readonly #workerPort: MessagePort;
-  readonly #requests = new Map<number, PendingRequest>();
+  /** The answers that are awaited, by the number of their request. */
+  readonly #requests = new Map<number, Deferred<Outcome<unknown>>>();
   readonly #worker: Worker;
   /** Rejects when the thread exits unexpectedly. */
   readonly #exited = new Deferred<never>();
   readonly #loading = new LoadingThreads();
-  readonly #parts = new Map<number, ThreadPart>();
+  /** Part 0 is the thread as a whole. */
+  readonly #parts = new Map<number, ThreadPart>([[0, this]]);
   #nextId = 1;
   #nextPart = 1;
   #references = 0;
   #closing = false;
   #exitError: ThemisError | null = null;
-  #onExit: ((error: ThemisError) => void) | null = null;
-  #onEvent: ((event: unknown) => void) | null = null;
 
   constructor(options: ResidentThreadOptions) {
     this.#name = options.name;
@@ -93,17 +88,6 @@ export class ResidentThread implements ThreadPart {
     this.#worker = must(this.#piscina.threads[0], 'piscina starts the least number of threads');
     this.#loading.watch([this.#worker]);
     this.#worker.once('exit', (code: number) => this.#handleExit(`exit code ${code}`));
-  }
-
-  /** Called once if the thread ends before it is closed. */
-  set onExit(listener: (error: ThemisError) => void) {
-    this.#onExit = listener;
-    if (this.#exitError !== null) listener(this.#exitError);
-  }
-
-  /** Receives the thread's unsolicited events. */
-  set reported(listener: (event: unknown) => void) {
-    this.#onEvent = listener;
   }
 
   /** Creates a part. Its requests carry a number that identifies it to the thread. */
@@ -137,15 +121,14 @@ export class ResidentThread implements ThreadPart {
   }
 
   /** Sends a rare request; the loop answers it between batches. `wake` must follow. */
-  request<T>(task: string, argument: unknown, part = 0): Promise<T> {
-    if (this.#exitError !== null) return Promise.reject(this.#exitError);
+  async request<T>(task: string, argument: unknown, part = 0): Promise<T> {
+    if (this.#exitError !== null) throw this.#exitError;
     const id = this.#nextId++;
-    return new Promise<T>((resolve, reject) => {
-      const settle = (value: unknown) => resolve(value as T);
-      this.#requests.set(id, { resolve: settle, reject, task });
-      this.ref();
-      this.#port.postMessage({ id, part, task, argument });
-    });
+    const answer = new Deferred<Outcome<unknown>>();
+    this.#requests.set(id, answer);
+    this.ref();
+    this.#port.postMessage({ id, part, task, argument });
+    return outcomeValue(await answer.promise, `${task} of the ${this.#name} thread`) as T;
   }
 
   /** While referenced (calls are counted), the thread keeps the process alive. */
@@ -168,20 +151,14 @@ export class ResidentThread implements ThreadPart {
 
   #receive(message: ThreadAnswer | PartEvent): void {
     if ('event' in message) {
-      if (message.part === 0) this.#onEvent?.(message.event);
-      else this.#parts.get(message.part)?.reported(message.event);
+      this.#parts.get(message.part)?.reported(message.event);
       return;
     }
     const request = this.#requests.get(message.id);
     if (request === undefined) return;
     this.#requests.delete(message.id);
     this.unref();
-    try {
-      const task = `${request.task} of the ${this.#name} thread`;
-      request.resolve(outcomeValue(message.outcome, task));
-    } catch (error) {
-      request.reject(error);
-    }
+    request.resolve(message.outcome);
   }
 
   #handleExit(why: string): ThemisError {
@@ -196,7 +173,6 @@ export class ResidentThread implements ThreadPart {
     this.#exitError = exitError;
     this.#rejectAll(exitError);
     this.#exited.reject(exitError);
-    this.#onExit?.(exitError);
     for (const part of this.#parts.values()) part.onExit(exitError);
     return exitError;
   }
