@@ -35,12 +35,11 @@ export class MetricsArena {
   #sealed = false;
 
   constructor() {
-    const slots = limits.metricSlotsMax;
     const lanes = Object.values(metricLanes);
-    const bytes = lanes.length * slots * Float64Array.BYTES_PER_ELEMENT;
+    const bytes = lanes.length * limits.metricSlotsMax * Float64Array.BYTES_PER_ELEMENT;
     this.#buffer = new SharedArrayBuffer(bytes);
-    this.#lanes = lanes.map((lane) => laneSlots(this.#buffer, slots, lane));
-    this.#main = laneSlots(this.#buffer, slots, metricLanes.main);
+    this.#lanes = lanes.map((lane) => laneSlots(this.#buffer, lane));
+    this.#main = laneSlots(this.#buffer, metricLanes.main);
   }
 
   /** Defines a counter and returns it for the main thread. THEMIS_ASSERTION when out of room. */
@@ -85,11 +84,8 @@ export class MetricsArena {
    */
   layout(prefix = ''): ArenaLayout {
     this.#sealed = true;
-    return {
-      buffer: this.#buffer,
-      slotsPerLane: limits.metricSlotsMax,
-      series: this.#series.filter(({ name }) => name.startsWith(prefix)),
-    };
+    const series = this.#series.filter(({ name }) => name.startsWith(prefix));
+    return { buffer: this.#buffer, series };
   }
 
   /** Adds the counts of another arena, whose series must be a prefix of this one's. */

@@ -5,6 +5,7 @@
  *   slots   lane 0: [ series a | series b | ... ]  lane 1: [ series a | series b | ... ]  ...
  */
 import { assert, must } from '../base/index.js';
+import { limits } from '../config/index.js';
 import { Counter, Histogram } from './instruments.js';
 import { type Labels, type MetricKind, type SeriesLayout, sameLabels } from './series.js';
 
@@ -13,7 +14,6 @@ export const metricLanes = { main: 0, log: 1, state: 2 } as const;
 
 export interface ArenaLayout {
   readonly buffer: SharedArrayBuffer;
-  readonly slotsPerLane: number;
   readonly series: readonly SeriesLayout[];
 }
 
@@ -24,7 +24,7 @@ export interface MetricsLane {
 }
 
 export function attachLane(layout: ArenaLayout, lane: keyof typeof metricLanes): MetricsLane {
-  const slots = laneSlots(layout.buffer, layout.slotsPerLane, metricLanes[lane]);
+  const slots = laneSlots(layout.buffer, metricLanes[lane]);
   const find = (kind: MetricKind, name: string, labels: Labels = {}): SeriesLayout => {
     const found = layout.series.find((one) => one.name === name && sameLabels(one.labels, labels));
     const series = must(found, `metric ${name}${JSON.stringify(labels)} is defined`);
@@ -40,6 +40,7 @@ export function attachLane(layout: ArenaLayout, lane: keyof typeof metricLanes):
   };
 }
 
-export function laneSlots(buffer: SharedArrayBuffer, slots: number, lane: number): Float64Array {
+export function laneSlots(buffer: SharedArrayBuffer, lane: number): Float64Array {
+  const slots = limits.metricSlotsMax;
   return new Float64Array(buffer, lane * slots * Float64Array.BYTES_PER_ELEMENT, slots);
 }
