@@ -60,18 +60,20 @@ export function checkTable(file: FileHandle, kernel: Kernel, table: NamedTable):
   const gap = findGap(handles, fileBytes);
   if (gap !== null) return gap;
   let buffer = new Uint8Array(Math.min(chunkBytes, fileBytes));
-  for (let first = 0; first < handles.length; ) {
-    const end = endOfRun(handles, first);
-    const start = handles[first] as BlockHandle;
-    const last = handles[end - 1] as BlockHandle;
-    const length = last.offset + last.size + trailerBytes - start.offset;
-    if (length > buffer.length) buffer = new Uint8Array(length);
-    if (readWhole(file, buffer, length, start.offset) < length) {
-      return damaged(start.offset, 'the file became shorter');
+  // The buffer holds the bytes [start, end) of the file.
+  let [start, end] = [0, 0];
+  for (const handle of handles) {
+    const blockEnd = handle.offset + handle.size + trailerBytes;
+    if (blockEnd > end) {
+      start = handle.offset;
+      end = Math.max(blockEnd, Math.min(start + chunkBytes, fileBytes - footerBytes));
+      if (end - start > buffer.length) buffer = new Uint8Array(end - start);
+      if (readWhole(file, buffer, end - start, start) < end - start) {
+        return damaged(start, 'the file became shorter');
+      }
     }
-    const bad = checkRun(kernel, buffer, handles.slice(first, end));
+    const bad = checkBlock(kernel, buffer.subarray(handle.offset - start), handle);
     if (bad !== null) return bad;
-    first = end;
   }
   return { kind: 'sound' };
 }
@@ -211,7 +213,7 @@ function readIndex(
 function readBlock(file: TableFile, kernel: Kernel, handle: BlockHandle): Uint8Array | FileDamage {
   const bytes = new Uint8Array(handle.size + trailerBytes);
   readWhole(file, bytes, bytes.length, handle.offset);
-  const bad = checkRun(kernel, bytes, [handle]);
+  const bad = checkBlock(kernel, bytes, handle);
   if (bad !== null) return bad;
   const contents = bytes.subarray(0, handle.size);
   if (bytes[handle.size] === 0) return contents;
@@ -234,43 +236,16 @@ function findGap(handles: readonly BlockHandle[], fileBytes: number): FileDamage
   return end === fileBytes - footerBytes ? null : damaged(end, 'blocks do not fill the file');
 }
 
-/** End (exclusive) of the blocks from `first` that are read at once. */
-function endOfRun(handles: readonly BlockHandle[], first: number): number {
-  const start = (handles[first] as BlockHandle).offset;
-  let end = first + 1;
-  for (; end < handles.length; end++) {
-    const { offset, size } = handles[end] as BlockHandle;
-    if (offset + size + trailerBytes - start > chunkBytes) break;
+/** Checks the block that begins at 0 of `bytes`, and its trailer. */
+function checkBlock(kernel: Kernel, bytes: Uint8Array, handle: BlockHandle): FileDamage | null {
+  const { offset, size, checksum } = handle;
+  const stored = viewOf(bytes).getUint32(size + 1, true);
+  if (kernel.crc32c(bytes, 0, size + 1, 0) !== unmaskCrc(stored)) {
+    return damaged(offset, 'a block with a wrong checksum');
   }
-  return end;
-}
-
-/** Checks neighbouring blocks, whose bytes start at 0 of `bytes`. */
-function checkRun(
-  kernel: Kernel,
-  bytes: Uint8Array,
-  handles: readonly BlockHandle[],
-): FileDamage | null {
-  const view = viewOf(bytes);
-  const start = (handles[0] as BlockHandle).offset;
-  const ranges = new Uint32Array(handles.length * 2);
-  const crcs = new Uint32Array(handles.length);
-  for (const [i, { offset, size }] of handles.entries()) {
-    ranges[2 * i] = offset - start;
-    ranges[2 * i + 1] = size + 1;
+  // `emptyBlock` may have replaced it.
+  if (stored !== (checksum ?? stored) && !isZero(bytes.subarray(0, size))) {
+    return damaged(offset, 'a block of another table');
   }
-  kernel.crc32cRanges(bytes, ranges, handles.length, crcs);
-  for (const [i, { offset, size, checksum }] of handles.entries()) {
-    const end = offset - start + size;
-    const stored = view.getUint32(end + 1, true);
-    if (crcs[i] !== unmaskCrc(stored)) {
-      return damaged(offset, 'a block with a wrong checksum');
-    }
-    // `emptyBlock` may have replaced it.
-    if (stored !== (checksum ?? stored) && !isZero(bytes.subarray(offset - start, end))) {
-      return damaged(offset, 'a block of another table');
-    }
-    if ((bytes[end] as number) > 1) return damaged(offset, 'an unknown compression');
-  }
-  return null;
+  return (bytes[size] as number) > 1 ? damaged(offset, 'an unknown compression') : null;
 }
