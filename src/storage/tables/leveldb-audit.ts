@@ -20,12 +20,12 @@
  * state shows how far the rest reaches.
  */
 import { codeOf, messageOf } from '../../runtime/base/index.js';
-import { type FileHandle, type FileSystem, readWhole, withFile } from '../../runtime/io/index.js';
+import { type FileHandle, type FileSystem, withFile } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import { checkLog, type LogFileVerdict } from './leveldb-log.js';
 import { WriteSequence } from './leveldb-sequence.js';
 import { checkTable } from './leveldb-table.js';
-import { type FolderTables, folderTables } from './leveldb-unused.js';
+import { type FolderTables, folderTables, manifestName } from './leveldb-unused.js';
 import { LevelDbVersion } from './leveldb-version.js';
 
 export type AuditResult =
@@ -240,19 +240,13 @@ class Audit {
   }
 
   #current(): { readonly kind: 'current'; readonly manifest: string } | AuditDamage {
-    const bytes = new Uint8Array(64);
-    let length = 0;
     try {
-      withFile(this.#fs, `${this.#directory}/CURRENT`, { access: 'read' }, (file) => {
-        length = readWhole(file, bytes, bytes.length, 0);
-      });
+      const manifest = manifestName(this.#fs, this.#directory);
+      if (manifest !== undefined) return { kind: 'current', manifest };
+      return damageIn('CURRENT', 0, 'it names no MANIFEST');
     } catch (error) {
       return { kind: 'damaged', file: 'CURRENT', offset: 0, ...lossOf(error) };
     }
-    const text = Buffer.from(bytes.subarray(0, length)).toString('latin1');
-    const manifest = /^(MANIFEST-\d{6,})\n$/.exec(text)?.[1];
-    if (manifest !== undefined) return { kind: 'current', manifest };
-    return damageIn('CURRENT', 0, 'it names no MANIFEST');
   }
 
   #alive(stamp: string, version: LevelDbVersion): Live | AuditDamage {
@@ -268,7 +262,7 @@ class Audit {
     }
     const present = new Set(names);
     const tables = new Map<string, number>();
-    for (const [number, bytes] of version.tables()) {
+    for (const { number, bytes } of version.liveTables) {
       const stem = String(number).padStart(6, '0');
       tables.set(present.has(`${stem}.sst`) ? `${stem}.sst` : `${stem}.ldb`, bytes);
     }

@@ -40,13 +40,13 @@ export function folderTables(
   version: LevelDbVersion,
   names: readonly string[],
 ): FolderTables {
-  const numbers = version.tables();
+  const live = version.liveTables;
+  const numbers = new Set(live.map(({ number }) => number));
   const unused = names.flatMap((name) => {
     const number = /^(\d+)\.(?:ldb|sst)$/.exec(name)?.[1];
     return number === undefined || numbers.has(Number(number)) ? [] : `${path}/${name}`;
   });
   const present = new Set(names.map((name) => Number.parseInt(name, 10)));
-  const live = version.liveTables;
   const missing = live.filter(({ number }) => !present.has(number));
   const hasLog = !version.logNumber || present.has(version.logNumber);
   return { live, unused, missing, isComplete: hasLog && missing.length === 0 };
@@ -82,6 +82,6 @@ export function manifestName(fileSystem: FileSystem, path: string): string | und
   return withFile(fileSystem, `${path}/CURRENT`, { access: 'read' }, (current) => {
     const bytes = Buffer.alloc(currentBytesMax);
     const length = readWhole(current, bytes, bytes.length, 0);
-    return /^(MANIFEST-\d+)\n$/.exec(bytes.toString('latin1', 0, length))?.[1];
+    return /^(MANIFEST-\d{6,})\n$/.exec(bytes.toString('latin1', 0, length))?.[1];
   });
 }

@@ -8,7 +8,7 @@
  *   4 last sequence   number                                   length, smallest, length, largest
  *   9 previous log    number
  */
-import { type ByteReader, tryRead, unreachable } from '../../runtime/base/index.js';
+import { type ByteReader, tryRead } from '../../runtime/base/index.js';
 import { parseInternalKey } from './leveldb-block.js';
 
 const comparatorName = 'leveldb.BytewiseComparator';
@@ -23,8 +23,6 @@ const tags = {
   newFile: 7,
   previousLog: 9,
 } as const;
-type Tag = (typeof tags)[keyof typeof tags];
-const knownTags: ReadonlySet<number> = new Set(Object.values(tags));
 
 export interface LiveTable {
   readonly level: number;
@@ -67,9 +65,7 @@ export class LevelDbVersion {
     const change: TableChange = { removed: [], added: [] };
     const problem = tryRead(record, (reader) => {
       while (reader.left > 0) {
-        const tag = reader.varint();
-        if (!isTag(tag)) return `a version edit has the unknown tag ${tag}`;
-        const why = this.#field(tag, reader, change);
+        const why = this.#field(reader.varint(), reader, change);
         if (why !== null) return why;
       }
       return null;
@@ -87,16 +83,11 @@ export class LevelDbVersion {
     return this.lastSequence === null ? 'it never names a sequence' : null;
   }
 
-  /** Bytes of each live table, by its number. */
-  tables(): Map<number, number> {
-    return new Map([...this.#tables.values()].map(({ number, bytes }) => [number, bytes]));
-  }
-
   get liveTables(): LiveTable[] {
     return [...this.#tables.values()];
   }
 
-  #field(tag: Tag, reader: ByteReader, change: TableChange): string | null {
+  #field(tag: number, reader: ByteReader, change: TableChange): string | null {
     switch (tag) {
       case tags.comparator: {
         const name = Buffer.from(reader.blob()).toString('latin1');
@@ -134,11 +125,7 @@ export class LevelDbVersion {
         this.previousLog = reader.varint();
         return null;
       default:
-        return unreachable(tag);
+        return `a version edit has the unknown tag ${tag}`;
     }
   }
-}
-
-function isTag(tag: number): tag is Tag {
-  return knownTags.has(tag);
 }

@@ -17,15 +17,13 @@ test('tables are those added and not deleted, wherever they moved', () => {
   assert.is(version.apply(edit(comparator, [2, 0], [3, 2], [4, 0])), null);
   assert.is(version.apply(edit([2, 6, 9, 0], add(0, 5, 100), add(0, 7, 50))), null);
   assert.is(version.apply(edit([6, 0, 5], add(1, 5, 100), [5, 1, ...key])), null);
-  assert.equal(
-    [...version.tables()],
-    [
-      [7, 50],
-      [5, 100],
-    ],
-  );
+  const tables = () => version.liveTables.map(({ number, bytes }) => [number, bytes]);
+  assert.equal(tables(), [
+    [7, 50],
+    [5, 100],
+  ]);
   assert.is(version.apply(edit([6, 1, 5], [6, 0, 7], add(2, 9, 120))), null);
-  assert.equal([...version.tables()], [[9, 120]]);
+  assert.equal(tables(), [[9, 120]]);
   assert.is(version.logNumber, 6);
   assert.is(version.previousLog, 0);
   assert.is(version.missing(), null);
