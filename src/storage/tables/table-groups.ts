@@ -20,6 +20,7 @@ import {
   writeWhole,
 } from '../../runtime/io/index.js';
 import type { LiveTable, NamedTable } from './leveldb-version.js';
+import type { FolderFiles } from './state-note.js';
 import { repairTable, type TableDeps, tableName } from './table-repair.js';
 
 /** Plain data, stored in the snapshot's description. */
@@ -84,11 +85,7 @@ export function encodeGroup(
   throw new ThemisError('THEMIS_STATE_CORRUPT', message);
 }
 
-export function hasSoundParity(
-  folder: string,
-  group: TableGroup,
-  deps: Omit<TableDeps, 'tableFiles'>,
-): boolean {
+export function hasSoundParity(folder: string, group: TableGroup, deps: FolderFiles): boolean {
   const source = paritySourceOf(folder, group, deps.fileSystem);
   if (deps.fileSystem.stat(source.path) === null) return false;
   return xor([source], source.bytes, deps, () => undefined) === group.crc;
@@ -188,7 +185,7 @@ function writeXor(
 function xor(
   sources: readonly XorSource[],
   bytes: number,
-  { fileSystem, kernel }: Omit<TableDeps, 'tableFiles'>,
+  { fileSystem, kernel }: FolderFiles,
   take: (chunk: Uint8Array, at: number) => void,
 ): number | null {
   const [sum, read] = [new BigInt64Array(chunkBytes / 8), new BigInt64Array(chunkBytes / 8)];
