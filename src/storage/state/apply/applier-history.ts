@@ -13,7 +13,6 @@
 import { bufferOf, keyAfter } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
-import { pagesUpTo } from '../kv/key-pages.js';
 import type { KeyValueBatch, KeyValueStore } from '../kv/key-value-store.js';
 import {
   operationExpiry,
@@ -147,7 +146,7 @@ export class HistoryWriter {
     const batch = this.#store.batch();
     let seen = 0;
     let dropped = 0;
-    for await (const entries of pagesUpTo(iterator, limits.pruneRecordsMax)) {
+    for await (const entries of pagesOf(iterator, limits.pruneRecordsMax, limits.pruneRecordsMax)) {
       seen += entries.length;
       for (const [stored, record] of entries) {
         dropped += this.#pruneKey(batch, stored, record, live);

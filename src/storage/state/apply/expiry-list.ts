@@ -10,7 +10,6 @@
  * `expire` of `lapsedKey` whose time is their count plus 1. Applying the header changes nothing.
  */
 import type { Kernel } from '../../../runtime/kernel/index.js';
-import { pagesUpTo } from '../kv/key-pages.js';
 import type { KeyValueBatch, KeyValueStore } from '../kv/key-value-store.js';
 import {
   commandHeaderBytes,
@@ -32,6 +31,7 @@ import {
   toStoredKey,
 } from '../records/state-key.js';
 import { checkCurrent, corrupt, currentExpiry } from '../records/state-record.js';
+import { pagesOf } from '../records/store-cursor.js';
 import type { OperationGroup } from './operation-group.js';
 import type { PendingIndex } from './pending-index.js';
 
@@ -44,7 +44,7 @@ export async function earliestExpiries(
   const { gte, lt } = expiryRange;
   const range = after === null ? { gte, lt } : { gt: expiryKey(after.expiresMs, after.key), lt };
   const found: Expiry[] = [];
-  for await (const entries of pagesUpTo(store.iterate(range), count)) {
+  for await (const entries of pagesOf(store.iterate(range), count, count)) {
     for (const [stored] of entries) {
       const expiry = expiryOfKey(stored);
       if (expiry === null) throw corrupt('an entry of the list of expiries', stored);

@@ -62,15 +62,17 @@ export function filtered(cursor: StoreCursor, passes: (entry: StoreEntry) => boo
   });
 }
 
-/** The remaining entries, in pages of up to `count`; closes the cursor. */
+/** The remaining entries, or the first `most`, in pages of up to `count`; closes the cursor. */
 export async function* pagesOf<Entry>(
   cursor: { nextv(count: number): Promise<Entry[]>; close(): Promise<void> },
   count: number,
+  most = Number.POSITIVE_INFINITY,
 ): AsyncGenerator<Entry[], void, undefined> {
   try {
-    for (;;) {
-      const page = await cursor.nextv(count);
+    for (let left = most; left > 0; ) {
+      const page = await cursor.nextv(Math.min(count, left));
       if (page.length === 0) return;
+      left -= page.length;
       yield page;
     }
   } finally {
