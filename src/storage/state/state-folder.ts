@@ -75,8 +75,8 @@ export interface StateFolderDeps {
   readonly group?: number | undefined;
   /** The log still has the records after this index. An older state is unusable. */
   readonly logStart: number;
-  /** Entries written so far; called after each batch of a build. */
-  readonly onProgress?: (entries: number) => void;
+  /** Called after each batch of a build; throwing aborts it. */
+  readonly checkStop?: () => void;
 }
 
 export interface OpenedState {
@@ -230,16 +230,15 @@ async function fill(
   source: CopiedSource,
   deps: StateFolderDeps,
 ): Promise<number> {
-  const { kernel, onProgress } = deps;
+  const { kernel, checkStop } = deps;
   let [filling, other] = [store.batch(), store.batch()];
   let written: Promise<void> = Promise.resolve();
   let operations = 0;
   let bytes = 0;
-  let total = 0;
   let format: number = stateFormat;
   const send = async (): Promise<void> => {
     await written;
-    onProgress?.(total);
+    checkStop?.();
     written = store.write(filling, { sync: false });
     written.catch(harmless('the next `await written` throws it'));
     [filling, other] = [other, filling];
@@ -260,12 +259,11 @@ async function fill(
       format = expiringStateFormat;
     }
     operations++;
-    total++;
     bytes += key.length + value.length + currentHeaderBytes;
     if (operations >= limits.applyOperationsMax || bytes >= limits.applyBytesMax) await send();
   }
   if (operations > 0) await send();
   await written;
-  onProgress?.(total);
+  checkStop?.();
   return format;
 }

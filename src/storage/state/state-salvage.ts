@@ -3,7 +3,6 @@ import type { Kernel } from '../../runtime/kernel/index.js';
 import type { DamagedKeyRange } from '../tables/index.js';
 import type { SnapshotEntry } from '../wal/index.js';
 import { doubtAbout } from './kv/damaged-ranges.js';
-import type { KeyValueStore } from './kv/key-value-store.js';
 import { toUserKey, userKeysEnd } from './records/state-key.js';
 import { isCurrent, kindOfRecord, recordVersion, valueBytes } from './records/state-record.js';
 import { pagesOf } from './records/store-cursor.js';
@@ -22,27 +21,21 @@ export function certainRecords(
   kernel: Kernel,
 ): RebuildSource {
   const { appliedIndex: index, appliedBallot: ballot } = meta;
-  return { index, ballot, entries: () => entriesOf(store, index, ranges, kernel) };
-}
-
-async function* entriesOf(
-  store: KeyValueStore,
-  index: number,
-  ranges: DamagedKeyRange[],
-  kernel: Kernel,
-): AsyncGenerator<SnapshotEntry> {
-  for await (const page of pagesOf(store.iterate({ lt: userKeysEnd }), readAhead)) {
-    for (const [stored, record] of page) {
-      const key = toUserKey(stored);
-      if (!isCurrent(kernel, key, record)) {
-        const only = Uint8Array.from(stored);
-        ranges.push({ first: only, last: only, hidesOlder: false, newestVersion: index });
-        continue;
+  async function* entries(): AsyncGenerator<SnapshotEntry> {
+    for await (const page of pagesOf(store.iterate({ lt: userKeysEnd }), readAhead)) {
+      for (const [stored, record] of page) {
+        const key = toUserKey(stored);
+        if (!isCurrent(kernel, key, record)) {
+          const only = Uint8Array.from(stored);
+          ranges.push({ first: only, last: only, hidesOlder: false, newestVersion: index });
+          continue;
+        }
+        const version = recordVersion(record);
+        // If the applied index was lost, a lower one stands in, and the log has the later records.
+        if (version > index || doubtAbout(ranges, stored, record) !== undefined) continue;
+        yield { key, value: valueBytes(record), version, kind: kindOfRecord(record) };
       }
-      const version = recordVersion(record);
-      // If the applied index was lost, a lower one stands in, and the log has the later records.
-      if (version > index || doubtAbout(ranges, stored, record) !== undefined) continue;
-      yield { key, value: valueBytes(record), version, kind: kindOfRecord(record) };
     }
   }
+  return { index, ballot, entries };
 }

@@ -154,15 +154,14 @@ test('a build that is interrupted leaves an unfinished state', async () => {
     await codeOfFailure(buildState(interrupted, optionsOf(stores))),
     'THEMIS_SNAPSHOT_CORRUPT',
   );
-  const progress: number[] = [];
+  let checks = 0;
   const source = { index: 5, ballot: 2, entries: () => entriesUpTo(entries) };
-  const onProgress = (done: number): void => void progress.push(done);
+  const checkStop = (): void => void checks++;
   assert.match(JSON.stringify(await examineState(optionsOf(stores))), 'unfinished');
   stores.remove(path);
-  const opened = await buildState(source, optionsOf(stores, { onProgress }));
+  const opened = await buildState(source, optionsOf(stores, { checkStop }));
   assert.is(await count(opened), entries);
-  const batch = limits.applyOperationsMax;
-  assert.equal(progress, [batch, batch * 2, entries, entries]);
+  assert.is(checks, 4, 'before each of three batches, and at the end');
 });
 
 async function rejects(stores: MemoryStores, code: 'THEMIS_FORMAT_NEWER' | 'LEVEL_LOCKED') {

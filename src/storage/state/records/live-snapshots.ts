@@ -125,7 +125,7 @@ export class LiveSnapshots {
     throw new ThemisError('THEMIS_SNAPSHOT_EXPIRED', message);
   }
 
-  /** All live versions, ascending, each once. */
+  /** All live versions, ascending. Another thread may see one twice, if its slot changes. */
   versions(): Float64Array {
     if (this.count === 0) return nothing;
     const used = Atomics.load(this.#words, usedWord);
@@ -135,12 +135,7 @@ export class LiveSnapshots {
       const value = Atomics.load(this.#longs, firstSlotLong + slot);
       if (value !== 0n) found[length++] = Number(value) - 1;
     }
-    const sorted = found.subarray(0, length).sort();
-    let distinct = 0;
-    for (let i = 0; i < length; i++) {
-      if (i === 0 || sorted[i] !== sorted[i - 1]) sorted[distinct++] = sorted[i] as number;
-    }
-    return sorted.subarray(0, distinct);
+    return found.subarray(0, length).sort();
   }
 
   /** Upper bound on the history records in the store. At 0, readers can skip the history. */

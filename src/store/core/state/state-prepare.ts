@@ -190,8 +190,7 @@ function hasFilesAside({ directory, statePath }: StatePrepare, deps: StateDeps):
 
 function folderAt(path: string, start: StatePrepare, deps: StateDeps): StateFolderDeps {
   const { clusterId, group } = start.identity;
-  const onProgress = () => deps.checkStop?.();
-  return { ...deps, path, clusterId, group, logStart: start.logStart, onProgress };
+  return { ...deps, path, clusterId, group, logStart: start.logStart };
 }
 
 /** One attempt to replace a state. Each source that fails is noted, and the table is asked again. */
