@@ -128,7 +128,7 @@ export class VersionedReader {
   }
 
   /** No promise where the value is in memory. The caller may reuse the key's bytes at once. */
-  get(key: Uint8Array, version: number, hasExpired?: HasExpired): ValueOrPromise {
+  get(key: Uint8Array, version: number, hasExpired = this.hasExpired): ValueOrPromise {
     const hash = hashBytes(key, 0, key.length);
     const near = this.#nearOrPeeked(key, hash, version, hasExpired);
     if (near === far) return this.#getFar(new Uint8Array(key), hash, version, hasExpired);
@@ -256,7 +256,7 @@ export class VersionedReader {
     key: Uint8Array,
     hash: number,
     version: number,
-    hasExpired?: HasExpired,
+    hasExpired: HasExpired,
   ): Promise<StoredValue | undefined> {
     try {
       if (this.#live.holds(version)) {
@@ -279,7 +279,7 @@ export class VersionedReader {
     key: Uint8Array,
     hash: number,
     version: number,
-    hasExpired?: HasExpired,
+    hasExpired: HasExpired,
   ): StoredValue | undefined | typeof far {
     const near = this.#near(key, hash, version, hasExpired);
     if (near !== far || this.#budget.isOverdrawn) return near;
@@ -302,7 +302,7 @@ export class VersionedReader {
     key: Uint8Array,
     hash: number,
     version: number,
-    hasExpired: HasExpired = this.hasExpired,
+    hasExpired: HasExpired,
   ): StoredValue | undefined | typeof far {
     const pending = this.#pending.find(key, version, hash);
     if (pending >= 0) return this.#pendingValue(key, pending, hasExpired);
@@ -312,17 +312,14 @@ export class VersionedReader {
     return hasExpired(cache.expiryAt(at), key) ? undefined : cache.valueAt(at);
   }
 
-  #valueOf(
-    key: Uint8Array,
-    record: Buffer,
-    hasExpired: HasExpired = this.hasExpired,
-  ): StoredValue | undefined {
+  #valueOf(key: Uint8Array, record: Buffer, hasExpired: HasExpired): StoredValue | undefined {
     return hasExpired(currentExpiry(record), key) ? undefined : currentValue(record);
   }
 
   #getSync(key: Uint8Array, version: number): StoredValue | undefined {
+    const { hasExpired } = this;
     const hash = hashBytes(key, 0, key.length);
-    const near = this.#near(key, hash, version);
+    const near = this.#near(key, hash, version, hasExpired);
     if (near !== far) return near;
     const peeked = this.#peek(key);
     const record = peeked === null ? this.#store.getSync(toStoredKey(key)) : peeked;
@@ -330,10 +327,10 @@ export class VersionedReader {
       checkCurrent(this.#kernel, key, record);
       // No write leaves the pending index during this read, but the record may be ahead of it.
       this.#cache?.add(key, hash, record, this.#cache.begin());
-      if (recordVersion(record) <= version) return this.#valueOf(key, record);
+      if (recordVersion(record) <= version) return this.#valueOf(key, record, hasExpired);
     }
     if (!this.#live.holds(version))
-      return record === undefined ? undefined : this.#valueOf(key, record);
+      return record === undefined ? undefined : this.#valueOf(key, record, hasExpired);
     return this.#historySync(key, version);
   }
 
@@ -370,7 +367,7 @@ export class VersionedReader {
   async #getManyHeld(
     keys: readonly Uint8Array[],
     version: number,
-    hasExpired?: HasExpired,
+    hasExpired: HasExpired,
   ): Promise<(StoredValue | undefined)[]> {
     this.#live.share(version);
     try {
@@ -385,7 +382,7 @@ export class VersionedReader {
   async #getExact(
     key: Uint8Array,
     version: number,
-    hasExpired?: HasExpired,
+    hasExpired: HasExpired,
   ): Promise<StoredValue | undefined> {
     const pending = this.#pending.find(key, version);
     if (pending >= 0) return this.#pendingValue(key, pending, hasExpired);
@@ -407,7 +404,8 @@ export class VersionedReader {
     if (this.#live.historyRecords === 0) return undefined;
     const found = this.#versionAt(key, this.#store.getSync(versionsKey(key)), version);
     if (found < 0) return undefined;
-    return this.#historyValue(key, version, this.#store.getSync(historyKey(key, found)));
+    const old = this.#store.getSync(historyKey(key, found));
+    return this.#historyValue(key, version, old, this.hasExpired);
   }
 
   /** The version of the value that a reader at `version` sees in the history, or -1. */
@@ -423,7 +421,7 @@ export class VersionedReader {
     key: Uint8Array,
     version: number,
     record: Buffer | undefined,
-    hasExpired: HasExpired = this.hasExpired,
+    hasExpired: HasExpired,
   ): StoredValue | undefined {
     if (record === undefined) throw corrupt('a listed history record', key);
     const span = decodeHistory(this.#kernel, key, record);
@@ -434,11 +432,7 @@ export class VersionedReader {
   }
 
   /** A copy: the ring's memory is used again once the operation is applied. */
-  #pendingValue(
-    key: Uint8Array,
-    offset: number,
-    hasExpired: HasExpired = this.hasExpired,
-  ): StoredValue | undefined {
+  #pendingValue(key: Uint8Array, offset: number, hasExpired: HasExpired): StoredValue | undefined {
     const memory = this.#memory;
     const kind = operationKind(memory, offset);
     if (leavesNoValue(kind)) return undefined;
