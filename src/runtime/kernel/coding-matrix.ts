@@ -4,9 +4,9 @@
  * They are the Vandermonde matrix of r^c with r = 0 ... data+parity-1, times the inverse of its top
  * data x data rows: Backblaze's, klauspost's and MinIO's default.
  *
- * Any `data` of the data+parity rows (identity above parity) are invertible, so that
- * any `parity` losses are recovered (Plank, "A Tutorial on Reed-Solomon Coding", 1997, and the
- * 2003 correction: the Vandermonde matrix itself, put below an identity, would not do).
+ * Any `data` of the data+parity rows (identity above parity) are invertible, so that any `parity`
+ * losses are recovered (Plank, "A Tutorial on Reed-Solomon Coding", 1997, and the 2003 correction:
+ * the Vandermonde matrix itself, put below an identity, would not do).
  */
 import { inverse, product } from './galois-field.js';
 

@@ -8,7 +8,7 @@
  */
 
 import type { Kernel } from './kernel.js';
-import { checkRanges, isRange, refuseRange } from './portable.js';
+import { isRange, rangesBy, refuseRange } from './portable.js';
 
 function crc32c(bytes: Uint8Array, offset: number, length: number, seed: number): number {
   if (!isRange(bytes, offset, length, seed)) refuseRange(bytes, offset, length, seed);
@@ -20,16 +20,6 @@ function crc32c(bytes: Uint8Array, offset: number, length: number, seed: number)
   return ~crc >>> 0;
 }
 
-function crc32cRanges(
-  bytes: Uint8Array,
-  ranges: Uint32Array,
-  count: number,
-  results: Uint32Array,
-): void {
-  checkRanges(bytes, ranges, count, results);
-  for (let i = 0; i < count; i++) {
-    results[i] = crc32c(bytes, ranges[2 * i] as number, ranges[2 * i + 1] as number, 0);
-  }
-}
+const crc32cRanges = rangesBy(crc32c);
 
 export const naiveKernel: Kernel = Object.freeze({ name: 'naive', crc32c, crc32cRanges });

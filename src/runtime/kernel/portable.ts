@@ -122,22 +122,20 @@ export function crc32cPortable(
   return compute(bytes, offset, length, seed);
 }
 
-function crc32cRanges(
-  bytes: Uint8Array,
-  ranges: Uint32Array,
-  count: number,
-  results: Uint32Array,
-): void {
-  checkRanges(bytes, ranges, count, results);
-  for (let i = 0; i < count; i++) {
-    results[i] = compute(bytes, ranges[2 * i] as number, ranges[2 * i + 1] as number, 0);
-  }
+/** Kernel.crc32cRanges for a tier that computes one range after the other. */
+export function rangesBy(crc32c: Kernel['crc32c']): Kernel['crc32cRanges'] {
+  return (bytes, ranges, count, results) => {
+    checkRanges(bytes, ranges, count, results);
+    for (let i = 0; i < count; i++) {
+      results[i] = crc32c(bytes, ranges[2 * i] as number, ranges[2 * i + 1] as number, 0);
+    }
+  };
 }
 
 export const portableKernel: Kernel = Object.freeze({
   name: 'portable',
   crc32c: crc32cPortable,
-  crc32cRanges,
+  crc32cRanges: rangesBy(compute),
 });
 
 function refuse(message: string): never {
@@ -179,7 +177,7 @@ export function isRange(bytes: Uint8Array, offset: number, length: number, seed:
 }
 
 /** Checks the shapes of a crc32cRanges call, and that no pair leaves the bytes. */
-export function checkRanges(
+function checkRanges(
   bytes: Uint8Array,
   ranges: Uint32Array,
   count: number,

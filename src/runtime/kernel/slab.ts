@@ -2,8 +2,8 @@
  * Memory for coding: shared by all threads, page-aligned, outside V8's heap, and used in place by
  * the addon and by TypeScript.
  *
- * A slab goes to another thread as its `memory`, from which `Slab.over` makes that thread's Slab. The
- * addon registers a slab on first use in each thread, until `close`.
+ * A slab goes to another thread as its `memory`, from which `Slab.over` makes that thread's Slab.
+ * The addon registers a slab on first use in each thread, until `close`.
  */
 import { isBytes, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
