@@ -2,6 +2,7 @@
 import { compareBytes } from '../../runtime/base/index.js';
 import { decodeManifest, storedBytes } from '../../storage/blob/index.js';
 import {
+  blobEntries,
   historyBound,
   reservedKeysStart,
   toStoredKey,
@@ -10,10 +11,8 @@ import {
 import type { KeyTotals, StoreContents, StoreSpace } from '../contract/index.js';
 import type { Backend } from './backend/backend.js';
 import type { OpenState } from './backend/open-state.js';
-import { BlobCatalog } from './blob-catalog.js';
 import { estimateKeys } from './key-estimate.js';
 import type { Checkpoint } from './upkeep/checkpoint.js';
-import { freeSpace } from './upkeep/space-relief.js';
 
 export interface ShardSpaceDeps {
   readonly backend: Backend;
@@ -24,17 +23,16 @@ export interface ShardSpaceDeps {
 
 /** Keys that are counted exactly, which takes about 50 ms. The rest is estimated by size. */
 const countedKeysMax = 100_000;
-/** Large values that are read from the state in one call. */
-const listedMax = 256;
 const keysEnd = toStoredKey(reservedKeysStart);
+/** Bounds that enclose every key of the state. */
+const firstKey = new Uint8Array(0);
+const lastKey = Uint8Array.of(0xff, 0xff);
 
 export class ShardSpace implements StoreSpace {
   readonly #deps: ShardSpaceDeps;
-  readonly #catalog: BlobCatalog;
 
   constructor(deps: ShardSpaceDeps) {
     this.#deps = deps;
-    this.#catalog = new BlobCatalog(deps.state.store, deps.backend.kernel.kernel);
   }
 
   async approximateSize(start: Uint8Array, end: Uint8Array): Promise<number> {
@@ -62,19 +60,42 @@ export class ShardSpace implements StoreSpace {
     if (checkpoint.newest?.kind === 'links') await client.unlessStalled(checkpoint.take());
   }
 
-  /** On a full disk: frees the space of deleted entries. `statePaths`: all states on that disk. */
-  free(statePaths?: readonly string[]): Promise<boolean> {
-    const { backend, log, state, checkpoint } = this.#deps;
-    return freeSpace({
-      applied: () => state.client.whenApplied(log.committedIndex),
-      state: state.store,
-      stepAfter: (after) => {
-        const paths = { statePath: state.path, statePaths: statePaths ?? [state.path] };
-        return backend.compute('plan-compaction', { ...state.setting, ...paths, after });
-      },
-      syncState: () => state.client.sync(),
-      checkpoint,
+  /**
+   * On a full disk: compacts the committed deletions out of the state, then truncates the log.
+   * False if a part of the compaction is left for later. `statePaths`: all states on that disk.
+   */
+  async free(statePaths?: readonly string[]): Promise<boolean> {
+    const { log, state, checkpoint } = this.#deps;
+    await state.client.whenApplied(log.committedIndex);
+    const isComplete = await checkpoint.alone(async () => {
+      await checkpoint.dropLinks();
+      return this.#compactInSteps(statePaths);
     });
+    // A compaction that runs out of space reports no error, and its tables fill the disk. Only a
+    // write to the state reveals the failure, and none may come while the log waits for that space.
+    await state.client.sync();
+    if (isComplete || checkpoint.isBehind) await checkpoint.take();
+    return isComplete;
+  }
+
+  async #compactInSteps(statePaths?: readonly string[]): Promise<boolean> {
+    const { backend, state } = this.#deps;
+    const stepAfter = (after: Uint8Array) => {
+      const paths = { statePath: state.path, statePaths: statePaths ?? [state.path] };
+      return backend.compute('plan-compaction', { ...state.setting, ...paths, after });
+    };
+    // No table contains the empty key, so the first step only flushes the memtable and deletes
+    // tables that readers have released.
+    let key: Uint8Array = firstKey;
+    for (let steps = 0; ; steps++) {
+      await state.store.compact(key, key);
+      const step = await stepAfter(key);
+      if (step.kind === 'whole') await state.store.compact(firstKey, lastKey);
+      if (step.kind !== 'key') return step.kind !== 'later';
+      // Ongoing deletes keep adding tables. Stop, because the log and other states are waiting.
+      if (steps > 2 * step.tables) return false;
+      key = step.key;
+    }
   }
 
   async totals(): Promise<KeyTotals> {
@@ -93,17 +114,14 @@ export class ShardSpace implements StoreSpace {
   }
 
   async #large(isWanted: (key: Uint8Array) => boolean) {
-    let [count, bytes, after] = [0, 0, 0];
-    for (;;) {
-      const entries = await this.#catalog.list(after, listedMax);
-      for (const { blob, key, manifest } of entries) {
-        after = blob;
-        if (!isWanted(key)) continue;
-        const layout = decodeManifest(this.#deps.backend.kernel.kernel, manifest);
-        count++;
-        bytes += Math.round((storedBytes(layout) * (layout.data + layout.parity)) / layout.data);
-      }
-      if (entries.length < listedMax) return { count, bytes };
+    const { kernel } = this.#deps.backend.kernel;
+    let [count, bytes] = [0, 0];
+    for await (const { key, manifest } of blobEntries(this.#deps.state.store, kernel, 0)) {
+      if (!isWanted(key)) continue;
+      const layout = decodeManifest(kernel, manifest);
+      count++;
+      bytes += Math.round((storedBytes(layout) * (layout.data + layout.parity)) / layout.data);
     }
+    return { count, bytes };
   }
 }

@@ -6,16 +6,13 @@
  * refuses. So deletes trigger them here.
  */
 import type { TimerHandle, Timing } from '../../../runtime/io/index.js';
-import type { KeyValueStore } from '../../../storage/state/index.js';
-import type { CompactionStep } from '../../../storage/tables/index.js';
-import type { Checkpoint } from './checkpoint.js';
 
 export interface SpaceReliefOptions extends Timing {
   /** Whether the disk is still full. */
   readonly isWanted: () => boolean;
   /** The newest record that is committed. */
   readonly committedIndex: () => number;
-  /** See `freeSpace`. */
+  /** See ShardSpace.free. */
   readonly free: () => Promise<boolean>;
   readonly failed: (error: unknown) => void;
 }
@@ -28,10 +25,6 @@ const pauseFactor = 4;
 const timesMax = 2;
 /** Minimum pause before an incomplete compaction resumes. */
 const resumeMs = 1_000;
-
-/** Bounds that enclose every key of the state. */
-const firstKey = new Uint8Array(0);
-const lastKey = Uint8Array.of(0xff, 0xff);
 
 /** Invariant: one compaction runs at a time, and none begins after `close`. */
 export class SpaceRelief {
@@ -85,51 +78,5 @@ export class SpaceRelief {
     const leastMs = isComplete ? gatherMs : resumeMs;
     this.#pauseMs = Math.max(leastMs, pauseFactor * (clock.monotonicMs() - beganMs));
     if (isWanted()) this.start();
-  }
-}
-
-/** One state, and the snapshots that shorten its log. */
-interface FreedState {
-  /** Resolves when all that is committed is applied. */
-  readonly applied: () => Promise<void>;
-  readonly state: Pick<KeyValueStore, 'compact'>;
-  /** See nextCompactionStep. */
-  readonly stepAfter: (key: Uint8Array) => Promise<CompactionStep>;
-  /** Writes to the state, which shows whether LevelDB still accepts writes. */
-  readonly syncState: () => Promise<unknown>;
-  readonly checkpoint: Pick<Checkpoint, 'alone' | 'dropLinks' | 'take' | 'isBehind'>;
-}
-
-/**
- * Compacts the committed deletions out of the state, then truncates the log. False if a part of the
- * compaction is left for later.
- */
-export async function freeSpace(freed: FreedState): Promise<boolean> {
-  const { applied, syncState, checkpoint } = freed;
-  await applied();
-  let isComplete = false;
-  await checkpoint.alone(async () => {
-    await checkpoint.dropLinks();
-    isComplete = await compactInSteps(freed);
-  });
-  // A compaction that runs out of space reports no error, and its tables fill the disk. Only a
-  // write to the state reveals the failure, and none may come while the log waits for that space.
-  await syncState();
-  if (isComplete || checkpoint.isBehind) await checkpoint.take();
-  return isComplete;
-}
-
-async function compactInSteps({ state, stepAfter }: FreedState): Promise<boolean> {
-  // No table contains the empty key, so the first step only flushes the memtable and deletes tables
-  // that readers have released.
-  let key: Uint8Array = firstKey;
-  for (let steps = 0; ; steps++) {
-    await state.compact(key, key);
-    const step = await stepAfter(key);
-    if (step.kind === 'whole') await state.compact(firstKey, lastKey);
-    if (step.kind !== 'key') return step.kind !== 'later';
-    // Ongoing deletes keep adding tables. Stop, because the log and other states are waiting.
-    if (steps > 2 * step.tables) return false;
-    key = step.key;
   }
 }

@@ -9,7 +9,7 @@ import { type FileSystem, nodeFileSystem } from '../../../../src/runtime/io/inde
 import { loadKernel } from '../../../../src/runtime/kernel/index.js';
 import { openLevelStore } from '../../../../src/storage/state/index.js';
 import { nextCompactionStep, removeUnusedTables } from '../../../../src/storage/tables/index.js';
-import { freeSpace } from '../../../../src/store/core/upkeep/space-relief.js';
+import { ShardSpace } from '../../../../src/store/core/shard-space.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
 import { until } from '../../../promises/trial.js';
 
@@ -60,21 +60,16 @@ async function fullState() {
     const sampling = setInterval(() => taken.push(used() - filled), 1);
     await store.compact(from, to).finally(() => clearInterval(sampling));
   };
-  const free = () => {
-    const query = { statePath, statePaths: [statePath] };
-    return freeSpace({
-      applied: async () => undefined,
-      state: { compact },
-      stepAfter: async (after) => nextCompactionStep({ ...query, after }, { fileSystem, kernel }),
-      syncState: async () => undefined,
-      checkpoint: {
-        alone: (work) => work(),
-        take: async () => undefined,
-        dropLinks: async () => undefined,
-        isBehind: false,
-      },
-    });
-  };
+  const done = async () => undefined;
+  const compute = async (_task: string, query: Parameters<typeof nextCompactionStep>[0]) =>
+    nextCompactionStep(query, { fileSystem, kernel });
+  const shardSpace = new ShardSpace({
+    backend: { compute },
+    log: { committedIndex: 0 },
+    state: { path: statePath, store: { compact }, client: { whenApplied: done, sync: done } },
+    checkpoint: { alone: (work: () => unknown) => work(), take: done, dropLinks: done },
+  } as never);
+  const free = () => shardSpace.free();
   const remove = (every: number) =>
     write(
       all.filter((n) => n % every === 0),
