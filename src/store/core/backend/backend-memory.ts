@@ -30,14 +30,14 @@ import {
   deviceTaskDeps,
   runDeviceTaskOn,
 } from '../../../storage/device/index.js';
-import type { BlobReference, KeyValueStores } from '../../../storage/state/index.js';
+import type { KeyValueStores } from '../../../storage/state/index.js';
 import type { CheckedState } from '../../../storage/tables/index.js';
 import { Log, LogInlineDriver, logControlWords } from '../../../storage/wal/index.js';
 import { startLog } from '../log/log-service.js';
 import { logMeter } from '../log/log-terms.js';
 import { StateInlineDriver } from '../state/state-inline-driver.js';
-import { type StateServe, serveState } from '../state/state-service.js';
-import type { Backend, RenewState, StateMemory } from './backend.js';
+import { type ServeDeps, type StateServe, serveState } from '../state/state-service.js';
+import type { Backend, RenewState } from './backend.js';
 import * as blobClasses from './blob-classes.js';
 import { type ComputeTaskDeps, type ComputeTasks, runTask } from './compute-tasks.js';
 import { EventLoopDelay, punctualLoop } from './event-loop-delay.js';
@@ -139,9 +139,12 @@ export function createMemoryBackend(options: MemoryBackendOptions): MemoryBacken
     // Poisons the start, where the records are. Filling a whole ring would stall the event loop.
     discard: (bytes) => void bytes.fill(0xdd, 0, 256 * KiB),
     openReadHandle: (statePath) => stores.open(statePath),
-    startState: (serve, shared, listener, renew) => {
-      const start = (started: StateServe) => startStateInline(started, shared, deps, defer);
-      return startState(serve, shared.stateControl, start, listener, renew && rebuildOnly(renew));
+    startState: (serve, { ring, stateControl: control, liveSnapshots }, listener, renew) => {
+      const unreferenced: ServeDeps['unreferenced'] = (blobs) =>
+        defer(() => listener.unreferenced(blobs));
+      const serving = { ...deps, ring, control, liveSnapshots, staging: stagingFor, unreferenced };
+      const start = (started: StateServe) => startStateInline(started, serving, defer);
+      return startState(serve, control, start, listener, renew && rebuildOnly(renew));
     },
     compute: async <T extends keyof ComputeTasks>(task: T, argument: ComputeTasks[T]['argument']) =>
       outcomeValue(await runTask({ task, argument }, deps), task) as ComputeTasks[T]['result'],
@@ -196,29 +199,11 @@ function rebuildOnly(renew: RenewState): RenewState {
 
 async function startStateInline(
   serve: StateServe,
-  shared: StateMemory,
-  deps: ComputeTaskDeps,
+  deps: ServeDeps,
   defer: (task: () => void) => void,
 ): Promise<StateInlineDriver> {
-  const { ring, stateControl: control, liveSnapshots } = shared;
-  let driver: StateInlineDriver | null = null;
-  const unreferenced = (blobs: readonly BlobReference[]) =>
-    defer(() => driver?.unreferenced(blobs));
-  const serving = outcomeValue(
-    await outcomeOf(() =>
-      serveState(serve, {
-        ...deps,
-        ring,
-        control,
-        liveSnapshots,
-        staging: stagingFor,
-        unreferenced,
-      }),
-    ),
-    'state',
-  );
-  const { loop, store } = serving;
-  driver = new StateInlineDriver({ loop, store, control, defer });
+  const { loop, store } = outcomeValue(await outcomeOf(() => serveState(serve, deps)), 'state');
+  const driver = new StateInlineDriver({ loop, store, control: deps.control, defer });
   driver.wake();
   return driver;
 }

@@ -40,6 +40,7 @@ import { classicLevel, openLevelStore } from '../../../storage/state/index.js';
 import { tableFiles } from '../../../storage/tables/index.js';
 import { createPreparationPool, logDirectory } from '../../../storage/wal/index.js';
 import { acquireFolderLock } from '../folder/folder-lock.js';
+import type { StateListener } from '../state/state-client.js';
 import type { StateServe } from '../state/state-service.js';
 import { StateThreadDriver } from '../state/state-thread-driver.js';
 import type { Backend, StateMemory } from './backend.js';
@@ -151,7 +152,7 @@ export function createNodeBackend(options: NodeBackendOptions): Backend {
     openReadHandle: (statePath) => openLevelStore(statePath, fileSystem, kernel, options),
     startState: (serve, shared, listener, renew) => {
       opening.usesStateThread = false;
-      const start = (started: StateServe) => startStateIn(states(), kernel, started, shared);
+      const start = (next: StateServe) => startStateIn(states(), kernel, next, shared, listener);
       return startState(serve, shared.stateControl, start, listener, renew);
     },
     compute: (task, argument) =>
@@ -189,10 +190,11 @@ async function startStateIn(
   kernel: string | undefined,
   serve: StateServe,
   shared: StateMemory,
+  listener: StateListener,
 ): Promise<StateThreadDriver> {
   const { stateControl: control } = shared;
   const part = user.part();
-  const driver = new StateThreadDriver(part, control, nodeTimers());
+  const driver = new StateThreadDriver(part, control, nodeTimers(), listener);
   const argument: StateThreadArgument = {
     serve,
     kernel,

@@ -29,8 +29,6 @@ export interface StateDriver {
   wakeSoon(): void;
   /** Calls `changed` once when the control's signal is no longer `seen`. */
   watch(seen: number, changed: () => void): void;
-  /** Called with blobs that lost their last reference. */
-  unreferenced: (blobs: readonly BlobReference[]) => void;
   /** The error that ended the loop, once the control reports a failure. */
   failure(): Promise<ThemisError>;
   close(): Promise<void>;
@@ -105,7 +103,6 @@ export class StateClient {
     this.#appliedPosition = control.appliedPosition;
     this.#appliedIndex = control.appliedIndex;
     this.#committedIndex = committedIndex;
-    this.#listen(driver);
     this.#watch();
   }
 
@@ -347,13 +344,11 @@ export class StateClient {
     const release = holdProcess();
     try {
       await this.#driver.close();
-      const driver = await this.#restarted(why, this.#restart);
-      this.#driver = driver;
+      this.#driver = await this.#restarted(why, this.#restart);
       this.#interruption = null;
       this.#isRestartStalled = false;
       this.#canStay = false;
       this.#watching = false;
-      this.#listen(driver);
       this.#watch();
     } catch (error) {
       this.#fail(isThemisError(error) ? error : why);
@@ -376,10 +371,6 @@ export class StateClient {
         why = error;
       }
     }
-  }
-
-  #listen(driver: StateDriver): void {
-    driver.unreferenced = (blobs) => this.#listener.unreferenced(blobs);
   }
 
   #isDone(request: number): boolean {

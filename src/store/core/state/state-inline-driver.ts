@@ -3,12 +3,7 @@
  * same loop and batches. The injected scheduler runs each turn of the loop.
  */
 import { isThemisError, messageOf, ThemisError } from '../../../runtime/base/index.js';
-import type {
-  BlobReference,
-  KeyValueStore,
-  StateControl,
-  StateLoop,
-} from '../../../storage/state/index.js';
+import type { KeyValueStore, StateControl, StateLoop } from '../../../storage/state/index.js';
 import type { StateDriver } from './state-client.js';
 
 export interface StateInlineDriverOptions {
@@ -26,7 +21,6 @@ export class StateInlineDriver implements StateDriver {
   #stopped = false;
   #failure: ThemisError | null = null;
   #changed: (() => void) | null = null;
-  unreferenced: (blobs: readonly BlobReference[]) => void = () => undefined;
 
   constructor(options: StateInlineDriverOptions) {
     this.#options = options;

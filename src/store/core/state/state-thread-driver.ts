@@ -9,7 +9,7 @@ import {
 } from '../../../runtime/io/index.js';
 import { type Outcome, outcomeValue, type ThreadPart } from '../../../runtime/pool/index.js';
 import { BlobReference, type StateControl } from '../../../storage/state/index.js';
-import type { StateDriver } from './state-client.js';
+import type { StateDriver, StateListener } from './state-client.js';
 
 /** Events of the state thread: unreferenced blobs, and the end of its loop with the reason. */
 export type StateThreadEvent =
@@ -28,16 +28,15 @@ export class StateThreadDriver implements StateDriver {
   #waking = false;
   readonly #timers: Timers;
   #soon: TimerHandle | null = null;
-  unreferenced: (blobs: readonly BlobReference[]) => void = () => undefined;
 
-  constructor(thread: StateThread, control: StateControl, timers: Timers) {
+  constructor(thread: StateThread, control: StateControl, timers: Timers, listener: StateListener) {
     this.#timers = timers;
     this.#thread = thread;
     this.#control = control;
     this.#ended = new Promise((resolve) => {
       thread.reported = (reported) => {
         const event = reported as StateThreadEvent;
-        if ('unreferenced' in event) this.unreferenced(event.unreferenced.map(referenceTo));
+        if ('unreferenced' in event) listener.unreferenced(event.unreferenced.map(referenceTo));
         else resolve(failureOf(event.ended));
       };
       thread.onExit = (error) => {

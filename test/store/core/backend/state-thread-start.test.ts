@@ -68,10 +68,10 @@ async function servedBy(thread: ResidentThread, group = 0) {
   const { control, argument } = state;
   control.reset(0, 0);
   const part = thread.part();
-  const driver = new StateThreadDriver(part, control, nodeTimers());
-  await part.request('open', argument);
   const failure = new Deferred<unknown>();
   const listener = { ...stateListenerOf(() => undefined), failed: failure.resolve };
+  const driver = new StateThreadDriver(part, control, nodeTimers(), listener);
+  await part.request('open', argument);
   return {
     ...state,
     failed: failure.promise,

@@ -3,7 +3,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, isThemisError, ThemisError } from '../../../../src/runtime/base/index.js';
 import { limits } from '../../../../src/runtime/config/index.js';
-import { type BlobReference, StateControl } from '../../../../src/storage/state/index.js';
+import { StateControl } from '../../../../src/storage/state/index.js';
 import { unitBytes } from '../../../../src/storage/wal/index.js';
 import { StateClient, type StateDriver } from '../../../../src/store/core/state/state-client.js';
 import { stateListenerOf } from '../../../../src/store/core/store.js';
@@ -15,7 +15,6 @@ class DriverPlayed implements StateDriver {
   watches = 0;
   lingers = 0;
   isClosed = false;
-  unreferenced: (blobs: readonly BlobReference[]) => void = () => undefined;
   error = new ThemisError('THEMIS_STATE_CORRUPT', 'damaged');
   #changed: (() => void) | null = null;
 
@@ -58,7 +57,6 @@ function world(applied = 10, committed = applied) {
   const client = new StateClient(control, driver, committed, {
     ...unheard,
     applied: (index, position) => heard.push(`${index} at ${position}`),
-    unreferenced: (blobs) => heard.push(`died ${blobs.map(({ blob }) => blob).join()}`),
     failed: (error) => heard.push(error.code),
   });
   return { control, driver, client, heard };

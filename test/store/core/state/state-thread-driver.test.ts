@@ -4,6 +4,7 @@ import * as assert from 'uvu/assert';
 import { ThemisError } from '../../../../src/runtime/base/index.js';
 import { StateControl } from '../../../../src/storage/state/index.js';
 import { StateThreadDriver } from '../../../../src/store/core/state/state-thread-driver.js';
+import { stateListenerOf } from '../../../../src/store/core/store.js';
 import { ThreadPlayed, turns } from '../../../api/database/thread-played.js';
 import { ManualClock, memoryTimers } from '../../../doubles/index.js';
 
@@ -11,7 +12,8 @@ function played() {
   const control = new StateControl();
   const thread = new ThreadPlayed();
   const clock = new ManualClock();
-  const driver = new StateThreadDriver(thread.asThread, control, memoryTimers(clock));
+  const listener = stateListenerOf(() => undefined);
+  const driver = new StateThreadDriver(thread.asThread, control, memoryTimers(clock), listener);
   return { control, thread, clock, driver };
 }
 
