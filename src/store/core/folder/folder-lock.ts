@@ -23,7 +23,13 @@ import {
   must,
   ThemisError,
 } from '../../../runtime/base/index.js';
-import { claimFolder, isLockedHere, lockFile, nodeFileSystem } from '../../../runtime/io/index.js';
+import {
+  claimFolder,
+  isLockedHere,
+  lockFile,
+  nodeFileSystem,
+  unlessRefused,
+} from '../../../runtime/io/index.js';
 import { loadFileLock } from '../../../runtime/kernel/index.js';
 import { classicLevel } from '../../../storage/state/index.js';
 
@@ -95,21 +101,13 @@ export function lockFileIn(directory: string): string {
   return `${directory}/lock/LOCK`;
 }
 
-function makeLockFolder(path: string): void {
-  try {
-    nodeFileSystem().makeDirectory(path);
-  } catch (error) {
-    if (codeOf(error) !== 'EEXIST') throw error;
-  }
-}
-
 /** Null if the folder is locked already, even if the holder's LOCK was removed. */
 async function takeClaimed(directory: string, kernel?: string): Promise<FolderLock | null> {
   const unclaim = await claimFolder(directory);
   let lock: FolderLock | null = null;
   try {
     if (unclaim === null && nodeFileSystem().stat(lockFileIn(directory)) === null) return null;
-    makeLockFolder(`${directory}/lock`);
+    unlessRefused(() => nodeFileSystem().makeDirectory(`${directory}/lock`), 'EEXIST');
     lock = await take(`${directory}/lock`, kernel);
   } finally {
     if (lock === null) await unclaim?.();

@@ -17,14 +17,7 @@
  * crash leaves none or a whole one; a damaged copy is repaired from the other.
  */
 
-import {
-  bufferOf,
-  codeOf,
-  isZero,
-  readU64,
-  viewOf,
-  writeU64,
-} from '../../../runtime/base/index.js';
+import { bufferOf, isZero, readU64, viewOf, writeU64 } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import {
   deadLink,
@@ -36,6 +29,7 @@ import {
   type Runtime,
   readDamaged,
   readSmallFile,
+  unlessRefused,
   withFile,
   writeWhole,
 } from '../../../runtime/io/index.js';
@@ -135,18 +129,16 @@ function hasOlderVersion(fileSystem: FileSystem, location: string): boolean {
 
 /** Whether an open that writes would migrate this store, with or without replicas. */
 export function needsMigration(fileSystem: FileSystem, location: string): boolean {
-  try {
+  const isOlder = unlessRefused(() => {
     const nodes = fileSystem
       .list(location)
       .filter(isNodeName)
       .map((name) => `${location}/${name}`);
     if (nodes.some((node) => fileSystem.stat(`${node}/${memberName}`) !== null)) return true;
     return [location, ...nodes].some((folder) => hasOlderVersion(fileSystem, folder));
-  } catch (error) {
-    // The open reports a folder that cannot be read.
-    if (codeOf(error) === undefined) throw error;
-    return false;
-  }
+  });
+  // The open reports a folder that cannot be read.
+  return isOlder ?? false;
 }
 
 function refuseDeadLinks(fileSystem: FileSystem, location: string, names: readonly string[]): void {

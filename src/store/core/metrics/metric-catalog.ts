@@ -8,7 +8,7 @@
 
 import { defineSagaMetrics } from '../../../protocols/saga/index.js';
 import { defineTransactionMetrics } from '../../../protocols/transaction/index.js';
-import { codeOf, errorCodes } from '../../../runtime/base/index.js';
+import { codeOf, type ErrorCode, errorCodes, isErrorCode } from '../../../runtime/base/index.js';
 import {
   type Counter,
   type Gauge,
@@ -114,7 +114,10 @@ function defineFailures(arena: MetricsArena, failed: ((error: unknown) => void) 
     'themis_state_checksum_failures_total',
     'Reads of the applied state whose checksum did not match.',
   );
-  const countError = defineErrors(arena);
+  const help = 'Operations that failed, by code.';
+  const codes = [...(Object.keys(errorCodes) as ErrorCode[]), 'other' as const];
+  const errors = arena.counters('themis_engine_errors_total', help, ['code', codes]);
+  const countError = (code: string): void => errors[isErrorCode(code) ? code : 'other'].inc();
   // A damaged record also counts as a checksum failure.
   const countFailure = (error: unknown): void => {
     const code = codeOf(error) ?? 'other';
@@ -157,15 +160,6 @@ function definePins(arena: MetricsArena): (pins: Pick<SnapshotPins, 'agesMs'>) =
   return ({ agesMs }) => {
     for (const [kind, gauge] of gauges) gauge.set(agesMs[kind] / 1_000);
   };
-}
-
-/** The returned function counts an error by its code; an unknown code counts as `other`. */
-function defineErrors(arena: MetricsArena): (code: string) => void {
-  const define = (code: string): Counter =>
-    arena.counter('themis_engine_errors_total', 'Operations that failed, by code.', { code });
-  const known = new Map(Object.keys(errorCodes).map((code) => [code, define(code)] as const));
-  const other = define('other');
-  return (code) => (known.get(code) ?? other).inc();
 }
 
 /** Null: there is no verdict yet, because the store is being opened. */

@@ -2,7 +2,8 @@
  * Drives the state in the calling thread, for read-only stores, tests and the simulator, with the
  * same loop and batches. The injected scheduler runs each turn of the loop.
  */
-import { isThemisError, messageOf, ThemisError } from '../../../runtime/base/index.js';
+import { ThemisError } from '../../../runtime/base/index.js';
+import { asThemisError } from '../../../storage/blob/index.js';
 import type { KeyValueStore, StateControl, StateLoop } from '../../../storage/state/index.js';
 import type { StateDriver } from './state-client.js';
 
@@ -66,9 +67,7 @@ export class StateInlineDriver implements StateDriver {
       this.#stopped = !(await loop.turn());
     } catch (error) {
       this.#stopped = true;
-      this.#failure = isThemisError(error)
-        ? error
-        : new ThemisError('THEMIS_TASK_FAILED', `The state failed: ${messageOf(error)}`, error);
+      this.#failure = asThemisError(error, 'The state');
       control.publishFailure();
     }
     if (loop.isReplaying) this.wake();

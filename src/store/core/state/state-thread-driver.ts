@@ -1,5 +1,5 @@
 /** Drives the state in its own thread. */
-import { bufferOf, messageOf, ThemisError } from '../../../runtime/base/index.js';
+import { bufferOf, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import {
   queueMicrotask,
@@ -8,6 +8,7 @@ import {
   type Timers,
 } from '../../../runtime/io/index.js';
 import { type Outcome, outcomeValue, type ThreadPart } from '../../../runtime/pool/index.js';
+import { asThemisError } from '../../../storage/blob/index.js';
 import { BlobReference, type StateControl } from '../../../storage/state/index.js';
 import type { StateDriver, StateListener } from './state-client.js';
 
@@ -109,7 +110,6 @@ function failureOf(ended: Outcome<null>): ThemisError | null {
     outcomeValue(ended, 'state');
     return null;
   } catch (error) {
-    if (error instanceof ThemisError) return error;
-    return new ThemisError('THEMIS_TASK_FAILED', `The state failed: ${messageOf(error)}`, error);
+    return asThemisError(error, 'The state');
   }
 }

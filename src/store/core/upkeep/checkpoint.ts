@@ -14,14 +14,9 @@
  * truncated. A crash at any point leaves more data than needed, never less. `shed` is the last
  * resort of a full disk.
  */
-import {
-  harmless,
-  isThemisError,
-  MiB,
-  messageOf,
-  ThemisError,
-} from '../../../runtime/base/index.js';
+import { harmless, isThemisError, MiB, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
+import { asThemisError } from '../../../storage/blob/index.js';
 import type { SnapshotKind } from '../state/snapshot-tasks.js';
 import { FileConditions } from './file-conditions.js';
 
@@ -328,9 +323,7 @@ export class Checkpoint {
     if (this.#closed && isThemisError(error, 'THEMIS_CLOSED')) return;
     // `conditions` reports a damaged state, and for only as long as it is damaged.
     if (!this.conditions.plan.mayTrim) return;
-    const failure = isThemisError(error)
-      ? error
-      : new ThemisError('THEMIS_TASK_FAILED', `A snapshot failed: ${messageOf(error)}`, error);
+    const failure = asThemisError(error, 'A snapshot');
     const isShort = this.#isUnprotected && failure.code === 'THEMIS_DISK_FULL';
     this.#failure = isShort ? unprotected() : failure;
   }
