@@ -222,23 +222,19 @@ async function serve(opening: StoreOpening, recovered: Recovered): Promise<Serve
     setting,
     handle: store,
     liveSnapshots,
+    control: stateControl,
+    repair,
+    metrics,
     makeRoom: () => log.makeRoom(),
     findLog: () => findLog(recovered),
     stalled: () => client.restartStalled(),
-    rebuilt: () => {
-      repair.stateSound();
-      metrics.stateRebuilds.inc();
-    },
-    rebuildFailed: (why, error) => repair.rebuildFailed(why, error),
   });
   undo.add(() => renewal.close());
   undo.add(() => store.close());
   undo.add(() => repair.close());
   stateControl.reset(0, prepared.meta.appliedIndex);
-  const renew: RenewState = (why, isWanted, canStay) => {
-    const index = stateControl.appliedIndex;
-    return canStay ? renewal.replace(why, index, isWanted) : renewal.renew(why, index, isWanted);
-  };
+  const renew: RenewState = (why, isWanted, canStay) =>
+    canStay ? renewal.replace(why, isWanted) : renewal.renew(why, isWanted);
   const listener = stateListenerOf(() => opening.store);
   const start = stateServeOf(opening, recovered);
   const client = await backend.startState(start, shared, listener, renew);

@@ -14,6 +14,7 @@ import { isTransient, pause, systemFailure } from '../../../runtime/io/index.js'
 import {
   type LiveSnapshots,
   readStateMeta,
+  type StateControl,
   type SwitchedStore,
 } from '../../../storage/state/index.js';
 import { isDeviceError } from '../../../storage/tables/index.js';
@@ -21,7 +22,9 @@ import type { StateRebuildReport } from '../../contract/index.js';
 import type { Backend, RenewedState } from '../backend/backend.js';
 import type { ComputeTarget } from '../backend/compute-tasks.js';
 import type { LogLocation } from '../log/log-service.js';
+import type { EngineMetrics } from '../metrics/metric-catalog.js';
 import { stateDirectory } from '../state/state-copy.js';
+import type { StateRepair } from './state-repair.js';
 
 /** Delay before the second attempt; it doubles up to the maximum. */
 const retryMs = 50;
@@ -34,16 +37,16 @@ export interface StateRenewalDeps {
   readonly setting: ComputeTarget;
   readonly handle: SwitchedStore;
   readonly liveSnapshots: LiveSnapshots;
+  /** Its applied index stands still during a renewal, because the state's loop has ended. */
+  readonly control: StateControl;
+  readonly repair: StateRepair;
+  readonly metrics: EngineMetrics;
   /** Releases the log's reserved space. */
   readonly makeRoom: () => Promise<void>;
   /** Locates the log, including all committed records. */
   readonly findLog: () => Promise<LogLocation>;
   /** Called whenever the new state has found no disk space. */
   readonly stalled: () => void;
-  /** Called after each rebuild. */
-  readonly rebuilt: () => void;
-  /** Called after each attempt that has failed. */
-  readonly rebuildFailed: (why: ThemisError, error: unknown) => void;
 }
 
 /**
@@ -86,14 +89,8 @@ export class StateRenewal {
    * Rebuilds the state after a read found damage while LevelDB still accepts writes. Keeps the
    * current state if the first attempt fails.
    */
-  async replace(
-    why: ThemisError,
-    appliedIndex: number,
-    isWanted: () => boolean,
-  ): Promise<RenewedState> {
-    const renewed = await this.#rebuild(why, appliedIndex, isWanted).catch(
-      harmless('`rebuildFailed` has reported it'),
-    );
+  async replace(why: ThemisError, isWanted: () => boolean): Promise<RenewedState> {
+    const renewed = await this.#rebuild(why, isWanted).catch(harmless('`repair` has reported it'));
     if (renewed) return renewed;
     const { backend, handle } = this.#deps;
     const meta = await readStateMeta(handle.current, backend.kernel.kernel);
@@ -104,13 +101,10 @@ export class StateRenewal {
   /**
    * Retries until there is space; rejects with `why` once `isWanted` is false. Throws
    * THEMIS_SNAPSHOT_CORRUPT and THEMIS_LOG_CORRUPT when the state is damaged and cannot be rebuilt
-   * up to `appliedIndex`; and `why` when the rebuilt state meets that error again at once.
+   * up to its applied index; and `why` when the rebuilt state meets that error again at once.
    */
-  async renew(
-    why: ThemisError,
-    appliedIndex: number,
-    isWanted: () => boolean,
-  ): Promise<RenewedState> {
+  async renew(why: ThemisError, isWanted: () => boolean): Promise<RenewedState> {
+    const { appliedIndex } = this.#deps.control;
     // The same I/O error at the same index comes from the replayed log, so no rebuild gets past it.
     const isRepeated = why.message === this.#last?.why && appliedIndex === this.#lastIndex;
     if (why.code === 'THEMIS_IO' && isRepeated) throw why;
@@ -121,9 +115,7 @@ export class StateRenewal {
     for (let pauseMs = 0; ; pauseMs = Math.min(Math.max(retryMs, 2 * pauseMs), retryMsMax)) {
       if (pauseMs > 0) await pause(timers, pauseMs);
       const renewed = await this.#attempt(clock.monotonicMs() < untilMs, () =>
-        isTransient(why)
-          ? this.#copy(appliedIndex, pauseMs > 0)
-          : this.#rebuild(why, appliedIndex, isWanted),
+        isTransient(why) ? this.#copy(pauseMs > 0) : this.#rebuild(why, isWanted),
       );
       if (renewed !== null) return renewed;
       if (!isWanted()) throw why;
@@ -142,18 +134,15 @@ export class StateRenewal {
     }
   }
 
-  async #copy(appliedIndex: number, isSpaceShort: boolean): Promise<RenewedState | null> {
+  async #copy(isSpaceShort: boolean): Promise<RenewedState | null> {
     const { backend, setting } = this.#deps;
     const copy = { ...setting, from: this.path, to: this.#nextPath, isSpaceShort };
-    return (await backend.compute('copy-state', copy)) ? this.#switchToNext(appliedIndex) : null;
+    return (await backend.compute('copy-state', copy)) ? this.#switchToNext() : null;
   }
 
-  async #rebuild(
-    why: ThemisError,
-    appliedIndex: number,
-    isWanted: () => boolean,
-  ): Promise<RenewedState | null> {
-    const { backend, setting, liveSnapshots, findLog } = this.#deps;
+  async #rebuild(why: ThemisError, isWanted: () => boolean): Promise<RenewedState | null> {
+    const { backend, setting, liveSnapshots, findLog, repair, metrics } = this.#deps;
+    const { appliedIndex } = this.#deps.control;
     const { clock, timers } = backend;
     while (clock.monotonicMs() < this.#restsUntilMs && isWanted()) await pause(timers, retryMs);
     const beganMs = clock.monotonicMs();
@@ -167,7 +156,7 @@ export class StateRenewal {
       const built = await backend.compute('rebuild-state', rebuild);
       if (built === null) return null;
       const { from, firstVersion, historyRecords } = built;
-      const renewed = await this.#switchToNext(appliedIndex, () => {
+      const renewed = await this.#switchToNext(() => {
         liveSnapshots.startAt(firstVersion);
         // Running reads still use the history of the old state.
         const records = Math.max(historyRecords, liveSnapshots.historyRecords);
@@ -176,10 +165,11 @@ export class StateRenewal {
       this.#rebuilds++;
       this.#last = { why: why.message, from };
       this.#lastIndex = appliedIndex;
-      this.#deps.rebuilt();
+      repair.stateSound();
+      metrics.stateRebuilds.inc();
       return renewed;
     } catch (error) {
-      this.#deps.rebuildFailed(why, error);
+      repair.rebuildFailed(why, error);
       throw isTransient(error) ? error : cannotRebuild(why, error);
     } finally {
       stopChecks.cancel();
@@ -189,12 +179,12 @@ export class StateRenewal {
   }
 
   /** Switches reads to the next folder; `before` is called in the same tick. */
-  async #switchToNext(appliedIndex: number, before = (): void => undefined): Promise<RenewedState> {
-    const { backend, handle } = this.#deps;
+  async #switchToNext(before = (): void => undefined): Promise<RenewedState> {
+    const { backend, handle, control } = this.#deps;
     const [from, statePath] = [this.path, this.#nextPath];
     const store = await backend.openReadHandle(statePath);
     const meta = await readStateMeta(store, backend.kernel.kernel);
-    if (typeof meta === 'string' || meta.appliedIndex < appliedIndex) {
+    if (typeof meta === 'string' || meta.appliedIndex < control.appliedIndex) {
       await store.close();
       const what = typeof meta === 'string' ? meta : `it ends at ${meta.appliedIndex}`;
       const message = `The state could not be opened again (${what}); open the store again.`;
