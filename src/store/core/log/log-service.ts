@@ -16,12 +16,10 @@ import type { Kernel } from '../../../runtime/kernel/index.js';
 import { outcomeOf } from '../../../runtime/pool/index.js';
 import { BacklogBuilder, type BacklogData } from '../../../storage/state/index.js';
 import {
-  type Damage,
   type Identity,
   LogLoop,
   type LogMeter,
   type LogRecord,
-  type LogTail,
   LogWriter,
   type RecoveredLog,
   raiseInSuperblock,
@@ -94,7 +92,9 @@ export interface LogLocation {
   readonly limit: number;
 }
 
-export interface LogReport {
+type ReportedField = 'tail' | 'damages' | 'missing' | 'torn' | 'cut' | 'records' | 'bytes';
+
+export interface LogReport extends Pick<RecoveredLog, ReportedField> {
   /** The ballot of this run, higher than that of any earlier run. */
   readonly ballot: number;
   readonly incarnation: number;
@@ -108,17 +108,10 @@ export interface LogReport {
   readonly firstIndex: number;
   readonly lastIndex: number;
   readonly segmentBytes: number;
-  readonly tail: LogTail;
-  readonly damages: readonly Damage[];
-  readonly missing: RecoveredLog['missing'];
-  readonly torn: RecoveredLog['torn'];
-  readonly cut: RecoveredLog['cut'];
   /** The sync mode in force. */
   readonly mode: SyncMode;
   /** Most bytes of records that one batch can carry. */
   readonly batchBytesMax: number;
-  readonly records: number;
-  readonly bytes: number;
   /** Bytes of the segments that recovery has skipped. */
   readonly unreadBytes: number;
   /** Bytes of the records after the newest snapshot; estimated where recovery skipped them. */
@@ -215,7 +208,9 @@ const adviceWithoutFiles = {
 function readLog(start: LogStart, deps: LogFiles, cut: LogCut) {
   const { fileSystem, kernel } = deps;
   const { superblock: before, isLost } = typed(start, () => superblockOf(start, deps));
-  const reading = readingOf(start, kernel);
+  // The records of a node go to its journals, and those of a plain store to a backlog.
+  const groups = start.journals ? new JournalRecovery(start.journals, kernel) : null;
+  const backlog = groups ? null : new BacklogBuilder(commandStream, start.appliedIndex);
   const segmentBytes = segmentBytesFor(start, deps);
   let replayFrom: LogReport['replayFrom'] = null;
   let grownBytes = 0;
@@ -240,22 +235,19 @@ function readLog(start: LogStart, deps: LogFiles, cut: LogCut) {
     isOfNode: start.journals !== undefined,
     applied: appliedRecordOf(start),
     onRecord: (record: LogRecord) => {
-      if (reading.kind === 'commands') {
+      if (backlog !== null) {
         requireOwnState(start, record);
         const needed = record.stream === commandStream && record.index > start.appliedIndex;
         if (needed) replayFrom ??= placeOf(record.batchPosition, segmentBytes);
         const isLater = record.index > (start.checkpointIndex ?? 0);
         if (isLater) grownBytes += recordHeaderBytes + record.payloadLength;
       }
-      reading.builder.add(record);
+      (groups ?? backlog)?.add(record);
     },
   };
   const recovered = recoverLog(options);
   const stream = recovered.streams.get(commandStream);
-  const journals =
-    reading.kind === 'journals'
-      ? reading.builder.finish(recovered.damages, before.ballotCeiling)
-      : [];
+  const journals = groups?.finish(recovered.damages, before.ballotCeiling) ?? [];
   const reportOf = (run: RunReport): LogReport => ({
     ...run,
     isSuperblockLost: isLost,
@@ -271,7 +263,7 @@ function readLog(start: LogStart, deps: LogFiles, cut: LogCut) {
     bytes: recovered.bytes,
     unreadBytes: recovered.skipped.reduce((sum, { bytes }) => sum + bytes, 0),
     grownBytes: grownBytes + skippedBytesAfter(recovered, start.checkpointIndex ?? 0),
-    backlog: reading.kind === 'commands' ? reading.builder.finish() : null,
+    backlog: backlog?.finish() ?? null,
     replayFrom,
     journals,
   });
@@ -394,18 +386,6 @@ function beginRun(
     void outcomeOf(() => writer.close());
     throw error;
   }
-}
-
-/** The consumer of the recovered records. */
-type Reading =
-  | { readonly kind: 'commands'; readonly builder: BacklogBuilder }
-  | { readonly kind: 'journals'; readonly builder: JournalRecovery };
-
-function readingOf({ journals, appliedIndex }: LogStart, kernel: Kernel): Reading {
-  if (journals !== undefined) {
-    return { kind: 'journals', builder: new JournalRecovery(journals, kernel) };
-  }
-  return { kind: 'commands', builder: new BacklogBuilder(commandStream, appliedIndex) };
 }
 
 function segmentBytesFor(start: LogStart, { fileSystem, kernel }: LogFiles): number {
