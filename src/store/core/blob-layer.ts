@@ -87,11 +87,6 @@ export class BlobLayer implements BlobSource, StoreBlobs {
     return this.#opened?.devices.devices.map(statusOf) ?? [];
   }
 
-  /** True if large values are neither surveyed nor repaired. */
-  get isReadOnly(): boolean {
-    return this.#deps.options.readOnly;
-  }
-
   /** Empty while the devices are not open. */
   get reports(): readonly ShardHealthReport[] {
     return this.#opened === null ? [] : [this.#opened.repair.report];

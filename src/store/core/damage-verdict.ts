@@ -9,6 +9,7 @@
  *   log ends before the applied index    more than the log    refused, or accepted with the option
  */
 import { ThemisError } from '../../runtime/base/index.js';
+import type { ValidatedOptions } from '../../runtime/config/index.js';
 import { type Damage, missingText } from '../../storage/wal/index.js';
 import type { LogReport } from './log/log-service.js';
 import { commandStream, isNeeded } from './log/log-terms.js';
@@ -30,10 +31,11 @@ export interface LogVerdict {
   readonly isLossAccepted: boolean;
 }
 
+/** `unsafe-recover` refuses too: a store without replicas has no majority to lose. */
 export function judgeLog(
   report: LogReport,
   appliedIndex: number,
-  recovery: 'refuse' | 'accept-loss',
+  recovery: ValidatedOptions['recovery'],
 ): LogVerdict {
   const notes: string[] = [];
   const restartLog = report.lastIndex < appliedIndex;
@@ -56,7 +58,7 @@ export function judgeLog(
       ? `The log ends at record ${report.lastIndex}, but the state contains record ${appliedIndex}`
       : 'The first files of the log are missing, and no state or snapshot has their records';
     const files = report.missing.length === 0 ? '' : ` (${missingText(report.missing)})`;
-    if (recovery === 'refuse') {
+    if (recovery !== 'accept-loss') {
       const advice = "Put the missing log files back, or open with recovery: 'accept-loss'.";
       throw new ThemisError('THEMIS_LOG_CORRUPT', `${what}${files}. ${advice} ${copyAdvice}`);
     }

@@ -185,7 +185,7 @@ async function recover(opening: StoreOpening): Promise<Recovered> {
   const decide = async () => {
     const { first, ...started } = await startBoth(opening, setting, opener, isNew ? null : survey);
     const prepared = await opener.closeGap(started.report, first);
-    const verdict = judgeLog(started.report, prepared.meta.appliedIndex, recoveryOf(options));
+    const verdict = judgeLog(started.report, prepared.meta.appliedIndex, options.recovery);
     return { ...started, prepared, verdict };
   };
   const { log, report, prepared, verdict } = await decide().catch((error) => opener.fail(error));
@@ -510,11 +510,6 @@ function reportRecovery(opening: StoreOpening, recovered: Recovered): RecoveryRe
     rebuilt: prepared.rebuilt,
     setAside: [...survey.setAside.map(({ path }) => path), ...prepared.setAside],
   };
-}
-
-/** A store without replicas has no majority to lose. */
-function recoveryOf({ recovery }: ValidatedOptions): 'refuse' | 'accept-loss' {
-  return recovery === 'accept-loss' ? recovery : 'refuse';
 }
 
 function backlogOf(

@@ -248,7 +248,7 @@ export class PlainStore extends Store implements PublicStore {
   }
 
   health(): Health {
-    const { backend, wal, state, checkpoint, audit, blobs } = this.#deps;
+    const { backend, options, wal, state, checkpoint, audit, blobs } = this.#deps;
     const { failure } = this;
     const findings: string[] = [];
     if (failure !== null) findings.push(failure.message);
@@ -273,7 +273,7 @@ export class PlainStore extends Store implements PublicStore {
     const caveats = isVolatile
       ? [inMemoryOnly]
       : caveatsOf(kernel.name, 'This store', lacksLevelDb(kernel.name));
-    if (blobs.isReadOnly && values.length > 0) caveats.push(neverSurveyed);
+    if (options.readOnly && values.length > 0) caveats.push(neverSurveyed);
     const isFailed = failure !== null || isFull || checkpoint.conditions.plan.verdict === 'failed';
     return judge({
       kind: 'single',
