@@ -127,16 +127,30 @@ export class BaseKeeper {
 
   /** `held` is the last moment of `segment`; the job releases it. */
   begin(job: CutJob, archive: ArchiveObjects, held: HeldCut, segment: ArchiveSegment): void {
+    assert(this.running === null, 'one job runs at a time');
     const work = {
       base: () => this.#base(archive, held, segment),
       expiry: () => this.#expire(archive, segment),
       retry: () => this.lacking.retry(archive, held),
       check: () => this.#check(held, segment),
     }[job]();
-    this.#run(
-      jobNames[job],
-      work.finally(() => held.release()),
+    const released = work.finally(() => held.release());
+    this.running = released.then(
+      () => this.#ended(null),
+      (error) => this.#ended(`${jobNames[job]} for the archive failed: ${messageOf(error)}`),
     );
+  }
+
+  #ended(problem: string | null): void {
+    const { clock, events, signal } = this.#deps;
+    this.running = null;
+    if (signal.aborted) return;
+    this.problem = problem;
+    this.#failures = problem === null ? 0 : this.#failures + 1;
+    if (problem === null) return;
+    const delayMs = Math.min(retryMsMax, retryMs * 2 ** (this.#failures - 1));
+    this.#notBeforeMs = clock.monotonicMs() + delayMs;
+    events.record('warn', 'archive job failed', problem);
   }
 
   /** The bases that could replace older ones by the wall clock, newest first. */
@@ -165,25 +179,6 @@ export class BaseKeeper {
       this.bases = this.bases.filter(({ segment }) => segment >= oldest.segment);
       return;
     }
-  }
-
-  #run(what: string, work: Promise<void>): void {
-    assert(this.running === null, 'one job runs at a time');
-    const { clock, events, signal } = this.#deps;
-    const ended = (problem: string | null): void => {
-      this.running = null;
-      if (signal.aborted) return;
-      this.problem = problem;
-      this.#failures = problem === null ? 0 : this.#failures + 1;
-      if (problem === null) return;
-      const delayMs = Math.min(retryMsMax, retryMs * 2 ** (this.#failures - 1));
-      this.#notBeforeMs = clock.monotonicMs() + delayMs;
-      events.record('warn', 'archive job failed', problem);
-    };
-    this.running = work.then(
-      () => ended(null),
-      (error: unknown) => ended(`${what} for the archive failed: ${messageOf(error)}`),
-    );
   }
 
   async #base(archive: ArchiveObjects, held: HeldCut, segment: ArchiveSegment): Promise<void> {

@@ -11,14 +11,7 @@ import {
 } from '../../../protocols/transaction/index.js';
 import { assert, bufferOf, eachInLanes, must, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import {
-  commandHeaderBytes,
-  commandOperations,
-  nextOperation,
-  operationKind,
-  operationKinds,
-} from '../../../storage/state/index.js';
-import type { WatchedLogs } from '../../watch/index.js';
+import { putsLarge, type WatchedLogs } from '../../watch/index.js';
 import { type ArchiveObjects, archiveAway } from './archive-objects.js';
 import type { StoreHistories } from './histories.js';
 import { changesData, type HistoryPoint, originPoint } from './history.js';
@@ -274,15 +267,9 @@ export class Shipper {
 
   /** Decodes only commands that may concern a large value. */
   #trackLarge(memory: Uint8Array): void {
-    for (let start = 0, at = 0; start < memory.length; start = at) {
-      let isConcerned = this.#large.size > 0;
-      at = start + commandHeaderBytes;
-      for (let left = commandOperations(memory, start); left > 0; left--) {
-        isConcerned ||= operationKind(memory, at) === operationKinds.blob;
-        at = nextOperation(memory, at);
-      }
-      if (!isConcerned) continue;
-      for (const operation of readCommand(memory, start)) {
+    for (const command of commandsIn(memory)) {
+      if (this.#large.size === 0 && !putsLarge(command, 0)) continue;
+      for (const operation of readCommand(command, 0)) {
         // An expiry may be that of an older value of the key.
         if (operation.type === 'del' && operation.expiresMs !== undefined) continue;
         const name = nameOf(operation.key);
