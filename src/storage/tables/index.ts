@@ -12,7 +12,7 @@ export {
   openError,
   storeError,
 } from './leveldb-errors.js';
-export { type CompactionStep, nextCompactionStep, type StepQuery } from './leveldb-steps.js';
+export { nextCompactionStep, type StepQuery } from './leveldb-steps.js';
 export { readVersion, removeUnusedTables, tablesIn } from './leveldb-unused.js';
 export type { LiveTable, NamedTable } from './leveldb-version.js';
 export {
