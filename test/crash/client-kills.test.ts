@@ -11,7 +11,7 @@ import { test } from 'uvu';
 import type { ThemisOptions } from '../../src/index.js';
 import { KiB, MiB } from '../../src/runtime/base/index.js';
 import { seededRandom } from '../../src/runtime/io/index.js';
-import { keyValueModel, mergedOperationsOf } from '../../src/tools/checker/index.js';
+import { mergedOperationsOf } from '../../src/tools/checker/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import { randomSeed } from '../fixtures/test-seed.js';
 import { mustBeLinearizable } from '../tools/checker/verdicts.js';
@@ -83,7 +83,7 @@ for (const [at, scenario] of scenarios.entries()) {
   test(`clients over ${scenario.kills} kills are linearizable: ${scenario.name}`, async () => {
     await all;
     const operations = (await recordings[at]) ?? [];
-    mustBeLinearizable(keyValueModel, operations);
+    mustBeLinearizable(operations);
     assertTelling(operations, scenario.kills);
     console.log(`${scenario.name}: ${operations.length} operations`);
   });

@@ -13,7 +13,6 @@ import {
   HistoryRecorder,
   type KeyValueInput,
   type KeyValueOutput,
-  keyValueModel,
 } from '../../src/tools/checker/index.js';
 import type {
   History,
@@ -113,5 +112,5 @@ export function assertTelling(operations: readonly KeyValueOperation[], kills: n
   const at = operations.indexOf(last);
   const wrong = { kind: 'answered', output: 'never written' } as const;
   const changed = operations.with(at, { ...last, outcome: wrong });
-  assert.is(checkLinearizability(keyValueModel, changed).kind, 'not-linearizable');
+  assert.is(checkLinearizability(changed).kind, 'not-linearizable');
 }

@@ -6,7 +6,6 @@
 // real-time: node processes must elect leaders before their clients' deadlines
 
 import { test } from 'uvu';
-import { keyValueModel } from '../../src/tools/checker/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import { randomSeed } from '../fixtures/test-seed.js';
 import { mustBeLinearizable } from '../tools/checker/verdicts.js';
@@ -48,7 +47,7 @@ for (const [at, { name, lives }] of scenarios.entries()) {
   test(`clients of a cluster are linearizable: ${name}`, async () => {
     await all;
     const operations = (await recordings[at]) ?? [];
-    mustBeLinearizable(keyValueModel, operations);
+    mustBeLinearizable(operations);
     assertTelling(operations, lives.length - 1);
     console.log(`${name}: ${operations.length} operations`);
   });

@@ -2,7 +2,6 @@
 import { rmSync } from 'node:fs';
 import { MiB, messageOf } from '../../src/runtime/base/index.js';
 import { type RandomStream, seededRandom } from '../../src/runtime/io/index.js';
-import { keyValueModel } from '../../src/tools/checker/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import { mustBeLinearizable } from '../tools/checker/verdicts.js';
 import { type Life, type Misfortune, runCluster } from './cluster-lives.js';
@@ -35,7 +34,7 @@ export async function sweepClusterLives(size: SweepSize): Promise<SweepResult> {
       const options = clusterOptions;
       const tell = (what: string): number => told.push(what);
       const operations = await runCluster({ seed, parent, options, lives, clients: 6, tell });
-      mustBeLinearizable(keyValueModel, operations);
+      mustBeLinearizable(operations);
     } catch (error) {
       const where = `--seed ${seed} --operations 1\n  ${told.join('\n  ')}`;
       throw new RangeError(`${where}\n  ${messageOf(error)}`, { cause: error });

@@ -4,7 +4,6 @@ import {
   type HistoryRecorder,
   type KeyValueInput,
   type KeyValueOutput,
-  keyValueModel,
 } from '../../src/tools/checker/index.js';
 import { operationsOf } from '../../src/tools/checker/linearizability/history.js';
 
@@ -13,7 +12,7 @@ const checkSteps = 300_000;
 /** Throws when there is none; returns the verdict, which may be that it is not known. */
 export function checkHistory(recorder: HistoryRecorder<KeyValueInput, KeyValueOutput>): string {
   const operations = operationsOf(recorder.events());
-  const verdict = checkLinearizability(keyValueModel, operations, checkSteps);
+  const verdict = checkLinearizability(operations, checkSteps);
   if (verdict.kind === 'not-linearizable') throw new Error(`linearizability: ${verdict.text}`);
   return verdict.kind;
 }

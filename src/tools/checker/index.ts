@@ -26,8 +26,4 @@ export { findWatchAnomalies, type WatchedChange } from './isolation/watch-anomal
 export { checkLinearizability } from './linearizability/check.js';
 export { type HistoryEvent, mergedOperationsOf } from './linearizability/history.js';
 export { HistoryRecorder } from './linearizability/history-recorder.js';
-export {
-  type KeyValueInput,
-  type KeyValueOutput,
-  keyValueModel,
-} from './linearizability/key-value-model.js';
+export type { KeyValueInput, KeyValueOutput } from './linearizability/key-value-model.js';

@@ -21,7 +21,7 @@ import { everyRead, everyWrite } from '../../../src/tools/chaos/workloads/regist
 import { snapshots } from '../../../src/tools/chaos/workloads/snapshots.js';
 import type { WorkloadLane } from '../../../src/tools/chaos/workloads/workload.js';
 import { workloadNames } from '../../../src/tools/chaos/workloads/workload-names.js';
-import { keyValueModel } from '../../../src/tools/checker/index.js';
+import { step } from '../../../src/tools/checker/linearizability/key-value-model.js';
 import { Machine } from '../cli/in-process.js';
 
 const recordsOf = (entries: readonly unknown[]) => ({ records: <T>() => entries as T[] });
@@ -187,10 +187,8 @@ test('every kind of read and write of a register does what its operation says', 
     for (const before of [null, 'old']) {
       for (const [input, perform] of [...everyRead(lane, 'r'), ...everyWrite(lane, 'r', 'new')]) {
         await (before === null ? lane.keys.del('r') : lane.keys.put('r', before));
-        const after = keyValueModel.step(before, input, {
-          kind: 'answered',
-          output: await perform(),
-        });
+        const outcome = { kind: 'answered', output: await perform() } as const;
+        const after = step(before, { input, outcome });
         assert.is(after, (await lane.keys.get('r')) ?? null, `${perform}`);
       }
     }

@@ -5,16 +5,11 @@ import {
   type CheckedIsolation,
   checkLinearizability,
   forbiddenOf,
-  keyValueModel,
   type ListSteps,
   type RecordedTransaction,
 } from '../../../src/tools/checker/index.js';
-import type {
-  History,
-  RecordedOperation,
-} from '../../../src/tools/checker/linearizability/history.js';
-import type { KeyValueModel } from '../../../src/tools/checker/linearizability/key-value-model.js';
-import type { Model } from '../../../src/tools/checker/linearizability/model.js';
+import type { History } from '../../../src/tools/checker/linearizability/history.js';
+import type { KeyValueOperation } from '../../../src/tools/checker/linearizability/key-value-model.js';
 
 /** How many anomalies are shown. */
 const shownMax = 5;
@@ -29,14 +24,13 @@ export function mustBeClean(
   assert(bad.length === 0, `${bad.length} anomalies\n${shown.join('\n')}`);
 }
 
-/** Throws what a person needs to see unless the history is linearizable. Returns the order. */
-export function mustBeLinearizable<State, Input, Output>(
-  model: Model<State, Input, Output>,
-  operations: readonly RecordedOperation<Input, Output>[],
+/** Throws what a person needs to see unless the history is linearizable. Returns the orders. */
+export function mustBeLinearizable(
+  operations: readonly KeyValueOperation[],
   stepsMax?: number,
-): readonly RecordedOperation<Input, Output>[] {
-  const verdict = checkLinearizability(model, operations, stepsMax);
-  if (verdict.kind === 'linearizable') return verdict.order;
+): readonly (readonly KeyValueOperation[])[] {
+  const verdict = checkLinearizability(operations, stepsMax);
+  if (verdict.kind === 'linearizable') return verdict.orders;
   assert(false, verdict.text);
 }
 
@@ -69,6 +63,3 @@ export function transactionsOf(
   }
   return transactions;
 }
-
-/** The model in which a key that was never written reads as the empty string. */
-export const emptyKeyValueModel: KeyValueModel = { ...keyValueModel, initial: '' };

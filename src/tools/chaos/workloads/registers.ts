@@ -7,7 +7,6 @@ import {
   HistoryRecorder,
   type KeyValueInput,
   type KeyValueOutput,
-  keyValueModel,
   mergedOperationsOf,
 } from '../../checker/index.js';
 import { type everyWrite, plainCalls, type RegisterCall } from './register-calls.js';
@@ -52,7 +51,7 @@ export const registers: Workload<RegisterEvent> = {
   },
   async judge(events) {
     const histories = [...groupBy(events, ({ process }) => process).values()];
-    const verdict = checkLinearizability(keyValueModel, mergedOperationsOf(histories));
+    const verdict = checkLinearizability(mergedOperationsOf(histories));
     if (verdict.kind === 'unknown') throw new ThemisError('THEMIS_TASK_FAILED', verdict.text);
     return verdict.kind === 'linearizable' ? [] : [verdict.text];
   },

@@ -1,15 +1,15 @@
 /**
- * The calls and returns of one partition in real-time order, as a doubly linked list. The search
+ * The calls and returns of one key in real-time order, as a doubly linked list. The search
  * unlinks an operation when it places it, and relinks in reverse order when it backtracks.
  * Unanswered (open) operations have no return; their calls form a separate list.
  *
  * Entry 0 heads the answered list; the entry after the last return heads the open list.
  */
-import type { RecordedOperation } from './history.js';
+import type { KeyValueOperation } from './key-value-model.js';
 
-export class EntryList<Input, Output> {
-  readonly answered: readonly RecordedOperation<Input, Output>[];
-  readonly open: readonly RecordedOperation<Input, Output>[];
+export class EntryList {
+  readonly answered: readonly KeyValueOperation[];
+  readonly open: readonly KeyValueOperation[];
   readonly #openHead: number;
   readonly #next: Int32Array;
   readonly #previous: Int32Array;
@@ -20,7 +20,7 @@ export class EntryList<Input, Output> {
   readonly #position: Float64Array;
 
   /** Operations are in the order of their invocations. */
-  constructor(operations: readonly RecordedOperation<Input, Output>[]) {
+  constructor(operations: readonly KeyValueOperation[]) {
     this.answered = operations.filter(({ outcome }) => outcome.kind === 'answered');
     this.open = operations.filter(({ outcome }) => outcome.kind === 'open');
     this.#openHead = 2 * this.answered.length + 1;
@@ -80,9 +80,9 @@ export class EntryList<Input, Output> {
     return this.#index[entry] as number;
   }
 
-  operationOf(entry: number): RecordedOperation<Input, Output> {
+  operationOf(entry: number): KeyValueOperation {
     const list = this.isOpen(entry) ? this.open : this.answered;
-    return list[this.indexOf(entry)] as RecordedOperation<Input, Output>;
+    return list[this.indexOf(entry)] as KeyValueOperation;
   }
 
   lift(entry: number): void {

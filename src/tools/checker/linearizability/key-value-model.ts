@@ -1,10 +1,9 @@
 /**
  * A store of strings under string keys: get, put, append, delete, compare-and-set. Null is an
- * absent key; an append to one starts from the empty string. Partitioned by key, so a state is
- * the value of one key.
+ * absent key; an append to one starts from the empty string. A state is the value of one key: by
+ * locality (Herlihy and Wing 1990) a history is linearizable exactly when the part of each key is.
  */
-import type { OperationOutcome } from './history.js';
-import { hashText, type Model, type RefusedStep, refused } from './model.js';
+import type { RecordedOperation } from './history.js';
 
 export type KeyValue = string | null;
 
@@ -18,11 +17,14 @@ export type KeyValueInput =
 /** A get returns the value, a compare-and-set whether it found `from`, the others true. */
 export type KeyValueOutput = KeyValue | boolean;
 
-function step(
-  state: KeyValue,
-  input: KeyValueInput,
-  outcome: OperationOutcome<KeyValueOutput>,
-): KeyValue | RefusedStep {
+export type KeyValueOperation = RecordedOperation<KeyValueInput, KeyValueOutput>;
+type KeyValueCall = Pick<KeyValueOperation, 'input' | 'outcome'>;
+
+/** The result of `step` for an answer that the store could not have given. */
+export const refused: unique symbol = Symbol('refused');
+
+/** The state after the operation. An unanswered operation is valid in every state. */
+export function step(state: KeyValue, { input, outcome }: KeyValueCall): KeyValue | typeof refused {
   switch (input.f) {
     case 'get':
       return outcome.kind === 'open' || outcome.output === state ? state : refused;
@@ -40,7 +42,12 @@ function step(
   }
 }
 
-function describe(input: KeyValueInput, outcome: OperationOutcome<KeyValueOutput>): string {
+/** True if the operation never changes the state: a read, or a failed compare-and-set. */
+export function isObservation({ input, outcome }: KeyValueCall): boolean {
+  return input.f === 'get' || (outcome.kind === 'answered' && outcome.output === false);
+}
+
+export function describe({ input, outcome }: KeyValueCall): string {
   const answer = outcome.kind === 'open' ? '?' : shown(outcome.output);
   const { f, key } = input;
   switch (f) {
@@ -56,23 +63,9 @@ function describe(input: KeyValueInput, outcome: OperationOutcome<KeyValueOutput
 }
 
 /** Long values keep their start, which may name a write, and their end, where appends are seen. */
-function shown(value: KeyValueOutput): string {
+export function shown(value: KeyValueOutput): string {
   if (value === null) return 'absent';
   if (typeof value === 'boolean') return String(value);
   if (value.length <= 64) return JSON.stringify(value);
   return `${JSON.stringify(value.slice(0, 24))}..${JSON.stringify(value.slice(-40))}`;
 }
-
-export type KeyValueModel = Model<KeyValue, KeyValueInput, KeyValueOutput>;
-
-export const keyValueModel: KeyValueModel = {
-  initial: null,
-  step,
-  equal: (a, b) => a === b,
-  hash: (state) => (state === null ? 0x9e3779b9 : hashText(state)),
-  partition: ({ key }) => key,
-  isObservation: ({ f }, outcome) =>
-    f === 'get' || (outcome.kind === 'answered' && outcome.output === false),
-  describe,
-  describeState: shown,
-};

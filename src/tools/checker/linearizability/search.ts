@@ -9,27 +9,28 @@
  */
 import { BitSet } from './bit-set.js';
 import { EntryList } from './entry-list.js';
-import type { RecordedOperation } from './history.js';
-import { type Model, type RefusedStep, refused } from './model.js';
+import {
+  isObservation,
+  type KeyValue,
+  type KeyValueOperation,
+  refused,
+  step,
+} from './key-value-model.js';
 import { Visited } from './visited.js';
 
-export interface SearchResult<Input, Output> {
+export interface SearchResult {
   readonly kind: 'found' | 'impossible' | 'given-up';
   /** The longest valid order; if one was found, it has every answered operation. */
-  readonly longest: readonly RecordedOperation<Input, Output>[];
+  readonly longest: readonly KeyValueOperation[];
   readonly steps: number;
 }
 
-/** Operations of one partition in the order of their invocations. */
-export function search<State, Input, Output>(
-  model: Model<State, Input, Output>,
-  operations: readonly RecordedOperation<Input, Output>[],
-  stepsMax: number,
-): SearchResult<Input, Output> {
+/** Operations of one key in the order of their invocations. */
+export function search(operations: readonly KeyValueOperation[], stepsMax: number): SearchResult {
   const list = new EntryList(operations);
-  const path = new SearchPath(model, list);
+  const path = new SearchPath(list);
   let steps = 0;
-  const ended = (kind: SearchResult<Input, Output>['kind'], entries: readonly number[]) => {
+  const ended = (kind: SearchResult['kind'], entries: readonly number[]) => {
     return { kind, longest: entries.map((entry) => list.operationOf(entry)), steps };
   };
   path.observe();
@@ -49,29 +50,25 @@ export function search<State, Input, Output>(
 }
 
 /** The operations placed so far, and the longest such sequence. */
-class SearchPath<State, Input, Output> {
-  readonly #model: Model<State, Input, Output>;
-  readonly #list: EntryList<Input, Output>;
-  readonly #visited: Visited<State>;
+class SearchPath {
+  readonly #list: EntryList;
+  readonly #visited = new Visited();
   readonly #answered: BitSet;
   readonly #open: BitSet;
   readonly #entries: number[] = [];
   /** The state before each entry. */
-  readonly #states: State[] = [];
-  #state: State;
+  readonly #states: KeyValue[] = [];
+  #state: KeyValue = null;
   #answeredCount = 0;
   #longest: number[] = [];
   #longestCount = 0;
   /** Length of the common prefix of the current path and the longest path. */
   #common = 0;
 
-  constructor(model: Model<State, Input, Output>, list: EntryList<Input, Output>) {
-    this.#model = model;
+  constructor(list: EntryList) {
     this.#list = list;
-    this.#visited = new Visited(model);
     this.#answered = new BitSet(list.answered.length);
     this.#open = new BitSet(list.open.length);
-    this.#state = model.initial;
   }
 
   isComplete(): boolean {
@@ -122,16 +119,14 @@ class SearchPath<State, Input, Output> {
   }
 
   #isObservation(entry: number): boolean {
-    const { input, outcome } = this.#list.operationOf(entry);
-    return this.#model.isObservation(input, outcome);
+    return isObservation(this.#list.operationOf(entry));
   }
 
-  #step(entry: number): State | RefusedStep {
-    const { input, outcome } = this.#list.operationOf(entry);
-    return this.#model.step(this.#state, input, outcome);
+  #step(entry: number): KeyValue | typeof refused {
+    return step(this.#state, this.#list.operationOf(entry));
   }
 
-  #push(entry: number, state: State): void {
+  #push(entry: number, state: KeyValue): void {
     this.#entries.push(entry);
     this.#states.push(this.#state);
     this.#state = state;
@@ -147,7 +142,7 @@ class SearchPath<State, Input, Output> {
   #pop(): number {
     const entry = this.#entries.pop();
     if (entry === undefined) return 0;
-    this.#state = this.#states.pop() as State;
+    this.#state = this.#states.pop() as KeyValue;
     this.#common = Math.min(this.#common, this.#entries.length);
     if (this.#list.isOpen(entry)) {
       this.#open.clear(this.#list.indexOf(entry));

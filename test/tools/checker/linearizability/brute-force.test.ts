@@ -7,22 +7,17 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type RandomStream, seededRandom } from '../../../../src/runtime/io/index.js';
 import { checkLinearizability } from '../../../../src/tools/checker/linearizability/check.js';
+import type { OperationOutcome } from '../../../../src/tools/checker/linearizability/history.js';
 import type {
-  OperationOutcome,
-  RecordedOperation,
-} from '../../../../src/tools/checker/linearizability/history.js';
-import {
-  type KeyValueInput,
-  type KeyValueOutput,
-  keyValueModel,
+  KeyValueInput,
+  KeyValueOperation,
+  KeyValueOutput,
 } from '../../../../src/tools/checker/linearizability/key-value-model.js';
 import { randomSeed } from '../../../fixtures/test-seed.js';
 import { isLinearizableByDefinition } from './brute-force.js';
 import { assertExplains } from './replay.js';
 
 const seed = randomSeed();
-
-type KeyValueOperation = RecordedOperation<KeyValueInput, KeyValueOutput>;
 
 interface Done {
   readonly input: KeyValueInput;
@@ -67,20 +62,16 @@ function shapesOf(count: number): (readonly (readonly [number, number])[])[] {
   return shapes;
 }
 
-/** All states collide: equality alone tells them apart. */
-const collidingModel = { ...keyValueModel, hash: () => 0 };
-
 function compare(acts: readonly Act[], spans: readonly (readonly [number, number])[]): boolean {
   const operations = acts.map(({ input, outcome }, process): KeyValueOperation => {
     const [invoked = 0, end = 0] = spans[process] ?? [];
     return { process, input, outcome, invoked, returned: outcome.kind === 'open' ? Infinity : end };
   });
-  const verdict = checkLinearizability(keyValueModel, operations);
+  const verdict = checkLinearizability(operations);
   const isLinearizable = isLinearizableByDefinition(operations);
   const expected = isLinearizable ? 'linearizable' : 'not-linearizable';
   assert.is(verdict.kind, expected, JSON.stringify(operations));
-  assert.is(checkLinearizability(collidingModel, operations).kind, expected);
-  if (verdict.kind === 'linearizable') assertExplains(verdict.order, operations);
+  if (verdict.kind === 'linearizable') assertExplains(verdict.orders, operations);
   return isLinearizable;
 }
 

@@ -3,19 +3,14 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { seededRandom } from '../../../../src/runtime/io/index.js';
 import { checkLinearizability } from '../../../../src/tools/checker/linearizability/check.js';
-import {
-  operationsOf,
-  type RecordedOperation,
-} from '../../../../src/tools/checker/linearizability/history.js';
-import {
-  type KeyValueInput,
-  type KeyValueOutput,
-  keyValueModel,
+import { operationsOf } from '../../../../src/tools/checker/linearizability/history.js';
+import type {
+  KeyValueInput,
+  KeyValueOperation,
+  KeyValueOutput,
 } from '../../../../src/tools/checker/linearizability/key-value-model.js';
 import { mustBeLinearizable } from '../verdicts.js';
 import { RandomHistory } from './random-history.js';
-
-type KeyValueOperation = RecordedOperation<KeyValueInput, KeyValueOutput>;
 
 /** `output` absent: never answered. */
 function operation(
@@ -33,14 +28,14 @@ const get = (key: string) => ({ f: 'get', key }) as const;
 const put = (key: string, value: string) => ({ f: 'put', key, value }) as const;
 
 test('nothing done is linearizable', () => {
-  assert.equal(checkLinearizability(keyValueModel, []), {
+  assert.equal(checkLinearizability([]), {
     kind: 'linearizable',
-    order: [],
+    orders: [],
     steps: 0,
   });
 });
 
-test('an order keeps real time between keys, too', () => {
+test('each key gets an order of its own', () => {
   const operations = [
     operation([0, 9], put('a', '1'), true),
     operation([1, 2], put('b', '1'), true),
@@ -48,27 +43,24 @@ test('an order keeps real time between keys, too', () => {
     operation([5, 6], get('b'), '1'),
     operation([7, 8], get('a'), '1'),
   ];
-  const order = mustBeLinearizable(keyValueModel, operations);
-  assert.equal(
-    order.map(({ invoked }) => invoked),
-    [1, 3, 0, 5, 7],
-  );
+  const calls = mustBeLinearizable(operations).map((order) => order.map(({ invoked }) => invoked));
+  assert.equal(calls.join(' | '), '3,0,7 | 1,5');
 });
 
 test('an unanswered write may have happened late, or never', () => {
   const write = operation([0, 0], put('k', '1'));
   const early = operation([1, 2], get('k'), null);
   const late = operation([3, 4], get('k'), '1');
-  assert.equal(mustBeLinearizable(keyValueModel, [write, early]), [early]);
-  assert.equal(mustBeLinearizable(keyValueModel, [write, early, late]), [early, write, late]);
+  assert.equal(mustBeLinearizable([write, early]), [[early]]);
+  assert.equal(mustBeLinearizable([write, early, late]), [[early, write, late]]);
   const after = operation([5, 6], get('k'), null);
-  const verdict = checkLinearizability(keyValueModel, [write, early, late, after]);
+  const verdict = checkLinearizability([write, early, late, after]);
   assert.is(verdict.kind, 'not-linearizable');
 });
 
 test('an unanswered write did not happen before it was called', () => {
   const operations = [operation([0, 1], get('k'), '1'), operation([2, 2], put('k', '1'))];
-  assert.is(checkLinearizability(keyValueModel, operations).kind, 'not-linearizable');
+  assert.is(checkLinearizability(operations).kind, 'not-linearizable');
 });
 
 test('a violation is told with what could be placed and what could not', () => {
@@ -81,15 +73,9 @@ test('a violation is told with what could be placed and what could not', () => {
     operation([9, 11], get('k'), 'new'),
     operation([12, 13], get('k'), 'new'),
   ];
-  const verdict = checkLinearizability(keyValueModel, operations);
+  const verdict = checkLinearizability(operations);
   assert.is(verdict.kind, 'not-linearizable');
   if (verdict.kind !== 'not-linearizable') return;
-  assert.is(verdict.partition, 'k');
-  assert.equal(
-    verdict.longest,
-    [1, 2, 3, 5].map((at) => operations[at]),
-  );
-  assert.equal(verdict.stuck, [operations[4]]);
   assert.is(
     verdict.text,
     [
@@ -102,7 +88,7 @@ test('a violation is told with what could be placed and what could not', () => {
       '  process 8: get k -> "old"  [8, 10]',
     ].join('\n'),
   );
-  assert.throws(() => mustBeLinearizable(keyValueModel, operations), /not linearizable/);
+  assert.throws(() => mustBeLinearizable(operations), /not linearizable/);
 });
 
 /** Takes many steps: all writes at once, and a value that none of them wrote. */
@@ -112,29 +98,29 @@ const hard = [
 ];
 
 test('out of steps is unknown, and the same steps at every run', () => {
-  const verdict = checkLinearizability(keyValueModel, hard, 500);
+  const verdict = checkLinearizability(hard, 500);
   assert.is(verdict.kind, 'unknown');
   assert.is(verdict.steps, 500);
   assert.match('text' in verdict ? verdict.text : '', 'out of steps');
-  assert.equal(checkLinearizability(keyValueModel, hard, 500), verdict);
-  assert.throws(() => mustBeLinearizable(keyValueModel, hard, 500), /unknown/);
-  assert.is(checkLinearizability(keyValueModel, hard).kind, 'not-linearizable');
+  assert.equal(checkLinearizability(hard, 500), verdict);
+  assert.throws(() => mustBeLinearizable(hard, 500), /unknown/);
+  assert.is(checkLinearizability(hard).kind, 'not-linearizable');
 });
 
 test('a violation on one key is found when another key ran out of steps', () => {
   const bad = [operation([200, 201], get('z'), 'never written')];
-  const verdict = checkLinearizability(keyValueModel, [...hard, ...bad], 500);
+  const verdict = checkLinearizability([...hard, ...bad], 500);
   assert.is(verdict.kind, 'not-linearizable');
-  assert.is('partition' in verdict ? verdict.partition : '', 'z');
+  assert.match('text' in verdict ? verdict.text : '', 'partition "z"');
 });
 
 test('a limit that is not reached changes nothing', () => {
   const mix = { get: 3, put: 2, delete: 1 };
   const shape = { operations: 200, clients: 4, keys: 2, unknown: 0.02, failed: 0, mix };
   const operations = operationsOf(new RandomHistory(seededRandom(3).stream('limit'), shape).run());
-  const verdict = checkLinearizability(keyValueModel, operations);
+  const verdict = checkLinearizability(operations);
   assert.is(verdict.kind, 'linearizable');
-  const same = checkLinearizability(keyValueModel, operations, verdict.steps);
+  const same = checkLinearizability(operations, verdict.steps);
   assert.equal(same, verdict);
 });
 
@@ -145,7 +131,7 @@ test('dozens of unanswered writes that nobody saw cost nothing', () => {
     operation([102 + 4 * at, 103 + 4 * at], get('k'), `${at}`),
   ]);
   const operations = [...writes, ...reads.flat()];
-  const verdict = checkLinearizability(keyValueModel, operations);
+  const verdict = checkLinearizability(operations);
   assert.is(verdict.kind, 'linearizable');
   assert.ok(verdict.steps <= 120, `${verdict.steps} steps`);
 });

@@ -17,7 +17,17 @@ import type {
   KeyValueInput,
   KeyValueOutput,
 } from '../../../../src/tools/checker/linearizability/key-value-model.js';
-import type { RegisterInput, RegisterOutput, RegisterValue } from './register-model.js';
+
+/** A register with compare-and-set; its value is nil or an integer. */
+type RegisterValue = number | null;
+
+export type RegisterInput =
+  | { readonly f: 'read' }
+  | { readonly f: 'write'; readonly value: RegisterValue }
+  | { readonly f: 'cas'; readonly from: RegisterValue; readonly to: RegisterValue };
+
+/** A read answers the value, a write true, a compare-and-set whether it found `from`. */
+export type RegisterOutput = RegisterValue | boolean;
 
 /** How the operations of one model are written. */
 export interface HistoryCodec<Input, Output> {

@@ -17,10 +17,11 @@ import {
   historyFromLines,
   historyToLines,
   keyValueCodec,
+  type RegisterInput,
+  type RegisterOutput,
   registerCodec,
 } from './history-file.js';
 import { RandomHistory } from './random-history.js';
-import type { RegisterInput, RegisterOutput } from './register-model.js';
 
 function recorder(times: Iterator<number>): HistoryRecorder<RegisterInput, RegisterOutput> {
   return new HistoryRecorder(() => times.next().value ?? Number.NaN);

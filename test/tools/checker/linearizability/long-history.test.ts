@@ -3,15 +3,8 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { nodeClock, seededRandom } from '../../../../src/runtime/io/index.js';
 import { checkLinearizability } from '../../../../src/tools/checker/linearizability/check.js';
-import {
-  operationsOf,
-  type RecordedOperation,
-} from '../../../../src/tools/checker/linearizability/history.js';
-import {
-  type KeyValueInput,
-  type KeyValueOutput,
-  keyValueModel,
-} from '../../../../src/tools/checker/linearizability/key-value-model.js';
+import { operationsOf } from '../../../../src/tools/checker/linearizability/history.js';
+import type { KeyValueOperation } from '../../../../src/tools/checker/linearizability/key-value-model.js';
 import { type HistoryShape, RandomHistory } from './random-history.js';
 import { assertExplains } from './replay.js';
 
@@ -23,12 +16,9 @@ function history(shape: Omit<HistoryShape, 'failed' | 'mix'>) {
   return operationsOf(new RandomHistory(random, { ...shape, failed: 0.01, mix }).run());
 }
 
-function check(
-  name: string,
-  operations: readonly RecordedOperation<KeyValueInput, KeyValueOutput>[],
-) {
+function check(name: string, operations: readonly KeyValueOperation[]) {
   const begin = clock.monotonicMs();
-  const verdict = checkLinearizability(keyValueModel, operations);
+  const verdict = checkLinearizability(operations);
   const seconds = (clock.monotonicMs() - begin) / 1000;
   const rate = Math.round(operations.length / seconds);
   const { length } = operations;
@@ -47,7 +37,7 @@ for (const { name, ...shape } of shapes) {
   test(`${name}: ${shape.operations} operations are linearizable`, () => {
     const verdict = check(name, operations);
     assert.is(verdict.kind, 'linearizable');
-    if (verdict.kind === 'linearizable') assertExplains(verdict.order, operations);
+    if (verdict.kind === 'linearizable') assertExplains(verdict.orders, operations);
     // Few steps for each operation: what makes this fast on any machine.
     assert.ok(verdict.steps < 20 * operations.length, `${verdict.steps} steps`);
   });
@@ -57,7 +47,7 @@ for (const { name, ...shape } of shapes) {
       ({ input, outcome }) => input.f === 'get' && outcome.kind === 'answered',
     );
     const wrong = operations.with(at, {
-      ...(operations[at] as RecordedOperation<KeyValueInput, KeyValueOutput>),
+      ...(operations[at] as KeyValueOperation),
       outcome: { kind: 'answered', output: 'never written' },
     });
     const verdict = check(`${name}, one wrong`, wrong);

@@ -21,14 +21,14 @@ test('a register log is read: answers, failures of a cas, and what was never ans
     '1 :info :write :timed-out',
   );
   const operations = operationsOf(parseRegisterLog(text));
-  const open = { kind: 'open' };
+  const [key, open] = ['register', { kind: 'open' }];
   assert.equal(
     operations.map(({ process, input, outcome }) => [process, input, outcome]),
     [
-      [0, { f: 'write', value: 3 }, { kind: 'answered', output: true }],
-      [1, { f: 'cas', from: 3, to: 5 }, { kind: 'answered', output: false }],
-      [0, { f: 'read' }, { kind: 'answered', output: 3 }],
-      [1, { f: 'write', value: null }, open],
+      [0, { f: 'put', key, value: '3' }, { kind: 'answered', output: true }],
+      [1, { f: 'cas', key, from: '3', to: '5' }, { kind: 'answered', output: false }],
+      [0, { f: 'get', key }, { kind: 'answered', output: '3' }],
+      [1, { f: 'delete', key }, open],
     ],
   );
   assert.is(checkPublished('etcd/', text).kind, 'linearizable');

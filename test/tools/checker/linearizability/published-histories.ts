@@ -15,31 +15,22 @@ import {
   operationsOf,
 } from '../../../../src/tools/checker/linearizability/history.js';
 import type {
+  KeyValue,
   KeyValueInput,
   KeyValueOutput,
 } from '../../../../src/tools/checker/linearizability/key-value-model.js';
-import { emptyKeyValueModel } from '../verdicts.js';
-import {
-  type RegisterInput,
-  type RegisterOutput,
-  type RegisterValue,
-  registerModel,
-} from './register-model.js';
 
 /** Files below `etcd/` are register logs, all others EDN. */
-export function checkPublished(
-  file: string,
-  text: string,
-): LinearizabilityVerdict<unknown, unknown> {
-  return file.startsWith('etcd/')
-    ? checkLinearizability(registerModel, operationsOf(parseRegisterLog(text)))
-    : checkLinearizability(emptyKeyValueModel, operationsOf(parseKeyValueEdn(text)));
+export function checkPublished(file: string, text: string): LinearizabilityVerdict {
+  const parse = file.startsWith('etcd/') ? parseRegisterLog : parseKeyValueEdn;
+  return checkLinearizability(operationsOf(parse(text)));
 }
 
-type RegisterEvent = HistoryEvent<RegisterInput, RegisterOutput>;
+type KeyValueEvent = HistoryEvent<KeyValueInput, KeyValueOutput>;
 
-export function parseRegisterLog(text: string): RegisterEvent[] {
-  const running = new Map<number, RegisterInput>();
+/** The register is one key, which is absent while the register is nil. */
+export function parseRegisterLog(text: string): KeyValueEvent[] {
+  const running = new Map<number, KeyValueInput>();
   return linesOf(text).map((line, time) => {
     const words = /^INFO\s+jepsen\.util - (\d+)\s+:(\w+)\s+:(\w+)\s+(.*)$/.exec(line);
     const [, number, type, f, value = ''] = must(words, `a line of the log: ${line}`);
@@ -58,28 +49,30 @@ export function parseRegisterLog(text: string): RegisterEvent[] {
   });
 }
 
-function registerInput(f: string, value: string): RegisterInput {
-  if (f === 'read') return { f };
-  if (f === 'write') return { f, value: registerValue(value) };
+function registerInput(f: string, value: string): KeyValueInput {
+  const key = 'register';
+  if (f === 'read') return { f: 'get', key };
+  if (f === 'write') {
+    return registerValue(value) === null ? { f: 'delete', key } : { f: 'put', key, value };
+  }
   const [, from = '', to = ''] = must(/^\[(\S+) (\S+)\]$/.exec(value), `${f} ${value}: two values`);
   assert(f === 'cas', `${f} is known`);
-  return { f, from: registerValue(from), to: registerValue(to) };
+  return { f, key, from: registerValue(from), to: registerValue(to) };
 }
 
-function registerOutput(input: RegisterInput, value: string): RegisterOutput {
-  return input.f === 'read' ? registerValue(value) : true;
+function registerOutput(input: KeyValueInput, value: string): KeyValueOutput {
+  return input.f === 'get' ? registerValue(value) : true;
 }
 
-function registerValue(text: string): RegisterValue {
+function registerValue(text: string): KeyValue {
   assert(/^(?:nil|-?\d+)$/.test(text), `${text} is nil or an integer`);
-  return text === 'nil' ? null : Number(text);
+  return text === 'nil' ? null : text;
 }
-
-type KeyValueEvent = HistoryEvent<KeyValueInput, KeyValueOutput>;
 
 const ednLine =
   /^\{:process (\d+), :type :(\w+), :f :(\w+), :key ("[^"\\]*"), :value (nil|"[^"\\]*")\}$/;
 
+/** In these histories, the empty string stands for an absent key. */
 export function parseKeyValueEdn(text: string): KeyValueEvent[] {
   return linesOf(text).map((line, time) => {
     const words = must(ednLine.exec(line), `a line of EDN: ${line}`);
@@ -87,10 +80,11 @@ export function parseKeyValueEdn(text: string): KeyValueEvent[] {
     const process = Number(number);
     const key = keyText.slice(1, -1);
     const value = valueText === 'nil' ? null : valueText.slice(1, -1);
-    if (type === 'ok') return { process, time, type, output: f === 'get' ? value : true };
+    if (type === 'ok') return { process, time, type, output: f === 'get' ? value || null : true };
     assert(type === 'invoke', `${line}: is invoked or answered`);
     if (f === 'get') return { process, time, type, input: { f, key } };
     assert(f === 'put' || f === 'append', `${line}: gets, puts or appends`);
+    if (f === 'put' && value === '') return { process, time, type, input: { f: 'delete', key } };
     return { process, time, type, input: { f, key, value: must(value, 'a value') } };
   });
 }

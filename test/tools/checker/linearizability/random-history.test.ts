@@ -8,7 +8,6 @@ import * as assert from 'uvu/assert';
 import { type RandomStream, seededRandom } from '../../../../src/runtime/io/index.js';
 import { checkLinearizability } from '../../../../src/tools/checker/linearizability/check.js';
 import { operationsOf } from '../../../../src/tools/checker/linearizability/history.js';
-import { keyValueModel } from '../../../../src/tools/checker/linearizability/key-value-model.js';
 import { randomSeed } from '../../../fixtures/test-seed.js';
 import { mustBeLinearizable } from '../verdicts.js';
 import { plants } from './planted-violations.js';
@@ -42,9 +41,9 @@ test('what a plain store answered to overlapping clients is accepted, with an or
   for (let round = 0; round < 600; round++) {
     const mix = mixes[round % mixes.length] ?? {};
     const operations = operationsOf(new RandomHistory(stream, randomShape(stream, mix)).run());
-    const order = mustBeLinearizable(keyValueModel, operations);
-    assertExplains(order, operations);
-    open += order.filter(({ outcome }) => outcome.kind === 'open').length;
+    const orders = mustBeLinearizable(operations);
+    assertExplains(orders, operations);
+    open += orders.flat().filter(({ outcome }) => outcome.kind === 'open').length;
   }
   assert.ok(open > 50, `${open} unanswered operations were needed for an explanation`);
 });
@@ -59,7 +58,7 @@ for (const [name, plant] of Object.entries(plants)) {
       const events = plant(new RandomHistory(stream, shape).run(), stream);
       if (events === null) continue;
       planted++;
-      const verdict = checkLinearizability(keyValueModel, operationsOf(events));
+      const verdict = checkLinearizability(operationsOf(events));
       assert.is(verdict.kind, 'not-linearizable', `${planted}th plant`);
     }
     assert.ok(planted >= 100, `${planted} were planted`);

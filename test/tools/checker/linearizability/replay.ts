@@ -1,18 +1,13 @@
-/** Proves an order: it is complete, keeps real time, and a plain store answers the same. */
+/** Proves the orders of the keys: they are complete, keep real time, and a plain store agrees. */
 import { assert } from '../../../../src/runtime/base/index.js';
-import type { RecordedOperation } from '../../../../src/tools/checker/linearizability/history.js';
-import type {
-  KeyValueInput,
-  KeyValueOutput,
-} from '../../../../src/tools/checker/linearizability/key-value-model.js';
+import type { KeyValueOperation } from '../../../../src/tools/checker/linearizability/key-value-model.js';
 import { PlainStore } from './plain-store.js';
 
-type KeyValueOperation = RecordedOperation<KeyValueInput, KeyValueOutput>;
-
 export function assertExplains(
-  order: readonly KeyValueOperation[],
+  orders: readonly (readonly KeyValueOperation[])[],
   operations: readonly KeyValueOperation[],
 ): void {
+  const order = orders.flat();
   const placed = new Set(order);
   const known = new Set(operations);
   assert(placed.size === order.length, 'nothing is placed twice');
@@ -21,9 +16,10 @@ export function assertExplains(
     const { outcome } = operation;
     assert(outcome.kind === 'open' || placed.has(operation), 'all that was answered is placed');
   }
-  let latestCall = Number.NEGATIVE_INFINITY;
-  for (const { invoked, returned } of order) {
-    latestCall = Math.max(latestCall, invoked);
+  const latestCalls = new Map<string, number>();
+  for (const { input, invoked, returned } of order) {
+    const latestCall = Math.max(latestCalls.get(input.key) ?? invoked, invoked);
+    latestCalls.set(input.key, latestCall);
     assert(latestCall < returned, 'nothing comes after what was called when it had returned');
   }
   const store = new PlainStore();
