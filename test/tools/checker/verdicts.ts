@@ -63,3 +63,8 @@ export function transactionsOf(
   }
   return transactions;
 }
+
+/** The transactions as if all ran at once, so that only their reads and writes order them. */
+export function concurrent(transactions: readonly RecordedTransaction[]): RecordedTransaction[] {
+  return transactions.map((one, process) => ({ ...one, process, invokedAt: 0, returnedAt: 1 }));
+}

@@ -39,20 +39,14 @@ const orders = [
 /** Maximum edges of a large knot from which a cycle is searched. */
 const triesMax = 100;
 
-/** `orderKinds`: which order edges to include, of `process` and `realtime`. */
-export function findCycles(
-  graph: Graph,
-  orderKinds: number,
-  transactions: readonly RecordedTransaction[],
-  keyOf: (label: number) => string,
-): Anomaly[] {
-  return knotsOf(graph, ww | wr | rw | orderKinds).map((knot) => {
+export function findCycles(graph: Graph, transactions: readonly RecordedTransaction[]): Anomaly[] {
+  return knotsOf(graph).map((knot) => {
     for (const { name, ...pattern } of patterns) {
       for (const { suffix, kinds } of orders) {
         const cycle = findCycle(knot.graph, pattern, kinds);
         if (cycle === null) continue;
         const nodes = cycle.map(({ from }) => must(knot.nodes[from], 'a node of the knot'));
-        const text = describeCycle(cycle, nodes, transactions, keyOf);
+        const text = describeCycle(cycle, nodes, transactions);
         return { name: `${name}${suffix}`, text: `${name}${suffix}\n${text}` };
       }
     }
@@ -66,17 +60,15 @@ interface Knot {
   readonly nodes: readonly number[];
 }
 
-function knotsOf(graph: Graph, kinds: number): Knot[] {
-  const component = graph.components(kinds);
-  const inner = graph.edges.filter(
-    ({ from, to, kind }) => (kind & kinds) !== 0 && component[from] === component[to],
-  );
+function knotsOf(graph: Graph): Knot[] {
+  const component = graph.components(allKinds);
+  const inner = graph.edges.filter(({ from, to }) => component[from] === component[to]);
   return [...groupBy(inner, ({ from }) => component[from]).values()].map((edges) => {
     const nodes = [...new Set(edges.flatMap(({ from, to }) => [from, to]))];
     const places = new Map(nodes.map((node, at) => [node, at]));
     const placeOf = (node: number): number => must(places.get(node), 'a node of the knot');
     const own = new Graph(nodes.length);
-    for (const { from, to, kind, label } of edges) own.add(placeOf(from), placeOf(to), kind, label);
+    for (const { from, to, kind, key } of edges) own.add(placeOf(from), placeOf(to), kind, key);
     return { graph: own, nodes };
   });
 }
@@ -105,12 +97,12 @@ function findCycle(
 function findCycleApart(graph: Graph, order: number): readonly Edge[] | null {
   const { nodes } = graph;
   const doubled = new Graph(2 * nodes);
-  for (const { from, to, kind, label } of graph.edges) {
+  for (const { from, to, kind, key } of graph.edges) {
     if (kind === rw) {
-      doubled.add(from, nodes + to, kind, label);
+      doubled.add(from, nodes + to, kind, key);
     } else if ((kind & (ww | wr | order)) !== 0) {
-      doubled.add(from, to, kind, label);
-      doubled.add(nodes + from, to, kind, label);
+      doubled.add(from, to, kind, key);
+      doubled.add(nodes + from, to, kind, key);
     }
   }
   const cycle = findCycle(doubled, { along: allKinds, through: rw }, 0);
@@ -128,7 +120,6 @@ function describeCycle(
   cycle: readonly Edge[],
   nodes: readonly number[],
   transactions: readonly RecordedTransaction[],
-  keyOf: (label: number) => string,
 ): string {
   const first = nodes.findIndex((node) => node < transactions.length);
   const lines = nodes.flatMap((_, offset) => {
@@ -136,8 +127,8 @@ function describeCycle(
     const transaction = transactions[nodes[at] ?? -1];
     // A real-time node: the edge into it has already described the ordering.
     if (transaction === undefined) return [];
-    const { kind, label } = must(cycle[at], 'an edge');
-    const reason = reasons.get(kind)?.(keyOf(label)) ?? 'ended before';
+    const { kind, key } = must(cycle[at], 'an edge');
+    const reason = reasons.get(kind)?.(key) ?? 'ended before';
     return [`  ${describeTransaction(transaction)}`, `    ${reason}`];
   });
   return [...lines, '  the first one'].join('\n');

@@ -23,7 +23,6 @@ const { ww, wr, rw, process, realtime } = edgeKinds;
 /** Maximum readers of a key's last version that are ordered before its unread appends. */
 const lastReadersMax = 16;
 
-/** Labels of edges are positions in `keys`. */
 export function dependenciesOf(
   transactions: readonly RecordedTransaction[],
   keys: readonly ListHistory[],
@@ -31,10 +30,10 @@ export function dependenciesOf(
   const moments = momentsOf(transactions);
   const graph = new Graph(transactions.length + moments.count);
   const observed = observedWriters(keys);
-  keys.forEach((key, label) => {
-    addVersions(graph, transactions, key, label);
-    addUnread(graph, transactions, key, label, observed);
-  });
+  for (const history of keys) {
+    addVersions(graph, history);
+    addUnread(graph, transactions, history, observed);
+  }
   addProcesses(graph, transactions);
   for (const [from, to] of moments.edges) graph.add(from, to, realtime);
   return graph;
@@ -46,22 +45,18 @@ function observedWriters(keys: readonly ListHistory[]): Set<number> {
   return new Set(writers.map(({ transaction }) => transaction));
 }
 
-function addVersions(
-  graph: Graph,
-  transactions: readonly RecordedTransaction[],
-  key: ListHistory,
-  label: number,
-): void {
-  const writers = key.order.map((_, at) => key.writerOf(at + 1, transactions)?.transaction);
+function addVersions(graph: Graph, history: ListHistory): void {
+  const { key, order, reads } = history;
+  const writers = order.map((_, at) => history.writerOf(at + 1));
   writers.forEach((writer, at) => {
     const before = writers[at - 1];
-    if (writer !== undefined && before !== undefined) graph.add(before, writer, ww, label);
+    if (writer !== undefined && before !== undefined) graph.add(before, writer, ww, key);
   });
-  for (const { transaction, version } of key.reads) {
+  for (const { transaction, version } of reads) {
     const [seen, next] = [writers[version - 1], writers[version]];
-    if (seen !== undefined) graph.add(seen, transaction, wr, label);
+    if (seen !== undefined) graph.add(seen, transaction, wr, key);
     // If one transaction wrote both versions, that is G1b and not a cycle.
-    if (next !== undefined && next !== seen) graph.add(transaction, next, rw, label);
+    if (next !== undefined && next !== seen) graph.add(transaction, next, rw, key);
   }
 }
 
@@ -69,28 +64,27 @@ function addVersions(
 function addUnread(
   graph: Graph,
   transactions: readonly RecordedTransaction[],
-  key: ListHistory,
-  label: number,
+  history: ListHistory,
   observed: ReadonlySet<number>,
 ): void {
-  const read = new Set(key.order);
-  const unread = [...key.writers].filter(
-    ([value, { transaction }]) =>
-      !read.has(value) &&
-      (transactions[transaction]?.outcome === 'committed' || observed.has(transaction)),
+  const { key, order, reads, writers } = history;
+  const read = new Set(order);
+  const unread = [...writers].filter(
+    ([value, { transaction, outcome }]) =>
+      !read.has(value) && (outcome === 'committed' || observed.has(transaction)),
   );
   if (unread.length === 0) return;
   const invokedAt = ({ transaction }: ListRead): number =>
     transactions[transaction]?.invokedAt ?? 0;
-  const lastReaders = key.reads
-    .filter(({ version }) => version === key.order.length)
+  const lastReaders = reads
+    .filter(({ version }) => version === order.length)
     .sort((a, b) => invokedAt(b) - invokedAt(a))
     .slice(0, lastReadersMax);
-  const lastWriter = key.writerOf(key.order.length, transactions)?.transaction;
+  const lastWriter = history.writerOf(order.length);
   for (const [, { transaction }] of unread) {
-    if (lastWriter !== undefined) graph.add(lastWriter, transaction, ww, label);
+    if (lastWriter !== undefined) graph.add(lastWriter, transaction, ww, key);
     if (lastWriter === transaction) continue;
-    for (const reader of lastReaders) graph.add(reader.transaction, transaction, rw, label);
+    for (const reader of lastReaders) graph.add(reader.transaction, transaction, rw, key);
   }
 }
 

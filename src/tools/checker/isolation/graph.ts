@@ -9,8 +9,8 @@ export interface Edge {
   readonly to: number;
   /** One bit. */
   readonly kind: number;
-  /** The caller's label for the edge. */
-  readonly label: number;
+  /** The key that causes the dependency; empty for process and real-time order. */
+  readonly key: string;
 }
 
 export class Graph {
@@ -24,9 +24,9 @@ export class Graph {
     this.#outgoing = Array.from({ length: nodes }, () => []);
   }
 
-  add(from: number, to: number, kind: number, label = -1): void {
+  add(from: number, to: number, kind: number, key = ''): void {
     if (from === to) return;
-    const edge = { from, to, kind, label };
+    const edge = { from, to, kind, key };
     this.edges.push(edge);
     must(this.#outgoing[from], 'a node of the graph').push(edge);
   }

@@ -54,7 +54,7 @@ function findInList(
       anomalies.push(anomaly('duplicate', `${value} is twice in ${key}`, [reader]));
     } else if (writer === undefined) {
       anomalies.push(anomaly('garbage', `nobody appended ${value} to ${key}`, [reader]));
-    } else if (at(writer.transaction).outcome === 'aborted') {
+    } else if (writer.outcome === 'aborted') {
       const pair = [at(writer.transaction), reader];
       anomalies.push(anomaly('G1a', `${value} of ${key} was aborted`, pair));
     }

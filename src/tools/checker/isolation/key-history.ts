@@ -7,6 +7,7 @@ import type { ListSteps, RecordedTransaction } from './transactions.js';
 
 export interface ListWriter {
   readonly transaction: number;
+  readonly outcome: RecordedTransaction['outcome'];
   /** The transaction's previous append to the key. */
   readonly before: number | undefined;
   /** False when it appended to the key again. */
@@ -34,11 +35,11 @@ export class ListHistory {
     this.key = key;
   }
 
-  addAppend(value: number, transaction: number): void {
+  addAppend(value: number, transaction: number, outcome: ListWriter['outcome']): void {
     assert(!this.writers.has(value), `${value} is appended to ${this.key} once`);
     const last = this.#lastAppend?.transaction === transaction ? this.#lastAppend : null;
     if (last !== null) last.isLast = false;
-    this.#lastAppend = { value, transaction, before: last?.value, isLast: true };
+    this.#lastAppend = { value, transaction, outcome, before: last?.value, isLast: true };
     this.writers.set(value, this.#lastAppend);
   }
 
@@ -66,10 +67,9 @@ export class ListHistory {
   }
 
   /** The transaction whose append made this version, unless it is unknown or did not commit. */
-  writerOf(version: number, transactions: readonly RecordedTransaction[]): ListWriter | undefined {
+  writerOf(version: number): number | undefined {
     const writer = this.writers.get(this.order[version - 1] ?? Number.NaN);
-    if (writer === undefined) return undefined;
-    return transactions[writer.transaction]?.outcome === 'aborted' ? undefined : writer;
+    return writer?.outcome === 'aborted' ? undefined : writer?.transaction;
   }
 }
 
@@ -90,7 +90,7 @@ export function keyHistoriesOf(
   };
   transactions.forEach((transaction, at) => {
     for (const step of transaction.steps) {
-      if (step.f === 'append') historyOf(step.key).addAppend(step.value, at);
+      if (step.f === 'append') historyOf(step.key).addAppend(step.value, at, transaction.outcome);
     }
     if (transaction.outcome !== 'committed') return;
     for (const [key, steps] of groupBy(transaction.steps, (step) => step.key)) {

@@ -56,11 +56,6 @@ export class HistoryRecorder<Input, Output> {
     this.#add({ process, time: this.#nanoseconds(), type: 'info' });
   }
 
-  /** Unanswered operations; mark them `unknown` when their client has exited. */
-  running(): number[] {
-    return [...this.#running.keys()];
-  }
-
   events(): readonly HistoryEvent<Input, Output>[] {
     return this.#events;
   }

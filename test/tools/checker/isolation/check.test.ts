@@ -94,14 +94,6 @@ for (const [title, history] of Object.entries(clean)) {
   test(`clean: ${title}`, () => assert.equal(findAnomalies(historyOf(history)), []));
 }
 
-test('an order that is not asked for is not missed', () => {
-  const stale = historyOf(['0-1 p1 x+1', '2-3 p2 x=[]']);
-  assert.equal(findAnomalies(stale, 'process'), []);
-  const own = historyOf(['0-1 p1 x+1', '2-3 p1 x=[]']);
-  assert.is(findAnomalies(own, 'process').length, 1);
-  assert.equal(findAnomalies(own, 'none'), []);
-});
-
 test('an anomaly is told with its transactions and reasons', () => {
   const [found] = findAnomalies(historyOf(['0-1 x+1', '2-3 y+1', '4-5 x=[] y=[1]']));
   const lines = [

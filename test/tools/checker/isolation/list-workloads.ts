@@ -1,10 +1,10 @@
 /** Workloads of lists: random ones, and those that provoke one anomaly. All need unused keys. */
 
 import type { Anomaly } from '../../../../src/tools/checker/isolation/anomaly.js';
-import { findAnomalies, type KeptOrder } from '../../../../src/tools/checker/isolation/check.js';
+import { findAnomalies } from '../../../../src/tools/checker/isolation/check.js';
 import type { ListStep, ListSteps } from '../../../../src/tools/checker/isolation/transactions.js';
 import { HistoryRecorder } from '../../../../src/tools/checker/linearizability/history-recorder.js';
-import { transactionsOf } from '../verdicts.js';
+import { concurrent, transactionsOf } from '../verdicts.js';
 import {
   type Load,
   persist,
@@ -21,11 +21,7 @@ const openListsMax = 4;
 const appendsMax = 24;
 
 /** One to four random steps on a few lists; a full one is replaced, so that lists stay short. */
-export function listAppend(
-  db: WorkloadDatabase,
-  load: Load,
-  order?: KeptOrder,
-): Promise<Anomaly[]> {
+export function listAppend(db: WorkloadDatabase, load: Load): Promise<Anomaly[]> {
   const { random } = load;
   const lists = Array.from({ length: openListsMax }, (_, number) => ({ number, appends: 0 }));
   let created = lists.length;
@@ -38,13 +34,13 @@ export function listAppend(
     if (list.appends === appendsMax) lists[at] = { number: created++, appends: 0 };
     return append(key, list.appends);
   };
-  return runLists(db, load, order, () => Array.from({ length: 1 + random.below(4) }, step));
+  return runLists(db, load, true, () => Array.from({ length: 1 + random.below(4) }, step));
 }
 
 /** Each list gets one value, and readers may not disagree about which of two came first. */
-export function longFork(db: WorkloadDatabase, load: Load, order?: KeptOrder): Promise<Anomaly[]> {
+export function longFork(db: WorkloadDatabase, load: Load, isRealtime = true): Promise<Anomaly[]> {
   let begun = 0;
-  return runLists(db, load, order, () => {
+  return runLists(db, load, isRealtime, () => {
     const pair = Math.floor(begun / 8);
     const keys = [`fork-${pair}-a`, `fork-${pair}-b`];
     const place = begun++ % 8;
@@ -54,9 +50,9 @@ export function longFork(db: WorkloadDatabase, load: Load, order?: KeptOrder): P
 }
 
 /** Two transactions read both lists of a pair, and each appends to another one of them. */
-export function writeSkew(db: WorkloadDatabase, load: Load, order?: KeptOrder): Promise<Anomaly[]> {
+export function writeSkew(db: WorkloadDatabase, load: Load): Promise<Anomaly[]> {
   let begun = 0;
-  return runLists(db, load, order, () => {
+  return runLists(db, load, true, () => {
     const pair = Math.floor(begun / 2);
     const keys = [`skew-${pair}-a`, `skew-${pair}-b`];
     return [...keys.map(read), append(keys[begun++ % 2] ?? '', 1)];
@@ -66,7 +62,7 @@ export function writeSkew(db: WorkloadDatabase, load: Load, order?: KeptOrder): 
 async function runLists(
   db: WorkloadDatabase,
   load: Load,
-  order: KeptOrder | undefined,
+  isRealtime: boolean,
   plan: () => ListSteps,
 ): Promise<Anomaly[]> {
   const { clients } = load;
@@ -93,7 +89,8 @@ async function runLists(
     const id = recorder.invoke(nextProcess, steps);
     recorder.ok(id, await persist(db, (tx) => perform(tx, steps)));
   }
-  return findAnomalies(transactionsOf(recorder.events()), order);
+  const transactions = transactionsOf(recorder.events());
+  return findAnomalies(isRealtime ? transactions : concurrent(transactions));
 }
 
 async function perform(tx: WorkloadTransaction, steps: ListSteps): Promise<ListSteps> {

@@ -11,6 +11,7 @@ import {
   type ListStep,
   type RecordedTransaction,
 } from '../../../../src/tools/checker/isolation/transactions.js';
+import { concurrent } from '../verdicts.js';
 
 const keys = ['x', 'y'];
 
@@ -74,7 +75,7 @@ for (const isRealtime of [false, true]) {
     while (count.good < 500 || count.bad < 500) {
       const history = randomHistory(random);
       const isGood = hasOrder(history, isRealtime);
-      const anomalies = findAnomalies(history, isRealtime ? 'realtime' : 'none');
+      const anomalies = findAnomalies(isRealtime ? history : concurrent(history));
       const text = [...history.map(describeTransaction), ...anomalies.map((one) => one.text)];
       assert.is(anomalies.length === 0, isGood, text.join('\n'));
       count[isGood ? 'good' : 'bad']++;

@@ -26,7 +26,7 @@ for (const [name, workload] of Object.entries(workloads)) {
 }
 
 /** Its snapshots break the order of real time, too, which is not what this is about. */
-const longForkOnly: Workload = (db, load) => longFork(db, load, 'none');
+const longForkOnly: Workload = (db, load) => longFork(db, load, false);
 
 const weak: readonly (readonly [Isolation, Workload, AnomalyName])[] = [
   ['snapshot', writeSkew, 'G2'],

@@ -36,7 +36,6 @@ test('what was answered returns, what was not stays open, what failed is gone', 
   const b = history.invoke(2, write(2));
   const c = history.invoke(3, write(3));
   history.invoke(4, read);
-  assert.equal(history.running().length, 4);
   history.failed(b);
   history.ok(a, true);
   history.unknown(c);
