@@ -3,7 +3,12 @@
  * Invariants: a write is validated once, and reaches the store in the order of its call.
  */
 
-export { addEncodings, withEncodings, withWarningDefaults } from './built-in-encodings.js';
+export {
+  addEncodings,
+  spanFrom,
+  withEncodings,
+  withWarningDefaults,
+} from './built-in-encodings.js';
 export { isOptions, type OptionsCheck, shown } from './call-options.js';
 export { callOptions } from './call-table.js';
 export { chainedBatch } from './chained-batch.js';

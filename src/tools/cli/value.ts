@@ -4,7 +4,7 @@ import type { Themis } from '../../api/database/index.js';
 import { isRecordKey, recordJson } from '../../modules/collection/index.js';
 import { isBytes, usageError } from '../../runtime/base/index.js';
 import type { Answer, CommandContext } from './common/command.js';
-import { decodeText, encodeBytes, isTextEncoding } from './common/encoding.js';
+import { decodeText, encodeBytes, type TextEncoding } from './common/encoding.js';
 import { keyNotFound, namedKey, statOf } from './common/key-argument.js';
 import { countedChunks } from './common/transfer.js';
 import { fileSource, stdinSource, type ValueInput } from './common/value-source.js';
@@ -37,10 +37,8 @@ function givenValue(context: CommandContext): Uint8Array | ValueInput {
   if (word !== undefined && file !== null) {
     throw usageError('give either a value or --file, not both');
   }
-  const name = context.settings.text('encoding') ?? 'utf8';
-  if (word !== undefined) {
-    return decodeText(word, isTextEncoding(name) ? name : 'utf8', 'the value');
-  }
+  const encoding = context.settings.text('encoding') as TextEncoding;
+  if (word !== undefined) return decodeText(word, encoding, 'the value');
   if (file !== null) return fileSource(context, file, '--file');
   return stdinSource(
     context,
@@ -53,18 +51,25 @@ const newline = 0x0a;
 const textBytesMax = 128 * 1024 * 1024;
 
 export async function get(context: CommandContext): Promise<void> {
+  const { settings, terminal, isJson } = context;
   const keyIn = namedKey(context);
-  const encoding = context.settings.text('encoding') ?? 'raw';
-  const isText = context.isJson || isTextEncoding(encoding);
+  const given = settings.text('encoding') as TextEncoding | 'raw' | null;
+  const encoding = given === 'raw' ? null : given;
   await readStore(context, async (store) => {
-    const named = await keyIn(store);
-    const { bytes } = await statOf(store, named);
-    const record =
-      context.settings.text('encoding') === null ? await recordAt(store, named.key) : null;
-    if (record !== null) return context.terminal.write(`${record}\n`);
-    if (!isText) return writeRaw(context, store, named.key);
+    const { word, key } = await keyIn(store);
+    const { bytes } = await statOf(store, { word, key });
+    const record = given === null ? await recordAt(store, key) : null;
+    if (record !== null) return terminal.write(`${record}\n`);
+    if (encoding === null && !isJson) return writeRaw(context, store, key);
+    if (bytes > textBytesMax) {
+      const size = bytesText(bytes);
+      throw usageError(`the value has ${size}, too much to print; use themis object get`);
+    }
+    const value = await store.get<Uint8Array, Uint8Array>(key, asBytes);
+    // It may have been deleted, or have expired, since its size was read.
+    if (value === undefined) throw keyNotFound(word);
     // As bytes, so that a file or a pipe gets the value unchanged.
-    await context.terminal.write(Buffer.from(await textOf(context, store, named, bytes)));
+    await terminal.write(Buffer.from(`${textOf(word, value, encoding ?? 'utf8', isJson)}\n`));
   });
 }
 
@@ -86,31 +91,11 @@ async function writeRaw(context: CommandContext, store: Themis, key: Uint8Array)
   if (context.terminal.isTty && last !== newline) await context.terminal.write('\n');
 }
 
-async function textOf(
-  { isJson, settings }: CommandContext,
-  store: Themis,
-  { word, key }: { readonly word: string; readonly key: Uint8Array },
-  bytes: number,
-): Promise<string> {
-  if (bytes > textBytesMax) {
-    throw usageError(`the value has ${bytesText(bytes)}, too much to print; use themis object get`);
-  }
-  const value = await store.get<Uint8Array, Uint8Array>(key, asBytes);
-  // It may have been deleted, or have expired, since its size was read.
-  if (value === undefined) throw keyNotFound(word);
-  const encoding = settings.text('encoding') ?? 'raw';
-  if (isJson) {
-    const shown = encodeBytes(value, isTextEncoding(encoding) ? encoding : 'utf8');
-    const answer = { key: word, value: shown.text, encoding: shown.encoding, bytes: value.length };
-    return `${JSON.stringify(answer)}\n`;
-  }
-  if (encoding === 'utf8') return `${checkedUtf8(value, word)}\n`;
-  return `${encodeBytes(value, isTextEncoding(encoding) ? encoding : 'base64').text}\n`;
-}
-
-function checkedUtf8(value: Uint8Array, word: string): string {
-  const { text, encoding } = encodeBytes(value, 'utf8');
-  if (encoding === 'utf8') return text;
+/** Throws THEMIS_USAGE for a value that is not UTF-8, unless JSON can name another encoding. */
+function textOf(word: string, value: Uint8Array, wanted: TextEncoding, isJson: boolean): string {
+  const { text, encoding } = encodeBytes(value, wanted);
+  if (isJson) return JSON.stringify({ key: word, value: text, encoding, bytes: value.length });
+  if (encoding === wanted) return text;
   throw usageError(
     `the value of ${JSON.stringify(word)} is not UTF-8; use --encoding raw, hex or base64`,
   );

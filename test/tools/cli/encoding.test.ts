@@ -2,12 +2,7 @@
 import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import {
-  decodeText,
-  encodeBytes,
-  isTextEncoding,
-  textEncodings,
-} from '../../../src/tools/cli/common/encoding.js';
+import { decodeText, encodeBytes, textEncodings } from '../../../src/tools/cli/common/encoding.js';
 import { codeThrown } from '../../fixtures/failures.js';
 
 test('what is encoded decodes to the same bytes, in whatever encoding was used', () => {
@@ -38,11 +33,6 @@ test('what is not in the encoding is refused, not cut short', () => {
     );
   }
   assert.equal(decodeText('YQ', 'base64', 'it'), Buffer.from('a'), 'padding may be left out');
-});
-
-test('encodings are known by name', () => {
-  assert.ok(textEncodings.every(isTextEncoding));
-  assert.not.ok(isTextEncoding('raw'));
 });
 
 test.run();

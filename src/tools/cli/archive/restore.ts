@@ -6,6 +6,7 @@ import {
   storeOf,
   type Themis,
 } from '../../../api/database/index.js';
+import { spanFrom } from '../../../api/level/index.js';
 import {
   type KeyRange,
   ThemisError,
@@ -25,7 +26,6 @@ import {
 import { absolute } from '../common/absolute.js';
 import type { Answer, CommandContext } from '../common/command.js';
 import { keyOf } from '../common/key-argument.js';
-import { afterPrefix } from '../common/key-range.js';
 import { endpointsOf } from '../common/with-store.js';
 import { countText, durationText } from '../text/units-text.js';
 import { withArchive } from './run.js';
@@ -129,7 +129,6 @@ function rangeOfPrefix(context: CommandContext): KeyRange | null {
   if (word === null) return null;
   // An unset shell variable must not replace every key.
   if (word === '') throw usageError('--prefix is empty');
-  const gte = keyOf(context, word);
-  const lt = afterPrefix(gte);
-  return userRange(lt === undefined ? { gte } : { gte, lt });
+  const [gte, lt] = spanFrom(keyOf(context, word));
+  return userRange(lt === null ? { gte } : { gte, lt });
 }

@@ -5,10 +5,6 @@ import { bufferOf, usageError } from '../../../runtime/base/index.js';
 export const textEncodings = ['utf8', 'hex', 'base64'] as const;
 export type TextEncoding = (typeof textEncodings)[number];
 
-export function isTextEncoding(name: string): name is TextEncoding {
-  return (textEncodings as readonly string[]).includes(name);
-}
-
 /** Bytes of a text from the command line. Throws THEMIS_USAGE when it is not in the encoding. */
 export function decodeText(text: string, encoding: TextEncoding, what: string): Buffer {
   const bytes = Buffer.from(text, encoding);

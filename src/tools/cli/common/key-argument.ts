@@ -6,11 +6,10 @@ import { must, ThemisError } from '../../../runtime/base/index.js';
 import type { ValueStat } from '../../../store/contract/index.js';
 import { printable } from '../text/text-width.js';
 import type { CommandContext } from './command.js';
-import { decodeText, isTextEncoding, type TextEncoding } from './encoding.js';
+import { decodeText, type TextEncoding } from './encoding.js';
 
 export function keyEncodingOf(context: CommandContext): TextEncoding {
-  const name = context.settings.text('keyEncoding') ?? 'utf8';
-  return must(isTextEncoding(name) ? name : null, 'the flag allows text encodings alone');
+  return (context.settings.text('keyEncoding') ?? 'utf8') as TextEncoding;
 }
 
 /** A key as `scan` prints it: a tuple, or text with `\xNN` for other bytes. */

@@ -1,7 +1,7 @@
 /** The range of keys that the flags of scan and list ask for, and the entries in it. */
 
 import type { Themis } from '../../../api/database/index.js';
-import { parseTupleKey, tuplesFrom } from '../../../api/level/index.js';
+import { parseTupleKey, spanFrom, tuplesFrom } from '../../../api/level/index.js';
 import { usageError } from '../../../runtime/base/index.js';
 import type { CommandContext } from './command.js';
 import { keyOf } from './key-argument.js';
@@ -14,18 +14,17 @@ export interface StoreRange {
   readonly reverse?: boolean;
 }
 
-/** The value is null if it is a large value; use `stat` for those. */
-export type ListedEntry = readonly [key: Uint8Array, value: Uint8Array | null];
+/** The value is undefined if it is a large value; use `stat` for those. */
+type ListedEntry = readonly [key: Uint8Array, value: Uint8Array | undefined];
 
 /** Entries in the order of their keys; values that lie on devices are not read. */
-export async function* listEntries(
+export function listEntries(
   store: Themis,
   range: StoreRange,
   values = true,
-): AsyncGenerator<ListedEntry> {
+): AsyncIterable<ListedEntry> {
   const options = { ...range, ...asBytes, values, largeValues: false };
-  const entries = store.iterator<Uint8Array, Uint8Array | undefined>(options);
-  for await (const [key, value] of entries) yield [key, value ?? null];
+  return store.iterator<Uint8Array, Uint8Array | undefined>(options);
 }
 
 /** Throws THEMIS_USAGE when the flags contradict each other. */
@@ -42,22 +41,12 @@ export function rangeOf(context: CommandContext): StoreRange {
   }
   const from = prefix ?? gte;
   const isTuple = prefix?.equals(parseTupleKey(String(settings.text('prefix'))) ?? Buffer.of(0xff));
-  const to = prefix === undefined ? lt : isTuple ? tuplesFrom([], prefix)[1] : afterPrefix(prefix);
+  const to = prefix === undefined ? lt : isTuple ? tuplesFrom([], prefix)[1] : spanFrom(prefix)[1];
   const limit = settings.number('limit');
   return {
     ...(from === undefined ? {} : { gte: from }),
-    ...(to === undefined ? {} : { lt: to }),
+    ...(to === undefined || to === null ? {} : { lt: to }),
     ...(limit === null ? {} : { limit }),
     reverse: settings.isOn('reverse'),
   };
-}
-
-/** The first key after all that begin with the prefix; undefined when there is none. */
-export function afterPrefix(prefix: Uint8Array): Buffer | undefined {
-  let length = prefix.length;
-  while (length > 0 && prefix[length - 1] === 0xff) length--;
-  if (length === 0) return undefined;
-  const end = Buffer.from(prefix.subarray(0, length));
-  end[length - 1] = (end[length - 1] as number) + 1;
-  return end;
 }

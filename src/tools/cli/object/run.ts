@@ -7,7 +7,7 @@ import { absolute } from '../common/absolute.js';
 import type { Answer, CommandContext } from '../common/command.js';
 import { encodeBytes } from '../common/encoding.js';
 import { keyEncodingOf, namedKey, statOf } from '../common/key-argument.js';
-import { type ListedEntry, listEntries, rangeOf } from '../common/key-range.js';
+import { listEntries, rangeOf } from '../common/key-range.js';
 import { startTransfer } from '../common/transfer.js';
 import { fileSource, stdinSource } from '../common/value-source.js';
 import { readStore, throwIfAborted, withStore } from '../common/with-store.js';
@@ -86,41 +86,27 @@ const widths = { size: 10, kept: 10, fragments: 14 } as const;
 export async function list(context: CommandContext): Promise<void> {
   const range = rangeOf(context);
   const { terminal, isJson } = context;
-  const line = lineWriter(context);
   await readStore(context, async (store) => {
     if (terminal.isTty && !isJson) {
       const titles = columns('Size', 'Kept as', 'Fragments', 'Key');
       await terminal.write(`${terminal.style.bold(titles)}\n`);
     }
-    for await (const entry of listEntries(store, range)) {
+    for await (const [key, value] of listEntries(store, range)) {
       throwIfAborted(context.signal);
-      const stat = await listedStat(store, entry);
-      if (stat !== undefined) await terminal.write(`${line(entry[0], stat)}\n`);
+      const stat =
+        value === undefined ? await store.stat(key) : { bytes: value.length, large: null };
+      if (stat !== undefined) await terminal.write(`${lineOf(context, key, stat)}\n`);
     }
   });
 }
 
-async function listedStat(
-  store: Themis,
-  [key, value]: ListedEntry,
-): Promise<ValueStat | undefined> {
-  return value === null ? store.stat(key) : { bytes: value.length, large: null };
-}
-
-function lineWriter(context: CommandContext): (key: Uint8Array, stat: ValueStat) => string {
-  const encoding = keyEncodingOf(context);
-  const { terminal, isJson } = context;
-  if (isJson) {
-    return (key, stat) => {
-      const { text, encoding: keyEncoding } = encodeBytes(key, encoding);
-      return JSON.stringify({ key: text, keyEncoding, ...stat });
-    };
-  }
-  return (key, stat) => {
-    const name = encoding === 'utf8' ? printable(key) : encodeBytes(key, encoding).text;
-    const text = columns(bytesText(stat.bytes), keptText(stat), fragmentsText(stat), name);
-    return fit(text, terminal.columns);
-  };
+function lineOf(context: CommandContext, key: Uint8Array, stat: ValueStat): string {
+  const wanted = keyEncodingOf(context);
+  const { text, encoding: keyEncoding } = encodeBytes(key, wanted);
+  if (context.isJson) return JSON.stringify({ key: text, keyEncoding, ...stat });
+  const name = wanted === 'utf8' ? printable(key) : text;
+  const line = columns(bytesText(stat.bytes), keptText(stat), fragmentsText(stat), name);
+  return fit(line, context.terminal.columns);
 }
 
 function columns(size: string, kept: string, fragments: string, key: string): string {
