@@ -50,9 +50,9 @@ function engineSentence(taken: readonly Flag[]): string {
 }
 
 /** The verbs of a noun, such as `themis object`. */
-export function groupHelp(path: readonly string[], commands: readonly Command[]): string {
-  const verbs = commands.filter((one) => one.path.slice(0, -1).join(' ') === path.join(' '));
-  const name = `themis ${path.join(' ')}`;
+export function groupHelp(noun: string, commands: readonly Command[]): string {
+  const verbs = commands.filter(({ path }) => path[0] === noun);
+  const name = `themis ${noun}`;
   return page(`${name} <command>`, [
     section('Commands', verbs.filter(isShown).map(commandPair)),
     paragraph(`${name} <command> --help shows the flags and examples of one command.`),

@@ -12,10 +12,10 @@
  */
 import { resolve } from 'node:path';
 import { CommanderError, Option, Command as Parser } from 'commander';
-import { must, usageError } from '../../runtime/base/index.js';
+import { usageError } from '../../runtime/base/index.js';
 import type { Command, CommandEnvironment } from './common/command.js';
 import { type ExitCode, exitCodeOf, exitCodes } from './common/exit-codes.js';
-import { environmentName, type Flag, flagSyntax, readParsed } from './common/flag.js';
+import { environmentName, type Flag, flagSyntax } from './common/flag.js';
 import { configFlag, globalFlags } from './common/global-flags.js';
 import {
   readSettingsFile,
@@ -169,10 +169,10 @@ function buildParser(input: ProgramInput, onCall: (call: Invocation) => void): P
   addFlags(program, globalFlags);
   const engine = prepared(new Parser('engine'), input, engineHelp).action(() => engine.help());
   program.addCommand(engine, { hidden: true });
-  const groups = new Map<string, Parser>([['', program]]);
   for (const command of input.commands) {
-    const parent = groupOf(groups, command.path.slice(0, -1), input);
-    const name = must(command.path.at(-1), 'a command has a name');
+    const [first = '', verb] = command.path;
+    const parent = verb === undefined ? program : parserOfNoun(program, first, input);
+    const name = verb ?? first;
     const parser = prepared(new Parser(name), input, () => commandHelp(command));
     for (const { name: word, isOptional } of command.arguments) {
       parser.argument(isOptional ? `[${word}]` : `<${word}>`);
@@ -181,26 +181,17 @@ function buildParser(input: ProgramInput, onCall: (call: Invocation) => void): P
     if (input.words.includes(name)) addFlags(parser, [...command.flags, ...globalFlags]);
     parser.action(() => onCall(callOf(command, parser, program)));
     parent.addCommand(parser, { hidden: command.isHidden === true });
-    // `node` is both a command and the parent of verbs such as `node drain`.
-    groups.set(command.path.join(' '), parser);
   }
   return program;
 }
 
-/** The parser of a command group, created for its first verb. */
-function groupOf(
-  groups: Map<string, Parser>,
-  path: readonly string[],
-  input: ProgramInput,
-): Parser {
-  const name = path.join(' ');
-  const known = groups.get(name);
+/** Created for the first verb, unless the noun is a command too, as `node` in `node drain`. */
+function parserOfNoun(program: Parser, noun: string, input: ProgramInput): Parser {
+  const known = program.commands.find((one) => one.name() === noun);
   if (known !== undefined) return known;
-  const last = must(path.at(-1), 'a group has a name');
-  const group = prepared(new Parser(last), input, () => groupHelp(path, input.commands));
-  groupOf(groups, path.slice(0, -1), input).addCommand(group);
-  groups.set(name, group);
-  return group;
+  const parser = prepared(new Parser(noun), input, () => groupHelp(noun, input.commands));
+  program.addCommand(parser);
+  return parser;
 }
 
 function prepared(parser: Parser, input: ProgramInput, formatHelp: () => string): Parser {
@@ -221,15 +212,15 @@ function prepared(parser: Parser, input: ProgramInput, formatHelp: () => string)
 }
 
 function addFlags(parser: Parser, flags: readonly Flag[]): void {
-  for (const flag of flags) parser.addOption(new Option(flagSyntax(flag)));
+  for (const flag of flags) {
+    const option = new Option(flagSyntax(flag));
+    // Commander would report `--no-color` as `color: false`, and not under the flag's key.
+    option.negate = false;
+    parser.addOption(option);
+  }
 }
 
 function callOf(command: Command, parser: Parser, program: Parser): Invocation {
-  const flags: Record<string, unknown> = {};
-  for (const flag of [...globalFlags, ...command.flags]) {
-    const own = readParsed(flag, parser.opts());
-    flags[flag.key] = own ?? readParsed(flag, program.opts());
-  }
   const words = parser.args;
   for (const [i, argument] of command.arguments.entries()) {
     const word = words[i];
@@ -240,5 +231,5 @@ function callOf(command: Command, parser: Parser, program: Parser): Invocation {
         didYouMean(word, argument.choices),
     );
   }
-  return { command, words, flags };
+  return { command, words, flags: { ...program.opts(), ...parser.opts() } };
 }

@@ -4,6 +4,8 @@ import { usageError } from '../../runtime/base/index.js';
 import { nearestWord } from '../../runtime/config/index.js';
 import type { Command } from './common/command.js';
 
+type CommandPaths = readonly Command['path'][];
+
 /** Commands of Redis, Level, git and the shell, grouped with their equivalents here. */
 const synonyms: readonly (readonly string[])[] = [
   ['get', 'cat', 'read', 'show'],
@@ -58,32 +60,26 @@ function startsWith(path: readonly string[], topic: readonly string[], length: n
   return topic.slice(0, length).every((word, at) => path[at] === word);
 }
 
-function unknownCommand(
-  unknown: string,
-  group: string | null,
-  shown: readonly Command['path'][],
-): string {
-  return `there is no command '${unknown}'${suggestion(unknown, group, shown)}`;
-}
-
 /** The command that the arguments begin with; empty if they begin with a flag. */
-function pathIn(words: readonly string[], shown: readonly Command['path'][]): readonly string[] {
+function pathIn(words: readonly string[], shown: CommandPaths): readonly string[] {
   const found = shown.filter((path) => startsWith(words, path, path.length));
   return found.reduce((longest, path) => (path.length > longest.length ? path : longest), []);
 }
 
-function verbsOf(group: string, shown: readonly Command['path'][]): string {
+function verbsOf(group: string, shown: CommandPaths): string {
   const verbs = shown.filter(([noun]) => noun === group).map(([, verb]) => verb);
   return `one of ${verbs.join(', ')}`;
 }
 
-/** Looks among the verbs of the group first, then among all commands. */
-function suggestion(word: string, group: string | null, shown: readonly Command['path'][]): string {
+/** Suggests a verb of the group if one is similar, and otherwise one of all commands. */
+function unknownCommand(word: string, group: string | null, shown: CommandPaths): string {
+  const problem = `there is no command '${word}'`;
   const verbs = shown.flatMap(([noun = '', verb = '']) => (noun === group ? [verb] : []));
   const all = ['--version', 'help', ...shown.map(([first = '']) => first)];
   const alike = synonyms.filter((set) => set.includes(word)).flat();
   const verb = verbs.find((one) => alike.includes(one)) ?? nearestWord(word, verbs);
-  if (verb !== null) return `. Did you mean themis ${group} ${verb}?`;
+  if (verb !== null) return `${problem}. Did you mean themis ${group} ${verb}?`;
   const command = alike.find((one) => all.includes(one)) ?? nearestWord(word, all);
-  return command === null ? '; see themis --help' : `. Did you mean themis ${command}?`;
+  if (command === null) return `${problem}; see themis --help`;
+  return `${problem}. Did you mean themis ${command}?`;
 }

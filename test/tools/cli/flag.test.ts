@@ -8,7 +8,6 @@ import {
   flagName,
   flagSyntax,
   parseFlag,
-  readParsed,
 } from '../../../src/tools/cli/common/flag.js';
 
 const onOff: Flag = { key: 'keysOnly', kind: 'switch', description: '' };
@@ -102,14 +101,6 @@ test('sizes take units', () => {
     const parsed = parseFlag(size, raw);
     assert.is('value' in parsed ? parsed.value : parsed.expected, expected, String(raw));
   }
-});
-
-test('a flag that switches off is read from its positive twin', () => {
-  const noColor: Flag = { key: 'noColor', kind: 'switch', description: '' };
-  assert.is(readParsed(noColor, { color: false }), true);
-  assert.is(readParsed(noColor, { color: true }), undefined);
-  assert.is(readParsed(text, { dir: 'x' }), 'x');
-  assert.is(readParsed({ ...text, key: 'node' }, { node: 'x' }), 'x', 'node is no negation');
 });
 
 test.run();

@@ -30,17 +30,19 @@ const fine: RunCommand = async ({ terminal, words }) => {
   return 0;
 };
 
-test('nouns and verbs nest as deep as their paths', async () => {
+test('a command is one word, or a noun and a verb', async () => {
   const commands = [
     command(['object', 'put'], fine),
     command(['object', 'list'], fine),
-    command(['node', 'peer', 'list'], fine),
+    command(['node'], fine),
+    command(['node', 'drain'], fine),
     command(['plain'], fine),
   ];
   for (const words of [
     ['object', 'put'],
     ['object', 'list'],
-    ['node', 'peer', 'list'],
+    ['node'],
+    ['node', 'drain'],
     ['plain'],
   ]) {
     const { exit, out } = await run(commands, words);

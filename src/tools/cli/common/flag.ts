@@ -5,7 +5,7 @@
  *
  * A key that begins with `no` (`noColor`) is a switch that turns something off.
  */
-import { assert, GiB, KiB, MiB, must } from '../../../runtime/base/index.js';
+import { GiB, KiB, MiB, must } from '../../../runtime/base/index.js';
 import { bytesText } from '../text/units-text.js';
 
 /** Maximum characters of choices that fit the first column of `--help`. */
@@ -90,15 +90,6 @@ export function flagDescription(flag: Flag): string {
 
 function hasLongChoices(choices: readonly string[]): boolean {
   return choices.join('|').length > choicesShownMax;
-}
-
-/** The property under which commander keeps the flag: `--no-color` becomes `color: false`. */
-export function readParsed(flag: Flag, parsed: Readonly<Record<string, unknown>>): unknown {
-  if (!/^no[A-Z]/.test(flag.key)) return parsed[flag.key];
-  assert(flag.kind === 'switch', 'a flag that begins with no- is a switch');
-  const rest = flag.key.slice(2);
-  const positive = parsed[rest.charAt(0).toLowerCase() + rest.slice(1)];
-  return positive === false ? true : undefined;
 }
 
 /**
