@@ -31,17 +31,13 @@ export type EntryLine =
     };
 
 export interface EntryMarks {
-  readonly more?: boolean;
+  readonly more?: true;
   readonly expiresMs?: number | undefined;
 }
 
-export function entryText(
-  key: Uint8Array,
-  value: Uint8Array,
-  { more = false, expiresMs }: EntryMarks,
-): string {
-  const marks = { ...(more && { more }), ...(expiresMs !== undefined && { expiresMs }) };
-  const fields = { ...field('key', key), ...field('value', value), ...marks };
+export function entryText(key: Uint8Array, value: Uint8Array, marks: EntryMarks): string {
+  const { more, expiresMs } = marks;
+  const fields = { ...field('key', key), ...field('value', value), more, expiresMs };
   return `${JSON.stringify(fields)}\n`;
 }
 

@@ -83,7 +83,8 @@ class Importer {
       if (isEnded) throw wrong('follows the end of the export');
       if (line.kind === 'entry') await this.#add(line);
       else if (line.kind === 'header') isExport = true;
-      else isEnded = this.#checkedEnd(line.entries);
+      else if (line.entries === this.#entries) isEnded = true;
+      else throw wrong(`says that there are ${line.entries} entries, but ${this.#entries} came`);
     }
     if (isExport && !isEnded) throw wrong('is the last one, but the export went on: it is cut off');
     if (this.#line === 0) {
@@ -102,11 +103,6 @@ class Importer {
     if (value.kind === 'unreadable') throw wrong(value.fault);
     this.#progress.add(value.text);
     return parseEntryLine(value.text);
-  }
-
-  #checkedEnd(entries: number): true {
-    if (entries === this.#entries) return true;
-    throw wrong(`says that there are ${entries} entries, but ${this.#entries} came`);
   }
 
   async #add(entry: ImportedEntry): Promise<void> {

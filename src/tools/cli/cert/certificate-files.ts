@@ -54,17 +54,10 @@ export function withLines(text: string, lines: readonly string[]): string {
   return `${text}${text === '' || text.endsWith('\n') ? '' : '\n'}${lines.join('')}`;
 }
 
-/** The certificates of these files of the folder; missing files have none. */
-export function certificatesOfFiles(
-  fileSystem: FileSystem,
-  folder: string,
-  names: readonly string[],
-): X509Certificate[] {
-  return names.flatMap((name) => {
-    const path = join(folder, name);
-    const text = readText(fileSystem, path);
-    return text === null ? [] : certificatesIn({ path, text });
-  });
+/** A missing file has no certificates. */
+export function readCertificates(fileSystem: FileSystem, path: string): X509Certificate[] {
+  const text = readText(fileSystem, path);
+  return text === null ? [] : certificatesIn({ path, text });
 }
 
 export const holderFiles = ['node.crt', 'client.crt', 'tls.crt'];
@@ -77,8 +70,8 @@ export function clusterOf(
   const given = must(settings.text('cluster'), '--cluster has a default');
   if (settings.source('cluster') !== 'default') return given;
   for (const path of folders.flatMap((folder) => holderFiles.map((name) => join(folder, name)))) {
-    const text = readText(environment.fileSystem, path);
-    const identity = text === null ? null : identityOf(certificatesIn({ path, text })[0]);
+    const [first] = readCertificates(environment.fileSystem, path);
+    const identity = first === undefined ? null : identityOf(first);
     if (identity !== null) return identity.cluster;
   }
   return given;

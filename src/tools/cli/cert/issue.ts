@@ -24,10 +24,10 @@ import { SystemError } from '../../../runtime/io/index.js';
 import { absolute } from '../common/absolute.js';
 import type { Answer, CommandContext } from '../common/command.js';
 import {
-  certificatesOfFiles,
   certsFolder,
   checkAbsent,
   clusterOf,
+  readCertificates,
   readText,
   revokedHeader,
   writeFiles,
@@ -184,7 +184,7 @@ function hostsOf({ environment, settings }: CommandContext, folder: string): str
   const given = hostsIn(must(settings.text('hosts'), '--hosts has a default'));
   if (settings.source('hosts') !== 'default') return given;
   try {
-    const [former] = certificatesOfFiles(environment.fileSystem, folder, ['node.crt']);
+    const [former] = readCertificates(environment.fileSystem, join(folder, 'node.crt'));
     if (former === undefined) return given;
     const { hosts, addresses } = subjectNamesOf(former);
     return hosts.length + addresses.length > 0 ? [...hosts, ...addresses] : given;

@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { revocationIn } from '../../../network/security/index.js';
 import type { FileSystem } from '../../../runtime/io/index.js';
-import { certificatesOfFiles, readText, revokedHeader, withLines } from './certificate-files.js';
+import { readCertificates, readText, revokedHeader, withLines } from './certificate-files.js';
 
 /**
  * New contents by name, for files that change. CAs and revocations are added to those that `target`
@@ -22,7 +22,7 @@ export function sharedFiles(
   const given = (name: string): string | null => readText(fileSystem, join(source, name));
   update('ca.crt', given('ca.crt'), () => {
     const pemsIn = (folder: string) =>
-      certificatesOfFiles(fileSystem, folder, ['ca.crt']).map(String);
+      readCertificates(fileSystem, join(folder, 'ca.crt')).map(String);
     const trusted = new Set(pemsIn(target));
     return pemsIn(source).filter((pem) => !trusted.has(pem));
   });

@@ -8,6 +8,7 @@
 import {
   assert,
   decodeFileText,
+  invalid,
   messageOf,
   must,
   ThemisError,
@@ -36,8 +37,8 @@ export interface SettingsFile {
 interface SettingValue {
   readonly value: FlagValue;
   readonly source: SettingSource;
-  /** The flag, the variable or the file. */
-  readonly place: string;
+  /** The flag, the variable or the file; null for a default. */
+  readonly place: string | null;
 }
 
 export class Settings {
@@ -53,8 +54,7 @@ export class Settings {
 
   /** `--dir`, `THEMIS_DIR` or the path of a file; null for a default. */
   place(key: string): string | null {
-    const setting = this.#values.get(key);
-    return setting === undefined || setting.source === 'default' ? null : setting.place;
+    return this.#values.get(key)?.place ?? null;
   }
 
   /** Where the value came from, or null when there is none. */
@@ -76,7 +76,7 @@ export class Settings {
   }
 
   text(key: string): string | null {
-    const value = this.#values.get(key)?.value ?? null;
+    const value = this.value(key);
     assert(value === null || typeof value === 'string', `${key} is a text`);
     return value;
   }
@@ -88,7 +88,7 @@ export class Settings {
   }
 
   number(key: string): number | null {
-    const value = this.#values.get(key)?.value ?? null;
+    const value = this.value(key);
     assert(value === null || typeof value === 'number', `${key} is a number`);
     return value;
   }
@@ -129,7 +129,7 @@ function settingOf(flag: Flag, { flags, env, files }: SettingSources): SettingVa
   const file = files.findLast(({ values }) => values[flag.key] !== undefined);
   if (file !== undefined) return checked(flag, file.values[flag.key], 'file', file.path);
   if (!('default' in flag) || flag.default === undefined) return null;
-  return { value: flag.default, source: 'default', place: '' };
+  return { value: flag.default, source: 'default', place: null };
 }
 
 function checked(flag: Flag, raw: unknown, source: SettingSource, place: string): SettingValue {
@@ -145,10 +145,8 @@ function checkFile(known: readonly Flag[], { path, values }: SettingsFile): void
   for (const [key, raw] of Object.entries(values)) {
     const candidates = known.filter((flag) => flag.key === key);
     if (candidates.length === 0) {
-      throw new ThemisError(
-        'THEMIS_CONFIG_INVALID',
-        `"${key}" in ${path} is not a setting${didYouMean(key, keys)}; remove or correct it`,
-      );
+      const problem = `"${key}" in ${path} is not a setting${didYouMean(key, keys)}`;
+      throw invalid(`${problem}; remove or correct it`);
     }
     // Commands may allow different ranges for one key; the value must fit at least one.
     if (candidates.some((flag) => 'value' in parseFlag(flag, raw))) continue;
@@ -165,8 +163,7 @@ export function refuseVariables(known: readonly Flag[], env: SettingSources['env
   for (const [name, value] of Object.entries(env)) {
     if (!name.startsWith('THEMIS_') || names.includes(name)) continue;
     if (serviceLink.test(`${name}=${value}`)) continue;
-    const message = `${name} is not a setting${didYouMean(name, names)}; unset or correct it`;
-    throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+    throw invalid(`${name} is not a setting${didYouMean(name, names)}; unset or correct it`);
   }
 }
 
@@ -187,7 +184,7 @@ export function readSettingsFile(fileSystem: FileSystem, path: string): Settings
     const entries = Object.entries(parsed).filter(([key]) => !key.startsWith('//'));
     return { path, values: Object.fromEntries(entries) };
   }
-  throw new ThemisError('THEMIS_CONFIG_INVALID', `${path} must hold one JSON object`);
+  throw invalid(`${path} must hold one JSON object`);
 }
 
 /** The settings of these flags as words of a command line, for another process. */

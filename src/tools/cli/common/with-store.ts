@@ -1,6 +1,6 @@
 /** Opens the store that a command names, runs something on it, and always closes it again. */
 import { once } from 'node:events';
-import type { Themis, Unattached } from '../../../api/database/index.js';
+import type { Themis } from '../../../api/database/index.js';
 import { Deadline } from '../../../network/resilience/index.js';
 import {
   codeOf,
@@ -132,8 +132,11 @@ async function openOrAttach(
       return await opened(context, folder, { ...flags, readOnly });
     } catch (error) {
       if (!isThemisError(error, 'LEVEL_LOCKED')) throw error;
-      const store = await attached(context, folder);
-      if (typeof store === 'object') return store;
+      const store = await context.environment.attachStore(folder);
+      if (typeof store === 'object') {
+        noteUnused(context, 'another process has the store open');
+        return store;
+      }
       // A process that opened the store with readOnly serves no calls, but admits other readers.
       if (store === 'silent' && flags.isReading) readOnly = true;
       if (store === 'ended') deadline = new Deadline(clock, limits.folderWaitMs);
@@ -161,14 +164,6 @@ async function opened(
 function unanswered(folder: string, { code, message }: ThemisError): ThemisError {
   const advice = 'it may be busy, or run an older Themis';
   return new ThemisError(code, `${message} No process answered for ${folder}: ${advice}.`);
-}
-
-/** Attaches to the process that has the store open. That process's options apply. */
-async function attached(context: CommandContext, folder: string): Promise<Themis | Unattached> {
-  const store = await context.environment.attachStore(folder);
-  if (typeof store === 'string') return store;
-  noteUnused(context, 'another process has the store open');
-  return store;
 }
 
 /** Warns of ignored engine flags: only the process that opens a store sets its options. */

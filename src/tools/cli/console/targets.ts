@@ -2,7 +2,7 @@
 
 import { observeCluster } from '../../../api/client/index.js';
 import type { Themis } from '../../../api/database/index.js';
-import { CertificateFolder, roles } from '../../../network/security/index.js';
+import { CertificateFolder, type Role, roles } from '../../../network/security/index.js';
 import { harmless, isThemisError, ThemisError, untilAborted } from '../../../runtime/base/index.js';
 import { backgroundFilesOver } from '../../../runtime/io/index.js';
 import type { ClusterControl, ConsoleTarget } from '../../console/index.js';
@@ -89,12 +89,7 @@ async function withNodes(context: CommandContext, endpoints: string, use: Target
 
 function controlOf(context: () => CommandContext): ClusterControl {
   return {
-    async roles() {
-      const certificates = await openCertificates(context());
-      certificates?.close();
-      const identity = certificates?.material.identity;
-      return identity?.kind === 'client' ? identity.roles : new Set(roles);
-    },
+    roles: () => rolesOf(context()),
     async change(action) {
       if ('shard' in action) return changeCluster(context(), action);
       const { kind, node } = action;
@@ -107,12 +102,15 @@ function controlOf(context: () => CommandContext): ClusterControl {
 }
 
 /** A node's folder may have no client certificate. */
-async function openCertificates(context: CommandContext): Promise<CertificateFolder | null> {
+async function rolesOf(context: CommandContext): Promise<ReadonlySet<Role>> {
   const path = certificatesOf(context);
-  if (path === null) return null;
+  if (path === null) return new Set(roles);
   const { fileSystem, clock, timers } = context.environment;
   const files = backgroundFilesOver(fileSystem);
-  return CertificateFolder.open({ path, kind: 'any', files, clock, timers });
+  const folder = await CertificateFolder.open({ path, kind: 'any', files, clock, timers });
+  folder.close();
+  const { identity } = folder.material;
+  return identity.kind === 'client' ? identity.roles : new Set(roles);
 }
 
 /** Never opens the store itself after its program exits: the lock would block a restart. */

@@ -76,7 +76,6 @@ export const nodeFlags: readonly Flag[] = [
     key: 'replicas',
     kind: 'number',
     placeholder: '3|5',
-    isWhole: true,
     min: limits.replicasDefault,
     max: limits.replicasMax,
     description: 'copies of each shard in the beginning; see themis cluster replicas',

@@ -21,6 +21,7 @@ import {
   within,
 } from '../../../runtime/io/index.js';
 import type { CommandContext } from '../common/command.js';
+import { untilSignal } from '../common/with-store.js';
 import { type Pair, renderPairs } from '../text/table.js';
 import { printable } from '../text/text-width.js';
 import { type Report, reportEvent, reporter } from './events.js';
@@ -44,7 +45,10 @@ export async function run(context: CommandContext): Promise<void> {
   const options = { ...nodeOptions(context), callFailed, onEvent };
   const address = httpAddress(context);
   const drainMs = must(settings.number('drainSeconds'), '--drain-seconds has a default') * 1000;
-  const asked = firstSignal(context, drainMs + 2 * limits.nodeStopMs);
+  const asked = untilSignal(context.signal).then(() => {
+    environment.exitWithin(drainMs + 2 * limits.nodeStopMs);
+    return null;
+  });
   const observers = { report, manager: serviceManager(context) };
   let node: RunningNode | null = null;
   let http: HttpServer | null = null;
@@ -121,18 +125,6 @@ function saveOrWarn(report: Report, save: () => void): void {
     const message = `The settings were not saved (${messageOf(error)}); give them at the next start, too.`;
     report({ event: 'settings not saved', level: 'warn', message }, `warning: ${message}`);
   }
-}
-
-/** Resolves at the first signal. The process then has `limitMs` to exit. */
-function firstSignal({ signal, environment }: CommandContext, limitMs: number): Promise<null> {
-  return new Promise((resolve) => {
-    const stop = (): void => {
-      environment.exitWithin(limitMs);
-      resolve(null);
-    };
-    if (signal.aborted) stop();
-    else signal.addEventListener('abort', stop, { once: true });
-  });
 }
 
 function failureText({ method, peer, code, message, skipped }: CallFailure): string {

@@ -82,9 +82,7 @@ export async function serveConsole(deps: ConsoleDeps): Promise<RunningConsole> {
     return assets.get(route) ?? jsonReply(await answer(route, request));
   });
   return {
-    get url() {
-      return url();
-    },
+    url: url(),
     async close() {
       await listener.close();
       await actions.close();
