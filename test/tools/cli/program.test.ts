@@ -69,6 +69,16 @@ test('flags are understood before and after the command', async () => {
   assert.is((await run(commands, ['c', '--output=json'])).out, 'true');
 });
 
+test('a flag that begins with no- is a switch under its own key', async () => {
+  const noColor: RunCommand = ({ settings, terminal }) => {
+    return terminal.write(String(settings.isOn('noColor')));
+  };
+  const commands = [command(['c'], noColor)];
+  assert.is((await run(commands, ['c'])).out, 'false');
+  assert.is((await run(commands, ['c', '--no-color'])).out, 'true');
+  assert.is((await run(commands, ['--no-color', 'c'])).out, 'true');
+});
+
 function failWith(error: unknown, ...flags: string[]) {
   return run([command(['c'], () => Promise.reject<void>(error))], ['c', ...flags]);
 }
