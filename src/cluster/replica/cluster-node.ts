@@ -9,14 +9,14 @@ import {
   entryKinds,
   logStart,
   type MemberName,
-  type Membership,
   type RecoveredGroup,
 } from '../../protocols/consensus/index.js';
 import {
+  foundingMembers,
   generationOf,
   generationsMax,
   groupOf,
-  type NodeBoot,
+  type NodeMembership,
   type SlotMap,
   type Topology,
 } from '../../protocols/metadata/index.js';
@@ -41,6 +41,7 @@ import {
   type Backend,
   DiskWatch,
   firstGroup,
+  firstMembership,
   type LogReport,
   stateDirectory,
 } from '../../store/core/index.js';
@@ -62,43 +63,40 @@ import { FragmentUpkeep, type FragmentUpkeepDeps } from './values/fragment-upkee
 /** How many heartbeats the freeing of space waits for a state that failed to reopen. */
 const reopenLooksMax = 50;
 
-export interface ClusterNodeOptions extends NodeTelemetry {
-  readonly backend: Backend;
-  readonly options: ValidatedOptions;
-  readonly self: MemberName;
+export interface ClusterNodeDeps {
+  /** Locked by the caller as long as the node runs (node-folder.ts). */
   readonly directory: string;
-  /** Groups that must have a journal here; a missing one is damage. 0 before the first start. */
-  readonly completeGroups: number;
-  readonly clusterId: Uint8Array;
-  readonly groups: number;
-  /** This node's previous start. */
-  readonly lastBoot: NodeBoot;
+  /** The membership in the folder; `self.boot` is the last start. */
+  readonly membership: NodeMembership;
   readonly network: Network;
   /** Fragments of large values at the other nodes of the cluster. */
   readonly others: () => readonly FragmentNode[];
   /** The node's copy of the directory. Absent: one zone, and the default number of replicas. */
   readonly topology?: (() => Pick<Topology, 'nodes' | 'replicasWanted'>) | undefined;
-  /** The segment size of a new log. */
-  readonly newSegmentBytes?: number | undefined;
   /** Space that the log holds back for a full disk. Default limits.nodeReserveBytes. */
   readonly reserveBytes?: number | undefined;
   /** Absent: the disks of other nodes count as having room. */
   readonly disks?: PeerDisks | undefined;
   /** Election timeouts for this network. Default: consensusTiming. */
-  readonly timing: ConsensusTiming | undefined;
+  readonly timing?: ConsensusTiming | undefined;
   /** The shards of the cluster, for transactions over several. */
   readonly peerOf: (shard: number) => TransactionPeer;
   /** The newest slot map that the node knows. */
   readonly slots: () => SlotMap | null;
   /** Called when a group's members, or this node's role or service in it, have changed. */
-  readonly changed: (host: ReplicaHost) => void;
+  readonly changed: (group: number) => void;
   /** Called when a failure stops the node. */
-  readonly failed: (node: ClusterNode, error: ThemisError) => void;
+  readonly failed: (error: ThemisError) => void;
+}
+
+export interface ClusterNodeOptions extends ClusterNodeDeps, NodeTelemetry {
+  readonly backend: Backend;
+  readonly options: ValidatedOptions;
+  readonly clusterId: Uint8Array;
 }
 
 /** The result of opening a node's folder. */
 export interface OpenedNode {
-  readonly options: ClusterNodeOptions;
   readonly log: Log;
   readonly undo: Undo;
   readonly report: LogReport;
@@ -106,7 +104,7 @@ export interface OpenedNode {
   readonly hosts: readonly ReplicaHost[];
   /** Opens the host of an additional group. */
   readonly openHost: (group: number) => Promise<ReplicaHost>;
-  readonly recovered: ReadonlyMap<number, RecoveredGroup>;
+  readonly recovered: Map<number, RecoveredGroup>;
   readonly openMs: number;
   /** Where the logs ended when the node was closed, or null. */
   readonly ends: readonly LogEnd[] | null;
@@ -125,36 +123,33 @@ export class ClusterNode {
   readonly #hosts: ReplicaHost[];
   /** By the number of the shard. */
   readonly #services = new Map<number, ShardService>();
-  readonly #openHost: OpenedNode['openHost'];
   readonly #options: ClusterNodeOptions;
+  readonly #opened: OpenedNode;
   readonly #log: Log;
-  readonly #undo: Undo;
-  readonly #recovered: Map<number, RecoveredGroup>;
-  readonly #ends: readonly LogEnd[] | null;
+  readonly #recovered: OpenedNode['recovered'];
   #replicaNode: ReplicaNode | null = null;
   #isStarted = false;
   #transport: Transport | null = null;
   #failure: ThemisError | null = null;
 
-  constructor(parts: OpenedNode) {
-    this.self = parts.options.self;
-    this.#options = parts.options;
-    this.#log = parts.log;
-    this.#undo = parts.undo;
-    this.#recovered = new Map(parts.recovered);
-    this.#ends = parts.ends;
-    this.report = parts.report;
-    this.largeValues = parts.largeValues;
-    this.#hosts = [...parts.hosts];
+  constructor(options: ClusterNodeOptions, opened: OpenedNode) {
+    const { node, incarnation } = options.membership.self;
+    this.self = { node, incarnation };
+    this.#options = options;
+    this.#opened = opened;
+    this.#log = opened.log;
+    this.#recovered = opened.recovered;
+    this.report = opened.report;
+    this.largeValues = opened.largeValues;
+    this.#hosts = [...opened.hosts];
     assert(
       this.#hosts.every(({ group }, at) => group === at),
       'hosts are ordered by group',
     );
-    this.#openHost = parts.openHost;
-    this.openMs = parts.openMs;
-    const { consensus, calls, timedAt } = parts.options;
+    this.openMs = opened.openMs;
+    const { consensus, calls, timedAt } = options;
     this.replication = new ReplicationMeter({
-      node: this.self.node,
+      node,
       consensus,
       elected: (ms, isWinner) => {
         // The nodes of an embedded cluster share a meter, which counts an election once.
@@ -180,12 +175,12 @@ export class ClusterNode {
   }
 
   /** Joins the next group with these initial members; resolves when that is durable. */
-  async addGroup(membership: Membership): Promise<void> {
+  async addGroup(founders: readonly MemberName[]): Promise<void> {
     assert(this.#isStarted, 'a group is added after `start` has hosted the others');
     const group = this.#hosts.length;
     // An earlier process may have exited after creating the journal, before recording the group.
-    const recovered = this.#recovered.get(group) ?? firstGroup(membership);
-    const host = await this.#openHost(group);
+    const recovered = this.#recovered.get(group) ?? firstGroup(firstMembership(founders));
+    const host = await this.#opened.openHost(group);
     try {
       const node = must(this.#replicaNode, 'a node that runs has replicas');
       const join = await host.open(node, recovered);
@@ -235,7 +230,7 @@ export class ClusterNode {
     if (replica !== undefined) last = replica.nameAt(replica.nextIndex - 1) ?? unknownEnd;
     else if (recovered !== undefined) last = lastOf(recovered);
     if (replica?.isEndKnown ?? recovered?.tailKnown ?? true) return last;
-    const hidden = this.#ends?.[group] ?? unknownEnd;
+    const hidden = this.#opened.ends?.[group] ?? unknownEnd;
     return endsAfter(hidden, last) ? hidden : last;
   }
 
@@ -279,11 +274,12 @@ export class ClusterNode {
     const deps = { fragments, unnamed, clock, timers, scrubBytesPerSecond };
     const upkeep = new FragmentUpkeep({ ...deps, metrics: metrics.repair, events: backend.events });
     upkeep.start();
-    this.#undo.add(() => upkeep.stop());
+    this.#opened.undo.add(() => upkeep.stop());
   }
 
   /** Problems of its replicas and its device, in sentences. */
   get findings(): string[] {
+    if (!this.#isStarted) return [];
     const parts = [...this.hosts, this.largeValues.fragments];
     return [...new Set(parts.flatMap(({ findings }) => findings))];
   }
@@ -310,14 +306,11 @@ export class ClusterNode {
   }
 
   /**
-   * Starts participating. `membershipOf` returns the initial members of a group without a journal;
-   * `forced` has the state from which the surviving nodes continue (unsafe-recover.ts).
+   * Starts participating, and resolves when every group's journal is durable here. `forced` has the
+   * state from which the surviving nodes continue (unsafe-recover.ts).
    */
-  async start(
-    membershipOf: (group: number) => Membership,
-    forced: ReadonlyMap<number, ForcedGroup> = new Map(),
-  ): Promise<void> {
-    const { backend, clusterId, network, options, timing } = this.#options;
+  async start(forced: ReadonlyMap<number, ForcedGroup> = new Map()): Promise<void> {
+    const { backend, clusterId, membership, network, options, timing } = this.#options;
     const { clock, timers, random } = backend;
     assert(this.#replicaNode === null, 'a node is started once');
     // After an unknown end or a forced log, new records may contradict those in the missing files.
@@ -350,7 +343,7 @@ export class ClusterNode {
       endOfTurn: (task) => backend.endOfTurn(task),
       failed: (error) => {
         this.#failure = error;
-        this.#options.failed(this, error);
+        this.#options.failed(error);
       },
     });
     const node = this.#replicaNode;
@@ -359,7 +352,7 @@ export class ClusterNode {
       const host = must(this.hosts[group], 'every group has a host');
       const force = forced.get(group);
       const known = force?.recovered ?? this.#recovered.get(group);
-      const recovered = known ?? firstGroup(membershipOf(group));
+      const recovered = known ?? firstGroup(firstMembership(foundersOf(group, membership)));
       joins[group] = await host.open(node, recovered, force?.records);
       const own = this.#recovered.get(group);
       if (own !== undefined) this.#recovered.set(group, { ...own, blocks: [] });
@@ -368,11 +361,7 @@ export class ClusterNode {
     // Join only now: opening states keeps the disk so busy that a leader would have to step down.
     for (const join of joins) join();
     this.#isStarted = true;
-  }
-
-  /** Resolves when every group's journal is durable here. */
-  async whenJournalled(): Promise<void> {
-    for (const { node, group } of this.hosts) await node.whenJournalled(group);
+    for (const { group } of this.hosts) await node.whenJournalled(group);
   }
 
   /** Stops without notice to the other nodes, as a crash would; then releases its resources. */
@@ -386,7 +375,7 @@ export class ClusterNode {
       for (const host of this.hosts) await host.close();
       if (hasRun) this.writeLogEnds();
     } finally {
-      await this.#undo.run();
+      await this.#opened.undo.run();
     }
   }
 
@@ -452,7 +441,7 @@ export class ClusterNode {
       },
       changed: () => void disks?.round(),
     });
-    this.#undo.add(() => disk.close());
+    this.#opened.undo.add(() => disk.close());
     return new DiskRoom({
       node: this.self.node,
       disk,
@@ -462,6 +451,14 @@ export class ClusterNode {
       hears: (node) => this.#replicaNode?.hears(node) === true,
     });
   }
+}
+
+/** A group's initial members. A node that joined later is not among them. */
+function foundersOf(group: number, known: NodeMembership): readonly MemberName[] {
+  const record = known.shards.find(({ shard }) => shard === group);
+  if (record?.founders !== undefined) return record.founders;
+  const members = foundingMembers(group, known.founders, known.replicas);
+  return members.map((node) => ({ node, incarnation: 1 }));
 }
 
 function lastOf({ blocks, baseIndex: index, baseBallot: ballot }: RecoveredGroup): LogEnd {

@@ -3,17 +3,14 @@
  * the network only.
  */
 
-import type { ConsensusTiming, MemberName, Membership } from '../../protocols/consensus/index.js';
+import type { MemberName } from '../../protocols/consensus/index.js';
 import {
   ClusterDirectory,
-  foundingMembers,
   type GroupMembers,
-  type NodeBoot,
-  type NodeMembership,
   shardTitle,
   type ValueRisk,
 } from '../../protocols/metadata/index.js';
-import { assert, ThemisError } from '../../runtime/base/index.js';
+import { ThemisError } from '../../runtime/base/index.js';
 import { limits, type ThemisOptions } from '../../runtime/config/index.js';
 import type { EventLog } from '../../runtime/events/index.js';
 import { systemFailure } from '../../runtime/io/index.js';
@@ -22,15 +19,9 @@ import type { SloMonitor } from '../../runtime/slo/index.js';
 import type { ShardHealthReport } from '../../storage/blob/index.js';
 import { type SpaceLevel, spaceLevels } from '../../storage/wal/index.js';
 import type { Health } from '../../store/contract/index.js';
-import {
-  type Backend,
-  damageText,
-  type EngineMetrics,
-  firstMembership,
-  type Metrics,
-} from '../../store/core/index.js';
+import { damageText, type EngineMetrics, type Metrics } from '../../store/core/index.js';
 import { createPins, type SnapshotPins } from '../../store/scans/index.js';
-import type { ClusterNode, ClusterNodeOptions } from './cluster-node.js';
+import type { ClusterNode, ClusterNodeDeps } from './cluster-node.js';
 import { canContinue } from './group-logs.js';
 import { handOver, MembershipReconciler } from './membership-reconciler.js';
 import { metadataStoreOn } from './metadata-port.js';
@@ -41,34 +32,17 @@ import { openClusterNode } from './open-cluster-node.js';
 import type { LogState } from './shards/fitness.js';
 import type { ReplicaHost } from './shards/replica-host.js';
 import type { ReplicaNode } from './shards/replica-node.js';
-import { type ForcedGroup, isSame } from './unsafe-recover.js';
 import type { LargeValues } from './values/cluster-values.js';
 
-/** The options that the engine passes on to its storage. */
-type StorageDeps = Pick<
-  ClusterNodeOptions,
-  'network' | 'others' | 'topology' | 'disks' | 'reserveBytes' | 'peerOf' | 'slots'
->;
-
-export interface NodeEngineDeps extends StorageDeps {
-  /** Locked by the caller as long as the engine runs (node-folder.ts). */
-  readonly directory: string;
+export interface NodeEngineDeps extends ClusterNodeDeps {
   readonly machine: NodeMachine;
   readonly options: ThemisOptions;
-  /** The membership in the folder; `self.boot` is the last start. */
-  readonly membership: NodeMembership;
   /** The target members of a group; null while they are unknown. */
   readonly wanted: (group: number) => readonly MemberName[] | null;
   /** Absent: nobody reads the events of this engine. */
   readonly events?: EventLog;
-  /** Default: consensusTiming. */
-  readonly timing?: ConsensusTiming;
   /** Shared by the nodes of an embedded cluster. Default: the engine creates its own. */
   readonly telemetry?: NodeTelemetry;
-  /** Called when the members, the leader or the service of a group have changed. */
-  readonly changed: (group: number) => void;
-  /** Called when a failure stops the engine. */
-  readonly failed: (error: ThemisError) => void;
 }
 
 /** One group's replica at this node. */
@@ -82,25 +56,21 @@ export interface ReplicaSummary extends GroupMembers {
 }
 
 /**
- * Invariants: it sends nothing before `start`; a ClusterDirectory is used only under the ballot for
- * which it was made.
+ * Invariants: it sends nothing before `node.start`; a ClusterDirectory is used only under the
+ * ballot for which it was made.
  */
 export class NodeEngine {
   readonly node: ClusterNode;
-  readonly #membership: NodeMembership;
   /** Pins on the snapshots that this node's callers have open, over all shards. */
   readonly pins: SnapshotPins;
   /** The last verdict, for metrics and objectives; set by the node. */
   health: () => Health | null = () => null;
-  readonly arena: NodeTelemetry['arena'];
+  readonly telemetry: NodeTelemetry;
   /** Counts the sagas that clients report. */
   readonly sagaMeter: EngineMetrics['sagas'];
-  readonly comparisons: EngineMetrics['comparisons'];
   readonly #reconciler: MembershipReconciler;
   readonly #metrics: Metrics;
   readonly #machine: EngineMachine;
-  /** `start` has opened the replica of every group. */
-  #isHosted = false;
   #directory: { readonly ballot: number; readonly records: ClusterDirectory } | null = null;
 
   /** Opens the folder and sends nothing yet. `isDamage` classifies its errors. */
@@ -108,27 +78,20 @@ export class NodeEngine {
     const { directory, membership } = options;
     const { snapshotSecondsMax = limits.nodeSnapshotSeconds } = options.options;
     const machine = options.machine.engine(directory, { ...options.options, snapshotSecondsMax });
-    const { clusterId, self, groups, phase } = membership;
+    const { clusterId, groups } = membership;
     const telemetry = options.telemetry ?? nodeTelemetry(groups, machine.own, 'replicas');
     let engine: NodeEngine | null = null;
     try {
       const node = await openClusterNode({
         ...options,
-        backend: { ...withoutLock(machine.member()), events: options.events ?? machine.own.events },
-        options: machine.options,
-        newSegmentBytes: membership.segmentBytes,
-        self: { node: self.node, incarnation: self.incarnation },
-        completeGroups: phase === 'member' ? groups : 0,
-        clusterId: Buffer.from(clusterId, 'hex'),
-        groups,
-        lastBoot: storedStart(membership),
         ...telemetry,
-        timing: options.timing,
-        changed: ({ group }) => {
+        backend: { ...machine.member(), events: options.events ?? machine.own.events },
+        options: machine.options,
+        clusterId: Buffer.from(clusterId, 'hex'),
+        changed: (group) => {
           engine?.reconcile(group);
           options.changed(group);
         },
-        failed: (_, error) => options.failed(error),
       });
       engine = new NodeEngine(node, options, machine, telemetry);
       return engine;
@@ -140,18 +103,16 @@ export class NodeEngine {
 
   private constructor(
     node: ClusterNode,
-    { membership, wanted, events }: NodeEngineDeps,
+    { wanted, events }: NodeEngineDeps,
     machine: EngineMachine,
     telemetry: NodeTelemetry,
   ) {
     this.node = node;
-    this.#membership = membership;
     this.#machine = machine;
-    this.arena = telemetry.arena;
+    this.telemetry = telemetry;
     const { timers } = machine.own;
     this.pins = createPins(machine.own, machine.options, telemetry.metrics);
     this.sagaMeter = telemetry.metrics.sagas;
-    this.comparisons = telemetry.metrics.comparisons;
     this.#reconciler = new MembershipReconciler({
       timers,
       leaderOf: (group) => (this.#isServing(group) ? node.replicaNode : null),
@@ -220,7 +181,7 @@ export class NodeEngine {
     return report.tail.isEndHidden === true || (report.missing.length > 0 && !areEndsKnown);
   }
 
-  /** Before `start`: why the node can never serve without other nodes, or null. */
+  /** Before `node.start`: why the node can never serve without other nodes, or null. */
   whyHelpless(directory: string): ThemisError | null {
     const { node } = this;
     const logs = { backend: this.#machine.own, nodes: [node] };
@@ -240,14 +201,6 @@ export class NodeEngine {
 
   get isReadOnly(): boolean {
     return this.#machine.options.readOnly;
-  }
-
-  /** Like `ClusterNode.start`. Resolves when every group has its journal. */
-  async start(forced?: ReadonlyMap<number, ForcedGroup>): Promise<void> {
-    assert(!this.#isHosted, 'an engine is started once');
-    await this.node.start((group) => this.#firstMembers(group), forced);
-    this.#isHosted = true;
-    await this.node.whenJournalled();
   }
 
   /** Whether a node's heartbeats arrive. True for this node once it participates. */
@@ -310,11 +263,6 @@ export class NodeEngine {
     await Promise.all(gone.map(({ group, epoch }) => this.node.hosts[group]?.retire(epoch)));
   }
 
-  /** Problems of unhealthy replicas, as sentences. */
-  findings(): string[] {
-    return this.#isHosted ? this.node.findings : [];
-  }
-
   /** The cluster's directory, if a quorum confirms that this node leads it; otherwise null. */
   async directory(): Promise<ClusterDirectory | null> {
     const replica = this.node.hosts[0]?.replica ?? null;
@@ -336,11 +284,6 @@ export class NodeEngine {
   /** Groups that have a journal here, the metadata shard included. */
   get groupCount(): number {
     return this.node.hosts.length;
-  }
-
-  /** Joins the next group; resolves when that is durable. */
-  addGroup(founders: readonly MemberName[]): Promise<void> {
-    return this.node.addGroup(firstMembership(founders));
   }
 
   /** Call when a group's target members may have changed. */
@@ -401,26 +344,8 @@ export class NodeEngine {
   #isServing(group: number): boolean {
     return this.node.hosts[group]?.isServing === true;
   }
-
-  /** A group's initial members. A node that joined later is not among them. */
-  #firstMembers(group: number): Membership {
-    const record = this.#membership.shards.find(({ shard }) => shard === group);
-    if (record?.founders !== undefined) return firstMembership(record.founders);
-    const { founders, replicas } = this.#membership;
-    const members = foundingMembers(group, founders, replicas);
-    return firstMembership(members.map((node) => ({ node, incarnation: 1 })));
-  }
-}
-
-/** The last start in which the node may have voted. A refused open counts a boot, but no start. */
-function storedStart({ self, starts }: NodeMembership): NodeBoot {
-  return starts.find((start) => isSame(start, self)) ?? self;
 }
 
 function nameOf({ node, incarnation }: MemberName): MemberName {
   return { node, incarnation };
-}
-
-function withoutLock(backend: Backend): Backend {
-  return { ...backend, lock: async () => async () => undefined };
 }

@@ -1,7 +1,7 @@
 /** Opens the folder of a cluster's node: its states, its log, and its part of the large values. */
 
 import type { RecoveredGroup } from '../../protocols/consensus/index.js';
-import { replicasWantedIn } from '../../protocols/metadata/index.js';
+import { type NodeMembership, type NodeStart, replicasWantedIn } from '../../protocols/metadata/index.js';
 import { inLanes, ThemisError, Undo } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { makeSyncedFolder } from '../../runtime/io/index.js';
@@ -25,7 +25,6 @@ import {
   isEmptyFolder,
   type LogReport,
   openFolder,
-  prepareFolder,
   reviveGroup,
 } from '../../store/core/index.js';
 import { unpackPage } from '../../store/watch/index.js';
@@ -43,6 +42,7 @@ import type { LogOnDisk } from './shards/lagging-members.js';
 import { NodeMemory } from './shards/node-memory.js';
 import { hasEntries, ReplicaHost, type ReplicaHostOptions } from './shards/replica-host.js';
 import { lacksTable, type PreparedReplica, prepareReplicaState } from './shards/replica-state.js';
+import { isSame } from './unsafe-recover.js';
 import { ClusterValues, type LargeValues } from './values/cluster-values.js';
 import { LocalFragments, type LocalFragmentsDeps } from './values/local-fragments.js';
 
@@ -65,8 +65,6 @@ async function openNode(options: ClusterNodeOptions, undo: Undo): Promise<Cluste
   const { backend, directory, clusterId } = options;
   const beganMs = backend.clock.monotonicMs();
   const folder = { location: directory, createIfMissing: true, errorIfExists: false };
-  prepareFolder(backend, folder);
-  undo.add(await backend.lock(directory));
   const { nodeId, clusterId: found } = openFolder(backend, folder, clusterId);
   const identity: Identity = { clusterId: found, nodeId };
   backend.warmNodeLog?.(directory);
@@ -116,10 +114,9 @@ async function openNode(options: ClusterNodeOptions, undo: Undo): Promise<Cluste
     return createHost(options, shared, { setting, prepared: whole }, group, { log, report });
   };
   for (const group of prepared.keys()) hosts.push(await openHost(group));
-  const lastStart = { clusterId, ...options.self, ...options.lastBoot };
+  const lastStart = { clusterId, ...storedStart(options.membership) };
   const ends = readLogEnds(portsOf(backend), directory, lastStart);
-  return new ClusterNode({
-    options,
+  return new ClusterNode(options, {
     log,
     undo,
     report,
@@ -130,6 +127,11 @@ async function openNode(options: ClusterNodeOptions, undo: Undo): Promise<Cluste
     ends,
     openMs: backend.clock.monotonicMs() - beganMs,
   });
+}
+
+/** The last start in which the node may have voted. A refused open counts a boot, but no start. */
+function storedStart({ self, starts }: NodeMembership): NodeStart {
+  return starts.find((start) => isSame(start, self)) ?? self;
 }
 
 function auditPaceOf({ backend, options }: ClusterNodeOptions): AuditPace | null {
@@ -146,9 +148,12 @@ function refuseMissingState({ directory }: ComputeTarget, journal?: RecoveredGro
   throw new ThemisError('THEMIS_SNAPSHOT_CORRUPT', message);
 }
 
-/** Recovers the groups from their journals. Throws THEMIS_LOG_CORRUPT when one is lost. */
+/**
+ * Recovers the groups from their journals. Throws THEMIS_LOG_CORRUPT when one is lost: a member has
+ * a journal of every group.
+ */
 function recoveredGroups(
-  { directory, completeGroups }: ClusterNodeOptions,
+  { directory, membership }: ClusterNodeOptions,
   { journals, damages, tail }: LogReport,
 ): Map<number, RecoveredGroup> {
   const refusal = (why: string): ThemisError => {
@@ -164,7 +169,7 @@ function recoveredGroups(
   for (const { group, recovered, lost } of journals) {
     if (lost !== null) throw refusal(lost);
     if (recovered !== null) found.set(group, reviveGroup(recovered));
-    else if (group < completeGroups) {
+    else if (membership.phase === 'member' && group < membership.groups) {
       throw refusal(`The log of ${directory} has lost the journal of group ${group}.`);
     }
   }
@@ -172,11 +177,11 @@ function recoveredGroups(
 }
 
 async function openValues(
-  { backend, options, self, directory, others, topology, disks }: ClusterNodeOptions,
+  { backend, options, membership, directory, others, topology, disks }: ClusterNodeOptions,
   { identity, hasSnapshot }: Pick<LocalFragmentsDeps, 'identity' | 'hasSnapshot'>,
   undo: Undo,
 ): Promise<LargeValues> {
-  const { node } = self;
+  const { node } = membership.self;
   const { clusterId } = identity;
   const kernelName = options.kernel;
   const deps = { backend, node, identity, directory, kernelName, hasSnapshot };
@@ -200,10 +205,10 @@ async function prepareShards(
   identity: Identity,
   lanes: number,
 ): Promise<(PreparedReplica | null)[]> {
-  const { backend, directory } = options;
-  const prepared = new Array<PreparedReplica | null>(options.groups).fill(null);
+  const { backend, directory, membership } = options;
+  const prepared = new Array<PreparedReplica | null>(membership.groups).fill(null);
   makeSyncedFolder(backend.fileSystem, `${directory}/shards`);
-  await inLanes(options.groups, lanes, async (group) => {
+  await inLanes(membership.groups, lanes, async (group) => {
     const setting = settingOf(options, identity, group);
     if (await hasData(backend, setting)) {
       prepared[group] = await prepareReplicaState(backend, setting, 0);
@@ -256,7 +261,7 @@ async function readJournal(
 }
 
 function startLog(
-  { backend, options, directory, arena, reserveBytes, newSegmentBytes }: ClusterNodeOptions,
+  { backend, options, directory, arena, reserveBytes, membership }: ClusterNodeOptions,
   identity: Identity,
   prepared: readonly (PreparedReplica | null)[],
 ) {
@@ -274,7 +279,7 @@ function startLog(
       identity,
       syncMode: options.syncMode === 'auto' ? 'direct' : options.syncMode,
       segmentBytes: options.segmentBytes,
-      newSegmentBytes,
+      newSegmentBytes: membership.segmentBytes,
       historyBytes: options.snapshotLogBytes,
       compression: options.compression,
       reserveBytes: reserveBytes ?? limits.nodeReserveBytes,
@@ -296,7 +301,8 @@ function createHost(
   group: number,
   { log, report }: Pick<OpenedNode, 'log' | 'report'>,
 ): ReplicaHost {
-  const { backend, metrics, options, groups, changed, peerOf, slots } = node;
+  const { backend, metrics, options, changed, peerOf, slots } = node;
+  const { groups } = node.membership;
   const { segmentBytes } = report;
   const journal = async () => {
     const { position: limit } = await log.status();

@@ -24,7 +24,6 @@ export {
   isTakingPart,
   type LoadReport,
   type MemberPhase,
-  type NodeBoot,
   type NodeJournals,
   type NodeMembership,
   type NodeStart,

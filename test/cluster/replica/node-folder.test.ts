@@ -117,7 +117,7 @@ test('first records of new and emptied replicas count once they are durable', as
     phase: 'founding',
   });
   let isStarting = true;
-  const started = engine.start().then(() => {
+  const started = engine.node.start().then(() => {
     isStarting = false;
   });
   while (isStarting) {

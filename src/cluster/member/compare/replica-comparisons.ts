@@ -213,7 +213,7 @@ export class ReplicaComparisons {
   #report({ shard, result, differences, uncompared, rebuilt }: ShardComparison): void {
     const { engine, environment } = this.#node;
     const where = capitalized(groupName(shard));
-    engine?.comparisons[result].inc();
+    engine?.telemetry.metrics.comparisons[result].inc();
     for (const { node, why } of uncompared) {
       const message = `${where}: the replica on node ${node} was not compared. ${why}`;
       environment.events.record('warn', 'replica not compared', message, { shard, peer: node });

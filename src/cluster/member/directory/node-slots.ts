@@ -60,7 +60,7 @@ export class NodeSlots {
       return record.membership.shards.find(({ shard }) => shard === engine.groupCount)?.founders;
     };
     for (let next = founders(); next !== undefined; next = founders()) {
-      await engine.addGroup(next);
+      await engine.node.addGroup(next);
     }
     const groups = engine.groupCount;
     // From here on, a start treats a missing journal of these groups as damage.

@@ -160,7 +160,7 @@ export class NodeObserver {
   }
 
   repairCounts(): RepairCounts {
-    return repairCountsOf(this.#node.engine?.arena);
+    return repairCountsOf(this.#node.engine?.telemetry.arena);
   }
 
   async metricsText(): Promise<string> {
@@ -208,7 +208,7 @@ export class NodeObserver {
   }
 
   checks(): readonly NodeCheck[] {
-    const { environment, record, phase, waitsFor, engine } = this.#node;
+    const { environment, record, phase, waitsFor } = this.#node;
     // A split's new shard has no slots yet, so its lack of a leader affects no call.
     const isUnused = (group: number) => record.current?.slots?.rangesOf(group).length === 0;
     return nodeChecks({
@@ -219,7 +219,7 @@ export class NodeObserver {
       groups: this.#openGroups().filter(
         ({ group, leader }) => leader !== null || group === 0 || !isUnused(group),
       ),
-      findings: [...(engine?.findings() ?? []), ...this.#slots.findings()],
+      findings: this.#findings(),
       security: this.#security(),
       isExpired: environment.links.isExpired?.() === true,
       catchingUp: this.catchingUp(),
@@ -451,13 +451,17 @@ export class NodeObserver {
 
   #problems(ofArchive: string | null | undefined): ReportedFinding[] {
     const { environment, engine, comparisons } = this.#node;
-    const own = [...(engine?.findings() ?? []), ...this.#slots.findings(), ...comparisons.findings];
+    const own = [...this.#findings(), ...comparisons.findings];
     if (this.#isRestoring) own.push('A restore is unfinished; wait, or run it again.');
     const elections = engine?.running?.losses.finding(environment.clock.monotonicMs());
     const shared = [...this.#security(), elections, ofArchive, whyNoThreads()].flatMap((problem) =>
       problem ? ({ kind: 'shared', nodes: [this.#self], problem } as const) : [],
     );
     return [...own.map(asFinding), ...shared];
+  }
+
+  #findings(): string[] {
+    return [...(this.#node.engine?.node.findings ?? []), ...this.#slots.findings()];
   }
 
   #security(): readonly string[] {

@@ -48,7 +48,7 @@ function causesOf({ record, gossip }: NodeContext, engine: NodeEngine): string[]
   const damages = report.damages.slice(-1).map(damageText);
   if (report.missing.length > 1) damages.push(missingText(report.missing));
   if (damages.length === 0 && !areEndsKnown) damages.push('earlier damage hides how its log ended');
-  const findings = engine.findings().map((finding) => finding.replace(/\.$/, ''));
+  const findings = engine.node.findings.map((finding) => finding.replace(/\.$/, ''));
   const causes = [...damages, ...findings, ...unheard.flat()];
   const isUnled = engine
     .openGroups()

@@ -344,7 +344,7 @@ export class NodeProcess implements RunningNode, NodeContext {
     if (this.#closing !== null) return;
     this.#startWaitsFor = whyLeaderless(this, engine);
     startProbe(this, engine);
-    await engine.start();
+    await engine.node.start();
     await record.update((own) => {
       if (own === null || own.phase === 'member') return own;
       return { ...own, phase: 'member', ...(environment.archiver && { awaitsArchive: true }) };

@@ -149,7 +149,7 @@ export class StoppedNodes {
     for (const engine of this.engines) {
       const own = states.filter(({ logs }) => logs.node === engine.node.self.node);
       if (own.length === 0 && this.#links === null) continue;
-      await engine.start(new Map(own.map(({ logs, state }) => [logs.group, state])));
+      await engine.node.start(new Map(own.map(({ logs, state }) => [logs.group, state])));
     }
   }
 

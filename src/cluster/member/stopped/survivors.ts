@@ -167,7 +167,7 @@ export class Survivors {
   async #joinNewShard(folders: readonly StoppedFolder[], known: KnownShards): Promise<void> {
     for (const engine of this.nodes.engines) {
       for (const { founders } of known.shards.slice(engine.groupCount)) {
-        await engine.addGroup(must(founders, 'a shard that is added has founders'));
+        await engine.node.addGroup(must(founders, 'a shard that is added has founders'));
       }
     }
     this.#metadata?.close();

@@ -61,7 +61,7 @@ export interface ReplicaHostOptions extends HostedDeps, TransferOptions {
   /** The most log that a group may pin, however large its state is. */
   readonly pinnableBytesMax: number;
   /** Called when the membership, the role or the serving status has changed. */
-  readonly changed: (host: ReplicaHost) => void;
+  readonly changed: (group: number) => void;
   /** Size of the ring, which holds the entries that the state has not applied. */
   readonly ringBytes: number;
   readonly snapshotLogBytes: number;
@@ -254,7 +254,7 @@ export class ReplicaHost implements GroupListener {
 
   role(role: GroupRole): void {
     this.#replica?.roleChanged(role);
-    this.#options.changed(this);
+    this.#options.changed(this.group);
   }
 
   proposalsLost(): void {
@@ -262,7 +262,7 @@ export class ReplicaHost implements GroupListener {
   }
 
   membership(_membership: Membership, _isCommitted: boolean): void {
-    this.#options.changed(this);
+    this.#options.changed(this.group);
   }
 
   entriesDropped(): void {
@@ -318,7 +318,7 @@ export class ReplicaHost implements GroupListener {
   /** The driver reports the error itself to the node's owner. */
   failed(): void {
     this.#replica?.leadershipLost();
-    this.#options.changed(this);
+    this.#options.changed(this.group);
   }
 
   /** Closes the state, after the node was stopped. */
@@ -365,7 +365,7 @@ export class ReplicaHost implements GroupListener {
     if (this.#paxos?.nextIndex !== 1) return this.#serve(await this.#open(prepared));
     this.#dormancy = 'dormant';
     this.#failure.end();
-    this.#options.changed(this);
+    this.#options.changed(this.group);
   }
 
   #wake(): void {
@@ -408,7 +408,7 @@ export class ReplicaHost implements GroupListener {
         return this.#snapshots.checkpoint;
       },
       sessions: this.#sessions,
-      serves: () => this.#options.changed(this),
+      serves: () => this.#options.changed(this.group),
       stateFailed: (replica, error) => this.#stateFailed(replica, error),
     });
     return opened;
@@ -515,7 +515,7 @@ export class ReplicaHost implements GroupListener {
 
   #stopServing(): void {
     this.node.stateUsable(this.group, false);
-    this.#options.changed(this);
+    this.#options.changed(this.group);
     this.#restoreSoon();
   }
 
@@ -613,7 +613,7 @@ export class ReplicaHost implements GroupListener {
     if (blocks.length > 0) replica.log.groupCommitted(blocks, committed);
     this.#failure.end();
     this.node.stateUsable(this.group, true);
-    this.#options.changed(this);
+    this.#options.changed(this.group);
   }
 }
 

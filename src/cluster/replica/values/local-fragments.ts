@@ -333,7 +333,8 @@ export class LocalFragments implements FragmentNode {
       redundancy: '',
       kernelName,
       threads: backend.deviceThreads,
-      lockFolder: (path) => backend.lock(path),
+      // The lock on the node's folder covers its device.
+      lockFolder: async () => async () => undefined,
       volumeBytes: backend.volumeBytes,
     });
     devices.listener = { deviceChanged: () => this.losses++ };
