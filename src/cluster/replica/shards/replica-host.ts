@@ -23,6 +23,7 @@ import {
   assert,
   harmless,
   isThemisError,
+  messageOf,
   must,
   probe,
   SerialQueue,
@@ -50,11 +51,13 @@ import {
   prepareReplicaState,
 } from './replica-state.js';
 import { type HostedDeps, ShardReplica } from './shard-replica.js';
-import type { InstalledSnapshot } from './snapshot-receiver.js';
-import { SnapshotTransfers, type TransferOptions } from './snapshot-transfers.js';
+import { type InstalledSnapshot, SnapshotReceiver } from './snapshot-receiver.js';
+import { SnapshotSender, type SnapshotSenderOptions } from './snapshot-sender.js';
 import { entryTruncated, StateFailure, wrongSnapshotsFirst } from './state-failure.js';
 
-export interface ReplicaHostOptions extends HostedDeps, TransferOptions {
+export interface ReplicaHostOptions
+  extends HostedDeps,
+    Pick<SnapshotSenderOptions, 'copyRate' | 'copiesTables'> {
   /** Reads the group's entries from the log on disk, including those evicted from memory. */
   readonly readJournal: () => Promise<RecoveredGroup>;
   readonly logOnDisk: LogOnDisk;
@@ -78,7 +81,8 @@ const scarceChecksMin = 2;
  */
 export class ReplicaHost implements GroupListener {
   readonly #options: ReplicaHostOptions;
-  readonly #transfers: SnapshotTransfers;
+  readonly #sender: SnapshotSender;
+  readonly #receiver: SnapshotReceiver;
   readonly lagging: LaggingMembers;
   /** Null until the group has a folder here. */
   #prepared: PreparedReplica | null;
@@ -95,6 +99,7 @@ export class ReplicaHost implements GroupListener {
   #committedIndex = 0;
   /** The sessions of all entries up to `#committedIndex`, at least. */
   #sessions = new WriteSessionTable();
+  #lastCopyFailure = '';
   #isClosed = false;
 
   constructor(options: ReplicaHostOptions, prepared: PreparedReplica | null) {
@@ -102,22 +107,28 @@ export class ReplicaHost implements GroupListener {
     this.#prepared = prepared;
     this.#failure = new StateFailure(options.backend.timers);
     this.#noteDamage();
+    const deps = { ...options, node: () => this.node };
     this.lagging = new LaggingMembers({
-      ...options,
-      node: () => this.node,
+      ...deps,
       stateBytes: () => this.#replica?.checkpoint.newest?.bytes ?? 0,
-      isSending: (to) => this.#transfers.sender.isSending(to),
+      isSending: (to) => this.#sender.isSending(to),
       released: (to) => {
         const removed = options.backend.compute('remove-outgoing', { ...options.setting, to });
         removed.catch(options.metrics.countFailure);
       },
     });
-    this.#transfers = new SnapshotTransfers(options, {
-      node: () => this.node,
+    const failed = (node: number, error: unknown): void => this.#copyFailed(node, error);
+    this.#sender = new SnapshotSender({
+      ...deps,
+      failed,
       lagging: this.lagging,
       replica: () => (this.#failure.damage === null ? this.#replica : null),
       newest: (from) => this.#newestSnapshot(from),
       sessions: (index) => this.#encodedSessions(index),
+    });
+    this.#receiver = new SnapshotReceiver({
+      ...deps,
+      failed,
       heldIndex: () => this.#heldIndex,
       install: (snapshot, adopt) => this.#change(() => this.#install(snapshot, adopt)),
     });
@@ -232,7 +243,7 @@ export class ReplicaHost implements GroupListener {
     return () => {
       requireRunning();
       node.addGroup({ group: this.group, recovered, listener: this, records });
-      this.#transfers.resume();
+      this.#sender.resume();
       if (this.#failure.isActive) this.#stopServing();
     };
   }
@@ -274,17 +285,17 @@ export class ReplicaHost implements GroupListener {
   }
 
   sendSnapshot(to: number, first: number): void {
-    this.#transfers.sender.send(to, first);
+    this.#sender.send(to, first);
   }
 
   snapshotPart(from: MemberName, message: SnapshotPart & { readonly ballot: number }): void {
     // The leader repeats a part that gets no answer.
     if (this.isDormant) this.#wake();
-    else this.#transfers.receiver.part(from, message);
+    else this.#receiver.part(from, message);
   }
 
   snapshotProgress(from: MemberName, message: SnapshotProgress): void {
-    this.#transfers.sender.progress(from, message);
+    this.#sender.progress(from, message);
   }
 
   /** A snapshot links every table, so a large state takes one less often, as in a plain store. */
@@ -326,7 +337,8 @@ export class ReplicaHost implements GroupListener {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#failure.cancelRetry();
-    this.#transfers.close();
+    this.#sender.close();
+    this.#receiver.close();
     this.lagging.close();
     await this.#changes.ended();
     this.#snapshots?.close();
@@ -441,6 +453,14 @@ export class ReplicaHost implements GroupListener {
     return checkpoint.index;
   }
 
+  #copyFailed(node: number, error: unknown): void {
+    const shard = this.group;
+    const message = `The copy of ${groupName(shard)} to node ${node} failed: ${messageOf(error)}`;
+    if (message === this.#lastCopyFailure) return;
+    this.#lastCopyFailure = message;
+    this.backend.events.record('warn', 'copy failed', message, { node, shard });
+  }
+
   /**
    * Replaces the state, one change at a time. A change that fails leaves no state, so a restore
    * follows: the group may need this replica again.
@@ -531,7 +551,7 @@ export class ReplicaHost implements GroupListener {
       this.#changes
         .take(() => this.#restore())
         .catch((error: unknown) => {
-          if (isThemisError(error, 'THEMIS_SNAPSHOT_CORRUPT')) this.#transfers.request();
+          if (isThemisError(error, 'THEMIS_SNAPSHOT_CORRUPT')) this.#receiver.request();
           this.#restoreLater(error);
         });
     });

@@ -14,7 +14,6 @@ import {
 import type { LaggingMembers } from './lagging-members.js';
 import type { ReplicaNode } from './replica-node.js';
 import type { ShardReplica } from './shard-replica.js';
-import type { SentState } from './snapshot-sender.js';
 
 export interface SentTablesDeps {
   readonly backend: Backend;
@@ -26,6 +25,16 @@ export interface SentTablesDeps {
   readonly node: () => ReplicaNode;
   /** Null while the state cannot be read. */
   readonly replica: () => ShardReplica | null;
+}
+
+export interface SentState {
+  /** Its last entry, which the log may evict meanwhile. */
+  readonly name: EntryName;
+  readonly bytes: number;
+  readonly list?: TableList;
+  /** The part that begins at `offset`. */
+  read(offset: number): Promise<Uint8Array>;
+  close?(): void;
 }
 
 /**

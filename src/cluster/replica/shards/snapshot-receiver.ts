@@ -13,27 +13,18 @@ import { bufferOf, isThemisError, must, probe, SerialQueue } from '../../../runt
 import { limits } from '../../../runtime/config/index.js';
 import { pause, withFile, writeWhole } from '../../../runtime/io/index.js';
 import { snapshotPath } from '../../../storage/wal/index.js';
-import {
-  type Backend,
-  type ComputeTarget,
-  partAt,
-  type TableList,
-} from '../../../store/core/index.js';
-import { partsOf, probeMs } from './snapshot-sender.js';
+import { partAt, type TableList } from '../../../store/core/index.js';
+import { partsOf, probeMs, type SnapshotSenderOptions } from './snapshot-sender.js';
 
-export interface SnapshotReceiverOptions {
-  readonly backend: Pick<Backend, 'clock' | 'timers' | 'fileSystem' | 'kernel' | 'compute'>;
-  readonly setting: ComputeTarget;
+export interface SnapshotReceiverOptions
+  extends Pick<SnapshotSenderOptions, 'backend' | 'group' | 'setting' | 'node' | 'failed'> {
   /**
    * The last entry that both the state and the log have; no snapshot up to it is needed. After a
    * crash the state may be ahead of the log, which then still needs a snapshot.
    */
   readonly heldIndex: () => number;
-  /** Reports the bytes that have arrived. */
-  readonly answer: (to: number, part: ReceivedPart, bytes: number, isUsed: boolean) => void;
   /** Rebuilds the state from the snapshot. `adopt` runs first, while no state is open. */
   readonly install: (snapshot: InstalledSnapshot, adopt?: () => Promise<void>) => Promise<void>;
-  readonly failed: (error: unknown) => void;
 }
 
 export type InstalledSnapshot = Omit<Extract<GroupEvent, { type: 'snapshotInstalled' }>, 'type'>;
@@ -69,7 +60,7 @@ export class SnapshotReceiver {
     if (kernel.kernel.crc32c(part.bytes, 0, part.bytes.length, 0) !== part.checksum) return;
     const take = () =>
       this.#take(from, part).catch((error: unknown) => {
-        if (!this.#isClosed) this.#options.failed(error);
+        if (!this.#isClosed) this.#options.failed(this.#options.node().self.node, error);
         this.#failure = error;
         this.#receiving = null;
         // The next answer makes the sender begin again, which must not become a busy loop.
@@ -78,15 +69,37 @@ export class SnapshotReceiver {
     void this.#parts.take(take);
   }
 
+  /** Asks the leader for a snapshot, when local snapshots and the log cannot rebuild the state. */
+  request(): void {
+    const node = this.#options.node();
+    const replica = node.runningReplica(this.#options.group);
+    const leader = replica?.leader ?? null;
+    if (replica === undefined || leader === null || leader === node.self.node) return;
+    const { followedBallot: ballot, firstIndex, journalBase } = replica;
+    this.#report(leader, { ballot, index: Math.max(firstIndex - 1, journalBase) }, 0, false);
+  }
+
   close(): void {
     this.#isClosed = true;
   }
 
+  /** Reports the bytes that have arrived. */
+  #report(
+    to: number,
+    { ballot, index }: Pick<ReceivedPart, 'ballot' | 'index'>,
+    receivedBytes: number,
+    installed: boolean,
+  ): void {
+    const { group, node } = this.#options;
+    const progress = { group, ballot, index, receivedBytes, installed };
+    if (node().isRunning) node().send(to, { type: 'snapshotProgress', ...progress });
+  }
+
   async #take(from: number, part: ReceivedPart): Promise<void> {
-    const { answer, heldIndex, backend } = this.#options;
+    const { heldIndex, backend } = this.#options;
     const { index, totalBytes, offset, bytes } = part;
     if (this.#isClosed) return;
-    if (index <= heldIndex()) return answer(from, part, totalBytes, true);
+    if (index <= heldIndex()) return this.#report(from, part, totalBytes, true);
     if (this.#awaitsOtherThan(from)) return;
     let receiving = this.#receiving;
     if (
@@ -94,7 +107,7 @@ export class SnapshotReceiver {
       receiving.index !== index ||
       receiving.totalBytes !== totalBytes
     ) {
-      if (offset > 0 || bytes.length === 0) return answer(from, part, 0, false);
+      if (offset > 0 || bytes.length === 0) return this.#report(from, part, 0, false);
       receiving = await this.#begin(from, part);
       this.#receiving = receiving;
     }
@@ -102,13 +115,13 @@ export class SnapshotReceiver {
     const isNext = offset === receiving.received && bytes.length > 0;
     if (isNext) receiving.received += bytes.length;
     // Before the write, so that the next part travels meanwhile.
-    if (receiving.received < totalBytes) answer(from, part, receiving.received, false);
+    if (receiving.received < totalBytes) this.#report(from, part, receiving.received, false);
     if (isNext) await this.#write(receiving, part);
     if (receiving.received < totalBytes) return;
     await this.#install(receiving, part);
     receiving.beganMs = receiving.heardMs = backend.clock.monotonicMs();
     this.#failure = null;
-    answer(from, part, totalBytes, true);
+    this.#report(from, part, totalBytes, true);
   }
 
   /**

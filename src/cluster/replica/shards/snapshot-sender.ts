@@ -12,44 +12,27 @@
  */
 
 import {
-  type EntryName,
   encodeMembership,
   type MemberName,
   nodeOf,
   type PaxosGroup,
   type SnapshotProgress,
 } from '../../../protocols/consensus/index.js';
-import { assert, ThemisError, viewOf } from '../../../runtime/base/index.js';
+import { assert, isThemisError, ThemisError, viewOf } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { readWhole, type TimerHandle } from '../../../runtime/io/index.js';
 import { snapshotPath } from '../../../storage/wal/index.js';
-import type { Backend, ComputeTarget, TableList } from '../../../store/core/index.js';
-import type { LaggingMembers } from './lagging-members.js';
-import type { ReplicaNode } from './replica-node.js';
+import { copyPath } from '../../../store/core/index.js';
+import { openTables, type SentState, type SentTablesDeps } from './sent-tables.js';
 
-export interface SnapshotSenderOptions {
-  readonly group: number;
-  readonly node: () => ReplicaNode;
-  readonly backend: Pick<Backend, 'timers' | 'fileSystem' | 'kernel'>;
-  readonly setting: ComputeTarget;
-  /** See `openTables`. */
-  readonly tables: (to: number, from: number) => Promise<SentState | null>;
+export interface SnapshotSenderOptions extends SentTablesDeps {
+  /** False while a node runs a release that cannot receive tables. */
+  readonly copiesTables: () => boolean;
   /** Index of the newest copied snapshot; takes one when there is none from this index on. */
   readonly newest: (from: number) => Promise<number>;
   /** The encoded session table, as of this entry at least. */
   readonly sessions: (index: number) => Uint8Array;
-  readonly lagging: Pick<LaggingMembers, 'copyBegins' | 'copied' | 'rebuilt'>;
   readonly failed: (to: number, error: unknown) => void;
-}
-
-export interface SentState {
-  /** Its last entry, which the log may evict meanwhile. */
-  readonly name: EntryName;
-  readonly bytes: number;
-  readonly list?: TableList;
-  /** The part that begins at `offset`. */
-  read(offset: number): Promise<Uint8Array>;
-  close?(): void;
 }
 
 interface Sending {
@@ -97,6 +80,16 @@ export class SnapshotSender {
       .finally(() => this.#preparing.delete(to));
   }
 
+  /** Resumes the copies that an earlier process was sending. */
+  resume(): void {
+    const { backend, setting, lagging } = this.#options;
+    if (backend.fileSystem.stat(copyPath(setting)) === null) return;
+    for (const to of backend.fileSystem.list(copyPath(setting)).map(Number).filter(Boolean)) {
+      lagging.track(to);
+      this.send(to);
+    }
+  }
+
   progress({ node: to }: MemberName, message: SnapshotProgress): void {
     const sending = this.#sending.get(to);
     // A member that has lost its state requests a snapshot by reporting zero bytes.
@@ -123,8 +116,9 @@ export class SnapshotSender {
   }
 
   async #begin(to: number, from: number, isRequested: boolean): Promise<void> {
-    const { backend, tables, sessions } = this.#options;
-    const state = (await tables(to, from)) ?? (await this.#openFile(to, from));
+    const { backend, copiesTables, sessions } = this.#options;
+    const tables = await (copiesTables() ? openTables(to, from, this.#options) : null);
+    const state = tables ?? (await this.#openFile(to, from));
     const replica = this.#replica;
     if (replica === undefined || state === null) {
       this.#end(to, false);
@@ -210,7 +204,10 @@ export class SnapshotSender {
   }
 
   #fail(to: number, error: unknown): void {
-    if (this.#replica !== undefined) this.#options.failed(to, error);
+    if (this.#replica !== undefined) {
+      if (isThemisError(error, 'THEMIS_STATE_CORRUPT')) this.#options.replica()?.stateFailed(error);
+      this.#options.failed(to, error);
+    }
     this.#end(to, false);
   }
 

@@ -68,22 +68,32 @@ function world(to: FileSystem = folder()) {
     nameAt: (index: number) => ({ index, ballot: 60, chain: 123 }),
   } as const;
   const node = {
+    self: { node: 2, incarnation: 1 },
     isRunning: true,
     runningReplica: () => replica as Pick<PaxosGroup, keyof typeof replica> as PaxosGroup,
-    send: (_to: number, message: GroupMessage) => {
+    send: (_to: number, message: GroupMessage): void => {
       if (message.type === 'snapshot') parts.push(message);
+      if (message.type !== 'snapshotProgress') return;
+      answers.push(message.receivedBytes);
+      sender.progress({ node: 2, incarnation: 1 }, message);
     },
     snapshotEnded: (_group: number, _to: number, isUsed: boolean) => ended.push(isUsed),
   };
-  const sender = new SnapshotSender({
+  const common = {
     group: 1,
     node: () => node as Pick<ReplicaNode, keyof typeof node> as ReplicaNode,
-    backend: { timers: memoryTimers(clock), fileSystem: from, kernel: { kernel } } as never,
     setting: { directory: '/s', kernel: undefined, identity },
-    tables: async () => null,
+    failed: (_node: number, error: unknown) => failures.push(error),
+  };
+  const ignore = () => undefined;
+  const sender: SnapshotSender = new SnapshotSender({
+    ...common,
+    backend: { timers: memoryTimers(clock), fileSystem: from, kernel: { kernel } } as never,
+    copiesTables: () => false,
+    copyRate: {} as never,
+    replica: () => null,
     newest: async () => 40,
-    lagging: { copyBegins: () => undefined, copied: () => undefined, rebuilt: () => undefined },
-    failed: (_to, error) => failures.push(error),
+    lagging: { copyBegins: ignore, copied: ignore, rebuilt: ignore } as never,
     sessions: () => sessions,
   });
   const compute = async () => adoptSnapshot(to, '/s', 40, kernel, identity);
@@ -95,20 +105,9 @@ function world(to: FileSystem = folder()) {
     compute,
   };
   const receiver = new SnapshotReceiver({
+    ...common,
     backend: backend as never,
-    setting: { directory: '/s', kernel: undefined, identity },
     heldIndex: () => installed.at(-1)?.index ?? 0,
-    failed: (error) => failures.push(error),
-    answer: (_to, { index }, receivedBytes, isUsed) => {
-      answers.push(receivedBytes);
-      const message = {
-        type: 'snapshotProgress',
-        index,
-        receivedBytes,
-        installed: isUsed,
-      } as const;
-      sender.progress({ node: 2, incarnation: 1 }, message);
-    },
     install: async (snapshot) => {
       installed.push(snapshot);
     },
