@@ -41,9 +41,8 @@ import { groupName } from '../../../store/health/index.js';
 import type { ClusterValues } from '../values/cluster-values.js';
 import type { GroupListener } from './hosted-replica.js';
 import { LaggingMembers, type LogOnDisk } from './lagging-members.js';
-import { RangeDigests } from './range-digests.js';
+import type { RangeDigests } from './range-digests.js';
 import type { ReplicaNode } from './replica-node.js';
-import { ReplicaSnapshots } from './replica-snapshots.js';
 import {
   lacksTable,
   openReplicaState,
@@ -67,7 +66,6 @@ export interface ReplicaHostOptions
   readonly changed: (group: number) => void;
   /** Size of the ring, which holds the entries that the state has not applied. */
   readonly ringBytes: number;
-  readonly snapshotLogBytes: number;
   /** Frees a part of the log's reserve for a state that found no space to open; never throws. */
   readonly spendReserve?: () => void;
 }
@@ -89,9 +87,6 @@ export class ReplicaHost implements GroupListener {
   #dormancy: 'dormant' | 'waking' | null = null;
   #node: ReplicaNode | null = null;
   #replica: ShardReplica | null = null;
-  /** The snapshots of the most recently opened replica. */
-  #snapshots: ReplicaSnapshots | null = null;
-  #digests: RangeDigests | null = null;
   /** Serializes installs, restores and retirements. */
   readonly #changes = new SerialQueue();
   readonly #failure: StateFailure;
@@ -157,7 +152,7 @@ export class ReplicaHost implements GroupListener {
 
   /** Null while the state cannot be read. */
   get digests(): RangeDigests | null {
-    return this.isRestoring ? null : this.#digests;
+    return this.isRestoring ? null : (this.#replica?.digests ?? null);
   }
 
   get isDormant(): boolean {
@@ -251,9 +246,7 @@ export class ReplicaHost implements GroupListener {
   committed(blocks: readonly EntryBlock[], index: number): void {
     this.#committedIndex = index;
     this.#sessions.committed(blocks);
-    if (this.#replica === null) return;
-    if (!this.#digests?.query) this.#snapshots?.committed(blocks, index);
-    else this.#digests.committed(blocks, index, (...part) => this.#snapshots?.committed(...part));
+    this.#replica?.committed(blocks, index);
   }
 
   stateDiverged(index: number): void {
@@ -310,7 +303,7 @@ export class ReplicaHost implements GroupListener {
   }
 
   linksWanted(): void {
-    if (this.#replica !== null) this.#snapshots?.link();
+    this.#replica?.snapshots.link();
   }
 
   /** Takes a snapshot, but only if this state uses linked snapshots, which are cheap. */
@@ -322,8 +315,8 @@ export class ReplicaHost implements GroupListener {
   /** Truncates the journal without a snapshot, because deletes on a full disk need its space. */
   shedJournal(): void {
     const replica = this.#replica;
-    const isSound = () => replica !== null && replica === this.#replica && !this.#failure.isActive;
-    if (isSound()) this.#snapshots?.shed(isSound);
+    const isSound = () => replica === this.#replica && !this.#failure.isActive;
+    if (isSound()) replica?.snapshots.shed(isSound);
   }
 
   /** The driver reports the error itself to the node's owner. */
@@ -341,8 +334,6 @@ export class ReplicaHost implements GroupListener {
     this.#receiver.close();
     this.lagging.close();
     await this.#changes.ended();
-    this.#snapshots?.close();
-    await this.#digests?.close();
     await this.#replica?.close();
     this.#replica = null;
     // No check of the next open would find a divergence again.
@@ -403,22 +394,10 @@ export class ReplicaHost implements GroupListener {
       node: this.node,
       state,
       opened: prepared.prepared.checked ?? {},
-      checkpoint: (replica) => {
-        const deps = {
-          ...this.#options,
-          node: this.node,
-          log: replica.log,
-          state: state.client,
-          found: prepared.survey.snapshots,
-          journalBase: this.#paxos?.journalBase ?? this.#committedIndex,
-          sessions: () => this.#encodedSessions(),
-          lagging: this.lagging,
-          stateFailed: (error: ThemisError) => replica.stateFailed(error),
-        };
-        this.#snapshots = new ReplicaSnapshots(deps);
-        this.#digests = new RangeDigests(deps, this.#snapshots.checkpoint);
-        return this.#snapshots.checkpoint;
-      },
+      found: prepared.survey.snapshots,
+      journalBase: this.#paxos?.journalBase ?? this.#committedIndex,
+      encodedSessions: () => this.#encodedSessions(),
+      lagging: this.lagging,
       sessions: this.#sessions,
       serves: () => this.#options.changed(this.group),
       stateFailed: (replica, error) => this.#stateFailed(replica, error),
@@ -607,8 +586,6 @@ export class ReplicaHost implements GroupListener {
   async #closeReplica(): Promise<void> {
     const before = this.#replica;
     this.#replica = null;
-    this.#snapshots?.close();
-    await this.#digests?.close();
     await before?.close().catch(harmless('`findings` reports the failed state'));
   }
 

@@ -46,7 +46,7 @@ export interface ReplicaSnapshotsDeps {
   readonly metrics: EngineMetrics;
   readonly memory: Pick<NodeMemory, 'snapshotTurns'>;
   /** The encoded session table. */
-  readonly sessions: () => Uint8Array;
+  readonly encodedSessions: () => Uint8Array;
   readonly lagging: Pick<LaggingMembers, 'nameAt'>;
   /** Called when a snapshot, which reads the whole state, finds a damaged record. */
   readonly stateFailed: (error: ThemisError) => void;
@@ -142,14 +142,14 @@ export class ReplicaSnapshots implements SnapshotTaker {
    * a snapshot once that fits.
    */
   shed(isSound: () => boolean): void {
-    const { node, group, log, sessions } = this.#deps;
+    const { node, group, log, encodedSessions } = this.#deps;
     const replica = node.runningReplica(group);
     // Look the entry up now, because it may be evicted while the state syncs.
     const name = replica?.nameAt(Math.min(log.committedIndex, replica.wholeCommit)) ?? null;
     if (name === null || name.index <= this.checkpoint.index) return;
     this.checkpoint.shed(name.index, () => {
       if (!node.isRunning || node.replica(group) !== replica || !isSound()) return false;
-      node.compact(group, name, sessions());
+      node.compact(group, name, encodedSessions());
       return true;
     });
   }
@@ -248,11 +248,12 @@ export class ReplicaSnapshots implements SnapshotTaker {
 
   /** The snapshot's last entry may have been evicted from memory while it was written. */
   async #compact(index: number): Promise<void> {
-    const { node, group, sessions, lagging } = this.#deps;
+    const { node, group, encodedSessions, lagging } = this.#deps;
     const replica = node.runningReplica(group);
     // After a crash the state may be ahead of the log's commit index.
     if (replica === undefined || index > replica.commitIndex) return;
     const name = replica.nameAt(index) ?? (await lagging.nameAt(index));
-    if (name !== null && node.replica(group) === replica) node.compact(group, name, sessions());
+    if (name === null || node.replica(group) !== replica) return;
+    node.compact(group, name, encodedSessions());
   }
 }

@@ -18,7 +18,7 @@ import {
   type EntryBlock,
   type EntryDraft,
   entryKinds,
-  type GroupReplica,
+  type PaxosGroup,
   type ReplicatedLog,
   type WriteNumber,
 } from '../../../protocols/consensus/index.js';
@@ -40,32 +40,19 @@ import {
 } from '../../../storage/wal/index.js';
 import { notLeader } from '../../../store/contract/index.js';
 import type { PreparedWrites } from './prepared-writes.js';
-import type { ProposalRounds } from './replica-node.js';
-
-export type LoggedReplica = Pick<
-  GroupReplica,
-  'canPropose' | 'leader' | 'nextIndex' | 'blocksBetween'
->;
+import type { ReplicaNode } from './replica-node.js';
 
 export interface ShardLogOptions {
   /** A power of two, at least three times the longest command. */
   readonly memory: Uint8Array;
-  /** The stream that the state's applier reads. */
-  readonly stream: number;
+  readonly node: ReplicaNode;
+  /** Also the stream that the state's applier reads. */
+  readonly group: number;
   readonly appliedIndex: number;
-  readonly replica: () => LoggedReplica | undefined;
-  readonly propose: (drafts: readonly EntryDraft[]) => number;
   /** Everything up to `index` is committed; it ends at `position` in the ring. */
   readonly committed: (index: number, position: number) => void;
   /** Bytes of commands that are proposed together, unless one is longer. */
   readonly blockBytesMax: number;
-  /** Whether too many records wait to accept proposals. */
-  readonly isOverloaded: () => boolean;
-  /** Throws THEMIS_DISK_FULL while the group takes deletes only. Default: it takes all. */
-  readonly checkGrowth?: () => void;
-  /** Throws THEMIS_DISK_FULL while the group refuses deletes too. */
-  readonly checkDeletes?: () => void;
-  readonly rounds: Pick<ProposalRounds, 'join'>;
   readonly prepared: PreparedWrites;
 }
 
@@ -116,12 +103,12 @@ export class ShardLog implements ReplicatedLog {
   readonly #pauses = new Set<CommitPause>();
 
   constructor(options: ShardLogOptions) {
-    const { memory, stream, appliedIndex } = options;
+    const { memory, group, appliedIndex } = options;
     this.#options = options;
     this.memory = memory;
     this.#ring = new RingWriter(memory);
     this.#view = new DataView(memory.buffer, memory.byteOffset, memory.length);
-    this.#record.stream = stream;
+    this.#record.stream = group;
     this.#positions = new PositionQueue(appliedIndex + 1);
     this.#ringIndex = appliedIndex;
     this.#committed = appliedIndex;
@@ -129,7 +116,11 @@ export class ShardLog implements ReplicatedLog {
   }
 
   get ballot(): Ballot {
-    return this.#options.replica()?.canPropose === true ? this.#ballot : 0;
+    return this.#replica?.canPropose === true ? this.#ballot : 0;
+  }
+
+  get #replica(): PaxosGroup | undefined {
+    return this.#options.node.runningReplica(this.#options.group);
   }
 
   get proposedIndex(): number {
@@ -173,22 +164,24 @@ export class ShardLog implements ReplicatedLog {
     this.#ballot = ballot;
   }
 
+  /** Throws THEMIS_DISK_FULL while the group takes deletes only. */
   checkGrowth(): void {
-    this.#options.checkGrowth?.();
+    this.#options.node.room?.checkGrowth(this.#options.group);
   }
 
+  /** Throws THEMIS_DISK_FULL while the group refuses deletes too. */
   checkDeletes(): void {
-    this.#options.checkDeletes?.();
+    this.#options.node.room?.checkDeletes(this.#options.group);
   }
 
   reserve(commandBytes: number, isDelete = false, isPromised = false): number {
-    const replica = this.#options.replica();
+    const replica = this.#replica;
     if (this.#ballot === 0 || replica?.canPropose !== true) {
       throw notLeader(replica?.leader ?? null);
     }
     if (!isDelete) this.checkGrowth();
     else if (!isPromised) this.checkDeletes();
-    if (this.#options.isOverloaded()) return -1;
+    if (this.#options.node.isOverloaded) return -1;
     if (this.#draftBytes + commandBytes > this.#options.blockBytesMax) this.flush();
     if (this.#drafts.length === 0 && !this.#catchUp(replica)) return -1;
     const offset = this.#ring.reserve(commandBytes);
@@ -217,7 +210,7 @@ export class ShardLog implements ReplicatedLog {
   #joinRound(canWait: boolean): void {
     if (this.#isDue) return;
     this.#isDue = !canWait;
-    this.#options.rounds.join(this, canWait);
+    this.#options.node.rounds.join(this, canWait);
   }
 
   /** Passes the proposed commands to the group. */
@@ -225,12 +218,12 @@ export class ShardLog implements ReplicatedLog {
     this.#isDue = false;
     if (this.#drafts.length === 0) return;
     const drafts = this.#drafts;
-    const replica = this.#options.replica();
+    const replica = this.#replica;
     if (replica?.canPropose !== true) return;
     assert(replica.nextIndex + drafts.length - 1 === this.#ringIndex, 'the ring is the log');
     this.#drafts = [];
     this.#draftBytes = 0;
-    this.#options.propose(drafts);
+    this.#options.node.propose(this.#options.group, drafts);
   }
 
   release(position: number): void {
@@ -299,36 +292,28 @@ export class ShardLog implements ReplicatedLog {
   }
 
   /** Adds the entries that the group appended itself to the ring. Returns false without room. */
-  #catchUp(replica: LoggedReplica): boolean {
+  #catchUp(replica: PaxosGroup): boolean {
     if (replica.nextIndex === this.#ringIndex + 1) return true;
-    for (const block of replica.blocksBetween(this.#ringIndex + 1, replica.nextIndex - 1)) {
-      for (const entry of block.entries()) {
-        if (entry.index > this.#ringIndex && !this.#copy(entry)) return false;
-      }
-    }
-    return true;
+    const blocks = replica.blocksBetween(this.#ringIndex + 1, replica.nextIndex - 1);
+    return blocks.every((block) => this.#copyBlock(block));
   }
 
   /** Copies committed entries into the ring, as far as it has room and they can be made whole. */
   copyBacklog(): void {
+    if (this.#backlog.length === 0) return;
     let copied = 0;
     for (const block of this.#backlog) {
       if (!this.#copyBlock(block)) break;
       this.#backlogBytes -= block.bytes;
       copied++;
     }
-    if (copied === 0) return;
     this.#backlog.splice(0, copied);
     this.#reportCommits();
   }
 
   #copyBlock(block: EntryBlock): boolean {
     for (const entry of block.entries()) {
-      if (entry.index <= this.#ringIndex) continue;
-      if (!this.#copy(entry)) {
-        this.#reportCommits();
-        return false;
-      }
+      if (entry.index > this.#ringIndex && !this.#copy(entry)) return false;
     }
     return true;
   }

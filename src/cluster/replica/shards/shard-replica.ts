@@ -4,7 +4,7 @@
  */
 
 import {
-  type EntryDraft,
+  type EntryBlock,
   entryKinds,
   type GroupRole,
   type WriteSessionTable,
@@ -59,8 +59,10 @@ import type { ValueRepair } from '../values/value-repair.js';
 import { GroupChanges, type ReadJournalChanges } from './group-changes.js';
 import { type GroupMemory, groupBuffers, type NodeMemory, usingMemory } from './node-memory.js';
 import { PreparedWrites, type ShorteningRules } from './prepared-writes.js';
+import { RangeDigests } from './range-digests.js';
 import { ReadBarriers } from './read-barriers.js';
 import type { ReplicaNode } from './replica-node.js';
+import { ReplicaSnapshots, type ReplicaSnapshotsDeps } from './replica-snapshots.js';
 import type { ReplicaState } from './replica-state.js';
 import { ShardLog } from './shard-log.js';
 import { ShardTerritory } from './shard-territory.js';
@@ -79,6 +81,7 @@ export interface HostedDeps {
   readonly auditPace: AuditPace | null;
   readonly commandBytesMax: number;
   readonly blockBytesMax: number;
+  readonly snapshotLogBytes: number;
   readonly shortening: ShorteningRules;
   /** Other shards, for cross-shard transactions. */
   readonly peerOf: (shard: number) => TransactionPeer;
@@ -88,14 +91,14 @@ export interface HostedDeps {
   readonly isReadOnly?: boolean;
 }
 
-export interface ShardReplicaDeps extends HostedDeps {
-  readonly node: ReplicaNode;
+export interface ShardReplicaDeps
+  extends HostedDeps,
+    Pick<ReplicaSnapshotsDeps, 'node' | 'found' | 'journalBase' | 'encodedSessions' | 'lagging'> {
   readonly state: ReplicaState;
   /** See StateAuditDeps. */
   readonly opened: { readonly repairs?: number; readonly unreadBytes?: number };
   /** The session table as of the group's committed entries. */
   readonly sessions: WriteSessionTable;
-  readonly checkpoint: (replica: ShardReplica) => Checkpoint;
   /** Called when the replica begins to serve. */
   readonly serves: () => void;
   /** Called when its state cannot be read or written any more. */
@@ -109,7 +112,9 @@ export interface ShardReplicaDeps extends HostedDeps {
 export class ShardReplica implements StoreReplica {
   readonly log: ShardLog;
   readonly store: Store;
+  readonly snapshots: ReplicaSnapshots;
   readonly checkpoint: Checkpoint;
+  readonly digests: RangeDigests;
   readonly audit: StateAudit;
   readonly territory: ShardTerritory;
   readonly barriers: ReadBarriers;
@@ -129,10 +134,18 @@ export class ShardReplica implements StoreReplica {
   #isClosed = false;
 
   constructor(deps: ShardReplicaDeps) {
-    const { backend, metrics, state, opened } = deps;
+    const { backend, node, group, metrics, state, opened, blockBytesMax } = deps;
     this.#deps = deps;
     this.#prepared = this.#createPrepared();
-    this.log = this.#createLog();
+    this.log = new ShardLog({
+      node,
+      group,
+      blockBytesMax,
+      memory: state.ring,
+      appliedIndex: state.openedIndex,
+      committed: (index, position) => this.store.logCommitted(index, position),
+      prepared: this.#prepared,
+    });
     const meter = usingMemory(metrics.cachedReads, () => this.#memory);
     this.#cache = new ReadCache(backend.cacheBytes, meter);
     this.#cache.pause();
@@ -142,18 +155,22 @@ export class ShardReplica implements StoreReplica {
     );
     this.#sessions = new WriteSessions(deps.sessions);
     this.#values = this.#createValues();
-    this.checkpoint = deps.checkpoint(this);
+    const stateFailed = (error: ThemisError): void => this.stateFailed(error);
+    const snapshotDeps = { ...deps, log: this.log, state: state.client, stateFailed };
+    this.snapshots = new ReplicaSnapshots(snapshotDeps);
+    this.checkpoint = this.snapshots.checkpoint;
+    this.digests = new RangeDigests(snapshotDeps, this.checkpoint);
     this.audit = new StateAudit({
       backend,
       state,
       opened,
       pace: deps.auditPace,
       checkpoint: this.checkpoint,
-      stateDamaged: (error) => this.stateFailed(error),
+      stateDamaged: stateFailed,
     });
     this.store = this.#createStore();
     const { log, store } = this;
-    store.committer.locks.expectStalls = (graceMs) => deps.node.expectStalls(graceMs);
+    store.committer.locks.expectStalls = (graceMs) => node.expectStalls(graceMs);
     this.territory = new ShardTerritory({ ...deps, log, store, confirm: () => this.confirm() });
     this.barriers = new ReadBarriers(log, store, backend.timers);
   }
@@ -296,6 +313,12 @@ export class ShardReplica implements StoreReplica {
     return written.then(() => this.#values.named(values));
   }
 
+  committed(blocks: readonly EntryBlock[], index: number): void {
+    const { snapshots, digests } = this;
+    if (digests.query === null) snapshots.committed(blocks, index);
+    else digests.committed(blocks, index, (...part) => snapshots.committed(...part));
+  }
+
   roleChanged(role: GroupRole): void {
     if (role.kind === 'leader' && role.ready) this.#serveWhenApplied(role.ballot);
     else if (role.kind !== 'leader') this.leadershipLost();
@@ -332,6 +355,8 @@ export class ShardReplica implements StoreReplica {
   }
 
   async close(): Promise<void> {
+    this.snapshots.close();
+    await this.digests.close();
     this.leadershipLost();
     this.#isClosed = true;
     this.#memory.leave();
@@ -416,24 +441,6 @@ export class ShardReplica implements StoreReplica {
     const { node, group } = this.#deps;
     const role = node.runningReplica(group)?.role;
     return role?.kind === 'leader' && role.ballot === ballot && !this.#isClosed;
-  }
-
-  #createLog(): ShardLog {
-    const { group, node, state, blockBytesMax } = this.#deps;
-    return new ShardLog({
-      memory: state.ring,
-      stream: group,
-      appliedIndex: state.openedIndex,
-      replica: () => node.runningReplica(group),
-      propose: (drafts: readonly EntryDraft[]) => node.propose(group, drafts),
-      committed: (index, position) => this.store.logCommitted(index, position),
-      blockBytesMax,
-      isOverloaded: () => node.isOverloaded,
-      checkGrowth: () => node.room?.checkGrowth(group),
-      checkDeletes: () => node.room?.checkDeletes(group),
-      rounds: node.rounds,
-      prepared: this.#prepared,
-    });
   }
 
   #createPrepared(): PreparedWrites {

@@ -61,16 +61,19 @@ function world(ringBytes = 4 * KiB, blockBytesMax = 1 * KiB, checkDeletes = (): 
   const told: [number, number][] = [];
   const clock = new ManualClock();
   const rounds = new ProposalRounds(memoryTimers(clock), (task) => tasks.push(task));
+  const node = {
+    runningReplica: () => replica,
+    propose: (_group: number, drafts: EntryDraft[]) => replica.append(20, drafts).firstIndex,
+    isOverloaded: false,
+    room: { checkGrowth: () => undefined, checkDeletes },
+    rounds,
+  };
   const log = new ShardLog({
     memory,
-    stream: 3,
+    node: node as never,
+    group: 3,
     appliedIndex: 0,
-    replica: () => replica,
-    propose: (drafts) => replica.append(20, drafts).firstIndex,
     blockBytesMax,
-    isOverloaded: () => false,
-    checkDeletes,
-    rounds,
     prepared: new PreparedWrites({
       rules: { isAllowed: () => false, loggedBytes: () => 0, reachBytes: 0 },
       entryAt: () => undefined,
