@@ -7,11 +7,10 @@ import type {
   Membership,
   NodeGroupEffect,
   PaxosGroup,
-  RecoveredGroup,
   SnapshotPart,
   SnapshotProgress,
 } from '../../../protocols/consensus/index.js';
-import { assert, ThemisError } from '../../../runtime/base/index.js';
+import { assert, Deferred, ThemisError } from '../../../runtime/base/index.js';
 import { notLeader } from '../../../store/contract/index.js';
 
 /**
@@ -57,29 +56,54 @@ type DeliveredEffect = Exclude<
   { type: 'append' | 'truncateJournal' | 'diverged' | 'readEntries' }
 >;
 
-/** Invariant: committed entries are delivered once, in order, with a gap only after `skipTo`. */
+interface RequestWaiter<T> {
+  readonly resolve: (value: T) => void;
+  readonly reject: (error: ThemisError) => void;
+}
+
+/**
+ * Invariants: committed entries are delivered once, in order, with a gap only after `skipTo`; each
+ * request settles exactly once, and `fail` settles all of them.
+ */
 export class HostedReplica {
   readonly group: number;
   readonly replica: PaxosGroup;
   readonly listener: GroupListener;
-  readonly requests: Requests;
-  /** The newest journal record at the time when the replica was hosted. */
-  readonly firstSequence: number;
+  /** Pending requests: reads by their id, leadership transfers and membership changes. */
+  readonly reads = new Map<number, RequestWaiter<number>>();
+  readonly transfers: ((done: boolean) => void)[] = [];
+  readonly changes: RequestWaiter<void>[] = [];
   /** Records appended to the journal since the replica was hosted. */
   appends = 0;
   /** The last committed entry that the listener has received. */
   #deliveredIndex: number;
+  /** The last record with which the replica was hosted, until that record is durable. */
+  #awaited: { readonly sequence: number; readonly durable: Deferred } | null;
 
+  /** `awaitedSequence` is null if the replica is hosted with durable records only. */
   constructor(
-    parts: Pick<HostedReplica, 'group' | 'replica' | 'listener' | 'requests'>,
-    started: RecoveredGroup,
+    { group, replica, listener }: Pick<HostedReplica, 'group' | 'replica' | 'listener'>,
+    baseIndex: number,
+    awaitedSequence: number | null,
   ) {
-    this.group = parts.group;
-    this.replica = parts.replica;
-    this.listener = parts.listener;
-    this.requests = parts.requests;
-    this.firstSequence = started.sequence;
-    this.#deliveredIndex = started.baseIndex;
+    this.group = group;
+    this.replica = replica;
+    this.listener = listener;
+    this.#deliveredIndex = baseIndex;
+    this.#awaited =
+      awaitedSequence === null ? null : { sequence: awaitedSequence, durable: new Deferred() };
+  }
+
+  /** Resolves when the first records of the replica's journal are durable. */
+  whenJournalled(): Promise<void> {
+    return this.#awaited?.durable.promise ?? Promise.resolve();
+  }
+
+  /** Called after each durable record. */
+  journalled(sequence: number): void {
+    if (this.#awaited === null || sequence < this.#awaited.sequence) return;
+    this.#awaited.durable.resolve();
+    this.#awaited = null;
   }
 
   /** A snapshot has replaced the entries up to `index`. */
@@ -88,33 +112,36 @@ export class HostedReplica {
   }
 
   deliver(effect: DeliveredEffect): void {
-    const { listener, requests } = this;
+    const { listener, reads, changes } = this;
     switch (effect.type) {
       case 'commit':
         this.#committed(effect.index);
         break;
       case 'role':
-        if (effect.role.kind !== 'leader') requests.leadershipLost();
+        if (effect.role.kind !== 'leader') this.#leadershipLost();
         listener.role(effect.role);
         break;
       case 'proposalsLost':
         listener.proposalsLost(effect.fromIndex);
         break;
       case 'readReady':
-        requests.readReady(effect.id, effect.index);
+        reads.get(effect.id)?.resolve(effect.index);
+        reads.delete(effect.id);
         break;
       case 'readFailed':
-        requests.readFailed(effect.id, this.replica.leader);
+        reads.get(effect.id)?.reject(notLeader(this.replica.leader));
+        reads.delete(effect.id);
         break;
       case 'membership':
-        if (effect.committed) requests.changed();
+        // Resolves the oldest pending change; only one runs at a time.
+        if (effect.committed) changes.shift()?.resolve();
         listener.membership(effect.membership, effect.committed);
         break;
       case 'membershipRefused':
-        requests.changeRefused(effect.why);
+        changes.pop()?.reject(changeRefused(effect.why));
         break;
       case 'transferEnded':
-        requests.transferEnded(effect.done);
+        this.transfers.shift()?.(effect.done);
         break;
       case 'sendSnapshot':
         listener.sendSnapshot(effect.to, effect.first);
@@ -131,6 +158,21 @@ export class HostedReplica {
     }
   }
 
+  fail(error: ThemisError): void {
+    for (const { reject } of [...this.reads.values(), ...this.changes.splice(0)]) reject(error);
+    this.reads.clear();
+    this.#awaited?.durable.reject(error);
+    for (const resolve of this.transfers.splice(0)) resolve(false);
+  }
+
+  /** Another leader may still commit a pending change. */
+  #leadershipLost(): void {
+    if (this.changes.length === 0) return;
+    const message = 'Leadership was lost before the change was committed; look at the membership.';
+    const error = new ThemisError('THEMIS_OUTCOME_UNKNOWN', message);
+    for (const { reject } of this.changes.splice(0)) reject(error);
+  }
+
   #committed(index: number): void {
     const first = this.#deliveredIndex + 1;
     if (index < first) return;
@@ -142,81 +184,8 @@ export class HostedReplica {
   }
 }
 
-interface RequestWaiter<T> {
-  readonly resolve: (value: T) => void;
-  readonly reject: (error: ThemisError) => void;
-}
-
-/**
- * Pending requests at one replica: reads, leadership transfers and membership changes.
- *
- * Invariants: each request settles exactly once; `fail` settles all of them.
- */
-export class Requests {
-  readonly reads = new Map<number, RequestWaiter<number>>();
-  readonly transfers: ((done: boolean) => void)[] = [];
-  readonly changes: RequestWaiter<void>[] = [];
-  readonly #begins: RequestWaiter<void>[] = [];
-  #isJournalled: boolean;
-
-  /** `isJournalled`: the replica had a journal before this start. */
-  constructor(isJournalled: boolean) {
-    this.#isJournalled = isJournalled;
-  }
-
-  /** Resolves when the first record of the replica's journal is durable. */
-  whenJournalled(): Promise<void> {
-    if (this.#isJournalled) return Promise.resolve();
-    return new Promise((resolve, reject) => this.#begins.push({ resolve, reject }));
-  }
-
-  /** Called after each durable record. */
-  journalled(): void {
-    if (this.#isJournalled) return;
-    this.#isJournalled = true;
-    for (const { resolve } of this.#begins.splice(0)) resolve();
-  }
-
-  readReady(id: number, index: number): void {
-    this.reads.get(id)?.resolve(index);
-    this.reads.delete(id);
-  }
-
-  readFailed(id: number, leader: number | null): void {
-    this.reads.get(id)?.reject(notLeader(leader));
-    this.reads.delete(id);
-  }
-
-  transferEnded(done: boolean): void {
-    this.transfers.shift()?.(done);
-  }
-
-  /** Resolves the oldest pending membership change; only one runs at a time. */
-  changed(): void {
-    this.changes.shift()?.resolve();
-  }
-
-  changeRefused(why: string): void {
-    const message = `The change of the membership was refused: ${why}.`;
-    this.changes.pop()?.reject(new ThemisError('THEMIS_UNAVAILABLE', message));
-  }
-
-  /** Another leader may still commit a pending change. */
-  leadershipLost(): void {
-    if (this.changes.length === 0) return;
-    const message = 'Leadership was lost before the change was committed; look at the membership.';
-    const error = new ThemisError('THEMIS_OUTCOME_UNKNOWN', message);
-    for (const { reject } of this.changes.splice(0)) reject(error);
-  }
-
-  fail(error: ThemisError): void {
-    const all = [...this.reads.values(), ...this.changes, ...this.#begins.splice(0)];
-    for (const { reject } of all) reject(error);
-    for (const resolve of this.transfers) resolve(false);
-    this.reads.clear();
-    this.changes.length = 0;
-    this.transfers.length = 0;
-  }
+function changeRefused(why: string): ThemisError {
+  return new ThemisError('THEMIS_UNAVAILABLE', `The change of the membership was refused: ${why}.`);
 }
 
 export function stopped(): ThemisError {

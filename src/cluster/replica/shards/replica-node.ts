@@ -53,13 +53,7 @@ import { type Log, type LogWriterStatus, spaceLevels } from '../../../storage/wa
 import { firstRecord } from '../../../store/core/index.js';
 import type { DiskRoom } from './disk-room.js';
 import { Fitness, type FitnessBounds, fitnessBounds } from './fitness.js';
-import {
-  diverged,
-  type GroupListener,
-  HostedReplica,
-  Requests,
-  stopped,
-} from './hosted-replica.js';
+import { diverged, type GroupListener, HostedReplica, stopped } from './hosted-replica.js';
 import { JournalQueue, type JournalQueueOptions } from './journal-queue.js';
 import { LeaderLosses } from './leader-losses.js';
 
@@ -99,8 +93,6 @@ interface HostedGroup {
   readonly group: number;
   readonly recovered: RecoveredGroup;
   readonly listener: GroupListener;
-  /** Between candidates of one epoch the higher one wins. Default 0. */
-  readonly priority?: number;
   /** Records to append to the journal first, after the recovered ones. */
   readonly records?: readonly JournalRecord[];
 }
@@ -223,42 +215,40 @@ export class ReplicaNode {
   }
 
   /** Hosts a replica, replacing an existing one. A new journal begins with its membership. */
-  addGroup({ group, recovered, listener, priority = 0, records = [] }: HostedGroup): PaxosGroup {
+  addGroup({ group, recovered, listener, records = [] }: HostedGroup): void {
     assert(this.isRunning, 'a node that runs hosts groups');
     const { self, random, kernel, timing, keptBytesMax, blockBytesMax } = this.#options;
     this.#node.removeGroup(group);
-    this.#hosted.get(group)?.requests.fail(stopped());
+    this.#hosted.get(group)?.fail(stopped());
     if (!this.#durableRecords.has(group)) this.#durableRecords.set(group, recovered.sequence);
-    let started = recovered.sequence === 0 ? this.#begin(group, recovered) : recovered;
-    for (const record of records) {
-      started = { ...started, sequence: started.sequence + 1 };
-      this.#append(group, started.sequence, record);
-    }
+    const first = recovered.sequence === 0 ? [firstRecord(recovered), ...records] : records;
+    let { sequence } = recovered;
+    for (const record of first) this.#append(group, ++sequence, record);
     const replica = this.#node.addGroup(
       group,
       (view) =>
         new PaxosGroup({
           group,
           self,
-          priority,
+          priority: 0,
           view,
           random: random.stream(`election ${self.node} ${group}`),
-          recovered: started,
+          recovered: { ...recovered, sequence },
           kernel,
           timing,
           keptBytesMax,
           blockBytesMax,
         }),
     );
-    const requests = new Requests(recovered.sequence > 0 && records.length === 0);
-    this.#hosted.set(group, new HostedReplica({ group, replica, listener, requests }, started));
-    this.#step({ type: 'group', group, event: { type: 'tick' } });
-    return replica;
+    const awaited = first.length === 0 ? null : sequence;
+    const hosted = new HostedReplica({ group, replica, listener }, recovered.baseIndex, awaited);
+    this.#hosted.set(group, hosted);
+    this.#stepGroup(group, { type: 'tick' });
   }
 
   /** Resolves when the group's journal is durable. */
   whenJournalled(group: number): Promise<void> {
-    return this.#hostedOf(group).requests.whenJournalled();
+    return this.#hostedOf(group).whenJournalled();
   }
 
   /**
@@ -285,7 +275,7 @@ export class ReplicaNode {
     if (hosted === undefined || !this.isRunning) return Promise.reject(stopped());
     const id = ++this.#readIds;
     return new Promise((resolve, reject) => {
-      hosted.requests.reads.set(id, { resolve, reject });
+      hosted.reads.set(id, { resolve, reject });
       this.#stepGroup(group, { type: 'read', id });
     });
   }
@@ -315,7 +305,7 @@ export class ReplicaNode {
     while (!this.rounds.isEmpty) await this.rounds.next();
     const hosted = this.#hostedOf(group);
     return new Promise((resolve) => {
-      hosted.requests.transfers.push(resolve);
+      hosted.transfers.push(resolve);
       this.#stepGroup(group, { type: 'transfer', to });
     });
   }
@@ -326,7 +316,7 @@ export class ReplicaNode {
     while (!this.rounds.isEmpty) await this.rounds.next();
     const hosted = this.#hostedOf(group);
     return new Promise((resolve, reject) => {
-      hosted.requests.changes.push({ resolve, reject });
+      hosted.changes.push({ resolve, reject });
       this.#stepGroup(group, { type: 'changeMembership', change });
     });
   }
@@ -385,12 +375,6 @@ export class ReplicaNode {
     const hosted = this.#hosted.get(group);
     if (hosted === undefined || !this.isRunning) throw stopped();
     return hosted;
-  }
-
-  /** Appends the first record of a journal. */
-  #begin(group: number, recovered: RecoveredGroup): RecoveredGroup {
-    this.#append(group, 1, firstRecord(recovered));
-    return { ...recovered, sequence: 1 };
   }
 
   #stepGroup(group: number, event: GroupEvent): void {
@@ -496,7 +480,7 @@ export class ReplicaNode {
     this.fitness.durable(clock.monotonicMs(), log.inFlight > 0 || this.#journal.isWaiting);
     const hosted = this.#hosted.get(group);
     if (hosted === undefined) return;
-    if (sequence >= hosted.firstSequence) hosted.requests.journalled();
+    hosted.journalled(sequence);
     this.#stepGroup(group, { type: 'durable', sequence });
   }
 
@@ -605,7 +589,7 @@ export class ReplicaNode {
     this.#journal.end();
     this.#outbox.close();
     this.rounds.close();
-    for (const { requests } of this.#hosted.values()) requests.fail(why);
+    for (const hosted of this.#hosted.values()) hosted.fail(why);
   }
 }
 
