@@ -33,7 +33,7 @@ export { observeNodes } from './observe-nodes.js';
 export { type ClusterPorts, portsOf, readBlock, writeBlock } from './sealed-file.js';
 export type { LogState } from './shards/fitness.js';
 export { type LossCause, lossTexts } from './shards/leader-losses.js';
-export { isDamage, ReplicaHost } from './shards/replica-host.js';
+export { isDamage, ReplicaHost, stoppedError } from './shards/replica-host.js';
 export { ShardReplica } from './shards/shard-replica.js';
 export { tooWideFor } from './values/cluster-code.js';
 export { hasDevices } from './values/local-fragments.js';

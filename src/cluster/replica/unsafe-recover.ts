@@ -25,8 +25,6 @@ export interface ForcedGroup {
   readonly recovered: RecoveredGroup;
   /** To be journalled before the group is hosted, in order, after `recovered.sequence`. */
   readonly records: readonly JournalRecord[];
-  /** Entries up to this index are kept; later ones on any other node are lost. */
-  readonly keptIndex: number;
 }
 
 /** The most advanced log: by its last ballot, then by its length. */
@@ -87,7 +85,10 @@ export function logAfterState(
   };
 }
 
-/** Forces `self` to be the only voter; the surviving `others` become learners. */
+/**
+ * Forces `self` to be the only voter; the surviving `others` become learners. Entries up to the
+ * first hole are kept; later ones on any other node are lost.
+ */
 export function forceGroup(
   { recovered, repairs }: RepairedLog,
   self: MemberName,
@@ -121,7 +122,6 @@ export function forceGroup(
       { type: 'promise', promised },
       { type: 'accept', block, commitIndex, endKnown: true },
     ],
-    keptIndex: end.index,
   };
 }
 

@@ -51,8 +51,7 @@ test('the node that goes on is the only voter, others that are left learn', () =
   const [self, other] = [names[1], names[3]];
   if (self === undefined || other === undefined) throw new Error('five names');
   const log = { recovered: logOf([70, 90]), repairs: [] };
-  const { recovered, records, keptIndex } = forceGroup(log, self, [other], kernel);
-  assert.is(keptIndex, 2);
+  const { recovered, records } = forceGroup(log, self, [other], kernel);
   assert.is(recovered.commitIndex, 3);
   assert.ok(recovered.promised > 90);
   assert.equal(
@@ -84,7 +83,7 @@ test('what is behind a hole is kept when another log fills it', () => {
     [[other, short], 3, ['repair', 'promise', 'accept']],
   ] as const) {
     const forced = forceGroup(repairedLog(holed, others), self, [], kernel);
-    assert.is(forced.keptIndex, keptIndex);
+    assert.is(forced.recovered.commitIndex, keptIndex + 1);
     assert.equal(
       forced.records.map(({ type }) => type),
       types,

@@ -9,7 +9,7 @@ import type {
 import { isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { pause } from '../../../runtime/io/index.js';
-import { isDamage, type NodeEngine, type NodeFolder } from '../../replica/index.js';
+import { isDamage, type NodeEngine, type NodeFolder, stoppedError } from '../../replica/index.js';
 import { foundedTopology } from '../directory/founding.js';
 import {
   type HandshakeStep,
@@ -66,7 +66,7 @@ export class PlaceFinder {
     let asksAll = true;
     for (;;) {
       await (asksAll ? gossip.round() : gossip.round(limits.peersOfRoundMax, isAwaited));
-      if (this.#deps.isStopped()) throw stopped();
+      if (this.#deps.isStopped()) throw stoppedError();
       const step = nextStep(this.#state());
       const mayHaveTwin = step.kind === 'taken' || step.kind === 'join';
       if (!mayHaveTwin) this.#takenSinceMs = null;
@@ -297,8 +297,4 @@ export class PlaceFinder {
 function copied(directory: string): ThemisError {
   const message = `${directory} is a copy of the folder of a running node.`;
   return new ThemisError('THEMIS_FOLDER_INVALID', message);
-}
-
-function stopped(): ThemisError {
-  return new ThemisError('THEMIS_CLOSED', 'The node was stopped while it started.');
 }

@@ -13,6 +13,7 @@ import {
   type JournalRecord,
   type MemberName,
   type Membership,
+  memberOf,
   type PaxosGroup,
   type RecoveredGroup,
   type SnapshotPart,
@@ -223,7 +224,7 @@ export class ReplicaHost implements GroupListener {
     this.#committedIndex = recovered.baseIndex;
     this.#sessions = WriteSessionTable.decode(recovered.sessions, this.#kernel);
     const isEmpty = !hasEntries(recovered) && records.length === 0 && this.appliedIndex === 0;
-    if (isEmpty && !isIn(recovered.membership, node.self)) this.#dormancy = 'dormant';
+    if (isEmpty && !memberOf(recovered.membership, node.self.node)) this.#dormancy = 'dormant';
     await this.#changes.take(async () => {
       if (this.#isClosed || this.isDormant) return;
       const prepared = this.#prepared ?? (await this.#prepare(recovered.baseIndex));
@@ -352,7 +353,8 @@ export class ReplicaHost implements GroupListener {
     const replica = this.#paxos;
     if (replica === undefined || this.#isClosed || this.appliedIndex === 0) return;
     // The group has added this node again since that epoch.
-    if (replica.membership.epoch >= epoch && isIn(replica.membership, this.node.self)) return;
+    const { membership } = replica;
+    if (membership.epoch >= epoch && memberOf(membership, this.node.self.node)) return;
     const { backend, setting } = this.#options;
     const emptied = replica.emptied(epoch);
     const records = [firstRecord(emptied)];
@@ -618,11 +620,7 @@ export function hasEntries({ baseIndex, blocks }: RecoveredGroup): boolean {
   return baseIndex > 0 || blocks.length > 0;
 }
 
-function isIn({ members }: Membership, { node }: MemberName): boolean {
-  return members.some((member) => member.node === node);
-}
-
-function stoppedError(): ThemisError {
+export function stoppedError(): ThemisError {
   return new ThemisError('THEMIS_CLOSED', 'The node was stopped while it started.');
 }
 

@@ -119,11 +119,6 @@ export class ClusterValues implements ValueService {
     return this.#deps.options.inlineBytesMax ?? limits.clusterInlineBytesMax;
   }
 
-  /** Numbers of new values are above this one. */
-  raiseAbove(value: number): void {
-    this.#names.raiseAbove(value);
-  }
-
   /** Throws THEMIS_DEVICES_TOO_FEW, THEMIS_DISK_FULL and the errors of `chunks`. */
   async stage(chunks: ValueChunks, begun?: Uint8Array, key?: Uint8Array): Promise<Uint8Array> {
     const { nodes, zones, replicas, options, backend } = this.#deps;
@@ -172,10 +167,11 @@ export class ClusterValues implements ValueService {
   }
 
   /**
-   * Stops keeping all values. Called when this node starts to lead a shard, because the previous
-   * leader may have deleted them.
+   * Called when this node starts to lead a shard. Numbers of new values are above `highest`. It
+   * stops keeping all values, because the previous leader may have deleted them.
    */
-  releaseAll(): void {
+  beginLeading(highest: number): void {
+    this.#names.raiseAbove(highest);
     this.#kept.clear();
   }
 

@@ -42,8 +42,7 @@ export class ShardValues implements StoreBlobs {
   async prepare(highestUnapplied = 0): Promise<void> {
     const { catalog, values } = this.#deps;
     const highest = Math.max(highestUnapplied, await catalog.highest());
-    values.raiseAbove(highest);
-    values.releaseAll();
+    values.beginLeading(highest);
     this.#inUse ||= highest > 0;
   }
 
