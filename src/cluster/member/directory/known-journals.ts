@@ -8,17 +8,9 @@ import { isOlderStart, type NodeJournals } from '../../../protocols/metadata/ind
 
 /** Invariant: only a newer start, or a higher count in the same start, replaces an entry. */
 export class KnownJournals {
-  readonly #own: () => NodeJournals | null;
   readonly #newest = new Map<number, NodeJournals>();
 
-  /** `own`: this node's counts, or null before it participates. */
-  constructor(own: () => NodeJournals | null) {
-    this.#own = own;
-  }
-
   all(): NodeJournals[] {
-    const own = this.#own();
-    if (own !== null) this.learn([own]);
     return [...this.#newest.values()];
   }
 

@@ -1,15 +1,13 @@
 /** Pure questions about the cluster, answered from a node's copy of the directory. */
 
-import { featureLevel, type NodeIdentity } from '../../../network/session/index.js';
 import type { MemberName } from '../../../protocols/consensus/index.js';
 import type {
   FoundingPlan,
-  Introduction,
   NodeMembership,
   NodeRecord,
   ShardRecord,
 } from '../../../protocols/metadata/index.js';
-import type { NodeEngine, ReplicaSummary } from '../../replica/index.js';
+import type { ReplicaSummary } from '../../replica/index.js';
 import type { NodeOptions } from '../node.js';
 import { membersOf } from './directory-upkeep.js';
 
@@ -81,32 +79,6 @@ export function nodesAt(nodes: readonly NodeRecord[], address: string): NodeReco
   const listed = nodes.filter((one) => one.address === address);
   const best = Math.min(...listed.map(rankOf));
   return listed.filter((one) => rankOf(one) === best);
-}
-
-export function identityOf(membership: NodeMembership | null): NodeIdentity | null {
-  return membership && { clusterId: membership.clusterId, node: membership.self.node };
-}
-
-/** This node's introduction; the caller adds `journals` and `vitals`. */
-export function introductionOf(
-  { options, zone }: { readonly options: NodeOptions; readonly zone: string },
-  address: string,
-  membership: NodeMembership | null,
-  engine: NodeEngine | null,
-): Introduction {
-  const isFounded = membership !== null && membership.phase !== 'founding';
-  const numbers = membership?.nodes.map(({ node }) => node) ?? [];
-  return {
-    address,
-    zone,
-    membership,
-    plan: isFounded ? null : foundingPlanOf(options, address),
-    heard: numbers.filter((node) => engine?.hears(node)),
-    led: engine?.led() ?? [],
-    fragments: engine?.largeValues.fragments.count ?? 0,
-    splitsShards: true,
-    featureLevel,
-  };
 }
 
 /** How this node would bootstrap a cluster; null if its options make it join one. */

@@ -117,6 +117,7 @@ export class NodeObserver {
     return (this.#node.engine?.metadataBallot ?? null) !== null;
   }
 
+  /** The number of log syncs so far; it rises while the node writes. */
   get syncs(): number {
     return this.#node.engine?.node.replicaNode?.syncs ?? 0;
   }

@@ -5,61 +5,20 @@
  * node skips the rotation in most rounds. The values in shard 1 record downtimes: see Absences.
  */
 
-import {
-  groupOf,
-  type NodeMembership,
-  type SlotMap,
-  slotOf,
-} from '../../../protocols/metadata/index.js';
+import { groupOf, type SlotMap, slotOf } from '../../../protocols/metadata/index.js';
 import { assert, must } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import { RunDeadline, type Timing } from '../../../runtime/io/index.js';
-import type { Kernel } from '../../../runtime/kernel/index.js';
-import type { ProbedStates, ShardStates, SloMonitor } from '../../../runtime/slo/index.js';
+import { RunDeadline } from '../../../runtime/io/index.js';
+import type { ProbedStates, ShardStates } from '../../../runtime/slo/index.js';
 import { probeKeysStart } from '../../../storage/state/index.js';
-import type { GroupHealth } from '../../../store/contract/index.js';
 import type { NodeEngine } from '../../replica/index.js';
-import type { RoutedStore } from '../../router/index.js';
 import type { NodeContext } from '../directory/node-context.js';
-import type { NodePhase } from '../node.js';
 import { Absences, type ProbeRecord } from './absences.js';
-
-export interface ShardProbeDeps extends Timing {
-  readonly kernel: Kernel;
-  readonly monitor: Pick<SloMonitor, 'addOutage' | 'objectives' | 'standstill'>;
-  readonly membership: () => NodeMembership;
-  readonly phase: () => NodePhase;
-  /** Whether the node is idle: see NodeRounds. */
-  readonly isCalm: () => boolean;
-  /** The last verdict; null before the first. */
-  readonly health: () => {
-    readonly groups: readonly Pick<GroupHealth, 'group' | 'isWritable'>[];
-  } | null;
-  readonly store: () => Pick<RoutedStore, 'put' | 'get'>;
-}
-
-/** Starts the periodic probes of a node. They end with its engine. */
-export function startProbe(node: NodeContext, { kernel, monitor, health }: NodeEngine): void {
-  const { clock, timers, owner } = node.environment;
-  // An embedded cluster measures its nodes together, and writes nothing while it is idle.
-  if (owner !== undefined) return;
-  const probe = new ShardProbe({
-    kernel,
-    clock,
-    timers,
-    monitor,
-    health,
-    membership: () => node.record.membership,
-    phase: () => node.phase,
-    isCalm: () => node.isCalm,
-    store: () => node.store(),
-  });
-  monitor.start(probe.run);
-}
 
 /** Invariant: a shard has at most one probe in flight. */
 export class ShardProbe {
-  readonly #deps: ShardProbeDeps;
+  readonly #node: NodeContext;
+  readonly #engine: NodeEngine;
   /** When the probes began (monotonic). */
   readonly #startedMs: number;
   /** This start bootstraps or joins the cluster; it is no restart. */
@@ -74,37 +33,39 @@ export class ShardProbe {
   #keys: { readonly slots: SlotMap; readonly byGroup: Map<number, Buffer> } | null = null;
   readonly #absences: Absences;
 
-  constructor(deps: ShardProbeDeps) {
-    this.#deps = deps;
-    const { clock, membership, monitor } = deps;
-    this.#startedMs = clock.monotonicMs();
-    this.#isNew = membership().phase !== 'member';
+  constructor(node: NodeContext, engine: NodeEngine) {
+    this.#node = node;
+    this.#engine = engine;
+    const { record, environment } = node;
+    const { monitor } = engine;
+    this.#startedMs = environment.clock.monotonicMs();
+    this.#isNew = record.membership.phase !== 'member';
     this.#absences = new Absences({
-      clock,
-      node: () => membership().self.node,
+      clock: environment.clock,
+      node: () => record.membership.self.node,
       intervalMs: monitor.objectives.probeSeconds * 1000,
       startedMs: this.#startedMs,
       standstill: () => monitor.standstill,
       found: (fromMs, toMs) => {
-        void monitor.addOutage(membership().slots?.shards.map(groupOf) ?? [], fromMs, toMs);
+        void monitor.addOutage(record.membership.slots?.shards.map(groupOf) ?? [], fromMs, toMs);
       },
     });
   }
 
   /** One round: whether each shard works. Empty if nothing counts yet; null if it cannot probe. */
   readonly run = async (): Promise<ProbedStates | null> => {
-    const { membership, phase, clock, timers, monitor } = this.#deps;
-    const { slots, self, phase: stage } = membership();
+    const { record, phase, environment } = this.#node;
+    const { slots, self, phase: stage } = record.membership;
     // Objectives do not apply yet while the cluster bootstraps or this node joins.
-    if (stage !== 'member' || (this.#isNew && phase() === 'starting')) return new Map();
+    if (stage !== 'member' || (this.#isNew && phase === 'starting')) return new Map();
     // A node that has just started knows no leaders, although the cluster may have some.
-    const isLate = clock.monotonicMs() - this.#startedMs > limits.leaderWaitMs;
-    if (phase() === 'starting' || slots === null) return isLate ? null : new Map();
-    if (phase() === 'stopped') return new Map();
+    const isLate = environment.clock.monotonicMs() - this.#startedMs > limits.leaderWaitMs;
+    if (phase === 'starting' || slots === null) return isLate ? null : new Map();
+    if (phase === 'stopped') return new Map();
     if (this.#keys?.slots !== slots)
       this.#keys = { slots, byGroup: this.#keysOf(self.node, slots) };
     const keys = this.#keys.byGroup;
-    const judged = this.#deps.health()?.groups ?? [];
+    const judged = this.#engine.health()?.groups ?? [];
     const states = new Map(
       judged.flatMap(({ group, isWritable }) =>
         keys.has(group) ? [[group, isWritable] as const] : [],
@@ -117,16 +78,16 @@ export class ShardProbe {
       .map(async ([group, key]) => {
         if (!this.#pending.has(group)) states.set(group, await this.#probe(group, key, slots));
       });
-    const waitMs = Math.min(limits.sloProbeMs, monitor.objectives.probeSeconds * 900);
+    const waitMs = Math.min(limits.sloProbeMs, this.#engine.monitor.objectives.probeSeconds * 900);
     await new Promise<void>((resolve) => {
-      const deadline = new RunDeadline(timers, waitMs, resolve);
+      const deadline = new RunDeadline(environment.timers, waitMs, resolve);
       void Promise.all(probes).then(() => {
         deadline.cancel();
         resolve();
       });
     });
     // Probes that this node's own stop has aborted say nothing about the shards.
-    if (phase() === 'stopped') return new Map();
+    if (this.#node.phase === 'stopped') return new Map();
     this.#failed = new Set([...chosen].filter((group) => states.get(group) !== true));
     if (chosen.size === keys.size) return new Map(states);
     return Object.assign(new Map(states), { probed: chosen });
@@ -136,7 +97,7 @@ export class ShardProbe {
   #choose(groups: readonly number[], writable: ShardStates, node: number): Set<number> {
     const doubted = new Set([...this.#failed, ...groups.filter((one) => !writable.get(one))]);
     const chosen = new Set([1, ...[...doubted].slice(0, limits.sloDoubtedShardsMax)]);
-    if (this.#deps.isCalm() && ++this.#calmRounds < limits.sloCalmRotationRounds) return chosen;
+    if (this.#node.isCalm && ++this.#calmRounds < limits.sloCalmRotationRounds) return chosen;
     this.#calmRounds = 0;
     const others = groups.filter((group) => group !== 1);
     const count = Math.min(others.length, limits.sloRotatedShards);
@@ -148,7 +109,7 @@ export class ShardProbe {
   }
 
   async #probe(group: number, key: Buffer, slots: SlotMap): Promise<boolean> {
-    const { store, clock } = this.#deps;
+    const { clock } = this.#node.environment;
     assert(!this.#pending.has(group), 'a shard has one probe in flight');
     this.#pending.add(group);
     try {
@@ -158,8 +119,8 @@ export class ShardProbe {
           ? await this.#absences.next(() => this.#records(slots))
           : { lastMs: Math.round(clock.wallMs()) };
       const value = Buffer.from(JSON.stringify(record));
-      await store().put(key, value);
-      return (await store().get(key))?.equals(value) === true;
+      await this.#node.store().put(key, value);
+      return (await this.#node.store().get(key))?.equals(value) === true;
     } catch {
       return false; // Every error is a failed probe.
     } finally {
@@ -168,9 +129,9 @@ export class ShardProbe {
   }
 
   async #records(slots: SlotMap): Promise<Map<number, ProbeRecord | null>> {
-    const { membership, store } = this.#deps;
-    const records = membership().nodes.map(async ({ node }) => {
-      const value = await store().get(must(this.#keysOf(node, slots).get(1), 'shard 1 has slots'));
+    const records = this.#node.record.membership.nodes.map(async ({ node }) => {
+      const key = must(this.#keysOf(node, slots).get(1), 'shard 1 has slots');
+      const value = await this.#node.store().get(key);
       return [node, JSON.parse(value?.toString() ?? 'null') as ProbeRecord | null] as const;
     });
     return new Map(await Promise.all(records));
@@ -181,7 +142,7 @@ export class ShardProbe {
     const keys = new Map<number, Buffer>();
     for (let n = 0; keys.size < slots.shards.length; n++) {
       const key = Buffer.concat([probeKeysStart, Buffer.from(`${node}/${n}`)]);
-      const group = groupOf(slots.ownerOf(slotOf(key, this.#deps.kernel)));
+      const group = groupOf(slots.ownerOf(slotOf(key, this.#engine.kernel)));
       if (!keys.has(group)) keys.set(group, key);
     }
     return keys;

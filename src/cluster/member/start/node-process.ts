@@ -15,7 +15,7 @@
  */
 
 import { CallPolicy } from '../../../network/resilience/index.js';
-import { ServedNode } from '../../../network/session/index.js';
+import { featureLevel, ServedNode } from '../../../network/session/index.js';
 import type { Introduction, NodeMembership } from '../../../protocols/metadata/index.js';
 import {
   assert,
@@ -42,8 +42,7 @@ import { KnownJournals } from '../directory/known-journals.js';
 import {
   addressesOf,
   addressOf,
-  identityOf,
-  introductionOf,
+  foundingPlanOf,
   placedGroups,
   wantedMembers,
 } from '../directory/known-nodes.js';
@@ -62,7 +61,7 @@ import type {
 } from '../node.js';
 import { heldByServer, type NodeEnvironment, type NodeHandlers } from '../node-links.js';
 import { NodeObserver } from '../observe/node-observer.js';
-import { startProbe } from '../observe/shard-probe.js';
+import { ShardProbe } from '../observe/shard-probe.js';
 import { NodePeers } from '../peers/node-peers.js';
 import { NodeStore } from '../peers/node-store.js';
 import { welcomeAt } from '../peers/welcome.js';
@@ -100,7 +99,7 @@ export class NodeProcess implements RunningNode, NodeContext {
   readonly gate: ArchiveGate = new ArchiveGate(this);
   readonly #folder: NodeFolder;
   readonly #eventFile: EventFile | null;
-  readonly #journals: KnownJournals;
+  readonly #journals = new KnownJournals();
   /** Changes the directory while this node leads the metadata shard. */
   readonly #directory: DirectoryLeader;
   /** Splits of shards. */
@@ -119,7 +118,6 @@ export class NodeProcess implements RunningNode, NodeContext {
   #address = '';
   #phase: NodePhase = 'starting';
   #startWaitsFor = (): string => 'it is starting';
-  #network: Network | null = null;
   /** The handshake, which ends by opening the engine. */
   #opening: Promise<NodeEngine> | null = null;
   #engine: NodeEngine | null = null;
@@ -144,11 +142,6 @@ export class NodeProcess implements RunningNode, NodeContext {
       addresses: () => this.#gossipAddresses(),
       learn: (other) => this.#onIntroduction(other),
     });
-    this.#journals = new KnownJournals(() => {
-      if (this.#engine === null) return null;
-      const { self, groups } = this.record.membership;
-      return { ...self, records: this.#engine.journalled(groups) };
-    });
     this.#policy = new CallPolicy({ clock, timers, random, arena: this.#callMetrics });
     this.#peers = new NodePeers(this, this.#policy);
     this.comparisons = new ReplicaComparisons(this, this.#peers);
@@ -164,7 +157,10 @@ export class NodeProcess implements RunningNode, NodeContext {
       events,
       hold: heldByServer,
       policy: this.#policy,
-      identity: () => identityOf(this.record.current),
+      identity: () => {
+        const { current } = this.record;
+        return current && { clusterId: current.clusterId, node: current.self.node };
+      },
       serviceOf: (group) => this.#engine?.node.serviceOf(group),
       engine: () => this.#requireEngine(),
       meter: () => this.#engine?.monitor.calls,
@@ -299,13 +295,13 @@ export class NodeProcess implements RunningNode, NodeContext {
     const { links } = this.environment;
     const bound = await links.listen(listen, this.#handlers());
     this.#address = advertised ?? bound;
-    this.#network = links.network({
+    const network = links.network({
       addressOf: (node) => addressOf(this.record.current, node),
       start: () => this.record.membership.self,
       isReplaced: (start) => isReplaced(this.record.membership, start),
     });
     this.observer.start();
-    void this.#run().catch((error: unknown) => this.fail(error));
+    void this.#run(network).catch((error: unknown) => this.fail(error));
   }
 
   #handlers(): NodeHandlers {
@@ -332,9 +328,9 @@ export class NodeProcess implements RunningNode, NodeContext {
     };
   }
 
-  async #run(): Promise<void> {
+  async #run(network: Network): Promise<void> {
     const { record, environment } = this;
-    this.#opening = this.#handshake().then((opened) => {
+    this.#opening = this.#handshake(network).then((opened) => {
       assert(this.#engine === null, 'a node has one engine');
       this.#engine = opened;
       opened.health = () => this.observer.latest;
@@ -343,7 +339,8 @@ export class NodeProcess implements RunningNode, NodeContext {
     const engine = await this.#opening;
     if (this.#closing !== null) return;
     this.#startWaitsFor = whyLeaderless(this, engine);
-    startProbe(this, engine);
+    // An embedded cluster measures its nodes together, and writes nothing while it is idle.
+    if (environment.owner === undefined) engine.monitor.start(new ShardProbe(this, engine).run);
     await engine.node.start();
     await record.update((own) => {
       if (own === null || own.phase === 'member') return own;
@@ -357,11 +354,11 @@ export class NodeProcess implements RunningNode, NodeContext {
     this.#pollDirectory();
   }
 
-  #handshake(): Promise<NodeEngine> {
+  #handshake(network: Network): Promise<NodeEngine> {
     const finder = new PlaceFinder(this, {
       folder: this.#folder,
       journals: this.#journals,
-      openEngine: (membership) => this.#openEngine(membership),
+      openEngine: (membership) => this.#openEngine(membership, network),
       waits: (why) => {
         this.#startWaitsFor = () => why;
       },
@@ -370,10 +367,8 @@ export class NodeProcess implements RunningNode, NodeContext {
     return finder.find();
   }
 
-  #openEngine(membership: NodeMembership): Promise<NodeEngine> {
+  #openEngine(membership: NodeMembership, network: Network): Promise<NodeEngine> {
     const { links, owner, machine, events } = this.environment;
-    const network = this.#network;
-    if (network === null) throw new ThemisError('THEMIS_CLOSED', 'The node does not listen.');
     links.requireNumber(membership.self.node);
     const deps: NodeEngineDeps = {
       machine,
@@ -482,8 +477,24 @@ export class NodeProcess implements RunningNode, NodeContext {
   }
 
   #introduction(): Introduction {
+    const { address, zone, engine } = this;
+    const membership = this.record.current;
+    const isFounded = membership !== null && membership.phase !== 'founding';
+    const numbers = membership?.nodes.map(({ node }) => node) ?? [];
+    if (engine !== null) {
+      const { self, groups } = this.record.membership;
+      this.#journals.learn([{ ...self, records: engine.journalled(groups) }]);
+    }
     return {
-      ...introductionOf(this, this.#address, this.record.current, this.#engine),
+      address,
+      zone,
+      membership,
+      plan: isFounded ? null : foundingPlanOf(this.options, address),
+      heard: numbers.filter((node) => engine?.hears(node)),
+      led: engine?.led() ?? [],
+      fragments: engine?.largeValues.fragments.count ?? 0,
+      splitsShards: true,
+      featureLevel,
       journals: this.#journals.all(),
       vitals: this.#failover.vitals(),
       load: this.#transfers.load,

@@ -6,23 +6,17 @@ import { assert } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { EventLog } from '../../../runtime/events/index.js';
 import type { TimerHandle, Timers } from '../../../runtime/io/index.js';
+import type { NodeObserver } from '../observe/node-observer.js';
 
 export interface NodeRoundsDeps {
   readonly timers: Timers;
   /** Each event ends the calm. */
   readonly events: Pick<EventLog, 'subscribe'>;
   readonly gossip: { round(count?: number): Promise<void> };
-  readonly observer: {
-    /** Whether the last verdict leaves nothing to do or to watch. */
-    readonly isSettled: boolean;
-    readonly leadsDirectory: boolean;
-    /** The number of log syncs so far; it rises while the node writes. */
-    readonly syncs: number;
-    /** A cheap fingerprint of the node's state; a change ends the calm. */
-    signs(): string;
-    /** Called for each round without duties. */
-    skip(): void;
-  };
+  readonly observer: Pick<
+    NodeObserver,
+    'isSettled' | 'leadsDirectory' | 'syncs' | 'signs' | 'skip'
+  >;
 }
 
 /** Invariant: a calm node gossips every `calmGossipRounds`, and works every `calmDutyRounds`. */

@@ -11,6 +11,12 @@ import { defaultObjectives, limits } from '../../../../src/runtime/config/index.
 import { portableKernel as kernel } from '../../../../src/runtime/kernel/index.js';
 import { ManualClock, memoryTimers } from '../../../doubles/index.js';
 
+const monitor = {
+  objectives: defaultObjectives,
+  addOutage: async () => undefined,
+  standstill: null,
+};
+
 function probeOf(count: number, node = { isCalm: false }, phase: 'ready' | 'draining' = 'ready') {
   const clock = new ManualClock();
   const topology = foundingTopology(['a:1'], count);
@@ -27,14 +33,14 @@ function probeOf(count: number, node = { isCalm: false }, phase: 'ready' | 'drai
     get: async (key: Uint8Array) => values.get(`${key}`),
   };
   const groupOf = (group: number) => ({ group, isWritable: !unwritable.has(group) });
-  const probe = new ShardProbe({
-    ...{ kernel, clock, timers: memoryTimers(clock), store: () => store },
-    monitor: { objectives: defaultObjectives, addOutage: async () => undefined, standstill: null },
-    membership: () => membership,
-    phase: () => phase,
-    isCalm: () => node.isCalm,
-    health: () => ({ groups: topology.shards.map(({ shard }) => groupOf(shard)) }),
+  const health = () => ({ groups: topology.shards.map(({ shard }) => groupOf(shard)) });
+  const context = Object.assign(node, {
+    environment: { clock, timers: memoryTimers(clock) },
+    record: { membership },
+    phase,
+    store: () => store,
   });
+  const probe = new ShardProbe(context as never, { kernel, monitor, health } as never);
   const round = async () => {
     written = [];
     values.clear();
@@ -103,18 +109,9 @@ test('a long wait for leaders counts after a restart, and not at the founding', 
   for (const first of ['entering', 'member'] as const) {
     const clock = new ManualClock();
     const membership = { ...foundingTopology(['a:1'], 1), phase: first };
-    const probe = new ShardProbe({
-      ...{ kernel, clock, timers: memoryTimers(clock), store: () => assert.unreachable() as never },
-      monitor: {
-        objectives: defaultObjectives,
-        addOutage: async () => undefined,
-        standstill: null,
-      },
-      membership: () => membership as NodeMembership,
-      phase: () => 'starting',
-      isCalm: () => false,
-      health: () => null,
-    });
+    const environment = { clock, timers: memoryTimers(clock) };
+    const context = { environment, record: { membership }, phase: 'starting' };
+    const probe = new ShardProbe(context as never, { kernel, monitor } as never);
     membership.phase = 'member';
     clock.advance(2 * limits.leaderWaitMs);
     assert.equal(await probe.run(), first === 'member' ? null : new Map());
