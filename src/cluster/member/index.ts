@@ -45,7 +45,6 @@ export {
   nodeFolder,
   readCluster,
 } from './stopped/cluster-folder.js';
-export { causeText } from './stopped/findings.js';
 export { absenceOf } from './stopped/plan.js';
 export {
   planRecovery,

@@ -97,8 +97,8 @@ export function nextStep(state: HandshakeState): HandshakeStep {
   if (refusal !== null) return { kind: 'refuse', error: refusal };
   if (damage !== null) return { kind: 'join', why: damage.message };
   const stale = staleness(own.self, peers);
-  if (stale?.kind === 'older copy') probe('older folder rejected');
-  if (stale !== null) return { kind: 'join', why: stalenessText(stale) };
+  if (stale?.isOlderCopy) probe('older folder rejected');
+  if (stale !== null) return { kind: 'join', why: stale.why };
   if (own.phase === 'joining') return { kind: 'enter' };
   return own.phase === 'founding' ? foundingStep(own, state, peers) : startStep(own, peers);
 }
@@ -249,32 +249,26 @@ function membersOf(clusterId: string, answers: HandshakeState['answers']): NodeM
   return membershipsIn(answers).filter((other) => other.clusterId === clusterId);
 }
 
-export type Staleness =
-  | { readonly kind: 'fenced' }
-  | { readonly kind: 'older copy'; readonly own: NodeStart; readonly newest: NodeStart }
-  | { readonly kind: 'older incarnation'; readonly own: number; readonly newest: number };
+export interface Staleness {
+  readonly why: string;
+  readonly isOlderCopy?: true;
+}
 
 /** Why the folder is not the newest one of its node, or null. */
 export function staleness(self: NodeStart, peers: readonly NodeMembership[]): Staleness | null {
   for (const { starts, nodes } of peers) {
     const start = starts.find(({ node }) => node === self.node);
     if (start !== undefined && isOlderStart(self, start)) {
-      if (start.boot === fenceBoot) return { kind: 'fenced' };
-      return { kind: 'older copy', own: self, newest: start };
+      if (start.boot === fenceBoot) return { why: 'the cluster gave it up and went on without it' };
+      const both = `of ${nameOf(self)}, and it has made ${nameOf(start)}`;
+      return { why: `its files are an older copy, ${both}`, isOlderCopy: true };
     }
     const record = nodes.find(({ node }) => node === self.node);
     if (record !== undefined && record.incarnation > self.incarnation) {
-      return { kind: 'older incarnation', own: self.incarnation, newest: record.incarnation };
+      return { why: `its folder is of incarnation ${self.incarnation}, not ${record.incarnation}` };
     }
   }
   return null;
-}
-
-export function stalenessText(stale: Staleness): string {
-  if (stale.kind === 'fenced') return 'the cluster gave it up and went on without it';
-  return stale.kind === 'older copy'
-    ? `its files are an older copy, of ${nameOf(stale.own)}, and it has made ${nameOf(stale.newest)}`
-    : `its folder is of incarnation ${stale.own}, not ${stale.newest}`;
 }
 
 function nameOf({ incarnation, boot }: NodeStart): string {

@@ -1,7 +1,6 @@
 /** The store of a cluster whose nodes are all in this process. */
 
 import type { SlotMap } from '../../../protocols/metadata/index.js';
-import type { SagaMeter } from '../../../protocols/saga/index.js';
 import type { ValidatedOptions } from '../../../runtime/config/index.js';
 import { type EventQuery, selectEvents, type ThemisEvent } from '../../../runtime/events/index.js';
 import { lacksLevelDb } from '../../../runtime/kernel/index.js';
@@ -14,13 +13,12 @@ import type {
   ShardComparison,
   StoreStatus,
 } from '../../../store/contract/index.js';
-import { type Backend, inWords, type Metrics } from '../../../store/core/index.js';
+import { type Backend, type EngineMetrics, inWords, type Metrics } from '../../../store/core/index.js';
 import { caveatsOf, judge } from '../../../store/health/index.js';
 import type { SnapshotPins } from '../../../store/scans/index.js';
 import { type ShardReplica, tooWideFor } from '../../replica/index.js';
 import { RoutedStore } from '../../router/index.js';
 import { placedShards } from '../observe/health-watch.js';
-import { findingText, type StartFinding } from '../stopped/findings.js';
 import type { Cluster } from './cluster.js';
 
 export interface ClusterStoreDeps {
@@ -32,12 +30,11 @@ export interface ClusterStoreDeps {
   /** Constant: only clusters of separate processes split shards. */
   readonly slots: SlotMap;
   readonly pins: SnapshotPins;
-  readonly sagaMeter: SagaMeter;
-  readonly conflicted: () => void;
+  readonly meters: EngineMetrics;
   readonly metrics: Metrics;
   readonly archive: ArchiveBinding;
   readonly recovery: RecoveryReport;
-  readonly findings: readonly StartFinding[];
+  readonly findings: readonly string[];
   /** Closes the nodes and their shared resources. */
   readonly shutDown: () => Promise<void>;
 }
@@ -48,7 +45,7 @@ export class ClusterStore extends RoutedStore {
   readonly #deps: ClusterStoreDeps;
 
   constructor(deps: ClusterStoreDeps) {
-    const { cluster, backend, slots, pins, sagaMeter, conflicted } = deps;
+    const { cluster, backend, slots, pins, meters } = deps;
     super({
       form: 'embedded',
       kernel: backend.kernel.kernel,
@@ -59,8 +56,8 @@ export class ClusterStore extends RoutedStore {
       source: { slots, refresh: async () => undefined },
       clusterId: deps.clusterId,
       pins,
-      sagaMeter,
-      conflicted,
+      sagaMeter: meters.sagas,
+      conflicted: meters.transactions.percolator.conflicted,
       inlineBytesMax: deps.options.inlineBytesMax,
     });
     this.cluster = cluster;
@@ -129,7 +126,7 @@ export class ClusterStore extends RoutedStore {
   health(): Health {
     const { cluster } = this;
     const { backend, slots, options } = this.#deps;
-    const notes = [...this.#deps.findings.map(findingText), ...this.archive.findings];
+    const notes = [...this.#deps.findings, ...this.archive.findings];
     const { name } = backend.kernel.kernel;
     const caveats = [
       ...caveatsOf(name, 'This store', lacksLevelDb(name)),

@@ -9,7 +9,6 @@ import type { NodeEnvironment, NodeOwner } from '../node-links.js';
 import type { NodeProcess } from '../start/node-process.js';
 import { startNodeOn } from '../start/start-node-on.js';
 import { nodeFolder, nodeName } from '../stopped/cluster-folder.js';
-import type { MissingCause } from '../stopped/findings.js';
 import type { NodeReserves } from './node-reserves.js';
 
 export type StartStage =
@@ -51,7 +50,7 @@ export class LocalNode implements NodeOwner {
   /** Null until its log is open. */
   storage: ClusterNode | null = null;
   /** Why the node discarded its data, or null. */
-  lostBecause: MissingCause | null = null;
+  lostBecause: string | null = null;
   readonly #deps: LocalNodeDeps;
   readonly #stopping = new Deferred<void>();
   #running: NodeProcess | null = null;
@@ -104,7 +103,7 @@ export class LocalNode implements NodeOwner {
   }
 
   rejoins(why: string): void {
-    this.lostBecause ??= { kind: 'failure', message: why };
+    this.lostBecause ??= why;
     this.#reach({ kind: 'rejoining' });
   }
 

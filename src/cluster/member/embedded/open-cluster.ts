@@ -25,7 +25,6 @@ import {
 import { createPins } from '../../../store/scans/index.js';
 import { type NodeMachine, nodeTelemetry, observeNodes, portsOf } from '../../replica/index.js';
 import { initialManifest } from '../stopped/cluster-folder.js';
-import type { StartFinding } from '../stopped/findings.js';
 import { type FoundCluster, findCluster } from '../stopped/survey.js';
 import { Cluster } from './cluster.js';
 import { ClusterStore } from './cluster-store.js';
@@ -74,8 +73,10 @@ async function openAll(
   undo.add(await backend.lock(options.location));
   const { manifest, isManifestLost } = findOrCreate(backend, options);
   checkReplicasObjective(options.slo, manifest.nodes);
-  const findings: StartFinding[] = [];
-  if (isManifestLost) findings.push({ kind: 'cluster file lost', isRewritten: !options.readOnly });
+  const lost = options.readOnly
+    ? 'The file cluster was lost. An open without readOnly writes it again.'
+    : 'The file cluster was lost and was written again.';
+  const findings: string[] = isManifestLost ? [lost] : [];
   const cluster = new Cluster(manifest, backend);
   undo.add(() => cluster.close());
   const telemetry = nodeTelemetry(manifest.groups, backend, 'database');
@@ -104,7 +105,6 @@ async function openAll(
     const group = store?.health().groups.find(({ isReadable }) => !isReadable);
     return group === undefined ? null : `${shardTitle(group.group)} has no leader.`;
   });
-  const { sagas: sagaMeter, transactions } = telemetry.metrics;
   store = new ClusterStore({
     options,
     backend,
@@ -112,8 +112,7 @@ async function openAll(
     clusterId: manifest.clusterId,
     slots: SlotMap.initial(cluster.numbers.slice(1)),
     pins,
-    sagaMeter,
-    conflicted: transactions.percolator.conflicted,
+    meters: telemetry.metrics,
     metrics,
     archive,
     recovery: recoveryReport(cluster, backend.clock.monotonicMs() - beganMs),

@@ -12,6 +12,7 @@ import {
   assert,
   Deferred,
   isThemisError,
+  messageOf,
   type ThemisError,
   Waiters,
 } from '../../../runtime/base/index.js';
@@ -41,14 +42,7 @@ import {
   nodeFolder,
   writeCluster,
 } from '../stopped/cluster-folder.js';
-import {
-  causeText,
-  failedWith,
-  forkedLogs,
-  type MissingNode,
-  majorityLost,
-  type StartFinding,
-} from '../stopped/findings.js';
+import { forkedLogs, type MissingNode, majorityLost } from '../stopped/findings.js';
 import { recoverReplicas } from '../stopped/recover-replicas.js';
 import { type ReplicasSurvey, surveyReplicas } from '../stopped/survey.js';
 import type { Cluster } from './cluster.js';
@@ -63,8 +57,8 @@ export interface ClusterStartDeps {
   readonly telemetry: NodeTelemetry;
   readonly cluster: Cluster;
   readonly manifest: ClusterManifest;
-  /** Receives each problem that the start finds. */
-  readonly findings: StartFinding[];
+  /** Receives a sentence for each problem that the start finds. */
+  readonly findings: string[];
 }
 
 /** The nodes that were started together. */
@@ -156,7 +150,7 @@ export class ClusterStart {
       return isGivenUp ? Math.max(lowest, (start?.incarnation ?? lowest) + 1) : lowest;
     });
     this.#write({ starts: [], incarnations, mustRaiseVersions: true });
-    findings.push({ kind: 'old copies used' });
+    findings.push('The store went on from old copies of its nodes; later writes are gone.');
     return this.#survey();
   }
 
@@ -235,19 +229,19 @@ export class ClusterStart {
     const after = this.#survey();
     // The fences hide the original causes.
     const missing = after.missing.map((now) => {
-      return { ...now, cause: before.find(({ node }) => node === now.node)?.cause ?? now.cause };
+      return { ...(before.find(({ node }) => node === now.node) ?? now), kind: now.kind };
     });
     const voters = after.present.length;
     return { attempt: await this.#open(after, voters), missing, voters };
   }
 
-  async #rejoin(attempt: StartAttempt, { node: number, cause }: MissingNode): Promise<LocalNode> {
+  async #rejoin(attempt: StartAttempt, { node: number, why }: MissingNode): Promise<LocalNode> {
     const { backend, options } = this.#deps;
     const directory = nodeFolder(options.location, number);
     const node = this.#add(attempt, number);
-    node.lostBecause = cause;
+    node.lostBecause = why;
     await node.start(async () => {
-      requireMovable(backend, directory, causeText(cause));
+      requireMovable(backend, directory, why);
       // Without these files the next open finds the node lost, wherever the move is interrupted.
       unlinkDurably(backend.fileSystem, directory, memberName);
       unlinkDurably(backend.fileSystem, directory, nodeFileName);
@@ -342,21 +336,26 @@ export class ClusterStart {
   #report(missing: readonly MissingNode[], nodes: readonly LocalNode[]): void {
     const { backend, options, findings } = this.#deps;
     const away = [...missing, ...nodes.flatMap(missingOf)].filter(({ kind }) => kind === 'away');
-    for (const { number: node, lostBecause: cause } of nodes) {
-      if (cause === null || away.some((one) => one.node === node)) continue;
+    for (const { number: node, lostBecause } of nodes) {
+      if (lostBecause === null || away.some((one) => one.node === node)) continue;
+      // The later sentences of an error say what to do, which the store does by itself.
+      const why = lostBecause.replace(/\.( [A-Z].*)?$/s, '');
       if (options.readOnly) {
-        findings.push({ kind: 'node lost', node, cause });
+        const when = 'It is rebuilt when the store is opened without readOnly';
+        findings.push(`Node ${node} has lost its data (${why}). ${when}.`);
         continue;
       }
       const aside = `${nodeFolder(options.location, node)}/${lostName}`;
-      const keptIn = backend.fileSystem.stat(aside) === null ? null : aside;
-      findings.push({ kind: 'node rejoined', node, cause, keptIn });
+      const kept = backend.fileSystem.stat(aside) === null ? '' : `; its old files lie in ${aside}`;
+      findings.push(`Node ${node} came back without its data (${why})${kept}.`);
     }
-    for (const { node, cause } of away) findings.push({ kind: 'node away', node, cause });
+    for (const { node, why } of away) {
+      findings.push(`Node ${node} takes no part, since its folder cannot be used: ${why}`);
+    }
   }
 }
 
 function missingOf({ number: node, stage, lostBecause }: LocalNode): MissingNode[] {
-  if (stage.kind === 'stopped') return [{ kind: 'away', node, cause: failedWith(stage.error) }];
-  return lostBecause === null ? [] : [{ kind: 'lost', node, cause: lostBecause }];
+  if (stage.kind === 'stopped') return [{ kind: 'away', node, why: messageOf(stage.error) }];
+  return lostBecause === null ? [] : [{ kind: 'lost', node, why: lostBecause }];
 }

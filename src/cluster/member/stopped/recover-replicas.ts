@@ -5,7 +5,7 @@
  */
 
 import type { NodeMembership } from '../../../protocols/metadata/index.js';
-import { must, Undo } from '../../../runtime/base/index.js';
+import { messageOf, must, Undo } from '../../../runtime/base/index.js';
 import {
   compareLogs,
   findFork,
@@ -20,14 +20,7 @@ import {
 import { fenceBoot } from '../directory/handshake.js';
 import { StoppedNodes } from './apply.js';
 import { type ClusterManifest, nodeFolder, type RecoveryMarks } from './cluster-folder.js';
-import {
-  failedWith,
-  forkedLogs,
-  type MissingNode,
-  majorityLost,
-  type StartFinding,
-  unknownLogEnd,
-} from './findings.js';
+import { forkedLogs, type MissingNode, majorityLost, unknownLogEnd } from './findings.js';
 import { absenceOf, type ForcedLog, planFor } from './plan.js';
 import type { ReplicasSurvey } from './survey.js';
 
@@ -40,7 +33,7 @@ export interface ReplicasRecovery {
   /** Writes the file `cluster`. Called before the first change. */
   readonly mark: (marks: RecoveryMarks) => void;
   /** Receives a finding for each forced group. */
-  readonly findings: StartFinding[];
+  readonly findings: string[];
 }
 
 /**
@@ -65,7 +58,7 @@ export async function recoverReplicas(
       } catch (error) {
         if (!isDamage(error) && !isAway(error)) throw error;
         const kind = isDamage(error) ? 'lost' : 'away';
-        missing.push({ kind, node: folder.membership.self.node, cause: failedWith(error) });
+        missing.push({ kind, node: folder.membership.self.node, why: messageOf(error) });
       }
     }
     missing.sort((a, b) => a.node - b.node);
@@ -110,7 +103,8 @@ async function recover(
     case 'start':
       return;
     case 'recover': {
-      const cause = absent === 'minority' ? 'damage' : 'majority lost';
+      const cause =
+        absent === 'minority' ? 'Damage hides how the logs ended' : 'A majority was lost';
       recovery.findings.push(...plan.forced.flatMap((one) => findingOf(one, cause, missing)));
       const mustRaiseVersions = manifest.mustRaiseVersions || plan.raisesVersions;
       await stopped.apply(plan.forced, { absent: missing }, async () => {
@@ -127,14 +121,17 @@ function markOf({ isTakenOver, mustRaiseVersions }: RecoveryMarks) {
 
 function findingOf(
   { logs, isLossless }: ForcedLog<GroupLogs>,
-  cause: 'damage' | 'majority lost',
+  cause: string,
   missing: readonly MissingNode[],
-): StartFinding[] {
-  const { node, group: shard, lastIndex } = logs;
-  if (!isLossless) return [{ kind: 'log cut', node, shard, cause, lastIndex }];
+): string[] {
+  const { node, group, lastIndex } = logs;
+  if (!isLossless) {
+    const kept = `group ${group} goes on from what node ${node} has, up to entry ${lastIndex}`;
+    return [`${cause}: ${kept}. Acknowledged writes behind it may be gone.`];
+  }
   // An earlier recovery has left one voter, and the writes that it discarded stay lost.
   if (logs.hasOneVoter && missing.length > 0) return [];
-  return [{ kind: 'log kept whole', node, shard }];
+  return [`Damage to the logs cost no write: node ${node} has all entries of group ${group}.`];
 }
 
 /** The fragments of nodes that an earlier recovery has fenced are lost already. */

@@ -7,7 +7,7 @@
  */
 
 import type { NodeMembership, NodeRecord } from '../../../protocols/metadata/index.js';
-import { ThemisError } from '../../../runtime/base/index.js';
+import { messageOf, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { deadLink } from '../../../runtime/io/index.js';
 import { superblockPath } from '../../../storage/wal/index.js';
@@ -26,13 +26,7 @@ import {
   portsOf,
   readNodeFile,
 } from '../../replica/index.js';
-import {
-  fenceBoot,
-  newestStarts,
-  staleness,
-  stalenessText,
-  withLastBoot,
-} from '../directory/handshake.js';
+import { fenceBoot, newestStarts, staleness, withLastBoot } from '../directory/handshake.js';
 import {
   type ClusterManifest,
   foundingMembership,
@@ -42,7 +36,7 @@ import {
   readCluster,
   readMember,
 } from './cluster-folder.js';
-import { failedWith, type MissingCause, type MissingNode } from './findings.js';
+import type { MissingNode } from './findings.js';
 
 export interface FoundCluster {
   readonly manifest: ClusterManifest;
@@ -102,11 +96,11 @@ export function surveyReplicas(
   for (let node = 1; node <= manifest.nodes; node++) {
     try {
       const found = findNode(ports, { location, manifest, peers }, node);
-      if ('kind' in found) missing.push({ kind: 'lost', node, cause: found });
+      if ('why' in found) missing.push({ kind: 'lost', node, ...found });
       else present.push({ directory: nodeFolder(location, node), membership: found });
     } catch (error) {
       if (manifest.state === 'creating' || !isAway(error)) throw error;
-      missing.push({ kind: 'away', node, cause: failedWith(error) });
+      missing.push({ kind: 'away', node, why: messageOf(error) });
     }
   }
   return { present, missing };
@@ -147,7 +141,7 @@ function findNode(
   ports: ClusterPorts,
   { location, manifest, peers }: ClusterFiles,
   node: number,
-): NodeMembership | MissingCause {
+): NodeMembership | Omit<MissingNode, 'kind' | 'node'> {
   const directory = nodeFolder(location, node);
   const isThere = ports.fileSystem.stat(directory) !== null;
   if (!isThere && ports.fileSystem.list(location).includes(nodeName(node))) {
@@ -157,21 +151,22 @@ function findNode(
   const stored = readMembership(ports, directory);
   if (stored === null) checkRemains(ports, directory, manifest.clusterId);
   const read = stored ?? founding;
-  if (read === null) return { kind: isThere ? 'no node file' : 'no folder' };
+  if (read === null) {
+    return { why: isThere ? 'its file node is missing or damaged' : 'its folder is missing' };
+  }
   checkOwner(ports, location, read, { ...manifest, node });
-  if (read.phase === 'joining') return { kind: 'interrupted rejoin' };
+  if (read.phase === 'joining') return { why: 'it was interrupted while it came back' };
   const booted = withLastBoot(read, () => lastBootOf(ports, directory));
-  if (typeof booted === 'string') return { kind: 'failure', message: booted };
+  if (typeof booted === 'string') return { why: booted };
   const hasIdentity = ports.fileSystem.stat(`${directory}/${identityName}`) !== null;
-  if (read.phase === 'member' && !hasIdentity) return { kind: 'no identity' };
+  if (read.phase === 'member' && !hasIdentity) return { why: 'its identity is missing' };
   // The manifest fences the incarnations that format 1 skipped, or a recovery from old copies lost.
   const fences = manifest.incarnations.flatMap((lowest, at) => {
     return lowest > 1 ? [{ node: at + 1, incarnation: lowest - 1, boot: fenceBoot }] : [];
   });
   const starts = [fences, ...peers.map((peer) => peer.starts)].reduce(newestStarts, read.starts);
   const witnesses = [...peers, { ...read, starts }, { ...read, starts: manifest.starts }];
-  const stale = staleness(booted.self, witnesses);
-  return stale === null ? { ...read, starts } : { kind: 'stale', staleness: stale };
+  return staleness(booted.self, witnesses) ?? { ...read, starts };
 }
 
 /** Refuses the folder of another node. Advises to remove it only if the store does not need it. */
@@ -227,7 +222,7 @@ export function surveyFolders(
   for (const { directory, membership } of folders) {
     const stale = staleness(membership.self, all);
     if (stale === null) continue;
-    throw invalid(`${directory} cannot be used: ${stalenessText(stale)}. Use only other nodes.`);
+    throw invalid(`${directory} cannot be used: ${stale.why}. Use only other nodes.`);
   }
   return folders;
 }

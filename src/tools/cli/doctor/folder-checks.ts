@@ -16,7 +16,6 @@
 
 import {
   absenceOf,
-  causeText,
   findCluster,
   nodeFolder,
   surveyReplicas,
@@ -151,7 +150,7 @@ function checkCluster(check: Check): Finding[] {
         findings.push(good(topic, 'its folder is the newest'));
         const own = { ...check, folder: nodeFolder(folder, node) };
         findings.push(...named(topic, checkClosed(own, groups)));
-      } else findings.push(fail(topic, causeText(gone.cause), missingAdvice[gone.kind]));
+      } else findings.push(fail(topic, gone.why, missingAdvice[gone.kind]));
     }
     const text = `${left} of ${nodes} nodes have their folders, ${plural(groups - 1, 'shard')}`;
     if (absenceOf(left, missing) === 'minority') return good('cluster', text);
