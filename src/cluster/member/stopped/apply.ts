@@ -8,9 +8,9 @@
  *   5  unmark
  *
  * Each step can be repeated, so the mark is all that an interrupted recovery needs. The caller
- * performs steps 4 and 5 once the groups have leaders. A store with replicas has its mark in the
- * file `cluster`, and resumes at the next open. A node of processes has the file `recovering`, and
- * refuses to start until the command is run again.
+ * performs step 1, and steps 4 and 5 once the groups have leaders. A store with replicas has its
+ * mark in the file `cluster`, and resumes at the next open. A node of processes has the file
+ * `recovering`, and refuses to start until the command is run again.
  */
 
 import type { NodeMembership, NodeStart } from '../../../protocols/metadata/index.js';
@@ -119,17 +119,6 @@ export class StoppedNodes {
       failed: () => undefined, // `start` and the calls to the node reject.
     });
     this.#nodes.push({ directory, membership, engine });
-  }
-
-  /** Steps 1 to 3. */
-  async apply(
-    forced: readonly ForcedLog<GroupLogs>[],
-    fences: Fences,
-    mark: () => Promise<void>,
-  ): Promise<void> {
-    await mark();
-    await this.fence(fences);
-    await this.force(forced);
   }
 
   /** Step 2. */

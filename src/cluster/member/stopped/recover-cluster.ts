@@ -122,15 +122,11 @@ export async function recoverCluster(
     const folders = surveyFolders(machine, directories);
     const plan = await survivors.open(folders);
     checkNeeded(plan);
-    await survivors.nodes.apply(
-      plan.forced,
-      fencesOf(folders, newestOf(folders).nodes),
-      async () => {
-        for (const directory of directories) {
-          await machine.files.replace(`${directory}/${recoveringName}`, new Uint8Array(0));
-        }
-      },
-    );
+    for (const directory of directories) {
+      await machine.files.replace(`${directory}/${recoveringName}`, new Uint8Array(0));
+    }
+    await survivors.nodes.fence(fencesOf(folders, newestOf(folders).nodes));
+    await survivors.nodes.force(plan.forced);
     await raiseVersions(await survivors.serve(plan), machine.clock.wallMs());
     const directory = await survivors.directory();
     await directory.update((known) => ({ nodes: recoveredNodes(known, folders) }));

@@ -107,9 +107,9 @@ async function recover(
         absent === 'minority' ? 'Damage hides how the logs ended' : 'A majority was lost';
       recovery.findings.push(...plan.forced.flatMap((one) => findingOf(one, cause, missing)));
       const mustRaiseVersions = manifest.mustRaiseVersions || plan.raisesVersions;
-      await stopped.apply(plan.forced, { absent: missing }, async () => {
-        recovery.mark({ isTakenOver: plan.isTakeover, mustRaiseVersions });
-      });
+      recovery.mark({ isTakenOver: plan.isTakeover, mustRaiseVersions });
+      await stopped.fence({ absent: missing });
+      await stopped.force(plan.forced);
     }
   }
 }

@@ -38,7 +38,7 @@ export interface SurvivorsPlan {
   readonly isResumed: boolean;
 }
 
-/** Invariant: `open`, then `nodes.force` or `nodes.apply`, then `serve` are called once each. */
+/** Invariant: `open`, then `nodes.force`, then `serve` are called once each. */
 export class Survivors {
   readonly nodes: StoppedNodes;
   readonly #machine: NodeMachine;
