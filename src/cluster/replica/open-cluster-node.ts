@@ -1,7 +1,11 @@
 /** Opens the folder of a cluster's node: its states, its log, and its part of the large values. */
 
 import type { RecoveredGroup } from '../../protocols/consensus/index.js';
-import { type NodeMembership, type NodeStart, replicasWantedIn } from '../../protocols/metadata/index.js';
+import {
+  type NodeMembership,
+  type NodeStart,
+  replicasWantedIn,
+} from '../../protocols/metadata/index.js';
 import { inLanes, ThemisError, Undo } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { makeSyncedFolder } from '../../runtime/io/index.js';

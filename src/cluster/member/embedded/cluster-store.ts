@@ -13,7 +13,12 @@ import type {
   ShardComparison,
   StoreStatus,
 } from '../../../store/contract/index.js';
-import { type Backend, type EngineMetrics, inWords, type Metrics } from '../../../store/core/index.js';
+import {
+  type Backend,
+  type EngineMetrics,
+  inWords,
+  type Metrics,
+} from '../../../store/core/index.js';
 import { caveatsOf, judge } from '../../../store/health/index.js';
 import type { SnapshotPins } from '../../../store/scans/index.js';
 import { type ShardReplica, tooWideFor } from '../../replica/index.js';
