@@ -44,7 +44,6 @@ export interface LogLoopDeps {
 export type StepResult =
   | {
       readonly kind: 'worked';
-      readonly records: number;
       /** Includes the records that the event loop wrote since the previous step. */
       readonly bytes: number;
       /** Only deletes may be written now. */
@@ -181,7 +180,7 @@ export class LogLoop {
     this.#publish(end);
     const allBytes = bytes + this.#inlineBytes;
     this.#inlineBytes = 0;
-    return { kind: 'worked', records, bytes: allBytes, isSpaceLow: this.#isSpaceLow(written) };
+    return { kind: 'worked', bytes: allBytes, isSpaceLow: this.#isSpaceLow(written) };
   }
 
   /** Publishes the level of the last measurement, raised to `least` if it is lower. */

@@ -9,13 +9,7 @@ import { ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { type FileSystem, readDamaged, systemFailure, withFile } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
-import {
-  applyMask,
-  type BatchHeader,
-  batchBlockBytes,
-  batchHeaderBytes,
-  readBatchHeader,
-} from './batch.js';
+import { applyMask, type BatchHeader, batchBlockBytes, readBatchHeader } from './batch.js';
 import { BatchChecker } from './batch-checker.js';
 import { CompressedSegment, isCompressed, type SegmentFile } from './compressed-segment.js';
 import { fillRecord, LogRecord } from './log-record.js';
@@ -212,11 +206,8 @@ export class LogReader {
 
   #show(header: BatchHeader, onRecord: (record: LogRecord) => void): void {
     const record = this.#record;
-    const first = (this.#checker.starts[0] as number) - batchHeaderBytes;
     for (let i = 0; i < header.recordCount; i++) {
-      const start = this.#checker.starts[i] as number;
-      fillRecord(record, this.#window, start);
-      record.position = record.batchPosition + start - first;
+      fillRecord(record, this.#window, this.#checker.starts[i] as number);
       if (record.kind !== recordKinds.mark) onRecord(record);
     }
   }

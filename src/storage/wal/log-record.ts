@@ -14,8 +14,6 @@ export class LogRecord {
   bytes: Uint8Array;
   payloadStart = 0;
   payloadLength = 0;
-  /** Log position of the record. */
-  position = 0;
   /** Log position of its batch, where a reader can start. */
   batchPosition = 0;
 

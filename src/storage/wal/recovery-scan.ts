@@ -14,7 +14,6 @@ import {
   applyMask,
   type BatchHeader,
   batchBlockBytes,
-  batchHeaderBytes,
   hasZeroSector,
   markStream,
   readBatchHeader,
@@ -432,22 +431,18 @@ export class RecoveryScan {
       this.#addDamage('corrupt', segment.path, offset, 0, 'batches before this one are missing');
     }
     const { starts, sound, known } = this.#checker;
-    const batchPosition = segment.sequence * this.#deps.segmentBytes + offset;
     const record = this.#record;
-    record.batchPosition = batchPosition;
-    const filePosition = batchPosition + batchHeaderBytes - (starts[0] as number);
+    record.batchPosition = segment.sequence * this.#deps.segmentBytes + offset;
     let stream = markStream;
     let index = 0;
     for (let i = 0; i < count; i++) {
-      const start = starts[i] as number;
-      fillRecord(record, this.#window, start);
+      fillRecord(record, this.#window, starts[i] as number);
       if (record.kind === recordKinds.mark) continue;
       if (record.stream !== stream) {
         if (stream !== markStream) this.#lastIndexes.set(stream, index);
         stream = record.stream;
       }
       index = record.index;
-      record.position = filePosition + start;
       this.ledger.see(stream, index);
       if (sound[i] !== 1) continue;
       this.records += 1;
