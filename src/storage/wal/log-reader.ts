@@ -5,9 +5,9 @@
  * The reader verifies everything again. It is given a limit, the log position up to which the log
  * is written, and never looks past it.
  */
-import { ThemisError } from '../../runtime/base/index.js';
+import { isZero, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { type FileSystem, readDamaged, systemFailure, withFile } from '../../runtime/io/index.js';
+import { type FileSystem, systemFailure } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import { applyMask, type BatchHeader, batchBlockBytes, readBatchHeader } from './batch.js';
 import { BatchChecker } from './batch-checker.js';
@@ -17,6 +17,7 @@ import type { LogTail } from './log-tail.js';
 import { recordKinds } from './record.js';
 import { logDirectory } from './reserve.js';
 import { decodeSegmentHeader, segmentDataOffset, segmentName, segmentTag } from './segment.js';
+import { inspectSegment } from './segment-files.js';
 import { historyName } from './segment-history.js';
 import { SegmentWindow } from './segment-window.js';
 
@@ -169,7 +170,8 @@ export class LogReader {
     const window = this.#window;
     let at = window.load(offset, limits.blockBytes, end);
     const header = readBatchHeader(window.bytes, window.view, at, this.#deps.kernel);
-    if (header === null && (isEmpty(window, at) || this.#isAfterData(segment, offset))) return null;
+    const isEmpty = header === null && isZero(window.bytes.subarray(at, at + limits.blockBytes));
+    if (isEmpty || (header === null && this.#isAfterData(segment, offset))) return null;
     if (header === null || header.segmentTag !== segment.tag) throw damaged(segment, offset);
     const { number, chain } = this.#expected ?? header;
     const follows = header.number === number && header.chain === chain;
@@ -190,18 +192,10 @@ export class LogReader {
    * written, so damage to them is harmless.
    */
   #isAfterData({ sequence }: OpenSegment, offset: number): boolean {
-    const { fileSystem, kernel } = this.#deps;
     const path = this.#pathOf(sequence + 1);
-    if (fileSystem.stat(path) === null) return false;
-    const bytes = new Uint8Array(limits.blockBytes);
-    return withFile(fileSystem, path, { access: 'read' }, (handle) => {
-      return [0, limits.blockBytes].some((copy) => {
-        if (!readDamaged(handle, bytes, limits.blockBytes, copy)) return false;
-        const found = decodeSegmentHeader(bytes, 0, kernel);
-        if (found.kind !== 'valid' || found.header.sequence !== sequence + 1) return false;
-        return found.header.syncedPosition <= sequence * this.#segmentBytes + offset;
-      });
-    });
+    if (this.#deps.fileSystem.stat(path) === null) return false;
+    const { header } = inspectSegment(this.#deps, path, sequence + 1);
+    return header !== null && header.syncedPosition <= sequence * this.#segmentBytes + offset;
   }
 
   #show(header: BatchHeader, onRecord: (record: LogRecord) => void): void {
@@ -211,11 +205,6 @@ export class LogReader {
       if (record.kind !== recordKinds.mark) onRecord(record);
     }
   }
-}
-
-function isEmpty(window: SegmentWindow, at: number): boolean {
-  for (let i = 0; i < limits.blockBytes; i++) if (window.bytes[at + i] !== 0) return false;
-  return true;
 }
 
 function damaged(segment: Pick<OpenSegment, 'path'>, offset: number): ThemisError {

@@ -5,9 +5,9 @@
  * Unreadable bytes (EIO, or a file shorter than a segment) are zero in the window and tracked as
  * unreadable. A short file has lost data, because segments have their full size before use.
  */
-import { assert, codeOf, must, viewOf } from '../../runtime/base/index.js';
+import { assert, must, viewOf } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { readWhole } from '../../runtime/io/index.js';
+import { readWhole, unlessRefused } from '../../runtime/io/index.js';
 import { wordsOf } from './batch.js';
 import type { SegmentFile } from './compressed-segment.js';
 
@@ -77,31 +77,21 @@ export class SegmentWindow {
   }
 
   #read(at: number, offset: number, length: number): void {
-    try {
-      this.#readRange(at, offset, length);
-    } catch (error) {
-      if (codeOf(error) !== 'EIO') throw error;
-      this.#readBlocks(at, offset, length);
-    }
-  }
-
-  /** Reads block by block, so that only the failing blocks count as unreadable. */
-  #readBlocks(at: number, offset: number, length: number): void {
+    if (this.#readRange(at, offset, length)) return;
+    // Reads block by block, so that only the failing blocks count as unreadable.
     for (let done = 0; done < length; done += limits.blockBytes) {
       const part = Math.min(limits.blockBytes, length - done);
-      try {
-        this.#readRange(at + done, offset + done, part);
-      } catch (error) {
-        if (codeOf(error) !== 'EIO') throw error;
-        this.#badBlocks.add(Math.floor((offset + done) / limits.blockBytes));
-        this.bytes.fill(0, at + done, at + done + part);
-      }
+      if (this.#readRange(at + done, offset + done, part)) continue;
+      this.#badBlocks.add(Math.floor((offset + done) / limits.blockBytes));
     }
   }
 
-  #readRange(at: number, offset: number, length: number): void {
+  /** False after EIO. The bytes that were not read are zero. */
+  #readRange(at: number, offset: number, length: number): boolean {
     const handle = must(this.#handle, 'a file is attached');
-    const done = readWhole(handle, this.bytes.subarray(at), length, offset);
-    this.bytes.fill(0, at + done, at + length);
+    const read = () => readWhole(handle, this.bytes.subarray(at), length, offset);
+    const done = unlessRefused(read, 'EIO');
+    this.bytes.fill(0, at + (done ?? 0), at + length);
+    return done !== null;
   }
 }

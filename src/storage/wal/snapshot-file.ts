@@ -54,16 +54,9 @@
  * file of 8192 + 24 + 16 + 8 + 4096 = 12,336 bytes. Nothing can be torn: the file is written as
  * `.partial`, synced, read back and verified, and only then renamed (snapshot-writer.ts).
  */
-import {
-  bufferOf,
-  isZero,
-  readU64,
-  ThemisError,
-  viewOf,
-  writeU64,
-} from '../../runtime/base/index.js';
+import { isZero, readU64, ThemisError, viewOf, writeU64 } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { type Kernel, sealBlock } from '../../runtime/kernel/index.js';
+import { checkSeal, type Kernel, sealBlock } from '../../runtime/kernel/index.js';
 import { type Identity, identityBytes } from './identity.js';
 
 /** The newest format that can be read. */
@@ -82,7 +75,6 @@ export const chunkLengthMax = Math.max(
 const headerMagic = 'THEMISSN';
 const footerMagic = 'THEMISSF';
 const chunkMagic = 0x48434e53;
-const checksumCrc32c = 1;
 const crcOffset = snapshotBlockBytes - 4;
 const headerFieldsEnd = 80;
 const footerFieldsEnd = 56;
@@ -235,14 +227,12 @@ function decodeBlock<T>(
   decode: (view: DataView) => T,
 ): DecodedBlock<T> {
   const view = viewOf(block);
-  const crc = view.getUint32(crcOffset, true);
-  if (bufferOf(block).toString('latin1', 0, 8) !== magic) return { kind: 'invalid' };
-  if (crc !== kernel.crc32c(block, 0, crcOffset, 0)) return { kind: 'invalid' };
-  const version = view.getUint32(8, true);
-  if (version > snapshotVersion) return { kind: 'newer', version };
-  const known = version > 0 && view.getUint32(12, true) === checksumCrc32c;
-  if (!known || !isZero(block.subarray(fieldsEnd, crcOffset))) return { kind: 'invalid' };
-  return { kind: 'valid', value: decode(view), crc };
+  // Every version from 1 on is read; any other fails the check of the nearest one.
+  const version = Math.min(Math.max(view.getUint32(8, true), 1), snapshotVersion);
+  const seal = checkSeal(kernel, block, { magic, version });
+  if (seal.kind === 'newer') return seal;
+  const isValid = seal.kind === 'sound' && isZero(block.subarray(fieldsEnd, crcOffset));
+  return isValid ? { kind: 'valid', value: decode(view), crc: sealOf(block) } : { kind: 'invalid' };
 }
 
 export function snapshotCorrupt(path: string, why: string, cause?: unknown): ThemisError {

@@ -37,6 +37,7 @@
  * successor of the next one: some writes were lost or misdirected. So flipped bits in any one or
  * two copies are repaired, after a crash as well.
  */
+import { isDeepStrictEqual } from 'node:util';
 import {
   bufferOf,
   isZero,
@@ -54,7 +55,7 @@ import {
   withFile,
   writeWhole,
 } from '../../runtime/io/index.js';
-import { type Kernel, sealBlock } from '../../runtime/kernel/index.js';
+import { checkSeal, type Kernel, sealBlock } from '../../runtime/kernel/index.js';
 import { checkIdentity, type Identity, identityBytes } from './identity.js';
 
 export const superblockCopies = 4;
@@ -63,8 +64,6 @@ export const superblockVersions = { plain: 2, shortCommands: 3 } as const;
 const superblockVersion = superblockVersions.shortCommands;
 
 const magic = 'THEMISSB';
-const checksumCrc32c = 1;
-const crcOffset = limits.sectorBytes - 4;
 
 export interface Superblock extends Identity {
   readonly version: number;
@@ -189,13 +188,13 @@ export function encodeSuperblock(kernel: Kernel, superblock: Superblock): Uint8A
 
 function decodeCopy(kernel: Kernel, block: Uint8Array): SuperblockCopy {
   const view = viewOf(block);
-  if (bufferOf(block).toString('latin1', 0, magic.length) !== magic) return { kind: 'invalid' };
-  const intact = view.getUint32(crcOffset, true) === kernel.crc32c(block, 0, crcOffset, 0);
-  if (!intact) return { kind: 'invalid' };
-  const version = view.getUint32(8, true);
-  if (version > superblockVersion) return { kind: 'newer', version };
-  const known = version >= 1 && view.getUint32(12, true) === checksumCrc32c;
-  if (!known || !isZero(block.subarray(limits.sectorBytes))) return { kind: 'invalid' };
+  // Every version from 1 on is read; any other fails the check of the nearest one.
+  const version = Math.min(Math.max(view.getUint32(8, true), 1), superblockVersion);
+  const seal = checkSeal(kernel, block.subarray(0, limits.sectorBytes), { magic, version });
+  if (seal.kind === 'newer') return seal;
+  if (seal.kind === 'bad' || !isZero(block.subarray(limits.sectorBytes))) {
+    return { kind: 'invalid' };
+  }
   const superblock: Superblock = {
     version: Math.max(version, superblockVersions.plain),
     clusterId: block.slice(16, 16 + identityBytes),
@@ -247,7 +246,7 @@ function choose(path: string, copies: readonly SuperblockCopy[]): Superblock {
   valid.sort((a, b) => b.sequence - a.sequence);
   const first = must(valid[0], 'two copies are valid');
   const holders = valid.filter((other) => other.sequence === first.sequence);
-  if (!holders.every((other) => equal(first, other))) {
+  if (!holders.every((other) => isDeepStrictEqual(first, other))) {
     throw corrupt(path, `copies of sequence ${first.sequence} differ`);
   }
   const next = valid[holders.length];
@@ -262,21 +261,6 @@ function corrupt(path: string, why: string): ThemisError {
     'THEMIS_SUPERBLOCK_CORRUPT',
     `The superblock ${path} is damaged: ${why}. What this node promised is not known any more; ` +
       'restore the folder from a backup.',
-  );
-}
-
-function equal(a: Superblock, b: Superblock): boolean {
-  return (
-    a.version === b.version &&
-    bufferOf(a.clusterId).equals(b.clusterId) &&
-    bufferOf(a.nodeId).equals(b.nodeId) &&
-    a.incarnation === b.incarnation &&
-    a.sequence === b.sequence &&
-    a.ballot === b.ballot &&
-    a.membershipEpoch === b.membershipEpoch &&
-    a.ballotCeiling === b.ballotCeiling &&
-    a.logPosition === b.logPosition &&
-    a.firstSequence === b.firstSequence
   );
 }
 
@@ -295,7 +279,7 @@ function repair(
   const stale: number[] = [];
   for (const [copy, found] of copies.entries()) {
     if (found.kind !== 'valid') invalid.push(copy);
-    else if (!equal(found.superblock, chosen)) stale.push(copy);
+    else if (!isDeepStrictEqual(found.superblock, chosen)) stale.push(copy);
   }
   const targets = [...invalid, ...stale];
   if (targets.length === 0) return 0;
