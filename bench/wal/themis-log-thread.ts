@@ -9,7 +9,7 @@ import {
   type Outcome,
   outcomeOf,
 } from '../../src/runtime/pool/index.js';
-import { LogLoop, LogThread, LogWriter, recoverLog } from '../../src/storage/wal/index.js';
+import { LogLoop, LogThread, LogWriter, recoverLog, serveLogs } from '../../src/storage/wal/index.js';
 import type { LogSync } from './contestant.js';
 
 export interface ThemisLogArgument {
@@ -61,18 +61,16 @@ export function run({ argument, port }: ThreadMessage): Promise<Outcome<null>> {
       loop,
       writer,
       control,
+      words: control,
       clock,
       port: threadPort,
       buffered: false,
       prepares: true,
     });
-    setImmediate(() => {
-      try {
-        thread.run();
-      } catch (error) {
-        threadPort.report({ ended: failure(error) });
-      }
-    });
+    const left = (_log: LogThread, failed: { readonly error: unknown } | null): void => {
+      if (failed !== null) threadPort.report({ ended: failure(failed.error) });
+    };
+    setImmediate(() => serveLogs(new Set([thread]), { words: control, clock, left }));
     return null;
   });
 }

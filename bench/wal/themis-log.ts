@@ -33,7 +33,7 @@ async function openThemisLog(folder: string, sync: LogSync): Promise<LogUnderTes
   const url = entryUrl('../wal/themis-log-thread.js');
   const thread = new ResidentThread({ name: 'log', url });
   const preparation = createPreparationPool();
-  const driver = new LogThreadDriver(thread, control, preparation.prepare);
+  const driver = new LogThreadDriver(thread, control, preparation.prepare, control);
   const argument: ThemisLogArgument = { folder, sync, memory, control };
   try {
     await thread.start(argument);

@@ -24,13 +24,8 @@ export class LogThreadDriver implements LogDriver {
   readonly #failure: Promise<unknown>;
   #preparing: Promise<void> = Promise.resolve();
 
-  /** `words`: the control block that wakes the thread. Default: the log's own. */
-  constructor(
-    thread: ThreadPart,
-    control: Int32Array,
-    prepare: PrepareFile,
-    words: Int32Array = control,
-  ) {
+  /** `words`: the control block that wakes the thread. */
+  constructor(thread: ThreadPart, control: Int32Array, prepare: PrepareFile, words: Int32Array) {
     this.#words = words;
     this.#thread = thread;
     this.#control = control;

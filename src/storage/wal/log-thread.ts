@@ -23,7 +23,6 @@ import type { LogLoop } from './log-loop.js';
 import { afterError, answerRequest } from './log-request.js';
 import type { LogWriter } from './log-writer.js';
 import { logWords } from './ring.js';
-import { type LogInThread, serveLogs } from './serve-logs.js';
 import { spaceLevels } from './space-plan.js';
 
 /** After this long without a record the log marks its end. */
@@ -47,8 +46,8 @@ export interface LogThreadDeps {
   readonly buffered: boolean;
   /** Whether the other end of the port prepares files; see Preparation. */
   readonly prepares: boolean;
-  /** The control block that wakes the thread. Default: that of the log. */
-  readonly words?: Int32Array;
+  /** The control block that wakes the thread. */
+  readonly words: Int32Array;
 }
 
 /** The most recent transient failure. */
@@ -58,9 +57,8 @@ interface Shortage {
   readonly triedMs: number;
 }
 
-export class LogThread implements LogInThread {
+export class LogThread {
   readonly #deps: LogThreadDeps;
-  readonly #words: Int32Array;
   #shortage: Shortage | null = null;
   /** A batch waits for the shortage to end. */
   #isBatchWaiting = false;
@@ -83,36 +81,31 @@ export class LogThread implements LogInThread {
 
   constructor(deps: LogThreadDeps) {
     this.#deps = deps;
-    this.#words = deps.words ?? deps.control;
     this.#preparer = deps.prepares ? 'ready' : 'self';
     this.#sequence = deps.writer.sequence;
-  }
-
-  /** Serves this log alone until a `stop` request; publishes and throws a failure. */
-  run(): void {
-    const left = (_log: LogThread, failure: { readonly error: unknown } | null) => {
-      if (failure !== null) throw failure.error;
-    };
-    serveLogs(new Set([this]), { words: this.#words, clock: this.#deps.clock, left });
   }
 
   get isStopped(): boolean {
     return this.#stopped;
   }
 
+  /** Records are ready to be written. */
   get isWaiting(): boolean {
     return !this.#isBatchWaiting && this.#deps.loop.waiting;
   }
 
+  /** Publishes that the log has ended by a fault. */
   fail(): void {
     this.#deps.loop.fail();
   }
 
+  /** Writes one batch; false when there was none. */
   step(): boolean {
     if (this.#stopped || (this.#isBatchWaiting && !this.#isRetryDue)) return false;
     return this.#write();
   }
 
+  /** Like `rest`, but cheap when there is no work; used while other logs keep the thread busy. */
   tend(): boolean {
     if (this.#hasRequests() && this.#serveRequests()) return true;
     if (!this.#marked && !this.#dirty) {
@@ -122,6 +115,7 @@ export class LogThread implements LogInThread {
     return this.#background();
   }
 
+  /** Answers requests, or else does a piece of background work; false when there was nothing. */
   rest(): boolean {
     return this.#serveRequests() || this.#background();
   }
@@ -146,12 +140,12 @@ export class LogThread implements LogInThread {
   }
 
   #hasRequests(): boolean {
-    return Atomics.load(this.#words, logWords.requests) !== this.#requestsSeen;
+    return Atomics.load(this.#deps.words, logWords.requests) !== this.#requestsSeen;
   }
 
   #serveRequests(): boolean {
     const { port } = this.#deps;
-    this.#requestsSeen = Atomics.load(this.#words, logWords.requests);
+    this.#requestsSeen = Atomics.load(this.#deps.words, logWords.requests);
     let request = port.receive();
     if (request === null) return false;
     for (; request !== null; request = port.receive()) this.#serve(request);
@@ -318,7 +312,7 @@ export class LogThread implements LogInThread {
     return true;
   }
 
-  /** Writes an idle mark, which proves that the last batch was synced. */
+  /** Called when no work has arrived. Writes an idle mark, which proves the last batch synced. */
   fallIdle(): void {
     this.#deps.loop.reclaim();
     if (this.#shortage !== null) return;
@@ -375,6 +369,7 @@ export class LogThread implements LogInThread {
     return true;
   }
 
+  /** How long the thread may sleep. */
   get sleepMs(): number {
     if (this.#shortage !== null) return retryMs;
     if (this.#dirty) return limits.bufferedSyncMs;

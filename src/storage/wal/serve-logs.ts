@@ -9,40 +9,25 @@
  */
 import type { Clock } from '../../runtime/io/index.js';
 import { AdaptiveSpin } from './log-loop.js';
+import type { LogThread } from './log-thread.js';
 import { logWords } from './ring.js';
 
 /** Records are expected back within this time; about two thread wake-ups. */
 const spinMs = 0.2;
 
-/** A log in its thread. After a method has thrown, only `fail` is called. */
-export interface LogInThread {
-  /** Records are ready to be written. */
-  readonly isWaiting: boolean;
-  readonly isStopped: boolean;
-  /** How long the thread may sleep. */
-  readonly sleepMs: number;
-  /** Writes one batch; false when there was none. */
-  step(): boolean;
-  /** Like `rest`, but cheap when there is no work; used while other logs keep the thread busy. */
-  tend(): boolean;
-  /** Answers requests, or else does a piece of background work; false when there was nothing. */
-  rest(): boolean;
-  /** Called when no work arrived during the sleep. */
-  fallIdle(): void;
-  /** Publishes that the log has ended by a fault. */
-  fail(): void;
-}
-
-export interface ServeLogsDeps<L extends LogInThread> {
+export interface ServeLogsDeps {
   /** The control block, indexed by logWords, that wakes the thread. */
   readonly words: Int32Array;
   readonly clock: Clock;
   /** Called when a stopped or failed log has left `logs`. An error thrown here ends the loop. */
-  readonly left: (log: L, failure: { readonly error: unknown } | null) => void;
+  readonly left: (log: LogThread, failure: { readonly error: unknown } | null) => void;
 }
 
-/** Serves the logs until none is left. A log may add another one during its step. */
-export function serveLogs<L extends LogInThread>(logs: Set<L>, deps: ServeLogsDeps<L>): void {
+/**
+ * Serves the logs until none is left. A log may add another one during its step. After a method of
+ * a log has thrown, only its `fail` is called.
+ */
+export function serveLogs(logs: Set<LogThread>, deps: ServeLogsDeps): void {
   const { words } = deps;
   const spin = new AdaptiveSpin();
   while (logs.size > 0) {
@@ -58,10 +43,10 @@ export function serveLogs<L extends LogInThread>(logs: Set<L>, deps: ServeLogsDe
 }
 
 /** Whether any of the logs had work to do. */
-function each<L extends LogInThread>(
-  logs: Set<L>,
-  { left }: ServeLogsDeps<L>,
-  work: (log: L) => boolean,
+function each(
+  logs: Set<LogThread>,
+  { left }: ServeLogsDeps,
+  work: (log: LogThread) => boolean,
 ): boolean {
   let isBusy = false;
   for (const log of logs) {
@@ -78,7 +63,7 @@ function each<L extends LogInThread>(
   return isBusy;
 }
 
-function sleep<L extends LogInThread>(logs: Set<L>, wake: number, deps: ServeLogsDeps<L>): void {
+function sleep(logs: Set<LogThread>, wake: number, deps: ServeLogsDeps): void {
   let sleepMs = Number.POSITIVE_INFINITY;
   for (const log of logs) sleepMs = Math.min(sleepMs, log.sleepMs);
   if (Atomics.wait(deps.words, logWords.wake, wake, sleepMs) !== 'timed-out') return;
@@ -88,10 +73,10 @@ function sleep<L extends LogInThread>(logs: Set<L>, wake: number, deps: ServeLog
   });
 }
 
-function spinForMore<L extends LogInThread>(
-  logs: Set<L>,
+function spinForMore(
+  logs: Set<LogThread>,
   spin: AdaptiveSpin,
-  { words, clock }: ServeLogsDeps<L>,
+  { words, clock }: ServeLogsDeps,
 ): void {
   // An array, because iterating the set would allocate millions of iterators.
   const all = [...logs];
@@ -101,7 +86,7 @@ function spinForMore<L extends LogInThread>(
   spin.ended(isAnyWaiting(all));
 }
 
-function isAnyWaiting(logs: readonly LogInThread[]): boolean {
+function isAnyWaiting(logs: readonly LogThread[]): boolean {
   for (let i = 0; i < logs.length; i++) if (logs[i]?.isWaiting === true) return true;
   return false;
 }

@@ -51,7 +51,8 @@ export class LentLog {
     const buffered = syncMode === 'buffered';
     const files = { fileSystem: this.inlineFiles, directory: dir, kernel };
     this.writer = writer;
-    this.thread = new LogThread({ ...shared, loop, port: this.#port(), buffered, prepares: false });
+    const served = { ...shared, loop, words: control, port: this.#port() };
+    this.thread = new LogThread({ ...served, buffered, prepares: false });
     const inline = new InlineCommit({ ...shared, ...files, loan });
     this.log = new Log(memory, control, this.#driver(), inline);
     this.log.listener = {

@@ -9,10 +9,11 @@ import {
   type ThreadPort,
   type ThreadRequest,
 } from '../../../src/runtime/pool/index.js';
-import { LogThread } from '../../../src/storage/wal/log-thread.js';
+import { LogThread, type LogThreadDeps } from '../../../src/storage/wal/log-thread.js';
 import type { LogWriterStatus } from '../../../src/storage/wal/log-writer.js';
 import { type Preparation, prepareFile } from '../../../src/storage/wal/preparation.js';
 import { logPhases, logWords } from '../../../src/storage/wal/ring.js';
+import { serveLogs } from '../../../src/storage/wal/serve-logs.js';
 import { spaceLevels } from '../../../src/storage/wal/space-plan.js';
 import { FaultyFileSystem } from '../../doubles/index.js';
 import { folder, namesOf, recover, segmentBytes } from './log-fixture.js';
@@ -79,6 +80,16 @@ function clockOf(stepMs: number): Clock {
   };
 }
 
+/** Returns the function that serves one log until it stops, and throws its failure. */
+function servedAlone(deps: Omit<LogThreadDeps, 'words'>): () => void {
+  const { control: words, clock } = deps;
+  const logs = new Set([new LogThread({ ...deps, words })]);
+  const left = (_log: LogThread, failed: { readonly error: unknown } | null): void => {
+    if (failed !== null) throw failed.error;
+  };
+  return () => serveLogs(logs, { words, clock, left });
+}
+
 interface Run {
   readonly it: LoopUnderTest;
   readonly port: ScriptedPort;
@@ -98,8 +109,8 @@ function threadOver(
   const { loop, writer, control } = it;
   const { buffered = false, stepMs = 0.05, prepares = false } = options;
   const clock = clockOf(stepMs);
-  const thread = new LogThread({ loop, writer, control, clock, port, buffered, prepares });
-  return { it, port, run: () => thread.run() };
+  const run = servedAlone({ loop, writer, control, clock, port, buffered, prepares });
+  return { it, port, run };
 }
 
 function putAndPublish(it: LoopUnderTest, bytes = 100): void {
@@ -140,7 +151,7 @@ test('a log that shares its cores with others does not look for more records', (
     let asked = 0;
     const clock = { ...clockOf(0), monotonicMs: () => 0.05 * ++asked };
     const { loop, writer, control } = it;
-    new LogThread({ loop, writer, control, clock, port, buffered: false, prepares: false }).run();
+    servedAlone({ loop, writer, control, clock, port, buffered: false, prepares: false })();
     return asked;
   };
   assert.ok(timesAsked(0) > timesAsked(1));
