@@ -36,29 +36,14 @@ export function markRecord(): Uint8Array {
   return bytes;
 }
 
-/** Builds the on-disk bytes of the mark for a given place. */
-export class MarkMaker {
-  readonly #block = new Uint8Array(limits.blockBytes);
-  readonly #record = markRecord();
-  readonly #sealer: BatchSealer;
-  readonly #streams = new StreamIndexes(new Map(), new Map());
-
-  constructor(kernel: Kernel) {
-    this.#sealer = new BatchSealer(kernel, this.#block);
-  }
-
-  /** The chain value after the last mark built. */
-  get chain(): number {
-    return this.#sealer.chain;
-  }
-
-  /** One block, valid until the next call. */
-  make(place: BatchLinkage): Uint8Array {
-    this.#sealer.begin(place);
-    this.#sealer.add(this.#record, 0, this.#record.length, this.#streams);
-    this.#sealer.finish();
-    return this.#block;
-  }
+/** The on-disk block of the mark for a given place, and the chain value after it. */
+export function markAt(kernel: Kernel, place: BatchLinkage): { bytes: Uint8Array; chain: number } {
+  const bytes = new Uint8Array(limits.blockBytes);
+  const sealer = new BatchSealer(kernel, bytes);
+  sealer.begin(place);
+  sealer.add(markRecord(), 0, recordHeaderBytes, new StreamIndexes(new Map(), new Map()));
+  sealer.finish();
+  return { bytes, chain: sealer.chain };
 }
 
 /** Whether the invalid batch at `at` can only be a damaged copy of this mark. */

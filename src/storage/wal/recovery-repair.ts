@@ -7,6 +7,7 @@
  * - The tail that is not proved synced is written again, byte for byte, and synced: after a sync
  *   that failed, the page cache may hold clean pages that never reached the disk.
  */
+import { basename, dirname } from 'node:path';
 import { alignUp } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { type FileHandle, type FileSystem, withFile, writeWhole } from '../../runtime/io/index.js';
@@ -35,7 +36,7 @@ export function saveAside(
   offset: number,
   end: number,
 ): string {
-  const path = asidePath(fileSystem, directory, `${nameOf(segment.path)}-${offset}`);
+  const path = asidePath(fileSystem, directory, `${basename(segment.path)}-${offset}`);
   withFile(fileSystem, segment.path, { access: 'read' }, (source) => {
     const window = new SegmentWindow(chunkFor(end - offset));
     window.attach(source);
@@ -52,16 +53,11 @@ export function saveAside(
   return path;
 }
 
-export function moveAside(
-  fileSystem: FileSystem,
-  directory: string,
-  logFolder: string,
-  segment: FoundSegment,
-): string {
-  const path = asidePath(fileSystem, directory, nameOf(segment.path));
-  fileSystem.rename(segment.path, path);
+export function moveAside(fileSystem: FileSystem, directory: string, segmentPath: string): string {
+  const path = asidePath(fileSystem, directory, basename(segmentPath));
+  fileSystem.rename(segmentPath, path);
   fileSystem.syncDirectory(asideDirectory(directory));
-  fileSystem.syncDirectory(logFolder);
+  fileSystem.syncDirectory(dirname(segmentPath));
   return path;
 }
 
@@ -125,8 +121,4 @@ function asidePath(fileSystem: FileSystem, directory: string, name: string): str
   let path = `${folder}/${name}`;
   for (let i = 2; fileSystem.stat(path) !== null; i++) path = `${folder}/${name}-${i}`;
   return path;
-}
-
-function nameOf(path: string): string {
-  return path.slice(path.lastIndexOf('/') + 1);
 }

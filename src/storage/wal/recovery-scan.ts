@@ -21,7 +21,7 @@ import {
 } from './batch.js';
 import { BatchChecker } from './batch-checker.js';
 import { DamageLedger, type RecordName } from './damage.js';
-import { isDamagedMark, MarkMaker } from './idle-mark.js';
+import { isDamagedMark, markAt } from './idle-mark.js';
 import { fillRecord, LogRecord } from './log-record.js';
 import type { SegmentExtent } from './log-tail.js';
 import { missingText } from './missing-segments.js';
@@ -104,7 +104,6 @@ export class RecoveryScan {
   readonly #deps: RecoveryScanDeps;
   readonly #window: SegmentWindow;
   readonly #checker: BatchChecker;
-  readonly #marks: MarkMaker;
   readonly #record: LogRecord;
   /** Whether the chain value is known: not at the start of a log, and not after damage. */
   #linked = false;
@@ -117,7 +116,6 @@ export class RecoveryScan {
     this.#deps = deps;
     this.#window = new SegmentWindow(deps.memory, readAheadBytes);
     this.#checker = new BatchChecker(deps.kernel, this.#window.bytes.length);
-    this.#marks = new MarkMaker(deps.kernel);
     this.#record = new LogRecord(this.#window.bytes);
   }
 
@@ -322,19 +320,19 @@ export class RecoveryScan {
   /** Is the bad batch an idle mark with a few wrong bytes? Every byte of one is predictable. */
   #isMark(segment: FoundSegment, loaded: LoadedBatch, position: number): boolean {
     if (!this.#linked) return false;
-    return isDamagedMark(this.#window.bytes, loaded.at, this.#markAt(segment, position));
+    return isDamagedMark(this.#window.bytes, loaded.at, this.#markAt(segment, position).bytes);
   }
 
-  #markAt({ tag }: FoundSegment, syncedPosition: number): Uint8Array {
+  #markAt({ tag }: FoundSegment, syncedPosition: number) {
     const { chain, number } = this;
-    return this.#marks.make({ segmentTag: tag, chain, number: number + 1, syncedPosition });
+    return markAt(this.#deps.kernel, { segmentTag: tag, chain, number: number + 1, syncedPosition });
   }
 
   #repairMark(segment: FoundSegment, offset: number): ScanVerdict {
     const position = segment.sequence * this.#deps.segmentBytes + offset;
-    const bytes = this.#markAt(segment, position).slice();
+    const { bytes, chain } = this.#markAt(segment, position);
     this.repairs.push({ path: segment.path, offset, bytes });
-    this.chain = this.#marks.chain;
+    this.chain = chain;
     this.number += 1;
     this.syncedPosition = Math.max(this.syncedPosition, position);
     return { next: offset + bytes.length };

@@ -14,7 +14,7 @@
 import { defect, probe, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { systemFailure, withFile } from '../../runtime/io/index.js';
-import { type Damage, DamageLedger, type StreamRange } from './damage.js';
+import type { Damage, StreamRange } from './damage.js';
 import type { LogRecord } from './log-record.js';
 import type { LogTail } from './log-tail.js';
 import {
@@ -35,13 +35,7 @@ import {
 import { RecoveryScan, type ScanStop } from './recovery-scan.js';
 import { type AppliedRecord, type SkippedSegment, skippedSegments } from './recovery-start.js';
 import { logDirectory } from './reserve.js';
-import {
-  encodeSegmentHeader,
-  type LogIdentity,
-  segmentDataOffset,
-  segmentSequence,
-  segmentTag,
-} from './segment.js';
+import { encodeSegmentHeader, segmentDataOffset, segmentSequence, segmentTag } from './segment.js';
 import { type FindSegmentsDeps, type FoundSegment, findSegments } from './segment-files.js';
 import { SegmentStore, type SegmentStoreDeps } from './segment-store.js';
 
@@ -192,25 +186,19 @@ function newLog(store: SegmentStore, deps: RecoverLogDeps): RecoveredLog {
 function emptyLog(deps: RecoverLogDeps): RecoveredLog {
   const { identity, segmentBytes = limits.segmentBytes } = deps;
   const isLost = isShort(0, deps);
-  const start = startOf(firstPlace.sequence, segmentBytes, identity);
-  const tail = { ...start, ...firstPlace, sealed: [] };
-  const ledger = new DamageLedger();
-  if (isLost) ledger.add(lostPart(logDirectory(deps.directory), 0, endMissing));
-  const damages = ledger.finish();
-  const nothing = { streams: new Map(), damages, torn: null, cut: null, repaired: [], missing: [] };
-  return { tail, ...nothing, isEndLost: isLost, skipped: [], records: 0, bytes: 0 };
-}
-
-/** The tail of a log that continues at the start of a segment. */
-function startOf(sequence: number, segmentBytes: number, identity: LogIdentity) {
-  return {
-    sequence,
-    segmentTag: segmentTag(identity.clusterId, identity.incarnation, sequence),
+  const tail: LogTail = {
+    ...firstPlace,
+    segmentTag: segmentTag(identity.clusterId, identity.incarnation, firstPlace.sequence),
     offset: segmentDataOffset,
-    syncedPosition: sequence * segmentBytes + segmentDataOffset,
+    syncedPosition: firstPlace.sequence * segmentBytes + segmentDataOffset,
+    sealed: [],
     current: new Map(),
     lastIndexes: new Map(),
   };
+  const folder = logDirectory(deps.directory);
+  const damages = isLost ? [{ ...lostPart(folder, 0, endMissing), lost: [] }] : [];
+  const nothing = { streams: new Map(), damages, torn: null, cut: null, repaired: [], missing: [] };
+  return { tail, ...nothing, isEndLost: isLost, skipped: [], records: 0, bytes: 0 };
 }
 
 function isShort(end: number, { reachedPosition = 0 }: RecoverLogDeps): boolean {
@@ -323,7 +311,7 @@ function removeTail(
   // Newest first, so that an interruption leaves no hole in the sequences.
   for (const later of [...segments].reverse()) {
     if (later.sequence <= segment.sequence) break;
-    aside.push(moveAside(fileSystem, directory, logDirectory(directory), later));
+    aside.push(moveAside(fileSystem, directory, later.path));
   }
   let from = offset;
   if (end.kind === 'cut' && end.salvage !== null) {

@@ -2,13 +2,13 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { BatchSealer } from '../../../src/storage/wal/batch.js';
-import { isDamagedMark, MarkMaker } from '../../../src/storage/wal/idle-mark.js';
+import { isDamagedMark, markAt } from '../../../src/storage/wal/idle-mark.js';
 import { kernel, layOut, sealBatch } from './log-fixture.js';
 
 const place = { segmentTag: 0x1234, chain: 99, number: 12, syncedPosition: 2 ** 33 };
 
 test('a mark with any one sector byte or up to eight bytes wrong is still one', () => {
-  const mark = new MarkMaker(kernel).make(place);
+  const mark = markAt(kernel, place).bytes;
   for (let at = 0; at < 112; at++) {
     const damaged = mark.slice();
     damaged[at] = (damaged[at] as number) ^ 0xff;
@@ -20,7 +20,7 @@ test('a mark with any one sector byte or up to eight bytes wrong is still one', 
 });
 
 test('the smallest batch of data in the same place is no damaged mark', () => {
-  const mark = new MarkMaker(kernel).make(place);
+  const mark = markAt(kernel, place).bytes;
   for (let index = 1; index < 300; index++) {
     const block = new Uint8Array(4096);
     const source = layOut([{ stream: index % 3, index, payload: new Uint8Array(0) }]);
@@ -29,14 +29,11 @@ test('the smallest batch of data in the same place is no damaged mark', () => {
   }
 });
 
-test('the maker gives the chain behind its mark, and the same bytes each time', () => {
-  const maker = new MarkMaker(kernel);
-  const first = maker.make(place).slice();
-  const { chain } = maker;
-  assert.is.not(chain, place.chain);
-  assert.is.not(Buffer.compare(first, maker.make({ ...place, number: 13 })), 0);
-  assert.equal(maker.make(place), first);
-  assert.is(maker.chain, chain);
+test('a mark advances the chain, and its bytes follow from its place', () => {
+  const first = markAt(kernel, place);
+  assert.is.not(first.chain, place.chain);
+  assert.is.not(Buffer.compare(first.bytes, markAt(kernel, { ...place, number: 13 }).bytes), 0);
+  assert.equal(markAt(kernel, place), first);
 });
 
 test.run();

@@ -40,7 +40,7 @@ test('a saved region is a durable copy, longer than one chunk', () => {
 test('a segment that moves aside keeps its bytes, and never replaces another', () => {
   const { fs, bytes } = filled();
   const first = saveAside(fs, dir, segment, 0, 100);
-  const moved = moveAside(fs, dir, `${dir}/log`, segment);
+  const moved = moveAside(fs, dir, segment.path);
   assert.is.not(first, moved);
   const state = fs.crash('drop-unsynced');
   assert.equal(state.bytesOf(moved), bytes);
