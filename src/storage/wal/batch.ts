@@ -158,18 +158,8 @@ export class BatchSealer {
     const byteLength = this.#byteLength;
     this.#staging.fill(0, byteLength, batchBlockBytes(byteLength));
     const mask = maskFor(this.#words, byteLength);
-    const { segmentTag, chain, number, syncedPosition } = this.#place;
-    const recordCount = this.#records;
-    const header = {
-      segmentTag,
-      chain,
-      number,
-      syncedPosition,
-      byteLength,
-      recordCount,
-      mask,
-    };
-    writeBatchHeader(this.#staging, this.#view, header, this.#kernel);
+    const contents = { byteLength, recordCount: this.#records, mask };
+    writeBatchHeader(this.#staging, this.#view, this.#place, contents, this.#kernel);
     if (mask !== 0) applyMask(this.#words, 0, byteLength, mask);
     return byteLength;
   }
@@ -239,21 +229,22 @@ export class BatchSealer {
   }
 }
 
-export function writeBatchHeader(
+function writeBatchHeader(
   bytes: Uint8Array,
   view: DataView,
-  header: BatchHeader,
+  place: BatchLinkage,
+  contents: Omit<BatchHeader, keyof BatchLinkage>,
   kernel: Kernel,
 ): void {
   bytes.fill(0, 0, batchHeaderBytes);
   view.setUint32(offsets.magic, batchMagic, true);
-  view.setUint32(offsets.byteLength, header.byteLength, true);
-  view.setUint32(offsets.recordCount, header.recordCount, true);
-  view.setUint32(offsets.segmentTag, header.segmentTag, true);
-  view.setUint32(offsets.chain, header.chain, true);
-  writeU64(view, offsets.number, header.number);
-  writeU64(view, offsets.syncedPosition, header.syncedPosition);
-  view.setUint32(offsets.mask, header.mask, true);
+  view.setUint32(offsets.byteLength, contents.byteLength, true);
+  view.setUint32(offsets.recordCount, contents.recordCount, true);
+  view.setUint32(offsets.segmentTag, place.segmentTag, true);
+  view.setUint32(offsets.chain, place.chain, true);
+  writeU64(view, offsets.number, place.number);
+  writeU64(view, offsets.syncedPosition, place.syncedPosition);
+  view.setUint32(offsets.mask, contents.mask, true);
   view.setUint32(0, kernel.crc32c(bytes, 4, batchHeaderBytes - 4, 0), true);
 }
 
@@ -319,7 +310,7 @@ export function shortenBatch(
   const words = wordsOf(bytes);
   bytes.fill(0, byteLength);
   const mask = maskFor(words, byteLength);
-  writeBatchHeader(bytes, viewOf(bytes), { ...header, recordCount, byteLength, mask }, kernel);
+  writeBatchHeader(bytes, viewOf(bytes), header, { byteLength, recordCount, mask }, kernel);
   if (mask !== 0) applyMask(words, 0, byteLength, mask);
 }
 

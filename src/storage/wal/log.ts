@@ -94,6 +94,7 @@ class InFlight {
 
 export class Log {
   readonly memory: Uint8Array;
+  listener: LogListener = { durable: () => undefined, failed: () => undefined };
   readonly #ring: RingWriter;
   readonly #view: DataView;
   readonly #control: Int32Array;
@@ -102,7 +103,6 @@ export class Log {
   readonly #inFlight = new InFlight();
   readonly #record = { length: 0, kind: recordKinds.command, stream: 0, index: 0, ballot: 0 };
   readonly #endOfTurn = () => this.#publish();
-  #listener: LogListener = { durable: () => undefined, failed: () => undefined };
   #reserved = 0;
   #unappliedBytesMax = Number.POSITIVE_INFINITY;
   #appendedBytes = 0;
@@ -129,10 +129,6 @@ export class Log {
 
   /** Whether the state is waiting for disk space; only deletes are accepted meanwhile. */
   isStateFull: () => boolean = () => false;
-
-  set listener(listener: LogListener) {
-    this.#listener = listener;
-  }
 
   /** Bytes of the ring in use: written and not yet released. */
   get usedBytes(): number {
@@ -325,13 +321,13 @@ export class Log {
       await this.#driver.request('stop', null);
     } catch (error) {
       this.#settle();
-      this.#listener.failed(error);
+      this.listener.failed(error);
       throw error;
     }
     this.#settle();
     if (this.#inFlight.size === 0) return;
     const message = 'No space was left for the log; the write was left out. Free space, reopen.';
-    this.#listener.failed(new ThemisError('THEMIS_DISK_FULL', message));
+    this.listener.failed(new ThemisError('THEMIS_DISK_FULL', message));
   }
 
   #publish(): void {
@@ -383,7 +379,7 @@ export class Log {
     const from = this.#durable;
     this.#durable = durable;
     this.#inFlight.take(from, units, (stream, index, position) =>
-      this.#listener.durable(stream, index, position),
+      this.listener.durable(stream, index, position),
     );
   }
 
@@ -396,7 +392,7 @@ export class Log {
   async #reportFailure(): Promise<void> {
     const error = await this.#driver.failure();
     this.#failing = null;
-    this.#listener.failed(error);
+    this.listener.failed(error);
   }
 }
 

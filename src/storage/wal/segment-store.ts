@@ -85,20 +85,16 @@ const checksBetweenMax = 64;
 type NewSegment = Omit<SegmentHeader, 'fileBytes'>;
 
 export class SegmentStore {
+  readonly segmentBytes: number;
   /** Size at which segments stop growing. */
   readonly fullBytes: number;
   /** The writer reports its batches here. */
   readonly pattern = new WritePattern();
+  readonly #deps: SegmentStoreDeps;
   readonly #fileSystem: FileSystem;
-  readonly #kernel: Kernel;
   readonly #folder: string;
-  readonly #segmentBytes: number;
   readonly #sparesWanted: number;
   readonly #ballastBytes: number;
-  readonly #reserveBytes: number | undefined;
-  readonly #keptShare: number;
-  readonly #compresses: boolean;
-  readonly #stateBytes: (() => number) | undefined;
   readonly #reserve: Reserve;
   readonly #spares: SegmentPreallocator;
   readonly #history: SegmentHistory;
@@ -123,18 +119,14 @@ export class SegmentStore {
   #checksBetween = 1;
 
   constructor(deps: SegmentStoreDeps) {
-    const { fileSystem, directory, kernel } = deps;
+    const { fileSystem, directory } = deps;
+    this.#deps = deps;
     this.#fileSystem = fileSystem;
-    this.#kernel = kernel;
     this.#folder = logDirectory(directory);
-    this.#segmentBytes = deps.segmentBytes ?? limits.segmentBytes;
-    this.fullBytes = Math.min(limits.segmentFileBytes, this.#segmentBytes);
+    this.segmentBytes = deps.segmentBytes ?? limits.segmentBytes;
+    this.fullBytes = Math.min(limits.segmentFileBytes, this.segmentBytes);
     this.#sparesWanted = deps.spareSegments ?? limits.spareSegments;
     this.#ballastBytes = deps.ballastBytes ?? limits.ballastBytes;
-    this.#reserveBytes = deps.reserveBytes;
-    this.#keptShare = deps.keptShare ?? 1 / 2;
-    this.#compresses = deps.compression === true && kernel.snappy !== undefined;
-    this.#stateBytes = deps.stateBytes;
     this.#reserve = new Reserve(fileSystem, this.#folder);
     makeSyncedFolder(fileSystem, this.#folder);
     this.#history = new SegmentHistory({
@@ -161,10 +153,6 @@ export class SegmentStore {
     this.#reserve.fill(this.#reserveWanted);
   }
 
-  get segmentBytes(): number {
-    return this.#segmentBytes;
-  }
-
   get ballast(): 'kept' | 'released' {
     return this.#ballast;
   }
@@ -182,7 +170,7 @@ export class SegmentStore {
     return planSpace({
       freeBytes: space.freeBytes,
       neededBytes: this.#neededBytes(space),
-      segmentBytes: this.#segmentBytes,
+      segmentBytes: this.segmentBytes,
       provenBytes: this.#hasQuota ? ballastBytes : Number.POSITIVE_INFINITY,
       level: this.#plan.level,
       borrowedBytes: this.#borrowedBytes,
@@ -249,7 +237,7 @@ export class SegmentStore {
     const spare = this.#spares.path(number, 'zero');
     const fileBytes = withFile(this.#fileSystem, spare, { access: 'read-write' }, (handle) => {
       const size = handle.size();
-      const bytes = encodeSegmentHeader({ ...header, fileBytes: size }, this.#kernel);
+      const bytes = encodeSegmentHeader({ ...header, fileBytes: size }, this.#deps.kernel);
       writeWhole(handle, bytes, bytes.length, 0);
       handle.sync();
       return size;
@@ -423,9 +411,11 @@ export class SegmentStore {
   }
 
   #lendHistory(): Preparation | null {
-    const path = this.#compresses && this.#hasRoomFor(this.fullBytes) ? this.#history.lend() : null;
+    const { compression, kernel } = this.#deps;
+    const compresses = compression === true && kernel.snappy !== undefined;
+    const path = compresses && this.#hasRoomFor(this.fullBytes) ? this.#history.lend() : null;
     if (path === null) return null;
-    return { kind: 'history', path, kernel: this.#kernel.name, isBulk: this.pattern.isBulk };
+    return { kind: 'history', path, kernel: kernel.name, isBulk: this.pattern.isBulk };
   }
 
   /** A segment that leaves the history becomes a spare, if it has full size and one is wanted. */
@@ -480,7 +470,7 @@ export class SegmentStore {
 
   #shortestFor(roomBytes: number): number {
     const bytes = alignUp(segmentDataOffset + roomBytes, shortestSegmentBytes);
-    return Math.min(bytes, this.#segmentBytes);
+    return Math.min(bytes, this.segmentBytes);
   }
 
   /** Fills a spare synchronously; a short one if the next size would use up the free space. */
@@ -493,7 +483,8 @@ export class SegmentStore {
         if (!isThemisError(error, 'THEMIS_DISK_FULL')) throw error;
         if (this.#shorten(roomBytes)) continue;
         this.#wasShortestRefused = true;
-        if (this.#reserve.spend(this.#nextBytes, this.#keptShare * this.#reserveWanted)) continue;
+        const { keptShare = 1 / 2 } = this.#deps;
+        if (this.#reserve.spend(this.#nextBytes, keptShare * this.#reserveWanted)) continue;
         // A partial spare would only withhold space from the state.
         this.#spares.discard();
         throw error;
@@ -559,11 +550,12 @@ export class SegmentStore {
 
   /** Bytes to reserve for the next open, which turns LevelDB's logs into tables. */
   get #reserveWanted(): number {
-    if (this.#reserveBytes === undefined || this.#isBallastDue) return 0;
+    const { reserveBytes } = this.#deps;
+    if (reserveBytes === undefined || this.#isBallastDue) return 0;
     const space = spaceOf(this.#fileSystem, this.#folder);
     const most = space === null ? openBytes : Math.ceil(stateSpaceOf(space) / 4);
     const logged = this.#newest <= 1 ? shortestSegmentBytes : 2 * this.#dataBytesMax;
-    return Math.min(Math.max(this.#reserveBytes, Math.min(logged, this.#ballastBytes)), most);
+    return Math.min(Math.max(reserveBytes, Math.min(logged, this.#ballastBytes)), most);
   }
 
   /** Upper bound of all bytes ever written, and so of the state: small for a new store. */
@@ -578,7 +570,7 @@ export class SegmentStore {
       bytes += this.#fileSystem.stat(this.path(sequence))?.bytes ?? 0;
       if (bytes >= this.#ballastBytes) return this.#writtenBytesMax;
     }
-    bytes += this.#stateBytes?.() ?? Number.POSITIVE_INFINITY;
+    bytes += this.#deps.stateBytes?.() ?? Number.POSITIVE_INFINITY;
     let rounded = shortestSegmentBytes;
     while (rounded < Math.min(bytes, this.#writtenBytesMax)) rounded *= growth;
     return rounded;
