@@ -24,7 +24,6 @@ import {
   decodeHeader,
   readChunkHeader,
   type SnapshotFooter,
-  type SnapshotHeader,
   type SnapshotManifest,
   snapshotBlockBytes,
   snapshotCorrupt,
@@ -43,8 +42,6 @@ export interface SnapshotEntry {
 
 export interface SnapshotReader {
   readonly manifest: SnapshotManifest;
-  /** True when one copy of the header was damaged and was written again from the other. */
-  readonly repaired: boolean;
   /**
    * All entries in the order of their keys. Each call reopens the file and closes it when the loop
    * over it ends. Throws THEMIS_SNAPSHOT_CORRUPT, and the system's errors.
@@ -71,8 +68,8 @@ export function openSnapshot(
   kernel: Kernel,
   expected?: Identity,
 ): SnapshotReader {
-  const { footer, manifest, repaired } = load(fs, path, kernel, expected);
-  return { manifest, repaired, entries: () => entriesOf(fs, path, kernel, footer) };
+  const { footer, manifest } = load(fs, path, kernel, expected);
+  return { manifest, entries: () => entriesOf(fs, path, kernel, footer) };
 }
 
 /** Verifies the whole file and returns its manifest. */
@@ -91,7 +88,7 @@ export function verifySnapshot(
 
 /** Reads the header and footer and combines them into the manifest. */
 function load(fs: FileSystem, path: string, kernel: Kernel, expected: Identity | undefined) {
-  const { header, crc, repaired } = readHeader(fs, path, kernel);
+  const { value: header, crc } = readHeader(fs, path, kernel);
   if (expected !== undefined) {
     checkIdentity(path, header, { ...expected, nodeId: header.nodeId });
   }
@@ -101,7 +98,7 @@ function load(fs: FileSystem, path: string, kernel: Kernel, expected: Identity |
   }
   const footer = readFooter(fs, path, kernel, crc);
   const { headerCrc: _, ...counts } = footer;
-  return { footer, manifest: { ...header, ...counts }, repaired };
+  return { footer, manifest: { ...header, ...counts } };
 }
 
 function* entriesOf(
@@ -195,11 +192,8 @@ function lastOfAscending(
   return last;
 }
 
-function readHeader(
-  fs: FileSystem,
-  path: string,
-  kernel: Kernel,
-): { readonly header: SnapshotHeader; readonly crc: number; readonly repaired: boolean } {
+/** Writes a damaged copy again from the other. */
+function readHeader(fs: FileSystem, path: string, kernel: Kernel) {
   const blocks = [new Uint8Array(snapshotBlockBytes), new Uint8Array(snapshotBlockBytes)] as const;
   withFile(fs, path, { access: 'read' }, (file) => {
     for (const [copy, block] of blocks.entries()) {
@@ -208,15 +202,12 @@ function readHeader(
   });
   const first = refuseNewer(path, decodeHeader(kernel, blocks[0]));
   const second = refuseNewer(path, decodeHeader(kernel, blocks[1]));
-  if (first === null && second === null) throw snapshotCorrupt(path, 'both headers');
-  if (first !== null && second !== null) {
-    if (compareBytes(blocks[0], blocks[1]) !== 0) throw snapshotCorrupt(path, 'its headers differ');
-    return { header: first.value, crc: first.crc, repaired: false };
-  }
-  const [good, block, bad] = first !== null ? [first, blocks[0], 1] : [second, blocks[1], 0];
-  assert(good !== null, 'one header is valid');
-  repairHeader(fs, path, block, bad);
-  return { header: good.value, crc: good.crc, repaired: true };
+  const valid = first ?? second;
+  if (valid === null) throw snapshotCorrupt(path, 'both headers');
+  if (first === null) repairHeader(fs, path, blocks[1], 0);
+  else if (second === null) repairHeader(fs, path, blocks[0], 1);
+  else if (compareBytes(...blocks) !== 0) throw snapshotCorrupt(path, 'its headers differ');
+  return valid;
 }
 
 function repairHeader(fs: FileSystem, path: string, block: Uint8Array, copy: number): void {

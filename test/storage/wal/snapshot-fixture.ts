@@ -61,17 +61,15 @@ export function writeSnapshot(
 export function readAll(
   fs: FileSystem,
   path: string,
-): { readonly entries: Entry[]; readonly error: string | null; readonly repaired: boolean } {
+): { readonly entries: Entry[]; readonly error: string | null } {
   const entries: Entry[] = [];
-  let repaired = false;
   try {
     const reader = openSnapshot(fs, path, tableKernel);
-    repaired = reader.repaired;
     for (const { key, value, version, kind } of reader.entries()) {
       entries.push({ key: Buffer.from(key), value: Buffer.from(value), version, kind });
     }
-    return { entries, error: null, repaired };
+    return { entries, error: null };
   } catch (error) {
-    return { entries, error: codeOf(error) ?? String(error), repaired };
+    return { entries, error: codeOf(error) ?? String(error) };
   }
 }

@@ -42,7 +42,7 @@ test('a flipped bit in any sector is repaired in a header, and corrupt anywhere 
       fs.flipBit(path, at, (sector + offset) % 8);
       const found = readAll(fs, path);
       if (at < 2 * blockBytes) {
-        assert.equal(found, { entries, error: null, repaired: true });
+        assert.equal(found, { entries, error: null });
         assert.equal(fs.bytesOf(path), sound.bytesOf(path));
         continue;
       }
@@ -94,7 +94,6 @@ test('chunks of another snapshot, even in the same place, are corrupt', () => {
   assert.equal(readAll(fs, path), {
     entries: [],
     error: 'THEMIS_SNAPSHOT_CORRUPT',
-    repaired: false,
   });
 });
 
@@ -148,7 +147,7 @@ test('a place that cannot be read twice is corrupt; other errors stay', () => {
     const once = new FaultyFileSystem(sound.clone(), {
       rules: [{ operation: 'read', nth, error: 'EIO' }],
     });
-    assert.equal(readAll(once, path), { entries, error: null, repaired: nth <= 2 });
+    assert.equal(readAll(once, path), { entries, error: null });
     if (once.fired() === 0) break;
     const always = new FaultyFileSystem(sound.clone(), {
       rules: [{ operation: 'read', nth, error: 'EIO', sticky: true }],
@@ -158,7 +157,7 @@ test('a place that cannot be read twice is corrupt; other errors stay', () => {
     const short = new FaultyFileSystem(sound.clone(), {
       rules: [{ operation: 'read', nth, error: 'short-read' }],
     });
-    assert.equal(readAll(short, path), { entries, error: null, repaired: false });
+    assert.equal(readAll(short, path), { entries, error: null });
   }
   assert.ok(corrupt > 5);
   const broken = new FaultyFileSystem(sound, { rules: [{ operation: 'open', error: 'EMFILE' }] });

@@ -40,7 +40,7 @@ test('any entries in any chunk size are read back in order, and counted', () => 
         const entries = [...byKey.values()].sort((a, b) => Buffer.compare(a.key, b.key));
         const fs = emptyFolder();
         const manifest = writeSnapshot(fs, 9, entries, size);
-        assert.equal(readAll(fs, path), { entries, error: null, repaired: false });
+        assert.equal(readAll(fs, path), { entries, error: null });
         assert.is(manifest.entries, entries.length);
         assert.is(manifest.fileBytes, fs.bytesOf(path).length);
         assert.equal(listSnapshots(fs, dir, tableKernel).valid, [{ path, manifest }]);
