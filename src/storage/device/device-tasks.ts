@@ -8,6 +8,7 @@ import { type Kernel, loadFileSystem, loadKernel } from '../../runtime/kernel/in
 import { type Outcome, outcomeOf } from '../../runtime/pool/index.js';
 import { type DeviceIdentity, writeIdentity } from './device-identity.js';
 import { type DeviceTable, writeTable } from './device-table.js';
+import type { ListedFragment } from './fragment-list.js';
 import { type DeviceRoom, FreeSpace } from './free-space.js';
 import { OpenVolumes } from './open-volumes.js';
 import { type FoundFolder, initializeFolder, recognizeFolder } from './recognition.js';
@@ -113,8 +114,8 @@ const tasks = {
   },
   copy: ({ setting, step }: OnDevice & { step: CopyStep }, deps) =>
     new VolumeWriter({ ...deps, setting }).copy(step),
-  verify: ({ setting, volume, rows }: OnVolume & { rows: Uint32Array }, deps) =>
-    new VolumeWriter({ ...deps, setting }).verify(volume, rows),
+  verify: ({ setting, volume, fragment }: OnVolume & { fragment: ListedFragment }, deps) =>
+    new VolumeWriter({ ...deps, setting }).isSound(volume, fragment),
   'free-volume': ({ setting, volume }: OnVolume, deps) => {
     deps.volumes.forget(volumePath(setting.path, volume));
     filesOf(setting, deps).free(volume);

@@ -25,7 +25,7 @@ import type { DeviceRole } from './device-table.js';
 import type { DeviceThreads } from './device-tasks.js';
 import { type FragmentName, sealedFragment } from './fragment.js';
 import type { FragmentIndex, FragmentSpot, IndexedFragment } from './fragment-index.js';
-import { FragmentList, listedFragments } from './fragment-list.js';
+import { listedFragments } from './fragment-list.js';
 import type { DeviceRoom } from './free-space.js';
 import { type Volume, VolumeBook } from './volume-book.js';
 import type { LoadedVolume } from './volume-files.js';
@@ -435,10 +435,9 @@ export class Device {
   }
 
   async #isSound(name: FragmentName, copy: IndexedFragment): Promise<boolean> {
-    const list = new FragmentList();
-    list.push({ ...name, ...copy });
-    const verified = await this.#call.run('verify', { volume: copy.volume, rows: list.rows() });
-    return verified.kind === 'done' && verified.value.length === 0;
+    const fragment = { ...name, ...copy };
+    const verified = await this.#call.run('verify', { volume: copy.volume, fragment });
+    return verified.kind === 'done' && verified.value;
   }
 
   #drop(name: FragmentName, spot: FragmentSpot): IndexedFragment | null {

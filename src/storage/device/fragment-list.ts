@@ -31,34 +31,19 @@ assert(
   'lists of fragments are words of a little-endian machine',
 );
 
-/** A growable list of rows. */
-export class FragmentList {
-  #words = new Uint32Array(64 * listRowWords);
-  #length = 0;
-
-  push(fragment: ListedFragment): void {
-    const at = this.#length * listRowWords;
-    if (at === this.#words.length) this.#grow();
-    const words = this.#words;
-    words[at] = fragment.blob >>> 0;
-    words[at + 1] = Math.floor(fragment.blob / 2 ** 32);
-    words[at + 2] = fragment.stripe;
-    words[at + 3] = fragment.number;
-    words[at + 4] = fragment.offset / limits.blockBytes;
-    words[at + 5] = fragment.bytes;
-    words[at + 6] = fragment.digest;
-    this.#length++;
+export function listOf(fragments: readonly ListedFragment[]): Uint32Array {
+  const rows = new Uint32Array(fragments.length * listRowWords);
+  for (const [row, fragment] of fragments.entries()) {
+    const at = row * listRowWords;
+    rows[at] = fragment.blob >>> 0;
+    rows[at + 1] = Math.floor(fragment.blob / 2 ** 32);
+    rows[at + 2] = fragment.stripe;
+    rows[at + 3] = fragment.number;
+    rows[at + 4] = fragment.offset / limits.blockBytes;
+    rows[at + 5] = fragment.bytes;
+    rows[at + 6] = fragment.digest;
   }
-
-  rows(): Uint32Array {
-    return this.#words.slice(0, this.#length * listRowWords);
-  }
-
-  #grow(): void {
-    const words = new Uint32Array(2 * this.#words.length);
-    words.set(this.#words);
-    this.#words = words;
-  }
+  return rows;
 }
 
 export function listLength(rows: Uint32Array): number {

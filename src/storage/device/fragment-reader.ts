@@ -136,7 +136,7 @@ export class FragmentReader {
       if (!this.#readRun(together, target)) continue;
       for (const i of run) {
         const { place, expected, at } = fragments[i] as PlacedFragment;
-        results[i] = this.#judge(target, at, place, expected);
+        results[i] = judgeFragment(this.#deps, { bytes: target, at, length: place.bytes }, expected);
       }
     }
     return results.map((result, i) =>
@@ -185,17 +185,8 @@ export class FragmentReader {
     const isWhole = this.#volumes.use(place.path, 'check', ({ handle }) =>
       readDamaged(handle, room, room.length, place.offset),
     );
-    return isWhole ? this.#judge(room, 0, place, expected) : damaged('it cannot be read whole');
-  }
-
-  /** Verifies the bytes read from a place, which start at `at`. */
-  #judge(
-    source: Uint8Array,
-    at: number,
-    { bytes }: VolumeExtent,
-    expected: ExpectedFragment,
-  ): FragmentCheck {
-    return judgeFragment(this.#deps, { bytes: source, at, length: bytes }, expected);
+    if (!isWhole) return damaged('it cannot be read whole');
+    return judgeFragment(this.#deps, { bytes: room, at: 0, length: place.bytes }, expected);
   }
 
   /** An open descriptor may refer to a replaced file; the read then reopens it. */

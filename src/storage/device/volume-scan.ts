@@ -15,7 +15,7 @@ import {
   fragmentFootprint,
   looksLikeFragment,
 } from './fragment.js';
-import { FragmentList } from './fragment-list.js';
+import { type ListedFragment, listOf } from './fragment-list.js';
 import type { Scratch } from './scratch.js';
 import { volumeDataOffset } from './volume.js';
 
@@ -48,7 +48,7 @@ export interface VolumeScanDeps {
 export function scanVolume(deps: VolumeScanDeps): ScannedVolume {
   const { handle } = deps;
   const size = handle.size();
-  const list = new FragmentList();
+  const found: ListedFragment[] = [];
   const window = new Window(handle, deps.scratch.take(windowBytes));
   let end = volumeDataOffset;
   // Read one block at a time while skipping long fragments; otherwise a whole window.
@@ -62,12 +62,13 @@ export function scanVolume(deps: VolumeScanDeps): ScannedVolume {
       ahead = windowBytes;
       continue;
     }
-    list.push({ ...header, offset: at });
+    const { blob, stripe, number, bytes, digest } = header;
+    found.push({ blob, stripe, number, offset: at, bytes, digest });
     ahead = behind - at < longBytes ? windowBytes : limits.blockBytes;
     at = behind;
     end = behind;
   }
-  return { rows: list.rows(), end };
+  return { rows: listOf(found), end };
 }
 
 /** The sound header of a fragment of this volume at `start`, or null. */

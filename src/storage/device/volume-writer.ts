@@ -10,9 +10,9 @@ import {
 } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import { decodeFragment, fragmentFootprint, placeFragment } from './fragment.js';
-import { FragmentList, type ListedFragment, listedFragments } from './fragment-list.js';
+import { type ListedFragment, listedFragments, listOf } from './fragment-list.js';
 import { FragmentReader } from './fragment-reader.js';
-import { wholeFragmentProblem } from './judge-fragment.js';
+import { type FragmentCheck, wholeFragmentProblem } from './judge-fragment.js';
 import type { OpenVolumes } from './open-volumes.js';
 import type { Scratch } from './scratch.js';
 import { volumePath } from './volume.js';
@@ -93,34 +93,29 @@ export class VolumeWriter {
     const damages: FoundDamage[] = [];
     const copies: ListedFragment[] = [];
     let length = 0;
-    this.#checkEach(from, originals, (row, result) => {
-      if (typeof result === 'string') {
-        damages.push({ row, why: result });
-        return;
+    const check = this.#checkerOf(from);
+    for (const [row, original] of originals.entries()) {
+      const result = check(original);
+      if (result.kind !== 'ok') {
+        damages.push({ row, why: result.why });
+        continue;
       }
-      memory.set(result, length);
+      memory.set(result.bytes, length);
       placeFragment(this.#deps.kernel, memory, length, to);
-      const original = originals[row] as ListedFragment;
       copies.push({ ...original, offset: position + length });
-      length += result.length;
-    });
-    const list = new FragmentList();
+      length += result.bytes.length;
+    }
     if (length > 0) {
       this.#write(to, [memory.subarray(0, length)], position);
       this.#readBack(to, memory.subarray(0, length), position);
       this.#verifyCopies(memory, position, copies);
-      for (const copy of copies) list.push(copy);
     }
-    return { rows: list.rows(), end: position + length, damages };
+    return { rows: listOf(copies), end: position + length, damages };
   }
 
-  /** Verifies fragments in place, bypassing the cache. */
-  verify(volume: number, rows: Uint32Array): FoundDamage[] {
-    const damages: FoundDamage[] = [];
-    this.#checkEach(volume, listedFragments(rows), (row, result) => {
-      if (typeof result === 'string') damages.push({ row, why: result });
-    });
-    return damages;
+  /** Verifies a fragment in place, bypassing the cache. */
+  isSound(volume: number, fragment: ListedFragment): boolean {
+    return this.#checkerOf(volume)(fragment).kind === 'ok';
   }
 
   #write(volume: number, sources: readonly Uint8Array[], position: number): void {
@@ -156,24 +151,15 @@ export class VolumeWriter {
     }
   }
 
-  /** Calls back with the bytes of each fragment, or with its problem. */
-  #checkEach(
-    volume: number,
-    listed: readonly ListedFragment[],
-    each: (row: number, result: Uint8Array | string) => void,
-  ): void {
+  /** The bytes of a result are valid until the next check. No file stays open between checks. */
+  #checkerOf(volume: number): (fragment: ListedFragment) => FragmentCheck {
     const { fileSystem, kernel, setting, checked: scratch } = this.#deps;
     const { clusterId } = setting;
     const path = volumePath(setting.path, volume);
     const reader = new FragmentReader({ fileSystem, kernel, clusterId, scratch });
-    try {
-      for (const [row, fragment] of listed.entries()) {
-        const place = { path, offset: fragment.offset, bytes: fragmentFootprint(fragment.bytes) };
-        const check = reader.checkOrThrow(place, fragment);
-        each(row, check.kind === 'ok' ? check.bytes : check.why);
-      }
-    } finally {
-      reader.close();
-    }
+    return (fragment) => {
+      const place = { path, offset: fragment.offset, bytes: fragmentFootprint(fragment.bytes) };
+      return reader.checkOrThrow(place, fragment);
+    };
   }
 }

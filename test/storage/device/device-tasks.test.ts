@@ -3,6 +3,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf } from '../../../src/runtime/base/index.js';
 import { createThreadPool, workerUrls } from '../../../src/runtime/pool/index.js';
+import { listedFragment } from '../../../src/storage/device/fragment-list.js';
 import type { DeviceTasks } from '../../../src/storage/device/index.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 import {
@@ -48,7 +49,7 @@ async function life(run: Run): Promise<unknown[]> {
   results.push(
     rows,
     await run('copy', { step }),
-    await run('verify', { volume: 2, rows }),
+    await run('verify', { volume: 2, fragment: listedFragment(rows, 0) }),
     await run('write-index', { index: { volume: 2, end, isSealed: true, rows } }),
     await run('load-volume', { volume: 2 }),
     await run('reopen-volume', { volume: 2 }),

@@ -2,7 +2,7 @@
 
 import type { FileSystem } from '../../../src/runtime/io/index.js';
 import { deviceTaskDeps } from '../../../src/storage/device/device-tasks.js';
-import { FragmentList, type ListedFragment } from '../../../src/storage/device/fragment-list.js';
+import { type ListedFragment, listOf } from '../../../src/storage/device/fragment-list.js';
 import { initializeFolder } from '../../../src/storage/device/recognition.js';
 import { Scratch } from '../../../src/storage/device/scratch.js';
 import { VolumeFiles } from '../../../src/storage/device/volume-files.js';
@@ -53,15 +53,9 @@ export function fill(
   });
 }
 
-export function listOf(fragments: readonly ListedFragment[]): Uint32Array {
-  const list = new FragmentList();
-  for (const fragment of fragments) list.push(fragment);
-  return list.rows();
-}
-
 export function endOf(fragments: readonly ListedFragment[]): number {
   const last = fragments.at(-1);
   return last === undefined ? 4_096 : last.offset + sealed(last, last.bytes).bytes;
 }
 
-export { volumeBytes };
+export { listOf, volumeBytes };

@@ -1,15 +1,14 @@
 /** The format of an index file. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { FragmentList } from '../../../src/storage/device/fragment-list.js';
+import { listOf } from '../../../src/storage/device/fragment-list.js';
 import { decodeVolumeIndex, encodeVolumeIndex } from '../../../src/storage/device/volume-index.js';
 import { clusterId, kernel } from './device-fixture.js';
 
 function index(rows: number) {
-  const list = new FragmentList();
-  for (let i = 0; i < rows; i++) {
-    list.push({ blob: 2 ** 33 + i, stripe: i, number: 1, offset: 4_096 * i, bytes: 9, digest: i });
-  }
+  const fragments = Array.from({ length: rows }, (_, i) => {
+    return { blob: 2 ** 33 + i, stripe: i, number: 1, offset: 4_096 * i, bytes: 9, digest: i };
+  });
   const deviceId = new Uint8Array(16).fill(3);
   return {
     clusterId,
@@ -17,7 +16,7 @@ function index(rows: number) {
     volume: 7,
     end: 8_192,
     isSealed: rows % 2 === 0,
-    rows: list.rows(),
+    rows: listOf(fragments),
   };
 }
 

@@ -84,7 +84,7 @@ test('copies are what the originals were, and lie in their new volume', () => {
   const copied = writerOn(fs).copy(step);
   assert.equal(copied, { rows: listOf(fragments), end: endOf(fragments), damages: [] });
   assert.equal(filesOn(fs.crash('drop-unsynced')).load(2).rows, listOf(fragments));
-  assert.equal(writerOn(fs).verify(2, copied.rows), []);
+  assert.ok(fragments.every((fragment) => writerOn(fs).isSound(2, fragment)));
 });
 
 test('a damaged fragment is told, and not copied', () => {
@@ -106,10 +106,8 @@ test('a damaged fragment is told, and not copied', () => {
     assert.is(rows.length, 2 * 8);
     assert.equal(filesOn(state).load(2).rows.length, 2 * 8);
     assert.equal(
-      writerOn(state)
-        .verify(1, listOf(fragments))
-        .map((damage) => damage.row),
-      [row],
+      fragments.filter((fragment) => !writerOn(state).isSound(1, fragment)),
+      [fragments[row]],
     );
   }
 });
