@@ -56,17 +56,9 @@ export class DeviceRegister {
     this.#random = deps.random.stream('devices');
   }
 
-  get devices(): Iterable<Device> {
-    return this.#devices.values();
-  }
-
   /** In path order. The array is immutable; it is replaced when a device is added or removed. */
-  get listed(): readonly Device[] {
+  get devices(): readonly Device[] {
     return this.#listed;
-  }
-
-  get size(): number {
-    return this.#devices.size;
   }
 
   /** The highest generation that is known. */
@@ -176,15 +168,10 @@ export class DeviceRegister {
   }
 
   #create(one: RecognizedDevice): Device {
-    const { clusterId, kernelName: kernel, threads } = this.#deps;
     return new Device({
+      ...this.#deps,
       ...one,
       number: one.number ?? this.#takeNumber(),
-      clusterId,
-      kernel,
-      threads,
-      volumeBytes: this.#deps.volumeBytes ?? limits.volumeBytes,
-      isReadOnly: this.#deps.isReadOnly === true,
       index: this.#index,
       listener: this.#listener,
     });
@@ -286,7 +273,7 @@ export class DeviceRegister {
         `${path} is a device of this store already.`,
       );
     }
-    if (replaced === null && this.size >= limits.devicesMax) {
+    if (replaced === null && this.#devices.size >= limits.devicesMax) {
       const message = `A store has at most ${limits.devicesMax} devices; remove one first.`;
       throw new ThemisError('THEMIS_CONFIG_INVALID', message);
     }

@@ -115,7 +115,7 @@ export class DeviceSet {
    * In path order, active devices first. The array is replaced when a device is added or removed.
    */
   get devices(): readonly DeviceView[] {
-    return this.#register.listed;
+    return this.#register.devices;
   }
 
   /**
@@ -308,7 +308,7 @@ export class DeviceSet {
     this.#timer?.cancel();
     await this.#watch.close();
     await Promise.allSettled(this.#changes);
-    await Promise.all([...this.#register.devices].map((device) => device.close()));
+    await Promise.all(this.#register.devices.map((device) => device.close()));
     await this.#register.idle();
     await this.#locks.close();
   }
@@ -316,7 +316,7 @@ export class DeviceSet {
   async #open(folders: readonly FolderAtPath[], table: DeviceTable | null): Promise<void> {
     const register = this.#register;
     const hasDevices = register.recognize(folders, table);
-    const known = [...register.devices].filter(({ identity }) => identity !== null);
+    const known = register.devices.filter(({ identity }) => identity !== null);
     await Promise.all(known.map((device) => device.load()));
     if (!hasDevices) return;
     await register.initialize();
@@ -330,7 +330,7 @@ export class DeviceSet {
     const generation = 1 + Math.max(register.generation, Math.floor(known / 2 ** 32));
     register.generation = generation;
     await register.initialize();
-    const usable = [...register.devices].filter(({ isWritable }) => isWritable);
+    const usable = register.devices.filter(({ isWritable }) => isWritable);
     await Promise.all(usable.map((device) => device.writeGeneration(generation)));
     const fault = await register.writeTable();
     if (fault !== null) {

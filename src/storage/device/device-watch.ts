@@ -27,7 +27,7 @@ export class DeviceWatch {
   }
 
   async probe(): Promise<void> {
-    await Promise.all([...this.#register.devices].map((device) => this.probeOne(device)));
+    await Promise.all(this.#register.devices.map((device) => this.probeOne(device)));
   }
 
   /** Resolves when no probe is running. */

@@ -12,6 +12,7 @@ import { DeviceCall } from './device-call.js';
 import { type DeviceFault, faultError, faultOf } from './device-fault.js';
 import type { DeviceIdentity } from './device-identity.js';
 import type { RecognizedDevice } from './device-recognition.js';
+import type { DeviceSetDeps } from './device-set-deps.js';
 import {
   type DeviceEvent,
   type DeviceState,
@@ -22,7 +23,6 @@ import {
   whyOf,
 } from './device-state.js';
 import type { DeviceRole } from './device-table.js';
-import type { DeviceThreads } from './device-tasks.js';
 import { type FragmentName, sealedFragment } from './fragment.js';
 import type { FragmentIndex, FragmentSpot, IndexedFragment } from './fragment-index.js';
 import { listedFragments } from './fragment-list.js';
@@ -35,14 +35,8 @@ export interface DeviceListener {
   readonly damaged: (device: Device, name: FragmentName, why: string) => void;
 }
 
-export interface DeviceDeps extends RecognizedDevice {
+export interface DeviceDeps extends DeviceSetDeps, RecognizedDevice {
   readonly number: number;
-  readonly clusterId: Uint8Array;
-  readonly kernel: string | undefined;
-  readonly threads: DeviceThreads;
-  readonly volumeBytes: number;
-  /** Whether nothing is compacted or freed. */
-  readonly isReadOnly: boolean;
   readonly index: FragmentIndex;
   readonly listener: DeviceListener;
 }
@@ -65,9 +59,10 @@ export class Device {
   #state: DeviceState;
   #identity: DeviceIdentity | null;
   #call: DeviceCall;
-  #book: VolumeBook;
-  #queue: AppendQueue;
-  #compaction: Compaction;
+  // Set by `#start`, and again when the folder gets its identity or returns.
+  #book!: VolumeBook;
+  #queue!: AppendQueue;
+  #compaction!: Compaction;
   #isClosed = false;
   #indexing: Promise<void> = Promise.resolve();
   #freeBytes = 0;
@@ -86,10 +81,7 @@ export class Device {
     this.#state = deps.state;
     this.#identity = deps.identity;
     this.#call = this.#callOf(deps.identity);
-    const { book, queue, compaction } = this.#start();
-    this.#book = book;
-    this.#queue = queue;
-    this.#compaction = compaction;
+    this.#start();
   }
 
   get role(): DeviceRole {
@@ -208,7 +200,7 @@ export class Device {
       return false;
     }
     this.#identity = identity;
-    this.#restart();
+    this.#start();
     // An earlier attempt may have found the drive full.
     this.apply({ kind: 'room' });
     return true;
@@ -253,7 +245,7 @@ export class Device {
     this.#identity = identity;
     this.#call = this.#callOf(identity);
     this.#index.removeDevice(this.number);
-    this.#restart();
+    this.#start();
     this.apply({ kind: 'returned', why: 'it was away, and came back' });
     await this.load();
   }
@@ -317,21 +309,14 @@ export class Device {
   }
 
   #callOf(identity: DeviceIdentity | null): DeviceCall {
-    const { threads, path, clusterId, kernel } = this.#deps;
+    const { threads, path, clusterId, kernelName: kernel } = this.#deps;
     const deviceId = identity?.deviceId ?? noId;
     return new DeviceCall(threads, { path, clusterId, deviceId, kernel });
   }
 
-  #restart(): void {
-    const { book, queue, compaction } = this.#start();
-    this.#book = book;
-    this.#queue = queue;
-    this.#compaction = compaction;
-  }
-
-  #start() {
+  #start(): void {
     const call = this.#call;
-    const book = new VolumeBook(this.#deps.volumeBytes);
+    const book = new VolumeBook(this.#deps.volumeBytes ?? limits.volumeBytes);
     const queue = new AppendQueue({
       call,
       book,
@@ -356,14 +341,16 @@ export class Device {
       },
       mayFree: () =>
         !this.#isClosed &&
-        !this.#deps.isReadOnly &&
+        this.#deps.isReadOnly !== true &&
         this.#state.kind !== 'failed' &&
         this.#identity !== null,
       damaged: (name, why) => this.#deps.listener.damaged(this, name, why),
       faulted: (fault) => this.faulted(fault),
       freed: (room) => this.#takeRoom(room),
     });
-    return { book, queue, compaction };
+    this.#book = book;
+    this.#queue = queue;
+    this.#compaction = compaction;
   }
 
   #refusal(): ThemisError | null {
