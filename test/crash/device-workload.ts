@@ -33,7 +33,7 @@ export class DeviceWorkload {
   /** Acknowledged, and not given up. */
   readonly #promised = new Map<string, PromisedFragment>();
   #counter = 0;
-  #copiedBytes = 0;
+  #copies = 0;
   #replaced = 0;
 
   constructor(options: DeviceWorkloadOptions) {
@@ -46,9 +46,9 @@ export class DeviceWorkload {
     return [...this.#promised.values()];
   }
 
-  /** Totals of the run: bytes copied by compaction, devices replaced. */
-  history(): { readonly copiedBytes: number; readonly replaced: number } {
-    return { copiedBytes: this.#copiedBytes, replaced: this.#replaced };
+  /** Totals of the run: steps of compaction, devices replaced. */
+  history(): { readonly copies: number; readonly replaced: number } {
+    return { copies: this.#copies, replaced: this.#replaced };
   }
 
   /** Errors of appends are noted by not promising anything; others end the run. */
@@ -65,7 +65,7 @@ export class DeviceWorkload {
     }
     // Nothing is left to compact, so that opening it again moves nothing.
     await opened.set.idle();
-    this.#copiedBytes = opened.set.devices.reduce((sum, one) => sum + one.compactedBytes, 0);
+    this.#copies = opened.threads.ran.filter((task) => task === 'copy').length;
     await opened.set.close();
     await this.#options.between();
   }

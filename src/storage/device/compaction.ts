@@ -44,14 +44,9 @@ export interface CompactionDeps {
 export class Compaction {
   readonly #deps: CompactionDeps;
   #run: Promise<void> | null = null;
-  #copiedBytes = 0;
 
   constructor(deps: CompactionDeps) {
     this.#deps = deps;
-  }
-
-  get copiedBytes(): number {
-    return this.#copiedBytes;
   }
 
   /** Starts compacting if it is idle and a volume is worth it. */
@@ -131,7 +126,6 @@ export class Compaction {
       queue.push({ kind: 'copy', from: volume.number, rows, bytes, done: resolve });
     });
     if (result === null) return 'refused';
-    this.#copiedBytes += bytes;
     this.#switch(volume.number, result);
     for (const { row, why } of result.damages) {
       const fragment = listedFragment(rows, row);

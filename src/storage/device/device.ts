@@ -46,7 +46,7 @@ const noId = new Uint8Array(16);
 /** A device as placement, reads, repair and status see it. */
 export type DeviceView = Readonly<
   Pick<Device, 'number' | 'id' | 'path' | 'role' | 'state' | 'why' | 'isWritable' | 'isFull'> &
-    Pick<Device, 'fragments' | 'liveBytes' | 'deadBytes' | 'freeBytes' | 'compactedBytes'>
+    Pick<Device, 'fragments' | 'liveBytes' | 'deadBytes' | 'freeBytes'>
 >;
 
 export class Device {
@@ -143,11 +143,6 @@ export class Device {
 
   get call(): DeviceCall {
     return this.#call;
-  }
-
-  /** Bytes copied by compaction since it was opened. */
-  get compactedBytes(): number {
-    return this.#compaction.copiedBytes;
   }
 
   /** Free bytes on its file system at the last probe. */

@@ -24,7 +24,7 @@ export type FoundFolder =
   | { readonly kind: 'missing' }
   | { readonly kind: 'unreadable'; readonly code: string; readonly why: string }
   | { readonly kind: 'empty' }
-  | { readonly kind: 'device'; readonly identity: DeviceIdentity; readonly repaired: boolean }
+  | { readonly kind: 'device'; readonly identity: DeviceIdentity }
   | { readonly kind: 'damaged' }
   | { readonly kind: 'strange'; readonly name: string };
 
@@ -67,9 +67,7 @@ export function recognizeFolder(fileSystem: FileSystem, path: string, kernel: Ke
     if (found?.kind !== 'directory') return { kind: 'missing' };
     const identity = readIdentity(fileSystem, path, kernel);
     if (identity.kind === 'damaged') return { kind: 'damaged' };
-    if (identity.kind === 'valid') {
-      return { kind: 'device', identity: identity.value, repaired: identity.repaired };
-    }
+    if (identity.kind === 'valid') return { kind: 'device', identity: identity.value };
     return contentsOf(fileSystem, path);
   } catch (error) {
     const code = codeOf(error);

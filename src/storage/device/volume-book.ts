@@ -39,7 +39,6 @@ export class VolumeBook {
   #current: Volume | null = null;
   #nextNumber = 1;
   #liveBytes = 0;
-  #usedBytes = 0;
   #fragments = 0;
 
   constructor(volumeBytes: number) {
@@ -57,7 +56,7 @@ export class VolumeBook {
 
   /** Bytes of deleted fragments that compaction has not freed yet. */
   get deadBytes(): number {
-    return this.#usedBytes - this.#liveBytes;
+    return [...this.#volumes.values()].reduce((sum, volume) => sum + deadBytesOf(volume), 0);
   }
 
   get fragments(): number {
@@ -80,7 +79,6 @@ export class VolumeBook {
     };
     this.#volumes.set(number, volume);
     this.#nextNumber = Math.max(this.#nextNumber, number + 1);
-    this.#usedBytes += end - volumeDataOffset;
     return volume;
   }
 
@@ -108,7 +106,6 @@ export class VolumeBook {
   /** Moves the volume's end after a write. */
   advance(volume: Volume, end: number): void {
     assert(end >= volume.end && end <= volume.fileBytes, 'a volume grows up to its size');
-    this.#usedBytes += end - volume.end;
     volume.end = end;
   }
 
@@ -128,7 +125,6 @@ export class VolumeBook {
   /** Records that the space after `end` was freed. */
   cut(volume: Volume, end: number): void {
     assert(volume.isSealed && end <= volume.end, 'only a sealed volume is cut');
-    this.#usedBytes -= volume.end - end;
     volume.end = end;
     volume.fileBytes = end;
   }
@@ -137,7 +133,6 @@ export class VolumeBook {
   drop(volume: Volume): void {
     assert(volume.fragments === 0, 'a volume that is freed holds no fragment');
     this.#volumes.delete(volume.number);
-    this.#usedBytes -= volume.end - volumeDataOffset;
   }
 
   /**

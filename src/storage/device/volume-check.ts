@@ -8,7 +8,7 @@ import { fragmentFootprint } from './fragment.js';
 import { listedFragments } from './fragment-list.js';
 import { wholeFragmentProblem } from './judge-fragment.js';
 import { Scratch } from './scratch.js';
-import { parseVolumeName, volumePath, volumesFolder } from './volume.js';
+import { volumeNumber, volumePath, volumesFolder } from './volume.js';
 import { scanVolume } from './volume-scan.js';
 
 export interface DamagedRange {
@@ -33,10 +33,8 @@ export function checkVolumes(
   devicePath: string,
   clusterId: Uint8Array,
 ): CheckedVolumes {
-  const numbers = fileSystem
-    .list(`${devicePath}/${volumesFolder}`)
-    .map(parseVolumeName)
-    .flatMap((file) => (file.kind === 'volume' ? [file.number] : []));
+  const names = fileSystem.list(`${devicePath}/${volumesFolder}`);
+  const numbers = names.flatMap((name) => volumeNumber(name) ?? []);
   const damages: DamagedRange[] = [];
   const [scans, reads] = [new Scratch(), new Scratch()];
   let fragments = 0;

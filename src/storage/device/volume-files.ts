@@ -24,9 +24,10 @@ import {
   decodeVolumeHeader,
   encodeVolumeHeader,
   indexName,
-  parseVolumeName,
+  isLeftover,
   volumeDataOffset,
   volumeName,
+  volumeNumber,
   volumesFolder,
 } from './volume.js';
 import { decodeVolumeIndex, encodeVolumeIndex, type VolumeIndex } from './volume-index.js';
@@ -82,18 +83,14 @@ export class VolumeFiles {
 
   /** Lists the volumes. Removes incomplete files, and the emptied ones that 0.1.0a kept. */
   list(): VolumeListing {
-    const volumes: number[] = [];
     const isBare = this.#fileSystem.stat(this.#folder) === null;
     if (isBare) {
       this.#fileSystem.makeDirectory(this.#folder);
       this.#fileSystem.syncDirectory(this.#setting.path);
     }
-    for (const name of this.#fileSystem.list(this.#folder)) {
-      const file = parseVolumeName(name);
-      if (file.kind === 'unneeded') this.#fileSystem.unlink(`${this.#folder}/${name}`);
-      if (file.kind === 'volume') volumes.push(file.number);
-    }
-    return { volumes, isBare };
+    const names = this.#fileSystem.list(this.#folder);
+    for (const name of names.filter(isLeftover)) this.#fileSystem.unlink(`${this.#folder}/${name}`);
+    return { volumes: names.flatMap((name) => volumeNumber(name) ?? []), isBare };
   }
 
   /** Makes a volume; durable when it returns. Throws the system's errors, ENOSPC among them. */

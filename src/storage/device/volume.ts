@@ -53,12 +53,6 @@ export type DecodedVolume =
   | { readonly kind: 'valid'; readonly header: VolumeHeader }
   | Exclude<BlockSeal, { readonly kind: 'sound' }>;
 
-/** The meaning of a file name in the folder of the volumes. */
-export type VolumeFile =
-  | { readonly kind: 'volume' | 'index'; readonly number: number }
-  | { readonly kind: 'unneeded' }
-  | { readonly kind: 'unknown' };
-
 export function volumeName(number: number): string {
   return `${digits(number)}.volume`;
 }
@@ -71,14 +65,14 @@ export function volumePath(devicePath: string, number: number): string {
   return `${devicePath}/${volumesFolder}/${volumeName(number)}`;
 }
 
-export function parseVolumeName(name: string): VolumeFile {
-  if (name.endsWith('.partial') || /^spare-[0-9a-f]{8}\.volume$/.test(name)) {
-    return { kind: 'unneeded' };
-  }
-  const match = /^([0-9a-f]{8})\.(volume|index)$/.exec(name);
-  if (match === null) return { kind: 'unknown' };
-  const number = Number.parseInt(match[1] as string, 16);
-  return { kind: match[2] === 'index' ? 'index' : 'volume', number };
+/** The number in the name of a volume; null for any other name. */
+export function volumeNumber(name: string): number | null {
+  return /^[0-9a-f]{8}\.volume$/.test(name) ? Number.parseInt(name.slice(0, 8), 16) : null;
+}
+
+/** True for the files that an open removes. */
+export function isLeftover(name: string): boolean {
+  return name.endsWith('.partial') || /^spare-[0-9a-f]{8}\.volume$/.test(name);
 }
 
 export function encodeVolumeHeader(kernel: Kernel, header: VolumeHeader): Uint8Array {

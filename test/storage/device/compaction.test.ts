@@ -63,7 +63,6 @@ test('what lives in a volume that is half dead is moved, and found again', async
   check(opened.set);
   assert.ok(!volumesOf(fs).includes('00000001.volume'));
   assert.is(opened.set.devices[0]?.fragments, alive.length);
-  assert.is(opened.set.devices[0]?.compactedBytes, 2 * 32_768);
   await opened.set.close();
   const again = await openSet(fs);
   check(again.set);

@@ -6,8 +6,9 @@ import {
   decodeVolumeHeader,
   encodeVolumeHeader,
   indexName,
-  parseVolumeName,
+  isLeftover,
   volumeName,
+  volumeNumber,
   volumePath,
 } from '../../../src/storage/device/volume.js';
 import { clusterId, kernel } from './device-fixture.js';
@@ -20,18 +21,19 @@ const header = {
 };
 
 test('names say what they are, and only those', () => {
+  const parsed = (name: string) => [volumeNumber(name), isLeftover(name)];
   for (const number of [1, 42, 0xffff_ffff]) {
-    assert.equal(parseVolumeName(volumeName(number)), { kind: 'volume', number });
-    assert.equal(parseVolumeName(indexName(number)), { kind: 'index', number });
-    assert.equal(parseVolumeName(`${indexName(number)}.partial`), { kind: 'unneeded' });
+    assert.equal(parsed(volumeName(number)), [number, false]);
+    assert.equal(parsed(indexName(number)), [null, false]);
+    assert.equal(parsed(`${indexName(number)}.partial`), [null, true]);
   }
   assert.is(volumeName(42), '0000002a.volume');
   assert.is(volumePath('/d', 42), '/d/volumes/0000002a.volume');
   for (const name of ['x.partial', 'spare-0000002a.volume']) {
-    assert.equal(parseVolumeName(name), { kind: 'unneeded' });
+    assert.equal(parsed(name), [null, true]);
   }
   for (const name of ['', 'x', '2a.volume', '0000002A.volume', 'spare-0000002a.index', 'a.index']) {
-    assert.equal(parseVolumeName(name), { kind: 'unknown' }, name);
+    assert.equal(parsed(name), [null, false], name);
   }
 });
 
