@@ -26,7 +26,6 @@ import { DirectReader } from './direct-reader.js';
 import { decodeManifest, type Manifest } from './manifest.js';
 import { readFrames } from './read-frames.js';
 import { checkReadable, readStripes } from './read-stripes.js';
-import type { FragmentDamage } from './read-triage.js';
 import type { DurableCode } from './redundancy.js';
 import { SharedSlab } from './shared-slab.js';
 import { type StripeRange, stripeCount, stripeRanges } from './stripe-layout.js';
@@ -59,7 +58,7 @@ export interface BlobStoreDeps extends Timing {
 /** Reports that trigger repair. */
 export interface BlobStoreListener {
   /** A read found an unusable fragment. */
-  damaged(damage: FragmentDamage): void;
+  damaged(name: FragmentName): void;
   /** A value was committed without these fragments, because devices failed or were too slow. */
   incomplete(missing: readonly FragmentName[]): void;
 }
@@ -84,7 +83,7 @@ export class BlobStore {
 
   constructor(deps: BlobStoreDeps) {
     assert(deps.memoryBytes >= 2 * limits.blobSlotBytesMax, 'the slab holds two stripes');
-    const damaged = (damage: FragmentDamage): void => this.listener?.damaged(damage);
+    const damaged = (name: FragmentName): void => this.listener?.damaged(name);
     this.#deps = deps;
     this.#writes = new BlobWrites({
       ...deps,

@@ -4,11 +4,11 @@
  */
 
 import { harmless, ThemisError } from '../../runtime/base/index.js';
+import type { FragmentName } from '../device/index.js';
 import type { BlobEntry } from '../state/index.js';
 import { catalogPages } from './catalog-lookup.js';
 import { DeviceFragmentHosts, type DeviceFragmentHostsDeps } from './device-fragment-hosts.js';
 import { HotSpares } from './hot-spare.js';
-import type { FragmentDamage } from './read-triage.js';
 import { type JobProgress, type RepairJob, RepairJobs, type RepairRequest } from './repair-jobs.js';
 import { shardId, showRedundancy } from './repair-metrics.js';
 import type { BlobListing, RepairDeviceView } from './repair-ports.js';
@@ -104,7 +104,7 @@ export class DeviceRepair {
   }
 
   /** A read found a damaged fragment. The same one may be reported many times. */
-  noteDamage(damage: FragmentDamage): void {
+  noteDamage(damage: FragmentName): void {
     const { devices, metrics } = this.#deps;
     const place = devices.locate(damage.blob, damage.stripe, damage.number);
     if (place === null || this.#places.damaged.has(damage)) return;

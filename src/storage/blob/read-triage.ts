@@ -5,18 +5,10 @@ import type { BlobDevices } from './blob-ports.js';
 import type { PiecePlan } from './piece-plan.js';
 import type { FragmentFinding } from './read-pieces.js';
 
-/** A fragment of a value that a read could not use. */
-export interface FragmentDamage extends FragmentName {
-  readonly device: number;
-  /** `absent`: its place holds something else; `failed`: the device could not read it. */
-  readonly kind: 'damaged' | 'absent' | 'failed';
-  readonly why: string;
-}
-
 export interface TriageDeps {
   readonly devices: Pick<BlobDevices, 'locate' | 'reportReadFailure'>;
-  /** Called once for each read that finds the damage. */
-  readonly damaged: (damage: FragmentDamage) => void;
+  /** Called once for each read that cannot use the fragment. */
+  readonly damaged: (name: FragmentName) => void;
 }
 
 /** Reports damage. A fragment that has moved since the plan is not damaged. */
@@ -27,12 +19,11 @@ export function reportFindings(
 ): void {
   const { blob, stripe } = piece;
   for (const finding of findings) {
-    const { number, kind, why } = finding;
+    const { number, why } = finding;
     const place = places[number] ?? null;
     if (place === null || !isSamePlace(place, devices.locate(blob, stripe, number))) continue;
-    const { device } = place;
-    if (finding.kind === 'failed') devices.reportReadFailure(device, finding.code, why);
-    damaged({ blob, stripe, number, device, kind, why });
+    if (finding.kind === 'failed') devices.reportReadFailure(place.device, finding.code, why);
+    damaged({ blob, stripe, number });
   }
 }
 

@@ -312,8 +312,7 @@ export class BlobLayer implements BlobSource, StoreBlobs {
     });
     devices.listener = {
       deviceChanged: (device) => repair.deviceChanged(device),
-      fragmentDamaged: ({ number: device }, name, why) =>
-        repair.noteDamage({ ...name, device, kind: 'damaged', why }),
+      fragmentDamaged: (_device, name) => repair.noteDamage(name),
     };
     blobs.listener = {
       damaged: (damage) => repair.noteDamage(damage),

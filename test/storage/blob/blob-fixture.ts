@@ -14,8 +14,8 @@ import {
   type Manifest,
   TaskContext,
 } from '../../../src/storage/blob/index.js';
-import type { FragmentDamage } from '../../../src/storage/blob/read-triage.js';
 import type { Code } from '../../../src/storage/blob/redundancy.js';
+import type { FragmentName } from '../../../src/storage/device/index.js';
 import { ManualClock, memoryTimers } from '../../doubles/index.js';
 import { TwinDevices } from './twin-devices.js';
 
@@ -26,7 +26,7 @@ export interface Fixture {
   readonly store: BlobStore;
   readonly devices: TwinDevices;
   readonly clock: ManualClock;
-  readonly damages: FragmentDamage[];
+  readonly damages: FragmentName[];
   /** Names of fragments that committed values lack: `blob/stripe/number`. */
   readonly missing: string[];
 }
@@ -64,7 +64,7 @@ export function fixture(options: FixtureOptions = {}): Fixture {
     knownBlobMax: async () => 0,
     ...options.parts,
   });
-  const damages: FragmentDamage[] = [];
+  const damages: FragmentName[] = [];
   const missing: string[] = [];
   store.listener = {
     damaged: (damage) => damages.push(damage),

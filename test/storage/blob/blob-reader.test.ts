@@ -254,8 +254,8 @@ test('a device that cannot read is reported, and so is the fragment', async () =
   assert.ok((await store.read(draft.manifest)).equals(value));
   assert.equal(devices.readFailures, [{ device: place?.device, code: 'ENOENT' }]);
   assert.equal(
-    damages.map(({ number, kind }) => [number, kind]),
-    [[1, 'failed']],
+    damages.map(({ number }) => number),
+    [1],
   );
 });
 

@@ -136,9 +136,9 @@ test('a sound fragment of another stripe, blob or writing in its place is not ta
   devices.overwrite({ blob, stripe: 0, number: 1 }, devices.bytesOf(otherBlob, 0, 1));
   devices.overwrite({ blob, stripe: 1, number: 0 }, devices.bytesOf(blob, 0, 0).slice(0, 266_240));
   assert.ok((await store.read(manifest)).equals(value));
-  assert.equal(all.damages.map(({ stripe, number, kind }) => [stripe, number, kind]).sort(), [
-    [0, 1, 'absent'],
-    [1, 0, 'absent'],
+  assert.equal(all.damages.map(({ stripe, number }) => [stripe, number]).sort(), [
+    [0, 1],
+    [1, 0],
   ]);
 });
 

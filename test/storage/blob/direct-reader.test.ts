@@ -234,8 +234,8 @@ test('a store reads the long way what the short one does not give, and tells of 
   await reads.runAll();
   assert.ok((await read).equals(value));
   assert.equal(
-    made.damages.map(({ number, kind }) => ({ number, kind })),
-    [{ number: 1, kind: 'damaged' }],
+    made.damages.map(({ number }) => number),
+    [1],
   );
   await made.store.close();
 });

@@ -6,16 +6,16 @@ import { limits } from '../../../src/runtime/config/index.js';
 import { seededRandom } from '../../../src/runtime/io/index.js';
 import { portableKernel as kernel } from '../../../src/runtime/kernel/index.js';
 import { portableCoding } from '../../../src/runtime/kernel/portable-coding.js';
-import type { FragmentDamage } from '../../../src/storage/blob/read-triage.js';
 import { SharedSlab } from '../../../src/storage/blob/shared-slab.js';
 import { SyncReader } from '../../../src/storage/blob/sync-reader.js';
+import type { FragmentName } from '../../../src/storage/device/index.js';
 import { clusterId, fixture, manifestOf, put, randomValue, small } from './blob-fixture.js';
 
 async function reader() {
   const { store, devices } = fixture();
   const value = randomValue(small);
   const manifest = manifestOf(await put(store, value));
-  const damages: FragmentDamage[] = [];
+  const damages: FragmentName[] = [];
   const { fileSystem } = devices;
   const slab = new SharedSlab(seededRandom(1).stream('slab'), limits.blobReadMemoryBytes);
   const one = new SyncReader({
