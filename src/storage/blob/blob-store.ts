@@ -8,20 +8,19 @@
  * which `collectGarbage` deletes, and never a name without data.
  */
 
-import { assert, ThemisError, Waiters } from '../../runtime/base/index.js';
+import { assert, Waiters } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import type { FileSystem, RandomStream, Timing } from '../../runtime/io/index.js';
-import type { CodingKernel, FragmentReads, Kernel } from '../../runtime/kernel/index.js';
+import type { FileSystem, Timing } from '../../runtime/io/index.js';
+import type { CodingKernel, FragmentReads } from '../../runtime/kernel/index.js';
 import type { FragmentName } from '../device/index.js';
 import { startGeneration } from './blob-generation.js';
 import { BlobPins } from './blob-pins.js';
 import type { BlobDevices } from './blob-ports.js';
 import { type ByteRange, clamped, readInChunks } from './blob-read-stream.js';
 import { BlobReader } from './blob-reader.js';
-import type { BlobCompute } from './blob-tasks.js';
 import type { BlobWriteStream } from './blob-write-stream.js';
 import type { BlobDraft } from './blob-writer.js';
-import { BlobWrites } from './blob-writes.js';
+import { BlobWrites, closedError, type WritesDeps } from './blob-writes.js';
 import { DirectReader } from './direct-reader.js';
 import { decodeManifest, type Manifest } from './manifest.js';
 import { readFrames } from './read-frames.js';
@@ -31,10 +30,9 @@ import { SharedSlab } from './shared-slab.js';
 import { type StripeRange, stripeCount, stripeRanges } from './stripe-layout.js';
 import { SyncReader } from './sync-reader.js';
 
-export interface BlobStoreDeps extends Timing {
+/** `memoryBytes` must hold two of the largest stripes. */
+export interface BlobStoreDeps extends Timing, Omit<WritesDeps, 'names' | 'incomplete'> {
   readonly devices: BlobDevices;
-  readonly compute: BlobCompute;
-  readonly kernel: Kernel;
   /** For DirectReader; null sends all reads through BlobReader. */
   readonly reads: FragmentReads | null;
   /** For synchronous reads. */
@@ -42,12 +40,6 @@ export interface BlobStoreDeps extends Timing {
   readonly fileSystem: FileSystem;
   /** Runs a task in a later tick. */
   readonly defer: (task: () => void) => void;
-  readonly random: RandomStream;
-  readonly clusterId: Uint8Array;
-  /** Size of the slab for writes; at least two of the largest stripes. */
-  readonly memoryBytes: number;
-  /** See WritesDeps. */
-  readonly compresses?: () => boolean;
   readonly redundancyOf: (key: Uint8Array) => DurableCode;
   /**
    * The highest blob that the state or the log names; 0 for none. Called before the first write.
@@ -243,8 +235,4 @@ export class BlobStore {
   #checkOpen(): void {
     if (this.#isClosed) throw closedError();
   }
-}
-
-function closedError(): ThemisError {
-  return new ThemisError('THEMIS_CLOSED', 'The store of large values is closed.');
 }

@@ -31,21 +31,18 @@ export interface BlobCompute {
   ): Promise<BlobTasks[T]['result']>;
 }
 
-export interface BlobTask {
-  readonly task: keyof BlobTasks;
-  readonly argument: BlobTasks[keyof BlobTasks]['argument'];
-}
-
 /** Kernels for the thread to load; undefined selects the best. */
 export interface KernelNames {
   readonly kernel: string | undefined;
   readonly coder: string | undefined;
 }
 
+type AnyArgument = BlobTasks[keyof BlobTasks]['argument'];
+
 /** The message to a compute thread. */
 export interface BlobMessage {
   readonly task: keyof BlobTasks;
-  readonly argument: { readonly names: KernelNames; readonly argument: BlobTask['argument'] };
+  readonly argument: { readonly names: KernelNames; readonly argument: AnyArgument };
 }
 
 const tasks = {
@@ -62,23 +59,14 @@ const tasks = {
   'check-arrived': checkArrived,
 } satisfies Record<string, (argument: never, context: TaskContext) => unknown>;
 
-/** Never rejects. */
-export function runBlobTaskOn(
-  { task, argument }: BlobTask,
-  context: TaskContext,
-): Promise<Outcome<unknown>> {
-  const implementation = tasks[task] as (argument: object, context: TaskContext) => unknown;
-  return outcomeOf(() => implementation(argument, context));
-}
-
 /** Keyed by kernel names. */
 const contexts = new Map<string, TaskContext>();
 
-/** Runs in a compute thread, on the real file system. */
-export async function runBlobTask({ task, argument }: BlobMessage): Promise<Outcome<unknown>> {
-  const context = await outcomeOf(() => threadContext(argument.names));
-  if (context.kind !== 'ok') return context;
-  return runBlobTaskOn({ task, argument: argument.argument }, context.value);
+/** Runs in a compute thread, on the real file system. Never rejects. */
+export function runBlobTask({ task, argument }: BlobMessage): Promise<Outcome<unknown>> {
+  return outcomeOf<unknown>(() => {
+    return inlineCompute(threadContext(argument.names)).run(task, argument.argument);
+  });
 }
 
 function threadContext({ kernel: force, coder }: KernelNames): TaskContext {

@@ -88,7 +88,7 @@ export class BlobWrites implements WriterListener {
     checkBlobLength(layoutOf(code, value.length));
     const source = new ValueSource(value, fullStripeBytes(code));
     if (this.#resources === null && !isStable) source.keep();
-    const resources = this.#resources ?? (await this.#startOpen());
+    const resources = this.#resources ?? (await this.#start());
     this.#checkDevices(code);
     const writer = this.#begin(code, source, resources);
     writer.pull();
@@ -111,7 +111,7 @@ export class BlobWrites implements WriterListener {
     await this.#streams.enter(signal);
     const release = (): void => this.#streams.leave();
     try {
-      const resources = this.#resources ?? (await this.#startOpen());
+      const resources = this.#resources ?? (await this.#start());
       this.#checkOpen();
       this.#checkDevices(code);
       const begin = (source: PartSource): BlobWriter => {
@@ -179,7 +179,7 @@ export class BlobWrites implements WriterListener {
     for (const writer of [...this.#active]) writer.tick(writeTicksMax);
   }
 
-  #start(): Promise<WriteResources> {
+  async #start(): Promise<WriteResources> {
     this.#starting ??= this.#deps.names().then(
       (names) => {
         this.#resources = { names, writerDeps: this.#allocate(names.nonce) };
@@ -190,7 +190,9 @@ export class BlobWrites implements WriterListener {
         throw error;
       },
     );
-    return this.#starting;
+    const resources = await this.#starting;
+    this.#checkOpen();
+    return resources;
   }
 
   #allocate(nonce: Uint8Array): WriterDeps {
@@ -202,8 +204,7 @@ export class BlobWrites implements WriterListener {
   }
 
   #checkOpen(): void {
-    if (!this.#isClosed) return;
-    throw new ThemisError('THEMIS_CLOSED', 'The store of large values is closed.');
+    if (this.#isClosed) throw closedError();
   }
 
   /** Fails early, before encoding, if too few devices are usable. Each stripe checks again. */
@@ -212,10 +213,8 @@ export class BlobWrites implements WriterListener {
     const usable = this.#choice.usable(least).length;
     if (usable < least) throw tooFewDevices(code, usable, this.#choice);
   }
+}
 
-  async #startOpen(): Promise<WriteResources> {
-    const resources = await this.#start();
-    this.#checkOpen();
-    return resources;
-  }
+export function closedError(): ThemisError {
+  return new ThemisError('THEMIS_CLOSED', 'The store of large values is closed.');
 }

@@ -149,7 +149,7 @@ export class DirectReader {
   #plan(part: DirectPart, batch: DirectBatch): boolean {
     const { value, range, at } = part;
     const { manifest } = value;
-    const { data, parity } = manifest;
+    const { blob, blockBytes, data, parity, digests } = manifest;
     const { stripe } = range;
     const length = stripeLength(manifest, stripe);
     const bytes = fragmentLength(manifest, length);
@@ -160,10 +160,21 @@ export class DirectReader {
     const target = batch.targets.push(value.target) - 1;
     const firstRow = batch.paths.length;
     let parities = 0; // Parity goes to a buffer of its own.
-    for (const place of places) {
-      const isParity = place.number >= data;
-      const where = isParity ? bytes * parities++ : at + place.number * bytes;
-      this.#addRow(batch, manifest, stripe, place, bytes, isParity ? target + 1 : target, where);
+    for (const { number, path, volume, offset } of places) {
+      const isParity = number >= data;
+      writeFragmentRow(this.#rows, batch.paths.length, {
+        volume,
+        offset,
+        target: isParity ? target + 1 : target,
+        at: isParity ? bytes * parities++ : at + number * bytes,
+        bytes,
+        blockBytes,
+        blob,
+        stripe,
+        number,
+        digest: must(digests[stripe * (data + parity) + number], 'a digest for each fragment'),
+      });
+      batch.paths.push(path);
     }
     if (parities > 0) {
       batch.targets.push(Buffer.allocUnsafeSlow(bytes * parities));
@@ -199,30 +210,6 @@ export class DirectReader {
     if (places.length === count) return places;
     for (let number = count; number < data + parity && places.length < data; number++) add(number);
     return places.length === data ? places : null;
-  }
-
-  #addRow(
-    batch: DirectBatch,
-    { blob, blockBytes, data, parity, digests }: Manifest,
-    stripe: number,
-    { number, path, volume, offset }: DirectLocation,
-    bytes: number,
-    target: number,
-    at: number,
-  ): void {
-    writeFragmentRow(this.#rows, batch.paths.length, {
-      volume,
-      offset,
-      target,
-      at,
-      bytes,
-      blockBytes,
-      blob,
-      stripe,
-      number,
-      digest: must(digests[stripe * (data + parity) + number], 'a digest for each fragment'),
-    });
-    batch.paths.push(path);
   }
 
   #run(batch: DirectBatch): void {

@@ -2,20 +2,17 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { outcomeValue } from '../../../src/runtime/pool/index.js';
-import { runBlobTaskOn } from '../../../src/storage/blob/blob-tasks.js';
 import { inlineCompute, runBlobTask } from '../../../src/storage/blob/index.js';
 import { randomValue, small } from './blob-fixture.js';
 import { planRange, storedValue } from './piece-fixture.js';
 
 const value = randomValue(small);
 
-test('a task gives the same on what it is given and inline', async () => {
+test('a task runs inline on the files that it is given', async () => {
   const { argument, setting, bytesOf } = planRange(await storedValue(value), 0, small);
-  const outcome = await runBlobTaskOn({ task: 'read-pieces', argument }, setting);
-  const results = outcomeValue(outcome, 'read-pieces');
+  const results = await inlineCompute(setting).run('read-pieces', argument);
   assert.equal(results, [{ kind: 'ok', findings: [] }]);
   assert.ok(bytesOf(0).equals(value));
-  assert.equal(await inlineCompute(setting).run('read-pieces', argument), results);
 });
 
 test('in a thread it runs on the files of the machine and the kernel of that name', async () => {
