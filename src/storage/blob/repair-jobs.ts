@@ -38,18 +38,7 @@ export interface RepairJob {
   readonly errorMessage: string | null;
 }
 
-export type JobProgress = Partial<
-  Pick<
-    RepairJob,
-    | 'documentsScanned'
-    | 'documentsRepaired'
-    | 'documentsFailed'
-    | 'documentsTotal'
-    | 'documentsLeft'
-    | 'bytes'
-    | 'bytesTotal'
-  >
->;
+export type JobProgress = Partial<typeof noProgress>;
 
 /** Resolves with the reason why the last failed document failed, or null. */
 type JobWork = (progress: (changes: JobProgress) => void) => Promise<string | null>;
@@ -62,6 +51,9 @@ const noProgress = {
   documentsLeft: 0,
   bytes: 0,
   bytesTotal: 0,
+};
+
+const unfinished = {
   etaSeconds: null,
   completedAt: null,
   completed: false,
@@ -117,6 +109,7 @@ export class RepairJobs {
       isFullScan: request.kind === 'scrub',
       submittedAt,
       ...noProgress,
+      ...unfinished,
     };
     let result: Pick<RepairJob, 'success' | 'errorMessage'>;
     try {

@@ -33,15 +33,6 @@ export class SlabAllocator {
     this.#free = [{ offset: 0, bytes: byteLength }];
   }
 
-  get freeBytes(): number {
-    return this.#free.reduce((sum, { bytes }) => sum + bytes, 0);
-  }
-
-  /** Number of waiting requests. */
-  get waiting(): number {
-    return this.#waiting.length;
-  }
-
   /**
    * Calls `granted` with the offset of `bytes` contiguous bytes, synchronously if there is room and
    * no earlier request waits.

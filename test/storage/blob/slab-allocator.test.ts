@@ -26,7 +26,6 @@ test('first fit: the lowest room that is large enough', () => {
   slab.free(c as number);
   assert.is(take(slab, 3), 5 * page);
   assert.is(take(slab, 1), 0);
-  assert.is(slab.freeBytes, 3 * page);
 });
 
 test('any order of taking and freeing: nothing overlaps, and all comes back as one piece', () => {
@@ -53,12 +52,9 @@ test('any order of taking and freeing: nothing overlaps, and all comes back as o
           end = offset + bytes;
         }
         assert.ok(end <= slab.byteLength);
-        const used = extents.reduce((sum, [, bytes]) => sum + bytes, 0);
-        assert.is(slab.freeBytes, slab.byteLength - used);
       }
       for (const withdraw of waits) withdraw();
       for (const offset of [...live.keys()]) slab.free(offset);
-      assert.is(slab.waiting, 0);
       assert.is(take(slab, 64), 0);
     }),
   );
@@ -71,7 +67,6 @@ test('who came first is served first, also before one for whom there would be ro
   slab.request(3 * page, () => order.push('large'));
   slab.request(1 * page, () => order.push('small'));
   assert.equal(order, []);
-  assert.is(slab.waiting, 2);
   slab.free(held[1] as number);
   assert.equal(order, []);
   slab.free(held[0] as number);
@@ -89,7 +84,7 @@ test('who goes away lets those behind pass; once served, going away does nothing
   withdraw();
   assert.is(served, 1 * page);
   late();
-  assert.is(slab.freeBytes, 0);
+  assert.is(slab.take(page), -1);
 });
 
 test('what cannot ever fit, and what was not taken, are defects', () => {
