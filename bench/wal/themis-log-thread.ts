@@ -9,7 +9,13 @@ import {
   type Outcome,
   outcomeOf,
 } from '../../src/runtime/pool/index.js';
-import { LogLoop, LogThread, LogWriter, recoverLog, serveLogs } from '../../src/storage/wal/index.js';
+import {
+  LogLoop,
+  LogThread,
+  LogWriter,
+  recoverLog,
+  serveLogs,
+} from '../../src/storage/wal/index.js';
 import type { LogSync } from './contestant.js';
 
 export interface ThemisLogArgument {

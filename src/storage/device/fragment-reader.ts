@@ -136,7 +136,8 @@ export class FragmentReader {
       if (!this.#readRun(together, target)) continue;
       for (const i of run) {
         const { place, expected, at } = fragments[i] as PlacedFragment;
-        results[i] = judgeFragment(this.#deps, { bytes: target, at, length: place.bytes }, expected);
+        const found = { bytes: target, at, length: place.bytes };
+        results[i] = judgeFragment(this.#deps, found, expected);
       }
     }
     return results.map((result, i) =>

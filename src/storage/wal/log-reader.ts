@@ -170,8 +170,10 @@ export class LogReader {
     const window = this.#window;
     let at = window.load(offset, limits.blockBytes, end);
     const header = readBatchHeader(window.bytes, window.view, at, this.#deps.kernel);
-    const isEmpty = header === null && isZero(window.bytes.subarray(at, at + limits.blockBytes));
-    if (isEmpty || (header === null && this.#isAfterData(segment, offset))) return null;
+    if (header === null) {
+      const isEmpty = isZero(window.bytes.subarray(at, at + limits.blockBytes));
+      if (isEmpty || this.#isAfterData(segment, offset)) return null;
+    }
     if (header === null || header.segmentTag !== segment.tag) throw damaged(segment, offset);
     const { number, chain } = this.#expected ?? header;
     const follows = header.number === number && header.chain === chain;

@@ -324,8 +324,8 @@ export class RecoveryScan {
   }
 
   #markAt({ tag }: FoundSegment, syncedPosition: number) {
-    const { chain, number } = this;
-    return markAt(this.#deps.kernel, { segmentTag: tag, chain, number: number + 1, syncedPosition });
+    const place = { segmentTag: tag, chain: this.chain, number: this.number + 1, syncedPosition };
+    return markAt(this.#deps.kernel, place);
   }
 
   #repairMark(segment: FoundSegment, offset: number): ScanVerdict {
