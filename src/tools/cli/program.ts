@@ -231,5 +231,11 @@ function callOf(command: Command, parser: Parser, program: Parser): Invocation {
         didYouMean(word, argument.choices),
     );
   }
-  return { command, words, flags: { ...program.opts(), ...parser.opts() } };
+  // A noun that is a command has parsed the flags between itself and its verb.
+  const before = parser.parent?.opts() ?? {};
+  const foreign = parser.parent?.options.find((one) => {
+    return one.attributeName() in before && !parser.options.some((own) => own.long === one.long);
+  });
+  if (foreign) throw usageError(`${command.path.join(' ')} has no flag ${foreign.long}`);
+  return { command, words, flags: { ...program.opts(), ...before, ...parser.opts() } };
 }

@@ -61,6 +61,9 @@ test('get takes back every key that scan prints', async () => {
     (await run(machine, ['scan', '--prefix', '!s!tuple["ada"]'])).out,
     '!s!tuple["ada"]\t4\n',
   );
+  const inHex = ['--key-encoding', 'hex'];
+  await run(machine, ['put', 'ffff01', 'last', ...inHex]);
+  assert.match((await run(machine, ['scan', '--prefix', 'ff', ...inHex])).out, 'ffff01\tlast');
   for (const word of ['c\\x00', '!s!tuple[7]']) await run(machine, ['put', word, 'v']);
   const read = (db: Themis) =>
     Promise.all([db.get('c\\x00'), db.sublevel('s', { keyEncoding: 'tuple' }).get([7])]);

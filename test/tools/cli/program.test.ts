@@ -69,6 +69,19 @@ test('flags are understood before and after the command', async () => {
   assert.is((await run(commands, ['c', '--output=json'])).out, 'true');
 });
 
+test('a flag between a noun and its verb is honoured or refused', async () => {
+  const show: RunCommand = ({ settings, terminal }) => terminal.write(`${settings.text('dir')}`);
+  const dir = { key: 'dir', kind: 'text', placeholder: 'text', description: '' } as const;
+  const listen = { ...dir, key: 'listen' };
+  const own = [
+    command(['node'], fine, { flags: [dir, listen] }),
+    command(['node', 'fence'], show, { flags: [dir] }),
+  ];
+  assert.match((await run(own, ['node', '--dir', 'n1', 'fence'])).out, /n1$/);
+  const refused = await run(own, ['node', '--listen', '127.0.0.1:1', 'fence']);
+  assert.equal([refused.exit, refused.out], [2, '']);
+});
+
 test('a flag that begins with no- is a switch under its own key', async () => {
   const noColor: RunCommand = ({ settings, terminal }) => {
     return terminal.write(String(settings.isOn('noColor')));

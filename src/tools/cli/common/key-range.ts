@@ -40,7 +40,7 @@ export function rangeOf(context: CommandContext): StoreRange {
     throw usageError('give either --prefix or --gte and --lt, not both');
   }
   const from = prefix ?? gte;
-  const isTuple = prefix?.equals(parseTupleKey(String(settings.text('prefix'))) ?? Buffer.of(0xff));
+  const isTuple = prefix && parseTupleKey(String(settings.text('prefix')))?.equals(prefix);
   const to = prefix === undefined ? lt : isTuple ? tuplesFrom([], prefix)[1] : spanFrom(prefix)[1];
   const limit = settings.number('limit');
   return {

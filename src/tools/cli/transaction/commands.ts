@@ -18,7 +18,6 @@ const list = storeCommand('transaction list', async () => (await import('./run.j
     { line: 'themis transaction list --endpoints 10.0.0.1:7101', what: 'for people' },
     { line: 'themis transaction list --dir ./data -o json', what: 'for programs' },
   ],
-  exits: [exitCodes.unhealthy],
 });
 
 const show = storeCommand('transaction show', async () => (await import('./run.js')).show, {
