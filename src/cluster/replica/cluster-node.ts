@@ -101,7 +101,8 @@ export interface OpenedNode {
   readonly undo: Undo;
   readonly report: LogReport;
   readonly largeValues: LargeValues;
-  readonly hosts: readonly ReplicaHost[];
+  /** The node appends to this list, in which its large values look for snapshots. */
+  readonly hosts: ReplicaHost[];
   /** Opens the host of an additional group. */
   readonly openHost: (group: number) => Promise<ReplicaHost>;
   readonly recovered: Map<number, RecoveredGroup>;
@@ -141,7 +142,7 @@ export class ClusterNode {
     this.#recovered = opened.recovered;
     this.report = opened.report;
     this.largeValues = opened.largeValues;
-    this.#hosts = [...opened.hosts];
+    this.#hosts = opened.hosts;
     assert(
       this.#hosts.every(({ group }, at) => group === at),
       'hosts are ordered by group',
@@ -206,7 +207,7 @@ export class ClusterNode {
   }
 
   get computeQueued(): number {
-    return this.#options.backend.computeQueued;
+    return this.#options.backend.computeQueued();
   }
 
   /** The repair of large values, for each shard that this node leads and that has any. */

@@ -332,7 +332,7 @@ export class PlainStore extends Store implements PublicStore {
     metrics.pendingOperations.set(this.committer.pending.size);
     metrics.cacheBytes.set(cache.bytes);
     metrics.showPins(this.pins);
-    metrics.computeQueued.set(backend.computeQueued);
+    metrics.computeQueued.set(backend.computeQueued());
     metrics.applyLagOperations.set(this.committedIndex - state.client.appliedIndex);
     this.blobs.sample();
     metrics.showHealth(this.health());

@@ -4,6 +4,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'uvu';
+import type { NodeProcess } from '../../../src/cluster/member/start/node-process.js';
 import { ClusterValues } from '../../../src/cluster/replica/values/cluster-values.js';
 import { MovableCut } from '../../../src/cluster/router/movable-cut.js';
 import type { Themis } from '../../../src/index.js';
@@ -254,24 +255,38 @@ test('the readers of a client share the memory for old entries, and the last one
     assert.deepEqual(others, [unavailable.code]);
   }));
 
+function split(cluster: DirectedCluster): void {
+  const life = lifeOf(cluster, 'operator');
+  const dial = cluster.land.dialOf(life);
+  const rpc = new RpcClient({ certificates: null, timers: life.timers, dial });
+  const { address } = cluster.leaderOf(0);
+  cluster.wait(new MetadataClient(rpc.channel(address)).change({ kind: 'split', shard: 1 }));
+  const store = must(cluster.client.store, 'it is connected');
+  while (store.leaders.length === 4) {
+    cluster.pass(200);
+    // Reads the newest slot map.
+    cluster.wait(store.space.totals());
+  }
+  cluster.wait(Promise.all(keys.map((key) => cluster.db.put(key, 'new'))));
+}
+
+test('a snapshot holds the large values of a shard that a split has added', () =>
+  DirectedCluster.with(1, (cluster) => {
+    split(cluster);
+    const isHeld = () => {
+      const { engine } = cluster.leaderOf(5).node as NodeProcess;
+      return cluster.wait(must(engine, 'it runs').largeValues.fragments.hasSnapshot(5));
+    };
+    assert.equal(isHeld(), false);
+    cluster.wait(cluster.db.getMany(keys, { snapshot: cluster.db.snapshot() }));
+    assert.equal(isHeld(), true);
+  }));
+
 const obstacles: Record<string, (cluster: DirectedCluster) => void> = {
   'the logs no longer reach back to them': (cluster) => {
     for (let batch = 0; batch < 32; batch++) deleteOthers(cluster);
   },
-  'a shard was split': (cluster) => {
-    const life = lifeOf(cluster, 'operator');
-    const dial = cluster.land.dialOf(life);
-    const rpc = new RpcClient({ certificates: null, timers: life.timers, dial });
-    const { address } = cluster.leaderOf(0);
-    cluster.wait(new MetadataClient(rpc.channel(address)).change({ kind: 'split', shard: 1 }));
-    const store = must(cluster.client.store, 'it is connected');
-    while (store.leaders.length === 4) {
-      cluster.pass(200);
-      // Reads the newest slot map.
-      cluster.wait(store.space.totals());
-    }
-    cluster.wait(Promise.all(keys.map((key) => cluster.db.put(key, 'new'))));
-  },
+  'a shard was split': split,
 };
 
 for (const [name, obstacle] of Object.entries(obstacles)) {

@@ -46,7 +46,7 @@ test('the status after a restart tells what recovery did', async () => {
 test('the numbers of a scrape are those of the moment', async () => {
   const { store, backend } = await openOn(newMachine());
   const writing = store.put(bytesOf('k'), bytesOf('v'));
-  Object.assign(backend, { computeQueued: 3 });
+  Object.assign(backend, { computeQueued: () => 3 });
   const during = await store.metrics();
   assert.match(during, /^themis_log_ring_used_bytes \d+$/m);
   assert.match(during, /^themis_compute_queued_tasks 3$/m);

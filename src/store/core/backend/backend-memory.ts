@@ -109,7 +109,7 @@ export function createMemoryBackend(options: MemoryBackendOptions): MemoryBacken
     // Without `import()`, whose duration a seed does not decide.
     blobClasses: async () => blobClasses,
     repairsTables: false,
-    computeQueued: 0,
+    computeQueued: () => 0,
     defer,
     endOfTurn: queueMicrotask,
     hold: () => () => undefined,

@@ -159,9 +159,7 @@ export function createNodeBackend(options: NodeBackendOptions): Backend {
       opening.usesStateThread && states().isAlone
         ? states().run('compute', { task, argument })
         : compute.run(task, argument),
-    get computeQueued() {
-      return compute.queued;
-    },
+    computeQueued: () => compute.queued,
     close: async () => {
       opening.usesStateThread = false;
       stateUser?.leave();

@@ -93,7 +93,7 @@ export interface Backend extends Runtime {
     argument: ComputeTasks[T]['argument'],
   ): Promise<ComputeTasks[T]['result']>;
   /** Tasks that wait for a compute thread. */
-  readonly computeQueued: number;
+  computeQueued(): number;
   close(): Promise<void>;
 }
 
