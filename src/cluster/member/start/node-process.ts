@@ -247,8 +247,7 @@ export class NodeProcess implements RunningNode, NodeContext {
   }
 
   stop(): Promise<void> {
-    this.#closing ??= this.#close(null);
-    return this.#closing;
+    return this.#end(null);
   }
 
   // The node as its parts see it: NodeContext.
@@ -285,7 +284,7 @@ export class NodeProcess implements RunningNode, NodeContext {
   }
 
   fail(error: unknown): void {
-    this.#closing ??= this.#close(nodeFailure(error));
+    void this.#end(nodeFailure(error));
   }
 
   // The start.
@@ -527,6 +526,18 @@ export class NodeProcess implements RunningNode, NodeContext {
   // The stop.
 
   /** `why` is null for a stop on request, which lets the calls of gRPC clients finish. */
+  /** `#closing` is set first: a listener of the events that `#close` records may call `stop`. */
+  #end(why: NodeFailure | null): Promise<void> {
+    if (this.#closing !== null) return this.#closing;
+    const closed = new Deferred();
+    this.#closing = closed.promise;
+    this.#close(why).then(
+      () => closed.resolve(),
+      (error) => closed.reject(error),
+    );
+    return closed.promise;
+  }
+
   async #close(why: NodeFailure | null): Promise<void> {
     const { links } = this.environment;
     this.#setPhase('stopped');
