@@ -424,7 +424,6 @@ async function assemble(opening: StoreOpening, served: ServedFolder): Promise<Pl
   const checkpoint = createCheckpoint(opening, served);
   const audit = createAudit(opening, served, checkpoint);
   const recovery = reportRecovery(opening, served);
-  await blobs.openIfUsed();
   const commandBytesMax = Math.min(limits.commandBytesMax, report.batchBytesMax - 64);
   const store: PlainStore = new PlainStore({
     backend,
@@ -450,8 +449,10 @@ async function assemble(opening: StoreOpening, served: ServedFolder): Promise<Pl
     shutDown: () => undo.run(),
   });
   opening.store = store;
-  watchDisk(opening, served, store, checkpoint);
   undo.add(() => store.measured.close());
+  // Not earlier: the state may fail meanwhile, and reports that to the store.
+  await blobs.openIfUsed();
+  watchDisk(opening, served, store, checkpoint);
   await store.listen();
   if (options.readOnly) return store;
   await settleDamage(opening, served, store, checkpoint);

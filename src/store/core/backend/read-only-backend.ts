@@ -76,7 +76,12 @@ export function createReadOnlyBackend(location: string, options: NodeBackendOpti
     deviceThreads: readingOnly(inline.deviceThreads),
     lock: async (directory) => {
       const lock = acquireReadLock(directory, options.kernel);
-      if (directory === location) await state.open(directory);
+      try {
+        if (directory === location) await state.open(directory);
+      } catch (error) {
+        await lock.release();
+        throw error;
+      }
       return async () => {
         if (directory === location) await state.close();
         await lock.release();

@@ -8,6 +8,7 @@
  *             main loop's handle is open meanwhile, unless the state is replaced (StateOpener).
  *   serve     open as a second handle; the loop applies the rest of the log, then the ring
  */
+import { harmless } from '../../../runtime/base/index.js';
 import type { FileSystem } from '../../../runtime/io/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
 import { type ArenaLayout, attachLane } from '../../../runtime/telemetry/index.js';
@@ -96,7 +97,10 @@ export async function serveState(start: StateServe, deps: ServeDeps): Promise<Se
     applied: () => batches?.inc(),
     unreferenced,
   });
-  await applier.load();
+  await applier.load().catch(async (error: unknown) => {
+    await store.close().catch(harmless('the caller gets the failure of the load'));
+    throw error;
+  });
   const replay = start.kind === 'store' ? replayOf(start, applier, deps) : null;
   const options = { control, ring: new RingReader(ring), applier, liveSnapshots };
   return { loop: new StateLoop(replay === null ? options : { ...options, replay }), store };
