@@ -467,6 +467,8 @@ export class Archiver implements RunningArchive {
     if (subject === null || writer === null) return;
     if (!ruleIn(this.#state).ships || this.#stop.signal.aborted) return;
     if (kind === 'close' && writer.isJobOverdue) await this.#shipLast('flush').then(() => this.job);
+    // Another flush may have begun meanwhile.
+    while (this.#running !== null) await this.#running;
     this.#run(subject, kind);
     await this.#running;
     await writer.looking;
