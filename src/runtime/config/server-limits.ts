@@ -25,6 +25,8 @@ export const answersPollMs = 10;
 export const answersWaitMs = 1_000;
 /** How long an operator's call waits for a node that drains, in milliseconds. */
 export const drainCallMs = 60_000;
+/** How long it waits for a change of nodes or shards to be accepted, in milliseconds. */
+export const changeCallMs = 15_000;
 /** How long a node may take to close its files after it was drained, in milliseconds. */
 export const nodeStopMs = 5_000;
 

@@ -16,6 +16,8 @@ import type { RpcChannel } from './rpc-channel.js';
 const service = MetadataServiceDefinition;
 const { methods } = service;
 const inTime = { timeoutMs: limits.metadataCallMs, followsLink: true };
+/** For changes that are not safe to repeat: no other node is asked after a timeout. */
+const once = { ...inTime, timeoutMs: limits.changeCallMs };
 
 export class MetadataClient implements MetadataCalls {
   readonly #channel: RpcChannel;
@@ -43,13 +45,13 @@ export class MetadataClient implements MetadataCalls {
   async change(change: ClusterChange): Promise<void> {
     switch (change.kind) {
       case 'remove':
-        await this.#channel.call(service, methods.removeNode, change, inTime);
+        await this.#channel.call(service, methods.removeNode, change, once);
         return;
       case 'keep':
-        await this.#channel.call(service, methods.keepNode, change, inTime);
+        await this.#channel.call(service, methods.keepNode, change, once);
         return;
       case 'split':
-        await this.#channel.call(service, methods.splitShard, change, inTime);
+        await this.#channel.call(service, methods.splitShard, change, once);
         return;
       case 'replicas':
         await this.#channel.call(service, methods.setReplicas, change, inTime);
@@ -63,7 +65,7 @@ export class MetadataClient implements MetadataCalls {
       case 'move': {
         const { shard, from, to } = change;
         const request = { shard, fromNode: from, toNode: to };
-        await this.#channel.call(service, methods.moveReplica, request, inTime);
+        await this.#channel.call(service, methods.moveReplica, request, once);
       }
     }
   }
