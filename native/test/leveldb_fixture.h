@@ -42,7 +42,8 @@ inline std::map<std::string, void (*)()> cases;
   } while (false)
 
 inline int run_cases(int count, char** arguments) {
-  constexpr unsigned kSecondsMax = 120;
+  // Only against a deadlock: a sanitizer on a busy host takes minutes.
+  constexpr unsigned kSecondsMax = 600;
   if (count > 1) CHECK(cases.count(arguments[1]) == 1);
   for (const auto& [name, run] : cases) {
     if (count > 1 && name != arguments[1]) continue;

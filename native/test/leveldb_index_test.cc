@@ -67,7 +67,13 @@ void check_reads(Fixture& fixture, const Table& table, leveldb::SequenceNumber s
 }
 
 CASE(reads_agree_with_a_map) {
-  for (unsigned seed = 0; seed < 12; seed += 1) {
+#ifdef __SANITIZE_THREAD__
+  // Further seeds vary the keys, not the threads.
+  constexpr unsigned kSeeds = 3;
+#else
+  constexpr unsigned kSeeds = 12;
+#endif
+  for (unsigned seed = 0; seed < kSeeds; seed += 1) {
     std::fprintf(stderr, "seed %u\n", seed);
     std::mt19937 random(seed);
     const std::string prefix(seed % 3 * 20, 'p');
