@@ -146,14 +146,20 @@ try {
   };
   await Promise.all(Array.from({ length: loaders }, load));
   writes.perSecond = (1_000 * batches) / (performance.now() - beganMs) / 3;
-  const rows: object[] = [await tar(), await replace('replaced, idle')];
+  const rows: object[] = [];
+  const add = (row: object): void => {
+    rows.push(row);
+    console.error(JSON.stringify(row));
+  };
+  add(await tar());
+  add(await replace('replaced, idle'));
   await whileWriting(async () => {
-    rows.push(await replace('replaced'));
+    add(await replace('replaced'));
     const away = await stopFollower();
     await sleep(1_000 * Number(values['away-seconds']));
-    rows.push(await measure('returned', away, () => nodes.start(away)));
+    add(await measure('returned', away, () => nodes.start(away)));
     const split = [cli, 'shard', 'split', '1', '--insecure', '--endpoints', `${nodes.addresses}`];
-    rows.push(await measure('split', null, () => once(spawn(process.execPath, split), 'exit'), 2));
+    add(await measure('split', null, () => once(spawn(process.execPath, split), 'exit'), 2));
   });
   console.table(rows);
 } finally {
