@@ -1,4 +1,5 @@
 /** Kinds of damage to the folder of a node, on a real disk, while no process uses it. */
+
 import {
   closeSync,
   cpSync,
@@ -17,6 +18,7 @@ import { readRecord } from '../../src/protocols/consensus/index.js';
 import { MiB } from '../../src/runtime/base/index.js';
 import { nodeFileSystem, type RandomStream } from '../../src/runtime/io/index.js';
 import { loadKernel } from '../../src/runtime/kernel/index.js';
+import { batchHeaderBytes } from '../../src/storage/wal/batch.js';
 import { readSuperblock, recoverLog, superblockPath } from '../../src/storage/wal/index.js';
 import { recordHeaderBytes } from '../../src/storage/wal/record.js';
 
@@ -136,6 +138,8 @@ export function damageShare(folder: string, node: number, nodes: number): number
   const places: { readonly position: number; readonly stream: number; readonly index: number }[] =
     [];
   const lastIndexes = new Map<number, number>();
+  /** The current batch, and where its first record has its payload in memory. */
+  let batch = { position: -1, payloadStart: 0 };
   recoverLog({
     fileSystem,
     directory: folder,
@@ -143,7 +147,9 @@ export function damageShare(folder: string, node: number, nodes: number): number
     identity: read.superblock,
     segmentBytes,
     staging: new Uint8Array(32 * MiB),
-    onRecord: ({ payload, position: start, stream, index }) => {
+    onRecord: ({ payload, payloadStart, batchPosition, stream, index }) => {
+      if (batch.position !== batchPosition) batch = { position: batchPosition, payloadStart };
+      const start = batchPosition + batchHeaderBytes + payloadStart - batch.payloadStart;
       lastIndexes.set(stream, index);
       const record = readRecord(payload, kernel);
       if (record.type !== 'accept') return;

@@ -34,7 +34,7 @@ import { remoteValues } from './remote-values.js';
 const newest = { kind: 'newest' } as const;
 
 /** A connection that holds a version. A pause has no `release`: its own `close` ends it. */
-interface Holder {
+interface VersionHolder {
   readonly connection: RemoteReads;
   readonly release?: () => void;
 }
@@ -53,7 +53,7 @@ export class RemoteShard implements ShardService {
   readonly #node: RemoteNode;
   #current: RemoteReads | null = null;
   /** By version, the connections that hold it. */
-  readonly #holders = new Map<number, Holder[]>();
+  readonly #holders = new Map<number, VersionHolder[]>();
 
   readonly values: ValueService;
   readonly commits: ShardCommits;
@@ -234,11 +234,11 @@ export class RemoteShard implements ShardService {
     throw new ThemisError('THEMIS_UNAVAILABLE', message);
   }
 
-  #addHolder(version: number, holder: Holder): void {
+  #addHolder(version: number, holder: VersionHolder): void {
     this.#holders.set(version, [...(this.#holders.get(version) ?? []), holder]);
   }
 
-  #removeHolder(version: number, holder: Holder): void {
+  #removeHolder(version: number, holder: VersionHolder): void {
     const holders = this.#holders.get(version) ?? [];
     const at = holders.indexOf(holder);
     assert(at >= 0, 'a version is released once for each hold');

@@ -151,7 +151,7 @@ export interface ThemisOptions {
   readonly blobMemoryBytes?: number | undefined;
   /** Bytes a second at which large values, and the state, are verified again. Default 10 MiB. */
   readonly scrubBytesPerSecond?: number | undefined;
-  /** Threads that write to devices. Default 2. */
+  /** Most threads that write to devices. Default 6. */
   readonly deviceThreads?: number | undefined;
   /** A folder or `s3://bucket/prefix` that all writes are shipped to. Default: none. */
   readonly archive?: string | undefined;

@@ -59,10 +59,10 @@ export class Device {
   #state: DeviceState;
   #identity: DeviceIdentity | null;
   #call: DeviceCall;
-  // Set by `#start`, and again when the folder gets its identity or returns.
-  #book!: VolumeBook;
-  #queue!: AppendQueue;
-  #compaction!: Compaction;
+  // Replaced when the folder gets its identity, or returns.
+  #book: VolumeBook;
+  #queue: AppendQueue;
+  #compaction: Compaction;
   #isClosed = false;
   #indexing: Promise<void> = Promise.resolve();
   #freeBytes = 0;
@@ -81,7 +81,7 @@ export class Device {
     this.#state = deps.state;
     this.#identity = deps.identity;
     this.#call = this.#callOf(deps.identity);
-    this.#start();
+    [this.#book, this.#queue, this.#compaction] = this.#start();
   }
 
   get role(): DeviceRole {
@@ -195,7 +195,7 @@ export class Device {
       return false;
     }
     this.#identity = identity;
-    this.#start();
+    [this.#book, this.#queue, this.#compaction] = this.#start();
     // An earlier attempt may have found the drive full.
     this.apply({ kind: 'room' });
     return true;
@@ -240,7 +240,7 @@ export class Device {
     this.#identity = identity;
     this.#call = this.#callOf(identity);
     this.#index.removeDevice(this.number);
-    this.#start();
+    [this.#book, this.#queue, this.#compaction] = this.#start();
     this.apply({ kind: 'returned', why: 'it was away, and came back' });
     await this.load();
   }
@@ -309,7 +309,7 @@ export class Device {
     return new DeviceCall(threads, { path, clusterId, deviceId, kernel });
   }
 
-  #start(): void {
+  #start(): [VolumeBook, AppendQueue, Compaction] {
     const call = this.#call;
     const book = new VolumeBook(this.#deps.volumeBytes ?? limits.volumeBytes);
     const queue = new AppendQueue({
@@ -343,9 +343,7 @@ export class Device {
       faulted: (fault) => this.faulted(fault),
       freed: (room) => this.#takeRoom(room),
     });
-    this.#book = book;
-    this.#queue = queue;
-    this.#compaction = compaction;
+    return [book, queue, compaction];
   }
 
   #refusal(): ThemisError | null {

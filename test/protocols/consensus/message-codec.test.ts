@@ -92,7 +92,8 @@ test('a message has the version that 0.2.0 refuses exactly if it has a short com
     for (let round = 0; round < 20; round++) {
       const envelope = randomEnvelope(random, type);
       const { message } = envelope;
-      const blocks = 'blocks' in message ? message.blocks : 'block' in message ? [message.block] : [];
+      const blocks =
+        'blocks' in message ? message.blocks : 'block' in message ? [message.block] : [];
       const short = blocks.at(-1) ?? null;
       const bytes = encodePacket([envelope], clusterId, portableKernel, (one) => one === short);
       assert.is(viewOf(bytes).getUint16(8, true), short === null ? 1 : 2, `${type}, seed ${seed}`);

@@ -710,7 +710,8 @@ export class Outbox {
       if (heartbeats.length > 0) {
         transport.send(to, encodePacket(heartbeats, clusterId, kernel), true);
       }
-      if (others.length > 0) transport.send(to, encodePacket(others, clusterId, kernel, hasShortCommand));
+      if (others.length > 0)
+        transport.send(to, encodePacket(others, clusterId, kernel, hasShortCommand));
     }
   }
 }

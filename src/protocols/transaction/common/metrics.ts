@@ -31,14 +31,7 @@ export function defineTransactionMetrics(arena: MetricsArena) {
   const abortsFor = (reason: AbortReason) =>
     arena.counter('themis_2pc_aborts_total', 'Commits that were aborted, by reason.', { reason });
   const aborts = { refused: abortsFor('refused'), abandoned: abortsFor('abandoned') };
-  const latencyOf = (phase: 'prepare' | 'commit') =>
-    arena.histogram(
-      'themis_2pc_participant_response_latency_seconds',
-      'Time that one shard took to log its part.',
-      bounds,
-      { phase },
-    );
-  const latencies = { prepare: latencyOf('prepare'), commit: latencyOf('commit') };
+  const latencies = defineLatencies(arena, bounds);
   const active = arena.gauge(
     'themis_active_transactions',
     'Transactions over several shards that are committing.',
@@ -86,6 +79,17 @@ export function defineTransactionMetrics(arena: MetricsArena) {
   };
 }
 
+function defineLatencies(arena: MetricsArena, bounds: readonly number[]) {
+  const latencyOf = (phase: 'prepare' | 'commit') =>
+    arena.histogram(
+      'themis_2pc_participant_response_latency_seconds',
+      'Time that one shard took to log its part.',
+      bounds,
+      { phase },
+    );
+  return { prepare: latencyOf('prepare'), commit: latencyOf('commit') };
+}
+
 /** Three-phase commits, counted by the leader of the first shard that they write. */
 function defineVotingMetrics(arena: MetricsArena, bounds: readonly number[]) {
   const { success, failure } = arena.counters(
@@ -127,7 +131,7 @@ export interface StagingMeter {
   ended(isCommitted: boolean, seconds: number): void;
 }
 
-interface PercolatorMeter extends StagingMeter {
+export interface PercolatorMeter extends StagingMeter {
   /** An attempt has met a conflict. */
   readonly conflicted: () => void;
 }

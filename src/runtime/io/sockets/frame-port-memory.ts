@@ -3,7 +3,7 @@ import { limits } from '../../config/index.js';
 import { type FramePort, noListener } from './frame-port.js';
 
 /** Runs a task in a later tick, in order. */
-type Defer = (task: () => void) => void;
+export type Defer = (task: () => void) => void;
 
 export function memoryFramePorts({ defer }: { readonly defer: Defer }): [FramePort, FramePort] {
   const [one, two] = [new MemoryFramePort(defer), new MemoryFramePort(defer)];

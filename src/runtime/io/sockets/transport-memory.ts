@@ -1,10 +1,11 @@
 /** Transports between nodes of one process: a queue for each node, delivered a tick later. */
+
 import { assert } from '../../base/index.js';
 import { limits } from '../../config/index.js';
+import type { Defer } from './frame-port-memory.js';
 import type { Network, Transport } from './transport.js';
 
 /** Runs a task in a later tick. */
-type Defer = (task: () => void) => void;
 
 export class MemoryNetwork implements Network {
   readonly #defer: Defer;
