@@ -32,6 +32,7 @@ namespace {
 
 // LevelDB would make a system call for each block of 4 KiB.
 constexpr size_t kWriteBytes = 256 * 1024;
+[[maybe_unused]] constexpr uint64_t kWritebackBytes = 512 * 1024;
 
 Status failure(const std::string& name) { return Status::IOError(name, strerror(errno)); }
 
@@ -87,13 +88,26 @@ class TableWriter : public leveldb::WritableFile {
     if (!write_at(descriptor_, gathered_.data(), gathered_.size(), written_)) return false;
     written_ += gathered_.size();
     gathered_.clear();
+    start_writeback();
     return true;
+  }
+
+  // Otherwise the sync sends the whole table at once, and the log's syncs wait behind it. This call
+  // waits for nothing, so a failure of the drive is left for the sync to report.
+  void start_writeback() {
+#ifdef __linux__
+    const uint64_t bytes = (written_ - sent_) / kWritebackBytes * kWritebackBytes;
+    if (bytes > 0) sync_file_range(descriptor_, sent_, bytes, SYNC_FILE_RANGE_WRITE);
+    sent_ += bytes;
+#endif
   }
 
   const std::string name_;
   int descriptor_;
   std::string gathered_;
   uint64_t written_ = 0;
+  // The system has been told to write the bytes before it.
+  [[maybe_unused]] uint64_t sent_ = 0;
 };
 
 std::atomic<intptr_t> kept_descriptors{0};
