@@ -89,7 +89,13 @@ export { findSnapshots, type SnapshotSurvey } from './state/snapshot-tasks.js';
 export { StateClient, type StateListener } from './state/state-client.js';
 export { findState, stateDirectory } from './state/state-copy.js';
 export type { PreparedState } from './state/state-prepare.js';
-export { copyPath, partAt, streamBytes, type TableList } from './state/table-copy.js';
+export {
+  copyPath,
+  type FilePart,
+  partAt,
+  streamBytes,
+  type TableList,
+} from './state/table-copy.js';
 export { Store, type StoreBlobs, type StoreReplica, stateListenerOf } from './store.js';
 export { inWords } from './store-redundancy.js';
 export { unchangingStore } from './unchanging-store.js';

@@ -1,7 +1,7 @@
 /** Links a replica's tables for a member, and reads them as one stream (table-copy.ts). */
 
 import type { EntryName } from '../../../protocols/consensus/index.js';
-import { ThemisError } from '../../../runtime/base/index.js';
+import { harmless, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { ByteRate } from '../../../storage/blob/index.js';
 import {
@@ -60,16 +60,35 @@ export async function openTables(to: number, from: number, deps: SentTablesDeps)
   return linked;
 }
 
+/**
+ * While a part travels, it reads the next one, and the first of the next table: that read verifies
+ * the whole table, and takes as long as several parts.
+ */
 function streamOf(list: TableList, name: EntryName, to: number, deps: SentTablesDeps): SentState {
   const { backend, setting, copyRate, node } = deps;
   let { syncs } = node();
-  const read = async (offset: number): Promise<Uint8Array> => {
+  const bytes = streamBytes(list.files);
+  let started = new Map<number, Promise<Uint8Array>>();
+  const start = (offset: number): Promise<Uint8Array> => {
     const query = { ...setting, to, ...partAt(list, offset) };
-    const part = await backend.compute('read-outgoing', query);
+    const reading = started.get(offset) ?? backend.compute('read-outgoing', query);
+    reading.catch(harmless('`read` throws it when the part is due'));
+    return reading;
+  };
+  const read = async (offset: number): Promise<Uint8Array> => {
+    const { file, offset: inFile } = partAt(list, offset);
+    const nextTable = offset - inFile + file.fileBytes;
+    const part = await start(offset).catch(async (error: unknown) => {
+      // Damage of the next table removes the whole copy, and is the cause then.
+      await started.get(nextTable);
+      throw error;
+    });
+    const next = new Set([offset + part.length, nextTable].filter((one) => one < bytes));
+    started = new Map([...next].map((one) => [one, start(one)]));
     // A node whose log is idle has no writers to spare.
     if (node().syncs !== syncs) await copyRate.take(part.length, limits.copyBytesPerSecond);
     ({ syncs } = node());
     return part;
   };
-  return { name, bytes: streamBytes(list.files), list, read };
+  return { name, bytes, list, read };
 }

@@ -9,11 +9,18 @@ import {
   type MemberName,
   type SnapshotPart,
 } from '../../../protocols/consensus/index.js';
-import { bufferOf, isThemisError, must, probe, SerialQueue } from '../../../runtime/base/index.js';
+import {
+  bufferOf,
+  harmless,
+  isThemisError,
+  must,
+  probe,
+  SerialQueue,
+} from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { pause, withFile, writeWhole } from '../../../runtime/io/index.js';
 import { snapshotPath } from '../../../storage/wal/index.js';
-import { partAt, type TableList } from '../../../store/core/index.js';
+import { type FilePart, partAt, type TableList } from '../../../store/core/index.js';
 import { partsOf, probeMs, type SnapshotSenderOptions } from './snapshot-sender.js';
 
 export interface SnapshotReceiverOptions
@@ -43,11 +50,16 @@ interface Receiving {
   heardMs: number;
 }
 
-/** Invariants: parts are handled one at a time; only verified files are installed. */
+/**
+ * Invariants: parts are handled one at a time; files are verified one at a time and in order, and
+ * only verified files are installed.
+ */
 export class SnapshotReceiver {
   readonly #options: SnapshotReceiverOptions;
   readonly #parts = new SerialQueue();
   #receiving: Receiving | null = null;
+  /** The sync and check of the last complete table, beside which the next one arrives. */
+  #keeping: Promise<void> = Promise.resolve();
   #failure: unknown = null;
   #isClosed = false;
 
@@ -139,6 +151,8 @@ export class SnapshotReceiver {
   async #begin(from: number, { index, totalBytes, bytes }: SnapshotPart): Promise<Receiving> {
     const { backend, setting } = this.#options;
     const head = Uint8Array.from(bytes);
+    await this.#keeping.catch(harmless('the copy resumes at a table that was not kept'));
+    this.#keeping = Promise.resolve();
     const [, , json] = partsOf(head);
     const list: TableList | null = json === undefined ? null : JSON.parse(`${bufferOf(json)}`);
     const mayBeAdopted = !isThemisError(this.#failure, 'THEMIS_SNAPSHOT_CORRUPT');
@@ -152,14 +166,21 @@ export class SnapshotReceiver {
   async #write({ head, list, index }: Receiving, { offset, bytes }: SnapshotPart): Promise<void> {
     const { backend, setting } = this.#options;
     const at = offset - head.length;
-    if (list !== null) {
-      return backend.compute('write-incoming', { ...setting, ...partAt(list, at), bytes });
-    }
+    if (list !== null) return this.#writeTable(partAt(list, at), bytes);
     const path = `${snapshotPath(setting.directory, index)}.partial`;
     if (at === 0) backend.fileSystem.removeTree(path);
     withFile(backend.fileSystem, path, { access: 'read-write', create: at === 0 }, (file) => {
       writeWhole(file, bytes, bytes.length, at);
     });
+  }
+
+  async #writeTable({ file, offset }: FilePart, bytes: Uint8Array): Promise<void> {
+    const { backend, setting } = this.#options;
+    await backend.compute('write-incoming', { ...setting, file, offset, bytes });
+    if (offset + bytes.length < file.fileBytes) return;
+    await this.#keeping;
+    this.#keeping = backend.compute('keep-incoming', { ...setting, file });
+    this.#keeping.catch(harmless('the next table or the install awaits it'));
   }
 
   async #install({ head, list, index }: Receiving, { entryBallot, chain }: SnapshotPart) {
@@ -174,6 +195,7 @@ export class SnapshotReceiver {
       sessions: must(sessions, 'a head has sessions'),
     };
     if (list !== null) {
+      await this.#keeping;
       return install(snapshot, () => backend.compute('adopt-incoming', { ...setting, list }));
     }
     await backend.compute('adopt-snapshot', { ...setting, index });

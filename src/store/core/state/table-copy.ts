@@ -3,7 +3,7 @@
  * stream. The MANIFEST is sent as it is, so it still says how far the order of keys was verified.
  *
  *   snapshots/copies/<node>/     at the source: the MANIFEST, and hard links to the tables
- *   snapshots/copies/incoming/   at the receiver: verified and synced files, and one in `partial/`
+ *   snapshots/copies/incoming/   at the receiver: verified and synced files, and two in `partial/`
  *
  * Both are laid out as a linked snapshot (linked-snapshot.ts), which the second one becomes.
  */
@@ -46,7 +46,7 @@ export interface TableList {
 
 type Outgoing = SnapshotOwner & { readonly to: number };
 type Incoming = SnapshotOwner & { readonly list: TableList };
-type FilePart = { readonly file: CopiedFile; readonly offset: number };
+export type FilePart = { readonly file: CopiedFile; readonly offset: number };
 
 export const tableCopyTasks = {
   'find-outgoing': (copy: Outgoing, deps: TableDeps) => listIn(copyPath(copy, copy.to), copy, deps),
@@ -107,18 +107,21 @@ export const tableCopyTasks = {
     throw new ThemisError('THEMIS_DISK_FULL', message);
   },
 
-  /** Verifies a file after its last part. Throws THEMIS_SNAPSHOT_CORRUPT. */
   'write-incoming': (part: SnapshotOwner & FilePart & { bytes: Uint8Array }, deps: TableDeps) => {
     const [{ fileSystem }, { file, offset, bytes }] = [deps, part];
-    const [folder, name] = [copyPath(part, 'incoming'), nameOf(file.number)];
-    const partial = `${folder}/partial/${name}`;
-    const isLast = offset + bytes.length === file.fileBytes;
+    const partial = `${copyPath(part, 'incoming')}/partial/${nameOf(file.number)}`;
     const create = fileSystem.stat(partial) === null;
     withFile(fileSystem, partial, { access: 'read-write', create }, (handle) => {
       writeWhole(handle, bytes, bytes.length, offset);
-      if (isLast) handle.sync();
     });
-    if (!isLast) return;
+  },
+
+  /** Syncs and verifies a file after its last part. Throws THEMIS_SNAPSHOT_CORRUPT. */
+  'keep-incoming': ({ file, ...owner }: SnapshotOwner & { file: CopiedFile }, deps: TableDeps) => {
+    const { fileSystem } = deps;
+    const [folder, name] = [copyPath(owner, 'incoming'), nameOf(file.number)];
+    const partial = `${folder}/partial/${name}`;
+    withFile(fileSystem, partial, { access: 'read-write' }, (handle) => handle.sync());
     if (isSound(`${folder}/partial`, file, deps))
       return fileSystem.rename(partial, `${folder}/${name}`);
     fileSystem.unlink(partial);
