@@ -407,7 +407,8 @@ export function readBlock(source: Uint8Array, offset: number, kernel: Kernel): E
   return block;
 }
 
-function frameEnd(offset: number, payloadBytes: number): number {
+/** Where an entry's frame ends in a block, if it begins at `offset`. */
+export function frameEnd(offset: number, payloadBytes: number): number {
   return offset + ((frameHeaderBytes + payloadBytes + 7) & ~7);
 }
 

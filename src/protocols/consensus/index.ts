@@ -23,6 +23,7 @@ export {
   type EntryDraft,
   type EntryName,
   entryKinds,
+  frameEnd,
   joined,
   logStart,
 } from './entry-block.js';

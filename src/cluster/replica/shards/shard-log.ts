@@ -18,6 +18,7 @@ import {
   type EntryBlock,
   type EntryDraft,
   entryKinds,
+  frameEnd,
   type PaxosGroup,
   type ReplicatedLog,
   type WriteNumber,
@@ -51,7 +52,7 @@ export interface ShardLogOptions {
   readonly appliedIndex: number;
   /** Everything up to `index` is committed; it ends at `position` in the ring. */
   readonly committed: (index: number, position: number) => void;
-  /** Bytes of commands that are proposed together, unless one is longer. */
+  /** Bytes of a block of commands, with their frames, unless one command is longer. */
   readonly blockBytesMax: number;
   readonly prepared: PreparedWrites;
 }
@@ -182,7 +183,7 @@ export class ShardLog implements ReplicatedLog {
     if (!isDelete) this.checkGrowth();
     else if (!isPromised) this.checkDeletes();
     if (this.#options.node.isOverloaded) return -1;
-    if (this.#draftBytes + commandBytes > this.#options.blockBytesMax) this.flush();
+    if (frameEnd(this.#draftBytes, commandBytes) > this.#options.blockBytesMax) this.flush();
     if (this.#drafts.length === 0 && !this.#catchUp(replica)) return -1;
     const offset = this.#ring.reserve(commandBytes);
     if (offset < 0) return -1;
@@ -197,7 +198,7 @@ export class ShardLog implements ReplicatedLog {
     const payload = this.#options.prepared.shorten(command, index);
     const { client, sequence: clientSequence } = number;
     this.#drafts.push({ kind: entryKinds.command, payload, client, clientSequence });
-    this.#draftBytes += payload.length;
+    this.#draftBytes = frameEnd(this.#draftBytes, payload.length);
     this.#joinRound(canWait);
     return index;
   }

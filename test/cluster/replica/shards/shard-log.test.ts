@@ -154,7 +154,7 @@ test('a leader proposes what a turn wrote as one block, and tells commits with p
 });
 
 test('no block is longer than one message and one record may be, whatever a turn writes', () => {
-  const { replica, endTurn, put } = leading(undefined, 100);
+  const { replica, endTurn, put } = leading(undefined, 180);
   assert.equal(
     [put('a'.repeat(30)), put('b'.repeat(30)), put('c'), put('d'.repeat(60))],
     [2, 3, 4, 5],
@@ -168,6 +168,14 @@ test('no block is longer than one message and one record may be, whatever a turn
     [3, 4],
     [5, 5],
   ]);
+});
+
+test('the frames of many short commands count towards the length of a block', () => {
+  const { replica, endTurn, put } = leading(undefined, 180);
+  for (let n = 0; n < 20; n++) put('k');
+  endTurn();
+  assert.is(replica.last.index, 21);
+  for (const { frames } of replica.blocks) assert.ok(frames.length <= 180, `${frames.length}`);
 });
 
 test('who does not serve is told who leads', () => {
