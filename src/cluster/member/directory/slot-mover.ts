@@ -2,11 +2,14 @@
  * Moves half of a shard's slots to a new one while clients keep writing. The directory stores the
  * progress, so that the next leader of the metadata shard can finish the move.
  *
- *   copying    the mover copies the entries, then replays their changes from the log, in order,
- *              until few remain
+ *   copying    the mover copies the entries. After each page it replays the changes from the log,
+ *              in order, so it needs no long history. It goes on with those until few remain
  *   closing    the former owner refuses all calls, and the rest of its log is copied. The new owner
  *              then refuses writes of earlier movers, and the slot map gets its next version
  *   clearing   the former owner deletes its copies
+ *
+ * Invariant: pages and changes are written in the order in which they were read. So no page
+ * overwrites a change that is newer than the page.
  */
 
 import {
@@ -19,7 +22,7 @@ import {
   slotOf,
 } from '../../../protocols/metadata/index.js';
 import { nameOf, readCommand } from '../../../protocols/transaction/index.js';
-import { isThemisError, must, probe, ThemisError } from '../../../runtime/base/index.js';
+import { harmless, isThemisError, must, probe, ThemisError } from '../../../runtime/base/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
 import {
   BlobReference,
@@ -44,13 +47,15 @@ export interface SlotMoverDeps {
 
 /** Maximum catch-up rounds over the log before the shard closes. */
 const roundsMax = 20;
-/** Commands that may remain to be copied while writes are blocked. */
+/** The shard closes after a round that took one page, with at most this many commands. */
 const restMax = 256;
 
 /** The new owner, as this mover writes to it. */
 interface Target {
   readonly leader: ShardLeader;
   readonly writer: SessionWriter;
+  /** The last writes, beside which the next ones are read. */
+  written: Promise<unknown>;
 }
 
 /** A move that this mover has claimed. */
@@ -108,17 +113,26 @@ export class SlotMover {
   }
 
   async #copyTo(to: Target, from: ShardLeader, { move, map, source, slots }: Taken): Promise<void> {
-    let { upTo } = await movesOf(from, (moves) => moves.changes(null));
-    await this.#compare(from, to, slots);
-    for (let round = 0; round < roundsMax; round++) {
-      const { version, commands } = await this.#follow(from, to, slots, upTo);
-      upTo = version;
-      if (commands <= restMax) break;
+    let upTo = await newestOf(from);
+    const catchUp = async (): Promise<boolean> => {
+      let [pages, commands] = [0, 0];
+      for (const newest = await newestOf(from); upTo < newest; pages++) {
+        const page = await this.#follow(from, to, slots, upTo);
+        upTo = page.version;
+        commands += page.commands;
+      }
+      return pages <= 1 && commands <= restMax;
+    };
+    await this.#compare(from, to, slots, catchUp);
+    for (let round = 0, isNear = false; round < roundsMax && !isNear; round++) {
+      isNear = await catchUp();
+      await to.written;
     }
     const generation = generationOf(source) + 1;
     const last = await movesOf(from, (moves) => moves.end(generation, slots));
     await this.#copyRest(from, to, slots, { upTo, last });
     await this.#copyFloor(shardNumber(move.from, generation), to);
+    await to.written;
     await movesOf(to.leader, (moves) => moves.end(move.attempt + 1, []));
     const [kept, moved] = [
       shardNumber(move.from, generation),
@@ -138,9 +152,7 @@ export class SlotMover {
 
   /** Copies the version floor (the minimum for new versions), which every shard stores. */
   async #copyFloor(from: number, to: Target): Promise<void> {
-    const [value] = await this.#deps.leaderOf(from).call((service) => {
-      return service.getMany([versionFloorKey], { kind: 'newest' });
-    });
+    const value = await this.#deps.leaderOf(from).get(versionFloorKey);
     if (value !== undefined) await this.#write(to, [{ type: 'put', key: versionFloorKey, value }]);
   }
 
@@ -155,12 +167,19 @@ export class SlotMover {
       for (let at = upTo; at < last; ) at = (await this.#follow(from, to, slots, at)).version;
     } catch (error) {
       if (!isThemisError(error, 'THEMIS_REVISION_COMPACTED')) throw error;
+      // No later change would correct a comparison that missed these writes.
+      await to.written;
       await this.#compare(from, to, slots);
     }
   }
 
   /** Makes the new owner's entries equal to the former owner's, page by page. */
-  async #compare(from: ShardLeader, to: Target, slots: readonly number[]): Promise<void> {
+  async #compare(
+    from: ShardLeader,
+    to: Target,
+    slots: readonly number[],
+    afterPage?: () => Promise<unknown>,
+  ): Promise<void> {
     let after: Uint8Array | null = null;
     do {
       const start: Uint8Array | null = after;
@@ -177,6 +196,7 @@ export class SlotMover {
       for (const [key] of former.values()) writes.push({ type: 'del', key });
       await this.#write(to, writes);
       this.#deps.copied?.(entries.length);
+      await afterPage?.();
       after = upTo;
     } while (after !== null);
   }
@@ -223,9 +243,15 @@ export class SlotMover {
     return { version: page.upTo, commands: page.commands.length };
   }
 
-  /** Writes in order and separately, so that no command exceeds its original size. */
-  async #write({ writer }: Target, operations: readonly WriteOperation[]): Promise<void> {
-    await Promise.all(operations.map(async (operation) => writer.write([operation])));
+  /**
+   * Starts the writes once the earlier ones have ended: in order and separately, so that no command
+   * exceeds its original size.
+   */
+  async #write(to: Target, operations: readonly WriteOperation[]): Promise<void> {
+    if (operations.length === 0) return;
+    await to.written;
+    to.written = Promise.all(operations.map(async (operation) => to.writer.write([operation])));
+    to.written.catch(harmless('the next writes or the end of the copy await it'));
   }
 
   async #clear(group: number): Promise<void> {
@@ -246,6 +272,10 @@ function movesOf<T>(leader: ShardLeader, work: (moves: SlotMoves) => Promise<T>)
   return leader.call((service) => work(service.moves));
 }
 
+async function newestOf(leader: ShardLeader): Promise<number> {
+  return (await movesOf(leader, (moves) => moves.changes(null))).upTo;
+}
+
 function targetAt(leader: ShardLeader): Target {
   // Another mover has taken over, so these writes are discarded.
   const refuse = async (): Promise<void> => {
@@ -253,7 +283,7 @@ function targetAt(leader: ShardLeader): Target {
     for (const { reject } of writer.leave()) reject(takenOver());
   };
   const writer = new SessionWriter(leader, { moved: () => void refuse(), isMover: true });
-  return { leader, writer };
+  return { leader, writer, written: Promise.resolve() };
 }
 
 function putOf([key, value, expiresMs]: StoreEntry): WriteOperation {

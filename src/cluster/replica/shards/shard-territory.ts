@@ -5,7 +5,7 @@
  */
 
 import { type SlotMap, shardNumber, slotOf } from '../../../protocols/metadata/index.js';
-import { isBytes, isThemisError } from '../../../runtime/base/index.js';
+import { isBytes, isThemisError, MiB } from '../../../runtime/base/index.js';
 import { pause } from '../../../runtime/io/index.js';
 import {
   filtered,
@@ -34,11 +34,9 @@ export interface ShardTerritoryDeps {
   readonly confirm: () => Promise<unknown>;
 }
 
-/**
- * Maximum keys that one page scans. A page also ends with the entry that reaches `pageBytesMax`.
- */
+/** A page ends when it has scanned this many keys or bytes. Each page costs several round trips. */
 const pageKeysMax = 1_000;
-const pageBytesMax = 256 * 1024;
+const pageBytesMax = 2 * MiB;
 /** Interval of checking whether the transactions have ended, in milliseconds. */
 const pollMs = 2;
 
@@ -125,9 +123,9 @@ export class ShardTerritory {
     try {
       await client.whenApplied(version);
       const cursor = store.reader.iterate(range, version, () => false);
-      const read = await cursor.nextv(pageKeysMax).finally(() => cursor.close());
+      const page = await this.#pageOf(cursor, slots).finally(() => cursor.close());
       await confirm();
-      return this.#pageOf(read, slots);
+      return page;
     } finally {
       liveSnapshots.release(version);
     }
@@ -166,17 +164,15 @@ export class ShardTerritory {
     return Territory.decode(record, version);
   }
 
-  /** Ends the page early at its byte limit. */
-  #pageOf(read: readonly StoreEntry[], slots: ReadonlySet<number>): SlotPage {
-    const entries: StoreEntry[] = [];
-    let bytes = 0;
-    for (const entry of read) {
-      const [key, value] = entry;
-      if (!slots.has(this.#slotOf(key)) || staysWithShard(key)) continue;
-      entries.push(entry);
-      bytes += key.length + (isBytes(value) ? value.length : 0);
-      if (bytes >= pageBytesMax) return { entries, upTo: key };
+  async #pageOf(cursor: StoreCursor, slots: ReadonlySet<number>): Promise<SlotPage> {
+    const read: StoreEntry[] = [];
+    for (let bytes = 0; bytes < pageBytesMax && read.length < pageKeysMax; ) {
+      const more = await cursor.nextv(pageKeysMax - read.length);
+      if (more.length === 0) break;
+      read.push(...more);
+      for (const [key, value] of more) bytes += key.length + (isBytes(value) ? value.length : 0);
     }
+    const entries = read.filter(([key]) => slots.has(this.#slotOf(key)) && !staysWithShard(key));
     return { entries, upTo: read.at(-1)?.[0] ?? null };
   }
 
