@@ -88,6 +88,8 @@ export interface UnusableState {
   readonly kind: 'unusable';
   readonly cause: 'empty' | 'unfit' | 'damaged' | 'unreadable';
   readonly why: string;
+  /** It is this store's and seems sound, but the log no longer continues it. */
+  readonly isOutdated?: boolean;
 }
 
 export type FolderVerdict =
@@ -119,7 +121,7 @@ export async function examineState(deps: StateFolderDeps): Promise<FolderVerdict
     const why = objectionTo(meta, deps) ?? (await claim(store, deps));
     if (why !== null) {
       await store.close();
-      return { kind: 'unusable', cause: 'unfit', why };
+      return { kind: 'unusable', cause: 'unfit', why, isOutdated: why === outdated(meta, deps) };
     }
     await clearHistory(store, deps.kernel);
     return { kind: 'usable', store, meta };
@@ -156,10 +158,12 @@ function objectionTo(meta: StateMeta, deps: StateFolderDeps): string | null {
   }
   if (meta.format < stateFormat) return `its format ${meta.format} is older than ${stateFormat}`;
   if (compareBytes(meta.clusterId, deps.clusterId) !== 0) return "it is another cluster's";
-  if (meta.appliedIndex < deps.logStart) {
-    return `it ends at ${meta.appliedIndex}, and the log starts after ${deps.logStart}`;
-  }
-  return null;
+  return outdated(meta, deps);
+}
+
+function outdated({ appliedIndex }: StateMeta, { logStart }: StateFolderDeps): string | null {
+  if (appliedIndex >= logStart) return null;
+  return `it ends at ${appliedIndex}, and the log starts after ${logStart}`;
 }
 
 /** Marks an unmarked state with its group. Returns why the state is unusable, or null. */

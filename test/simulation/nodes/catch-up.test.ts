@@ -85,7 +85,7 @@ class Absence {
     ).length;
   }
 
-  /** Ends when the replicas are equal, and no file of a copy is left. */
+  /** Ends when the replicas are equal, and no file of a copy or of the old state is left. */
   finish(): void {
     const { machines, run } = this.cluster;
     run.until(60_000, 'all have everything', () => whyNotWhole(machines));
@@ -94,6 +94,7 @@ class Absence {
     const [first, ...others] = machines.map(({ disk }) => {
       const copies = `${folder}/snapshots/copies`;
       assert.deepEqual(disk.files.stat(copies) ? disk.files.list(copies) : [], []);
+      assert.ok(!disk.stores.exists(`${folder}/state.broken`), 'no outdated state is kept');
       const entries = disk.stores.entries(`${folder}/state`).filter(([key]) => key[0] !== 0xff);
       return entries.map((entry) => Buffer.concat(entry).toString('latin1'));
     });

@@ -336,7 +336,7 @@ class StateReplacement {
 
   /** Puts a verified state in the place of the old one, and moves the failed snapshots aside. */
   #adopt({ path, meta, base, from }: NewState, acceptedLoss?: string): PreparedState {
-    const { directory, statePath, serving } = this.#start;
+    const { directory, identity, statePath, serving } = this.#start;
     const { stores, fileSystem } = this.#deps;
     if (acceptedLoss !== undefined) addToLossNote(fileSystem, directory, acceptedLoss);
     if (path !== statePath) {
@@ -349,6 +349,8 @@ class StateReplacement {
       removeCorruptionMarker(fileSystem, directory);
       stores.rename(path, statePath);
       fileSystem.syncDirectory(directory);
+      // A replica that has only lagged would otherwise take twice its disk for good.
+      if (identity.group !== undefined && this.#old?.isOutdated) stores.remove(aside);
     }
     // While the store is open, the result is not verified before the log is applied to it.
     const failed = serving === undefined ? this.#listed.filter((one) => this.#failed.has(one)) : [];
