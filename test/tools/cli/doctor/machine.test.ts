@@ -14,7 +14,7 @@ test('Node.js', () => {
     ['18.20.0', 'FAIL'],
     ['20.18.3', 'FAIL'],
     ['20.19.0', 'OK'],
-    ['22.0.0', 'OK'],
+    ['22.2.0', 'OK'],
     ['26.1.0-nightly', 'OK'],
   ];
   for (const [version, verdict] of cases) assert.is(nodeFinding(version).verdict, verdict, version);
