@@ -525,7 +525,6 @@ export class NodeProcess implements RunningNode, NodeContext {
 
   // The stop.
 
-  /** `why` is null for a stop on request, which lets the calls of gRPC clients finish. */
   /** `#closing` is set first: a listener of the events that `#close` records may call `stop`. */
   #end(why: NodeFailure | null): Promise<void> {
     if (this.#closing !== null) return this.#closing;
@@ -538,6 +537,7 @@ export class NodeProcess implements RunningNode, NodeContext {
     return closed.promise;
   }
 
+  /** `why` is null for a stop on request, which lets the calls of gRPC clients finish. */
   async #close(why: NodeFailure | null): Promise<void> {
     const { links } = this.environment;
     this.#setPhase('stopped');
