@@ -37,7 +37,6 @@ import {
   restoreKey,
   type ShardService,
   type StoreStatus,
-  type UnfinishedRestore,
 } from '../../store/contract/index.js';
 import { arenaText, scrapeOf } from '../../store/core/index.js';
 import { judge } from '../../store/health/index.js';
@@ -123,10 +122,11 @@ export class ClientStore extends RoutedStore {
       deps.signal?.throwIfAborted();
       // Behind a forward, the search for the leaders also finds the routes to them.
       const welcome = access.hasForwards ? undefined : view.newest.welcome;
+      const { isRestoring = false } = view.newest;
       const slots = welcome?.slots ?? (await firstSlots(metadata, deps.slackMs?.() ?? 0));
       const source = new DirectorySlots(metadata, slots);
       const store = new ClientStore(deps, { access, sessionMetrics, metadata, source });
-      if (welcome === undefined) await store.#askShards(beganMs);
+      if (welcome === undefined) await store.#askShards(beganMs, isRestoring);
       else store.#accept(welcome);
       return store;
     } catch (error) {
@@ -299,7 +299,7 @@ export class ClientStore extends RoutedStore {
   }
 
   /** Replaces a node's welcome. Throws THEMIS_RESTORE_UNFINISHED. */
-  async #askShards(beganMs: number): Promise<void> {
+  async #askShards(beganMs: number, isRestoring: boolean): Promise<void> {
     const { clock, slackMs, restoring } = this.#deps;
     // Finds the leaders now, so that the first iterator or snapshot starts without a delay.
     // The wait is bounded, because a shard may lack a leader for a long time.
@@ -307,24 +307,26 @@ export class ClientStore extends RoutedStore {
     const waitMs = Math.max(leftMs, limits.clientRefreshMs) + (slackMs?.() ?? 0);
     const sought = this.leaders.map((leader) => leader.seek(waitMs));
     await Promise.all([...sought, this.expiryClock.whenSet()]);
-    if (restoring !== true) refuseHalfRestored(await this.#restoreAtOpen());
+    if (restoring === true) return;
+    const record = await this.#restoreRecord();
+    if (record !== null) return refuseHalfRestored(decodeRestore(record));
+    // Otherwise the other shards remain usable.
+    if (!isRestoring) return;
+    const message = 'A restore into this cluster is awaited or unfinished. Wait for its end.';
+    throw new ThemisError('THEMIS_RESTORE_UNFINISHED', message);
   }
 
-  /** Also null if the record cannot be read in time: the other shards remain usable. */
-  async #restoreAtOpen(): Promise<UnfinishedRestore | null> {
+  /** Null if its shard does not answer in time. */
+  async #restoreRecord(): Promise<Buffer | undefined | null> {
     const { timers, slackMs } = this.#deps;
     const { leader } = this.routeTo(this.shardOf(restoreKey));
     if (leader.current === null) return null;
     // The read follows a transfer of the leadership, as there are many in a new cluster.
-    const read = leader
-      .call((service) => service.getMany([restoreKey], { kind: 'newest' }))
-      .catch((error: unknown) => {
-        if (!isThemisError(error)) throw error;
-        return [];
-      });
-    const waitMs = limits.clientLeadersMs + (slackMs?.() ?? 0);
-    const [record] = await within(timers, waitMs, read, () => []);
-    return decodeRestore(record);
+    const read = leader.get(restoreKey).catch((error: unknown) => {
+      if (!isThemisError(error)) throw error;
+      return null;
+    });
+    return within(timers, limits.clientLeadersMs + (slackMs?.() ?? 0), read, () => null);
   }
 
   #reports(): Promise<NodeAnswer[]> {

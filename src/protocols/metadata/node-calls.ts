@@ -53,8 +53,8 @@ export interface Welcome {
 }
 
 export interface MetadataHandlers extends MetadataCalls {
-  /** Null while the client should ask the shards itself. */
-  welcome(): Promise<Welcome | null>;
+  /** Otherwise the client asks the shards; after `restoring`, it needs their answer. */
+  welcome(): Promise<Welcome | 'restoring' | null>;
   /** Resolves when this node has transferred its leaderships and answered its open calls. */
   drain(): Promise<void>;
   /** Yields this node's view of the cluster at every change, until the signal is aborted. */

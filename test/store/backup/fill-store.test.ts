@@ -1,9 +1,12 @@
 /** Restores into a cluster of nodes. */
 // real-time: nodes elect leaders, and restores renew their claims, by the real clock
+
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { storeOf } from '../../../src/api/database/index.js';
+import type { NodeProcess } from '../../../src/cluster/member/start/node-process.js';
+import { ShardLeader } from '../../../src/cluster/router/index.js';
 import { connect, open, restore, type Themis } from '../../../src/index.js';
 import { MetadataClient, RpcClient } from '../../../src/network/rpc/index.js';
 import type {
@@ -11,7 +14,7 @@ import type {
   TransactionOperation,
   Transactions,
 } from '../../../src/protocols/transaction/index.js';
-import { codeOf, MiB, must, Waiters } from '../../../src/runtime/base/index.js';
+import { codeOf, MiB, must, ThemisError, Waiters } from '../../../src/runtime/base/index.js';
 import { nodeClock, nodeTimers } from '../../../src/runtime/io/index.js';
 import {
   floorAbove,
@@ -67,6 +70,14 @@ test('a restore fills a cluster through an interruption and a lost node', async 
     const refusals = [connect(addresses, { insecure: true }), db.backup(`${backup}-half`)];
     for (const refused of refusals.map(outcome))
       assert.is(await refused, 'THEMIS_RESTORE_UNFINISHED');
+    // Also if the shard with the restore's record does not answer the client.
+    const knows = (node: unknown) => (node as NodeProcess).observer.restore !== 'none';
+    while (!nodes.every(knows)) await db.health();
+    const { get } = ShardLeader.prototype;
+    ShardLeader.prototype.get = () => Promise.reject(new ThemisError('THEMIS_UNAVAILABLE', 'No.'));
+    const unanswered = await outcome(connect(addresses, { insecure: true }));
+    ShardLeader.prototype.get = get;
+    assert.is(unanswered, 'THEMIS_RESTORE_UNFINISHED');
 
     const client = new RpcClient({ certificates: null, timers: nodeTimers() });
     const split = { kind: 'split', shard: 1 } as const;

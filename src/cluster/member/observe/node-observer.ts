@@ -67,7 +67,8 @@ export class NodeObserver {
     '1 while all data stays available without this node.',
   );
   #waiting: ReturnType<typeof waitingMetrics> | null = null;
-  #isRestoring = false;
+  /** Whether this node's replica has the record of a running restore, and leads its shard. */
+  restore: 'none' | 'followed' | 'led' = 'none';
   /** Never reset: under overload, lag must not take every node out of service. */
   #hasCaughtUp: boolean;
   /** All rounds in which no reports were collected. Their time does not count as replica lag. */
@@ -355,17 +356,15 @@ export class NodeObserver {
     return this.#waiting(this.latest);
   }
 
-  /** Only the leader of the shard that holds the restore's record reports an unfinished restore. */
   async #pollRestore(): Promise<void> {
     const { engine, record } = this.#node;
     const slots = record.current?.slots ?? null;
     const group = engine && slots && groupOf(slots.ownerOf(slotOf(restoreKey, engine.kernel)));
     const host = group === null ? undefined : engine?.node.hosts[group];
     try {
-      const value =
-        host?.isServing === true ? await host.replica?.store.get(restoreKey) : undefined;
-      const restore = decodeRestore(value);
-      this.#isRestoring = restore !== null && restore.isAwaited !== true;
+      const restore = decodeRestore(await host?.replica?.store.get(restoreKey));
+      const isRunning = restore !== null && restore.isAwaited !== true;
+      this.restore = !isRunning ? 'none' : host?.isServing ? 'led' : 'followed';
     } catch (error) {
       // An unreadable state has a finding of its own.
       if (!isThemisError(error)) throw error;
@@ -453,7 +452,7 @@ export class NodeObserver {
   #problems(ofArchive: string | null | undefined): ReportedFinding[] {
     const { environment, engine, comparisons } = this.#node;
     const own = [...this.#findings(), ...comparisons.findings];
-    if (this.#isRestoring) own.push('A restore is unfinished; wait, or run it again.');
+    if (this.restore === 'led') own.push('A restore is unfinished; wait, or run it again.');
     const elections = engine?.running?.losses.finding(environment.clock.monotonicMs());
     const shared = [...this.#security(), elections, ofArchive, whyNoThreads()].flatMap((problem) =>
       problem ? ({ kind: 'shared', nodes: [this.#self], problem } as const) : [],

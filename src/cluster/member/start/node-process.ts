@@ -321,7 +321,11 @@ export class NodeProcess implements RunningNode, NodeContext {
       change: (one) =>
         one.kind === 'fence' ? this.#failover.fence(one) : this.#directory.change(one),
       drain: () => this.drain(),
-      welcome: () => this.gate.admitConnect().then(() => welcomeAt(this)),
+      welcome: async () => {
+        await this.gate.admitConnect();
+        const isRestoring = this.gate.whyClosed !== null || this.observer.restore !== 'none';
+        return isRestoring ? 'restoring' : welcomeAt(this);
+      },
       watch: (signal) => this.record.watch(signal),
       status: () => this.observer.grpcStatus(),
     };

@@ -23,6 +23,7 @@ export interface KnownCluster {
   readonly shards: readonly Shard[];
   /** Only on request, from a node of feature level 2. */
   readonly welcome?: Welcome;
+  readonly isRestoring?: boolean;
 }
 
 /** The peer's view of the cluster, with or without a quorum. */
@@ -35,14 +36,14 @@ export async function clusterOf(
   const request = { knownRevision: 0, ...(wantsWelcome && { wantsWelcome }) };
   const options = { ...inTime, signal };
   const answers = channel.list(service, service.methods.watchCluster, request, options);
-  for await (const { revision, clusterId, nodes, shards, welcome } of answers) {
+  for await (const { revision, clusterId, nodes, shards, welcome, isRestoring } of answers) {
     const known = {
       revision,
       clusterId: clusterId.toString('hex'),
       nodes: nodes.map(nodeOf),
       shards,
     };
-    if (welcome === undefined) return known;
+    if (welcome === undefined) return { ...known, ...(isRestoring && { isRestoring }) };
     const { slotMap, leaders, wallMs } = welcome;
     return { ...known, welcome: { slots: SlotMap.decode(slotMap), leaders, wallMs } };
   }

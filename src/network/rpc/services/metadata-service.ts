@@ -31,7 +31,9 @@ export function metadataService(handlers: MetadataHandlers): Method[] {
       for await (const topology of handlers.watch(signal)) {
         if (topology.revision <= request.knownRevision) continue;
         const welcome = welcomes ? await handlers.welcome() : null;
-        yield { ...clusterMessage(topology), ...(welcome && { welcome: welcomeMessage(welcome) }) };
+        const cluster = clusterMessage(topology);
+        if (welcome === 'restoring') yield { ...cluster, isRestoring: true };
+        else yield { ...cluster, ...(welcome && { welcome: welcomeMessage(welcome) }) };
       }
     }),
     unary(service, introduceMethod, (other) => handlers.introduce(other)),
