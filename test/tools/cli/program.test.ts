@@ -71,12 +71,8 @@ test('flags are understood before and after the command', async () => {
 
 test('a flag between a noun and its verb is honoured or refused', async () => {
   const show: RunCommand = ({ settings, terminal }) => terminal.write(`${settings.text('dir')}`);
-  const dir = { key: 'dir', kind: 'text', placeholder: 'text', description: '' } as const;
-  const listen = { ...dir, key: 'listen' };
-  const own = [
-    command(['node'], fine, { flags: [dir, listen] }),
-    command(['node', 'fence'], show, { flags: [dir] }),
-  ];
+  const listen = { key: 'listen', kind: 'text', placeholder: 'text', description: '' } as const;
+  const own = [command(['node'], fine, { flags: [listen] }), command(['node', 'fence'], show)];
   assert.match((await run(own, ['node', '--dir', 'n1', 'fence'])).out, /n1$/);
   const refused = await run(own, ['node', '--listen', '127.0.0.1:1', 'fence']);
   assert.equal([refused.exit, refused.out], [2, '']);
