@@ -114,9 +114,12 @@ testAddon('a record that one replica lost is found by the hashes, and comes back
   await state.write(batch, { sync: true });
   await state.close();
   const db = await open(folder, { snapshotLogBytes: 4 * MiB });
-  // The log grows by more than twice the state's size.
-  for (let rounds = 0; rounds < 30; rounds++) await load(db, 0, 1_000);
-  while (!/^themis_state_divergences_total 1$/m.test(await db.metrics())) await setTimeout(20);
+  // A pass is due whenever the log has grown by twice the state's size. One that leaves a slow
+  // replica out is otherwise repeated only after an hour, so the writes go on.
+  for (let rounds = 0; !/^themis_state_divergences_total 1$/m.test(await db.metrics()); rounds++) {
+    assert.ok(rounds < 3_000, 'a comparison finds the difference');
+    await Promise.all([load(db, 0, rounds < 30 ? 1_000 : 100), setTimeout(100)]);
+  }
   while (!/was rebuilt/.test((await db.health()).findings.join())) await setTimeout(20);
   await whenAllCount(db);
   await db.close();

@@ -147,9 +147,10 @@ test('nodes that have lost their disks serve nobody until they get another archi
       machine.end('killed');
       bucket.objects.clear();
     });
-    connect();
     cluster.pass(8_000);
     assert.deepEqual(reasons(), [[], [], []]);
+    connect();
+    cluster.pass(2_000);
     assert.match(connects.at(-1) ?? '', /is connected/);
   };
   return DirectedCluster.with(1, script, {}, { archiverFor, layout: { shards: 2, areBusy: true } });
