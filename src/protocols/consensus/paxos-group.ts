@@ -266,9 +266,11 @@ export class PaxosGroup implements GroupReplica {
     if (message.ballot > state.promised) this.#stepDown(message.ballot);
     const { promiseSequence } = state;
     this.#acceptor.question(from, message);
-    const hasPromised = state.promiseSequence > promiseSequence;
-    // Gives the candidate time to finish.
-    if (message.type === 'prepare' && hasPromised) this.#waitForElection(state.phaseOneMs);
+    if (message.type !== 'prepare' || state.promiseSequence <= promiseSequence) return;
+    // Gives the candidate time to finish. But former voters that missed their demotion could take
+    // turns for ever.
+    const isBehind = message.lastBallot < state.log.last.ballot;
+    if (!isBehind || isVoter(state.membership, from)) this.#waitForElection(state.phaseOneMs);
   }
 
   /** Another node promised a higher ballot, which ends this one. */

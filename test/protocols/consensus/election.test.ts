@@ -151,4 +151,25 @@ test('the first election allows for a slow leader, unless all members share a pr
   );
 });
 
+test('a candidate gets time, unless it is a former voter with an older log', () => {
+  const waits = (role: 'voter' | 'learner', epoch: number): boolean => {
+    const members = [
+      { ...at(1), role: 'voter' as const },
+      { ...at(2), role },
+    ];
+    const own = ballotOf(5, 0, 1);
+    const base = { promised: own, baseBallot: own, baseIndex: 9, commitIndex: 9 };
+    const group = new PaxosGroup({
+      ...{ group: 1, self: at(1), priority: 0, view: viewOf(['*']) },
+      ...{ kernel: portableKernel, random: seededRandom(1).stream('delays') },
+      recovered: recoveredOf({ ...base, membership: { epoch: 2, members, removed: [] } }),
+    });
+    const log = { lastBallot: ballotOf(epoch, 0, 2), lastIndex: 9, commitIndex: 0 };
+    const message = { type: 'prepare', group: 1, ballot: ballotOf(7, 0, 2), ...log } as const;
+    group.step({ type: 'message', from: at(2), message }, 0, []);
+    return group.role.kind === 'follower' && group.wakeAtMs >= consensusTiming.phaseOneMs;
+  };
+  assert.equal([waits('voter', 4), waits('learner', 6), waits('learner', 4)], [true, true, false]);
+});
+
 test.run();
