@@ -28,9 +28,11 @@ test('a split follows the log while it copies, and reads each page once', () =>
 
       // Each page of the former owner waits for writes before it, within it and after it.
       const { entries, clear } = ShardTerritory.prototype;
-      const seen = { pages: 0, isClearing: false, gate: null as Deferred | null };
+      const seen = { pages: 0, replayed: 0, isClearing: false, gate: null as Deferred | null };
       ShardTerritory.prototype.entries = async function (...query) {
         const page = await entries.apply(this, query);
+        // Only the log can have brought the new owner a key that no page has reached yet.
+        if (!this.isWhole && !seen.isClearing) seen.replayed += page.entries.length;
         if (!this.isWhole) return page;
         seen.gate = new Deferred();
         await seen.gate.promise;
@@ -62,6 +64,7 @@ test('a split follows the log while it copies, and reads each page once', () =>
       } finally {
         Object.assign(ShardTerritory.prototype, { entries, clear });
       }
+      assert.ok(seen.replayed > 0, 'changes are replayed between the pages');
       assert.deepEqual(cluster.wait(db.getMany(keys)), [...model.values()]);
     },
     {},
