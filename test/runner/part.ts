@@ -11,9 +11,9 @@ export interface Part {
   readonly kind: 'tests' | 'script';
   /**
    * `virtual`: only computes, on clocks of its own, so it may wait for the processor.
-   * `alone`: keeps the machine busy by itself and has deadlines, so nothing runs beside it.
+   * `heavy`: runs many processes under load, or shares a build with its like. Two never run at once.
    */
-  readonly lane: 'shared' | 'virtual' | 'alone';
+  readonly lane: 'shared' | 'virtual' | 'heavy';
   /** It may break invariants on purpose. Any other part fails by the warning of an assertion. */
   readonly failsAssertions?: boolean;
   /** Expected duration on two slow cores. */

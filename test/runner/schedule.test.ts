@@ -22,21 +22,21 @@ function resultOf(part: Part, verdict: PartResult['verdict'], seconds: number): 
   return { part, verdict, seconds, counts: noCounts, output: '', fault: null };
 }
 
-/** Runs the parts in two lanes. Fails if anything runs beside a part that must be alone. */
+/** Runs the parts in two lanes. Fails if two heavy parts run at once. */
 async function simulate(parts: readonly Part[], limit: number, slowness = 1) {
   let now = 0;
-  const running: { end: number; isAlone: boolean; finish(): void }[] = [];
+  const running: { end: number; isHeavy: boolean; finish(): void }[] = [];
   const run = (part: Part) =>
     new Promise<PartResult>((resolve) => {
       const due = now + part.seconds * slowness;
       const verdict = due > limit ? 'cut' : 'passed';
       const finish = () => resolve(resultOf(part, verdict, part.seconds));
-      const isAlone = part.lane === 'alone';
-      running.push({ end: Math.min(due, limit), isAlone, finish });
+      const isHeavy = part.lane === 'heavy';
+      running.push({ end: Math.min(due, limit), isHeavy, finish });
     });
   const results = runParts(parts, { jobs: 2, secondsLeft: () => limit - now, run });
   for (await setImmediate(); running.length > 0; await setImmediate()) {
-    assert.ok(running.length === 1 || !running.some(({ isAlone }) => isAlone));
+    assert.ok(running.filter(({ isHeavy }) => isHeavy).length < 2);
     const [first] = running.sort((a, b) => a.end - b.end).splice(0, 1);
     now = first?.end ?? now;
     first?.finish();
@@ -73,6 +73,12 @@ test('npm test takes under 4 minutes by the recorded costs, and no rule is idle'
   );
   const idle = quickFiles.filter((start) => !names.some((name) => name.startsWith(start)));
   assert.equal(idle, []);
+});
+
+test('test:all takes under 75 minutes by the recorded costs', async () => {
+  const parts = withCosts(daily.flatMap((suite) => suite.parts));
+  const { now } = await simulate(longestFirst(parts), Number.POSITIVE_INFINITY);
+  assert.ok(now < 75 * 60, `${now} s: shorten tests, or move some to the nightly suites`);
 });
 
 test('a nightly run resumes with the parts that have not passed on this tree', () => {

@@ -2,8 +2,8 @@
  * Decides which part runs when. It starts no process and reads no clock by itself.
  *
  * `jobs` lanes take parts in the given order. Most tests wait a part of their time, so with more
- * than one job a background lane runs parts with virtual time at the lowest priority. Parts that
- * need the machine alone run when the lanes are empty. No part runs twice.
+ * than one job a background lane runs parts with virtual time at the lowest priority. The first
+ * lane begins with the heavy parts, which no other lane takes. No part runs twice.
  *
  * Under a deadline, a part starts only if it is expected to end in time.
  */
@@ -29,9 +29,13 @@ export async function runParts(parts: readonly Part[], machine: Machine): Promis
     }
   };
   const { jobs } = machine;
-  const lanes = Promise.all(Array.from({ length: jobs }, () => lane(['shared', 'virtual'], null)));
+  const lanes = Promise.all(
+    Array.from({ length: jobs }, async (_, at) => {
+      if (at === 0) await lane(['heavy'], null);
+      await lane(['shared', 'virtual'], null);
+    }),
+  );
   await Promise.all([lanes, jobs > 1 ? lane(['virtual'], lanes) : null]);
-  await lane(['alone'], null);
   return results;
 }
 

@@ -29,7 +29,7 @@ export const needsOfCi: readonly Need[] = [
   ...[needs.pythonGrpc, needs.fenceAgents, needs.openssl, needs.compiler, needs.mounts],
 ];
 
-const alone = { lane: 'alone' } as const;
+const heavy = { lane: 'heavy' } as const;
 const virtual = { lane: 'virtual' } as const;
 const uvu = { kind: 'tests' } as const;
 
@@ -85,7 +85,7 @@ function sweepParts(): Part[] {
     const command = ['sweep.js', name, '--operations', name.startsWith('power-cuts') ? '10' : '50'];
     const isOnRealFiles =
       name === 'fault-pairs' || name === 'cluster-lives' || name.startsWith('model-');
-    return script(`sweeps/${name}`, 120, command, isOnRealFiles ? alone : virtual);
+    return script(`sweeps/${name}`, 120, command, isOnRealFiles ? heavy : virtual);
   });
 }
 
@@ -103,7 +103,7 @@ function plantedParts(): Part[] {
   const kinds = [
     { kind: 'tests', bugs: testedBugs, size: 5, traits: {} },
     { kind: 'seeds', bugs: simulatedBugs, size: 3, traits: {} },
-    { kind: 'chaos', bugs: chaosBugs, size: 1, traits: alone },
+    { kind: 'chaos', bugs: chaosBugs, size: 1, traits: heavy },
   ];
   return kinds.flatMap(({ kind, bugs, size, traits }) =>
     Array.from({ length: Math.ceil(bugs.length / size) }, (_, at) => {
@@ -122,7 +122,7 @@ function chaosPart(suite: string, scenario: ListedScenario, flags: readonly stri
   const { name } = scenario;
   const seed = `${playedScenarios.indexOf(scenario)}`;
   const words = ['chaos', 'run', name, '--seed', seed, '--page', `dist/chaos-${name}.html`];
-  return script(`${suite}/${name}`, 40, ['../bundle/admin/cli/main.js', ...words, ...flags], alone);
+  return script(`${suite}/${name}`, 40, ['../bundle/admin/cli/main.js', ...words, ...flags], heavy);
 }
 
 /** The first two always run. `overwrites` is costly, and takes the turn where a scenario needs it. */
@@ -144,7 +144,7 @@ function shortChaosParts(): Part[] {
 
 function operationParts(): Part[] {
   const part = (name: string, pattern: string): Part =>
-    script(`operations/${name}`, 90, ['deploy/operations.js', pattern], { ...uvu, ...alone });
+    script(`operations/${name}`, 90, ['deploy/operations.js', pattern], { ...uvu, ...heavy });
   return [
     part('manual', 'dashboard|tutorial|every alert'),
     ...alertNames.map((name) => part(name, `^${name} `)),
@@ -157,7 +157,7 @@ function releaseParts(some: readonly Release[]): Part[] {
     const titles = Object.keys({ ...storeScenarios(release), ...nodeScenarios(release) });
     return [...new Set(titles.map((title) => title.replace(/:.*/, '')))].map((kind) => {
       const name = `release/${release.name}-${kind.replaceAll(' ', '-')}`;
-      return script(name, 180, ['release/main.js', release.name, `${kind}:`], alone);
+      return script(name, 180, ['release/main.js', release.name, `${kind}:`], heavy);
     });
   });
 }
@@ -196,7 +196,7 @@ function sanitizerParts(): Part[] {
 /** The first part also builds the addon for Windows. */
 function windowsParts(): Part[] {
   const part = (name: string, ...command: string[]): Part =>
-    script(`windows/${name}`, 240, command, { ...uvu, ...alone });
+    script(`windows/${name}`, 240, command, { ...uvu, ...heavy });
   const underWine = (name: string, file: string) => part(name, 'windows/under-wine.js', file);
   return [
     ...['plain', 'memory', 'shared'].map((form) => underWine(form, `promises/${form}.test.js`)),
@@ -244,7 +244,7 @@ export function nightlySuites(histories: string | undefined): Suite[] {
   const scale = { ...uvu, ...virtual, env: { NODE_OPTIONS: '--max-old-space-size=8192' } };
   const patches = nativePart('patches', 420, 'node native/test/patches.mjs');
   const emulated = script('emulated/coders', 120, [], { command: ['sh', '-c', emulatedTests] });
-  const uvuAlone = { ...uvu, ...alone };
+  const uvuHeavy = { ...uvu, ...heavy };
   const { compiler, etcd, fileSystems, h2load, mounts, openssl } = needs;
   return [
     { name: 'seeds', parts: seedParts() },
@@ -253,8 +253,8 @@ export function nightlySuites(histories: string | undefined): Suite[] {
     { name: 'planted', parts: plantedParts() },
     { name: 'whole-chaos', parts: playedScenarios.map((one) => chaosPart('whole-chaos', one, [])) },
     { name: 'operations', parts: operationParts(), needs: [needs.prometheus] },
-    single('archive', 120, ['store/backup/archive/on-nodes.js'], uvuAlone),
-    single('bench', 180, ['bench/long-suites.js'], uvuAlone, { uses: [etcd, h2load] }),
+    single('archive', 120, ['store/backup/archive/on-nodes.js'], uvuHeavy),
+    single('bench', 180, ['bench/long-suites.js'], uvuHeavy, { uses: [etcd, h2load] }),
     single('fuzz', 120, ['network/rpc/bare-server.test.js'], fuzz),
     single('scale', 240, ['simulation/nodes/scale.js'], scale),
     { name: 'native', parts: [patches], needs: [compiler] },
@@ -262,9 +262,9 @@ export function nightlySuites(histories: string | undefined): Suite[] {
     { name: 'release', parts: releaseParts(releases.slice(0, -1)), needs: [needs.history] },
     { name: 'windows', parts: windowsParts(), needs: [needs.wine, needs.mingw, needs.windowsNode] },
     single('histories', 30, ['histories.js', histories ?? ''], {}, { needs: [published] }),
-    single('console', 240, ['tools/console/browser.js'], alone, { needs: [needs.chromium] }),
+    single('console', 240, ['tools/console/browser.js'], heavy, { needs: [needs.chromium] }),
     single('s3', 60, ['store/backup/archive/bucket.test.js'], weed, { needs: [needs.seaweed] }),
-    single('kubernetes', 360, ['deploy/kubernetes.js'], uvuAlone, {
+    single('kubernetes', 360, ['deploy/kubernetes.js'], uvuHeavy, {
       needs: [needs.kubernetes, needs.sandboxes, needs.namespaces, needs.history, etcd, openssl],
     }),
   ];
