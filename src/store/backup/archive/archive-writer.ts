@@ -143,7 +143,8 @@ export class ArchiveWriter {
       if (this.#link !== null && !(await this.#isCurrent(this.#link))) this.#link = null;
       this.#link ??= await this.#attach();
       await this.#ship(this.#link, kind);
-      this.#checkIfDue(this.#link);
+      if (kind === 'close') await this.looking;
+      this.#checkIfDue(this.#link, kind);
       return this.#cutMs;
     } catch (error) {
       const chain = this.#link?.shipper.chain ?? null;
@@ -159,10 +160,12 @@ export class ArchiveWriter {
     }
   }
 
-  #checkIfDue(link: ArchiveLink): void {
+  /** Always at the close: afterwards, the folder that could fill a hole may be gone. */
+  #checkIfDue(link: ArchiveLink, kind: RoundKind): void {
     const { head, chain } = link.shipper;
     const route = this.hasBase ? this.keeper.routeTo(link.shipper) : null;
-    if (this.looking !== null || !head || !route || !this.#watch.isDue(route, head)) return;
+    if (this.looking !== null || !head || !route) return;
+    if (kind !== 'close' && !this.#watch.isDue(route, head)) return;
     const ended = (found: ChainBreak | null): void => {
       this.looking = null;
       // If there is a newer base, retention may have removed the missing object.

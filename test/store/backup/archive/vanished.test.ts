@@ -1,5 +1,5 @@
 /** Objects vanish from an archive: its writer notices, says so, and writes a new base. */
-import { readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open } from '../../../../src/api/database/index.js';
@@ -78,6 +78,21 @@ for (const [what, lose] of Object.entries(losses)) {
       // The store's own log still has the end.
       assert.is(gapsOf(second).length, what === 'the newest segments' ? 0 : 1);
       assert.equal(await stateAt(archive, null), { n: '3' });
+    }));
+}
+
+for (const later of ['', '6']) {
+  test(`close mends an archive that became an older copy ${later.length} writes ago`, () =>
+    inFolder(async (at) => {
+      const archive = at('archive');
+      const stepped = await written(at('db'), archive);
+      cpSync(archive, at('older'), { recursive: true });
+      await write(stepped, '45');
+      rmSync(archive, { recursive: true });
+      renameSync(at('older'), archive);
+      await write(stepped, later);
+      await stepped.close();
+      assert.equal(await stateAt(archive, null), { n: later || '5' });
     }));
 }
 
