@@ -3,6 +3,7 @@
 import { copyFileSync, renameSync, rmSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import type { RunningNode } from '../../../src/cluster/member/index.js';
 import { RemoteNode } from '../../../src/network/session/index.js';
 import { codeOf, isThemisError, must } from '../../../src/runtime/base/index.js';
 import { holdProcess, nodeTimers } from '../../../src/runtime/io/index.js';
@@ -81,6 +82,27 @@ onNodes('different lists are refused, and both are named', 2, async (world) => {
     assert.ok(error.message.includes(`${first}, ${second}`));
     assert.ok(error.message.includes(`${second}, ${first}`));
   }
+});
+
+onNodes('a node closes once if a listener of its failure stops it', 2, async (world) => {
+  const [first, second] = world.peers as [string, string];
+  const links = world.land.links();
+  const [close, others] = [links.close.bind(links), world.land.links.bind(world.land)];
+  let closes = 0;
+  links.close = () => {
+    closes++;
+    return close();
+  };
+  world.land.links = () => links;
+  const stops: Promise<void>[] = [];
+  const node: RunningNode = await world.start(1, {
+    onEvent: ({ event }) => event === 'node failed' && stops.push(node.stop()),
+  });
+  world.land.links = others;
+  await world.start(2, { peers: [second, first] });
+  assert.is(codeOf(await node.whenStopped()), 'THEMIS_CONFIG_INVALID');
+  await Promise.all(stops);
+  assert.equal([stops.length, closes], [1, 1]);
 });
 
 onNodes('an empty folder comes back as the next incarnation of its node', 3, async (world) => {

@@ -48,6 +48,8 @@ export class NodeWorld {
     options: Partial<NodeOptions> = {},
     clock: Clock = nodeClock(),
   ): Promise<RunningNode> {
+    const events = new EventLog(clock);
+    if (options.onEvent !== undefined) events.subscribe(options.onEvent);
     const started = await startNodeOn(
       {
         directory: this.folder(node),
@@ -66,7 +68,7 @@ export class NodeWorld {
         random: systemRandom(),
         nodeLostMs: this.nodeLostMs,
         archiver: this.archiver,
-        events: new EventLog(clock),
+        events,
         isObserved: this.isObserved,
         loop: { percent: 0, isBusy: this.areBusy, sample: () => undefined },
         ...(this.owner && { owner: this.owner }),

@@ -2,6 +2,7 @@
 // real-time: health waits three seconds at most for a leader's first count of fragments
 import { spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { test } from 'uvu';
@@ -85,6 +86,17 @@ test('there are many readers or one writer', async () => {
   for (const reader of readers) assert.is(await reader.get('key'), 'value');
   assert.is(await codeOfFailure(open(folder)), 'LEVEL_LOCKED');
   for (const reader of readers) await reader.close();
+  await (await open(folder)).close();
+});
+
+test('an open that cannot make its scratch folder leaves no lock', async () => {
+  const folder = temporaryFolder();
+  killWriter(folder);
+  const usual = tmpdir();
+  process.env['TMPDIR'] = join(folder, 'identity');
+  const code = await codeOfFailure(open(folder, { readOnly: true }));
+  process.env['TMPDIR'] = usual;
+  assert.match(`${code}`, /^THEMIS_/);
   await (await open(folder)).close();
 });
 
