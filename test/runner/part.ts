@@ -11,7 +11,7 @@ export interface Part {
   readonly kind: 'tests' | 'script';
   /**
    * `virtual`: only computes, on clocks of its own, so it may wait for the processor.
-   * `heavy`: runs many processes under load, or shares a build with its like. Two never run at once.
+   * `heavy`: runs many processes under load, or shares a build. Two never run at once.
    */
   readonly lane: 'shared' | 'virtual' | 'heavy';
   /** It may break invariants on purpose. Any other part fails by the warning of an assertion. */
