@@ -107,8 +107,11 @@ testAddon('a node that lost its folder gets a copy, while links replace the snap
 
 testAddon('a record that one replica lost is found by the hashes, and comes back', async () => {
   const folder = copyOf(sound);
-  const lost = Buffer.from(keyAt(records - 1));
+  // Not a late record: a follower may have closed before it applied that, and then replays it.
+  const number = 1_000;
+  const lost = Buffer.from(keyAt(number));
   const state = await openLevelStore(stateOf(folder, 2));
+  assert.ok(await state.get(lost));
   const batch = state.batch();
   batch.delete(lost);
   await state.write(batch, { sync: true });
@@ -118,13 +121,13 @@ testAddon('a record that one replica lost is found by the hashes, and comes back
   // replica out is otherwise repeated only after an hour, so the writes go on.
   for (let rounds = 0; !/^themis_state_divergences_total 1$/m.test(await db.metrics()); rounds++) {
     assert.ok(rounds < 3_000, 'a comparison finds the difference');
-    await Promise.all([load(db, 0, rounds < 30 ? 1_000 : 100), setTimeout(100)]);
+    await Promise.all([load(db, 0, rounds < 30 ? number : 100), setTimeout(100)]);
   }
   while (!/was rebuilt/.test((await db.health()).findings.join())) await setTimeout(20);
   await whenAllCount(db);
   await db.close();
   const repaired = await openLevelStore(stateOf(folder, 2));
-  assert.ok((await repaired.get(lost))?.includes(valueAt(records - 1)));
+  assert.ok((await repaired.get(lost))?.includes(valueAt(number)));
   await repaired.close();
 });
 
