@@ -138,8 +138,9 @@ function shortChaosParts(): Part[] {
     const workloads = `registers,${turn}`;
     return chaosPart('chaos', scenario, ['--seconds', '5', '--workloads', workloads]);
   });
+  // Costs are recorded beside another part, where a minute becomes up to 90 s.
   // `mixed` is meant for long runs: its first round has only faults of other scenarios.
-  return withCosts(parts).filter(({ name, seconds }) => seconds < 60 && name !== 'chaos/mixed');
+  return withCosts(parts).filter(({ name, seconds }) => seconds < 90 && name !== 'chaos/mixed');
 }
 
 function operationParts(): Part[] {
