@@ -52,7 +52,7 @@ export function childEnvironment(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   return { ...forNpm, ...Object.fromEntries(kept), ...withoutCloud, NO_COLOR: '1' };
 }
 
-/** With `othersDone`, the part has the lowest priority, and its time limit counts from then. */
+/** With `othersDone`, the part has a lower priority, and its time limit counts from then. */
 export async function runPart(
   part: Part,
   settings: RunSettings,

@@ -1,13 +1,18 @@
 /** The processes and mounts of a running part. Without /proc, only its own group is known. */
 import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { constants, setPriority } from 'node:os';
+import { setPriority } from 'node:os';
 import { setTimeout } from 'node:timers/promises';
 import { codeOf } from '../../src/runtime/base/index.js';
 
 const hasProc = existsSync('/proc/self/stat');
 /** Time for a part, and for helpers that outlive it, to undo namespaces and frozen disks. */
 const graceMs = 3_000;
+/**
+ * Gives a quarter of a core beside a busy process. With the lowest priority a part would starve on
+ * a busy host, and only root can raise it again.
+ */
+const backgroundNice = 5;
 
 /** Ends a group's leader and all that descends from it, also processes in groups of their own. */
 export async function endTree(leader: number): Promise<void> {
@@ -71,10 +76,9 @@ export function statOf(pid: number): ProcessStat | null {
 
 /** Linux may share the processor by sessions first (autogroup), and the child leads its own. */
 export function lowerPriority(pid: number): void {
-  const lowest = constants.priority.PRIORITY_LOW;
   try {
-    setPriority(pid, lowest);
-    writeFileSync(`/proc/${pid}/autogroup`, String(lowest), { flag: 'r+' });
+    setPriority(pid, backgroundNice);
+    writeFileSync(`/proc/${pid}/autogroup`, String(backgroundNice), { flag: 'r+' });
   } catch (error) {
     // No autogroups here, or the child has exited. Only the speed of other tests depends on it.
     if (codeOf(error) === undefined) throw error;

@@ -70,14 +70,14 @@ test('an assertion of Themis that was caught fails a file on the real clock', as
   assert.match(lines.join('\n'), /a\.test\.js.*Assertion failed: it holds/);
 });
 
-test('simulations run beside the other files, at the lowest priority', async () => {
+test('simulations run beside the other files, at a lower priority', async () => {
   const priority = (wanted: string) =>
     uvuFile(`import { getPriority } from 'node:os';
       test('priority', () => { if (getPriority() !== ${wanted}) throw new Error('other'); });`);
   const usual = apart(priority('getPriority(process.ppid)'));
   const files = { 'package.json': '{"type":"module"}', 'a.test.js': usual, 'b.test.js': usual };
   const folder = write('background', files);
-  write('background/simulation', { 'c.test.js': priority('19') });
+  write('background/simulation', { 'c.test.js': priority('5') });
   assert.is((await run(folder, '--jobs', '2')).lines.at(-1), '3 passed, 0 failed');
 });
 

@@ -2,7 +2,7 @@
  * Decides which part runs when. It starts no process and reads no clock by itself.
  *
  * `jobs` lanes take parts in the given order. Most tests wait a part of their time, so with more
- * than one job a background lane runs parts with virtual time at the lowest priority. The first
+ * than one job a background lane runs parts with virtual time at a lower priority. The first
  * lane begins with the heavy parts, which no other lane takes. No part runs twice.
  *
  * Under a deadline, a part starts only if it is expected to end in time.
