@@ -46,7 +46,7 @@ function script(
 
 /** Seeds of one part, which takes about a minute, and the number of parts. */
 const seedsOf: Readonly<Record<Profile, readonly [seeds: number, parts: number]>> = {
-  swarm: [1_000, 2],
+  swarm: [400, 5],
   power: [500, 1],
   calm: [500, 1],
   network: [500, 1],
@@ -82,7 +82,8 @@ function sweepParts(): Part[] {
   const inMemory = Object.keys(sweeps).filter((name) => !sweepsOnDisks.includes(name));
   return inMemory.map((name) => {
     // At the default size of `npm run sweep`, one sweep can outlast a whole CI run.
-    const command = ['sweep.js', name, '--operations', name.startsWith('power-cuts') ? '10' : '50'];
+    const isCostly = name.startsWith('power-cuts') || name.endsWith('-devices');
+    const command = ['sweep.js', name, '--operations', isCostly ? '10' : '50'];
     const isOnRealFiles =
       name === 'fault-pairs' || name === 'cluster-lives' || name.startsWith('model-');
     return script(`sweeps/${name}`, 120, command, isOnRealFiles ? heavy : virtual);
