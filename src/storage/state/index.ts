@@ -125,6 +125,7 @@ export {
   type BlobEntry,
   decodeMeta,
   expiringStateFormat,
+  isWrongRecord,
   type StateMeta,
 } from './records/state-record.js';
 export {

@@ -546,6 +546,7 @@ export class ReplicaHost implements GroupListener {
     await this.#closeReplica();
     await this.#markDamage();
     try {
+      this.#failure.requireSoundSnapshot(![null, this.node.self.node].includes(group.leader));
       await this.#serve(await this.#reopen(group.firstIndex - 1));
     } catch (error) {
       const isAlone = group.membership.members.length === 1;

@@ -3,6 +3,7 @@
  */
 import { isThemisError, messageOf, ThemisError } from '../../../runtime/base/index.js';
 import type { TimerHandle, Timers } from '../../../runtime/io/index.js';
+import { isWrongRecord } from '../../../storage/state/index.js';
 
 /** Delay before the state is reopened, in milliseconds; it doubles with each failure. */
 const retryMsMin = 20;
@@ -75,6 +76,17 @@ export class StateFailure {
     this.#divergences++;
     this.#areSnapshotsWrong = true;
     this.begin(new ThemisError('THEMIS_STATE_CORRUPT', message));
+  }
+
+  /**
+   * Throws if the state must come from a peer. Tables are linked and copied without a check of
+   * records, so a wrong record that outlasts a rebuild is in the local snapshot. If no peer leads,
+   * that snapshot is used after all: a record that is wrong everywhere must cost only its key.
+   */
+  requireSoundSnapshot(isLedByPeer: boolean): void {
+    if (!isWrongRecord(this.#lastDamage) || !isWrongRecord(this.#damage ?? '')) return;
+    if (!isLedByPeer && this.#retryMs === retryMsMax) return;
+    throw new ThemisError('THEMIS_SNAPSHOT_CORRUPT', 'A record is wrong again after a rebuild.');
   }
 
   snapshotsRemoved(): void {

@@ -321,6 +321,11 @@ export function corrupt(what: string, key: Uint8Array): ThemisError {
   );
 }
 
+/** Whether this is the message of a record that failed its own checksum. */
+export function isWrongRecord(why: string): boolean {
+  return why.includes('failed its check');
+}
+
 function corruptMeta(): ThemisError {
   return new ThemisError(
     'THEMIS_STATE_CORRUPT',

@@ -1,12 +1,15 @@
 /** A failure in the state of one replica affects that node's part only. */
 // real-time: it changes leaders, and elections must end before the deadlines of its calls
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
+import { StateFailure } from '../../../../src/cluster/replica/shards/state-failure.js';
 import { type ErrorCode, MiB, must, ThemisError } from '../../../../src/runtime/base/index.js';
 import type { ThemisOptions } from '../../../../src/runtime/config/index.js';
-import { holdProcess } from '../../../../src/runtime/io/index.js';
+import { holdProcess, type Timers } from '../../../../src/runtime/io/index.js';
 import { type KeyValueStore, pagesOf } from '../../../../src/storage/state/index.js';
+import { corrupt } from '../../../../src/storage/state/records/state-record.js';
 import { bytes, clusterOptions, openOnDisk } from '../../../api/database/cluster-world.js';
 import { MemoryFileSystem, MemoryStores } from '../../../doubles/index.js';
 import { transferLeader } from '../../member/embedded/transfer-leader.js';
@@ -196,6 +199,56 @@ test('a state that neither snapshots here nor the log can restore comes from a p
   await until(() => store.health().findings.some((finding) => finding.includes('was rebuilt')));
   await until(isEven(store));
   await store.close();
+});
+
+/** Flips a bit of a record in a node's state, where only the record's own checksum shows it. */
+async function damageRecord(stores: MemoryStores, node: number, key: string): Promise<void> {
+  const state = await stores.open(`/cluster/node-${node}/shards/group-1/state`);
+  const record = Buffer.from(must(await state.get(bytes(key)), 'the state has the key'));
+  record.writeUInt8(record.readUInt8(0) ^ 1);
+  const batch = state.batch();
+  batch.put(bytes(key), record);
+  await state.write(batch, { sync: true });
+  await state.close();
+}
+
+test('a record that is wrong again after a rebuild makes the replica ask for a copy', async () => {
+  const { store, stores, leader } = await openFailing();
+  await write(store, 'k');
+  for (const round of [1, 2]) {
+    await until(isEven(store));
+    await store.takeSnapshot();
+    while (store.cluster.groups()[1]?.leader !== leader) {
+      await transferLeader(store.cluster, 1, leader);
+      await new Promise(setImmediate);
+    }
+    await damageRecord(stores, leader, `k${round}`);
+    assert.is(String(await store.get(bytes(`k${round}`))), `k${round}`);
+    await until(() => store.health().findings.some((one) => one.includes(`rebuilt (${round}x`)));
+    const copies = (await store.events({})).filter(({ event }) => event === 'copy started');
+    assert.is(copies.length, round - 1);
+  }
+  await store.close();
+});
+
+test('without a peer that leads, a replica soon uses the snapshot with the wrong record', () => {
+  const failure = new StateFailure({} as Timers);
+  const wrong = corrupt('a record', bytes('k'));
+  failure.begin(wrong);
+  failure.end();
+  failure.begin(wrong);
+  const waitsForCopy = (isLedByPeer: boolean): boolean => {
+    try {
+      failure.requireSoundSnapshot(isLedByPeer);
+      return false;
+    } catch (error) {
+      failure.restoreFailed(error);
+      return true;
+    }
+  };
+  const waits = Array.from({ length: 9 }, () => waitsForCopy(false));
+  assert.is(waits.indexOf(false), 8, 'eight retries take five seconds');
+  assert.ok(waitsForCopy(true));
 });
 
 test('the state of an only replica is made anew from entries that have left memory', async () => {
