@@ -2,7 +2,7 @@
 import { ThemisError } from '../../runtime/base/index.js';
 import { type FileLinks, stateSpaceOf, unlessRefused } from '../../runtime/io/index.js';
 import {
-  bytesOfTables,
+  bytesOfFiles,
   encodeGroup,
   groupsOf,
   type LinkedSnapshot,
@@ -60,7 +60,7 @@ export async function writeLinkedSnapshot(
     fileSystem.syncDirectory(partial);
     fileSystem.rename(partial, nextLinkedPath(fileSystem, directory, index));
     fileSystem.syncDirectory(`${directory}/snapshots`);
-    return { index, bytes: bytesOfTables(tables) };
+    return { index, bytes: bytesOfFiles(tables) };
   } finally {
     fileSystem.removeTree(partial);
   }

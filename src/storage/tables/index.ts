@@ -53,7 +53,7 @@ export {
   type TableGroup,
 } from './table-groups.js';
 export {
-  bytesOfTables,
+  bytesOfFiles,
   repairTable,
   type TableDeps,
   tableDeps,

@@ -11,7 +11,7 @@ import { limits } from '../../runtime/config/index.js';
 import { rewriteStaleKeys } from './classic-order.js';
 import { type AuditResult, repairLevelDb } from './leveldb-audit.js';
 import { type FolderTables, removeUnusedTables } from './leveldb-unused.js';
-import { bytesOfTables, repairTable, type TableDeps, tableName } from './table-repair.js';
+import { bytesOfFiles, repairTable, type TableDeps, tableName } from './table-repair.js';
 
 export type CheckedState = AuditResult & {
   /** Tables that were repaired by their parity. */
@@ -34,7 +34,7 @@ export function checkState(folder: string, deps: TableDeps): CheckedState {
   const found = repairLevelDb(fileSystem, folder, kernel, { skipsTables: true, onTables });
   if (found.kind !== 'sound') return found;
   const tables = listed.live;
-  const isLarge = bytesOfTables(tables) > limits.smallStateBytesMax;
+  const isLarge = bytesOfFiles(tables) > limits.smallStateBytesMax;
   let repairs = 0;
   for (const table of isLarge ? listed.missing : tables) {
     const finding = repairTable(folder, table, deps);
@@ -45,7 +45,7 @@ export function checkState(folder: string, deps: TableDeps): CheckedState {
     const why = isMissing ? 'it is missing' : 'more is damaged than its parity repairs';
     return { kind: 'damaged', file, offset: 0, why };
   }
-  return { ...found, repairs, unreadBytes: isLarge ? bytesOfTables(tables) : 0 };
+  return { ...found, repairs, unreadBytes: isLarge ? bytesOfFiles(tables) : 0 };
 }
 
 function checkWithoutAddon(folder: string, deps: TableDeps): CheckedState {

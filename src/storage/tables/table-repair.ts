@@ -32,8 +32,8 @@ export function tablesNamedIn(report: string): number[] {
   return [...report.matchAll(/(\d+)\.(?:ldb|sst)\b/g)].map(([, number]) => Number(number));
 }
 
-export function bytesOfTables(tables: readonly NamedTable[]): number {
-  return tables.reduce((sum, { bytes }) => sum + bytes, 0);
+export function bytesOfFiles(files: readonly { readonly bytes: number }[]): number {
+  return files.reduce((sum, { bytes }) => sum + bytes, 0);
 }
 
 /** Detects a missing, truncated or overwritten table with one short read. */

@@ -14,10 +14,10 @@ export function nodeBackgroundFiles(): BackgroundFiles {
   return { read, append, rename: (from, to) => whenReleased(() => rename(from, to)), replace };
 }
 
-/** Runs `work` on a file as soon as it is open, and closes the file. */
-export async function withHandle<T>(
-  opening: Promise<FileHandle> | FileHandle,
-  work: (handle: FileHandle) => Promise<T>,
+/** Runs `work` on a file or a store as soon as it is open, and closes it whatever happens. */
+export async function withHandle<Handle extends { close(): Promise<void> }, T>(
+  opening: Promise<Handle> | Handle,
+  work: (handle: Handle) => Promise<T>,
 ): Promise<T> {
   const handle = await opening;
   try {

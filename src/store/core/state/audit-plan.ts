@@ -9,6 +9,7 @@
 import { limits } from '../../../runtime/config/index.js';
 import { readSmallFile, unchangedFiles } from '../../../runtime/io/index.js';
 import {
+  bytesOfFiles,
   type LinkedSnapshot,
   type NamedTable,
   parityBytesOf,
@@ -69,7 +70,7 @@ export function planAudit(target: AuditTarget, below: number, deps: TableDeps): 
   const text = left.map((file) => `${JSON.stringify(file)}\n`).join('');
   const lines = new Uint8Array(new SharedArrayBuffer(Buffer.byteLength(text)));
   Buffer.from(lines.buffer).write(text);
-  return { stamp, lines, leftBytes: bytesOf(left), totalBytes: bytesOf(all) };
+  return { stamp, lines, leftBytes: bytesOfFiles(left), totalBytes: bytesOfFiles(all) };
 }
 
 /** Changes when a plan is outdated by more than compactions and a growing log. */
@@ -90,10 +91,6 @@ export function nextFile(plan: AuditPlan): { file: PlannedFile; rest: AuditPlan 
   const file: PlannedFile = JSON.parse(Buffer.from(lines.subarray(0, end)).toString());
   const rest = { ...plan, lines: lines.subarray(end + 1), leftBytes: leftBytes - file.bytes };
   return { file, rest };
-}
-
-function bytesOf(files: readonly PlannedFile[]): number {
-  return files.reduce((sum, { bytes }) => sum + bytes, 0);
 }
 
 /** No snapshot is taken or removed during a step. `live` are the numbers of the state's tables. */

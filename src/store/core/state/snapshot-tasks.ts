@@ -18,7 +18,7 @@ import {
   writeStateSnapshot,
 } from '../../../storage/state/index.js';
 import {
-  bytesOfTables,
+  bytesOfFiles,
   hasSoundParity,
   type LinkedSnapshot,
   linkedCorrupt,
@@ -117,7 +117,7 @@ export function findSnapshots(
         (group) => verify === 'full' && !hasSoundParity(path, group, deps),
       );
       if (damaged !== undefined) throw linkedCorrupt(path, parityName(damaged));
-      snapshots.push({ kind: 'links', path, index, bytes: bytesOfTables(tables) });
+      snapshots.push({ kind: 'links', path, index, bytes: bytesOfFiles(tables) });
     } catch (error) {
       if (codeOf(error) !== 'THEMIS_SNAPSHOT_CORRUPT') throw error;
       setAside.push({ path: setSnapshotAside(fileSystem, directory, path), why: messageOf(error) });
@@ -174,7 +174,7 @@ export function takeDigest(read: StateRead & DigestQuery, deps: StateReadDeps) {
 function kindFor(statePath: string, { fileSystem, kernel }: SnapshotFolderDeps): SnapshotKind {
   const tables = tablesIn(fileSystem, statePath, kernel)?.live;
   // Undefined while LevelDB replaces its MANIFEST, which happens only in a large state.
-  return tables !== undefined && bytesOfTables(tables) <= limits.smallStateBytesMax
+  return tables !== undefined && bytesOfFiles(tables) <= limits.smallStateBytesMax
     ? 'copy'
     : 'links';
 }

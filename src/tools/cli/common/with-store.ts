@@ -10,7 +10,7 @@ import {
   usageError,
 } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import { type FileSystem, unlessRefused } from '../../../runtime/io/index.js';
+import { type FileSystem, unlessRefused, withHandle } from '../../../runtime/io/index.js';
 import { absolute } from './absolute.js';
 import { certificatesOf } from './certificates-of.js';
 import type { CommandContext } from './command.js';
@@ -41,7 +41,7 @@ export async function withStore<T>(
     return work(store);
   };
   const endpoints = endpointsOf(context);
-  if (endpoints !== null) return useOpened(connected(context, endpoints, restoring), use);
+  if (endpoints !== null) return withHandle(connected(context, endpoints, restoring), use);
   const folder = storeFolder(context);
   const { fileSystem } = context.environment;
   const kind = kindOfFolder(fileSystem, folder);
@@ -54,7 +54,7 @@ export async function withStore<T>(
     // The engine's message names an option that the command line does not have.
     throw isInvalid && isEmpty(fileSystem, folder) ? noStore(folder, 'is empty') : error;
   });
-  return useOpened(opening, use);
+  return withHandle(opening, use);
 }
 
 /** For commands that change nothing: a store of an earlier release keeps its format. */
@@ -177,19 +177,6 @@ export function noteUnused({ settings, terminal }: CommandContext, why: string):
 function noStore(folder: string, what: string): ThemisError {
   const advice = 'check --dir, or create a store with themis put';
   return new ThemisError('THEMIS_FOLDER_INVALID', `${folder} ${what}; ${advice}`);
-}
-
-/** Runs something on a store as soon as it is open, and closes it whatever happens. */
-export async function useOpened<T>(
-  opening: Promise<Themis> | Themis,
-  use: (store: Themis) => Promise<T>,
-): Promise<T> {
-  const store = await opening;
-  try {
-    return await use(store);
-  } finally {
-    await store.close();
-  }
 }
 
 /** For commands whose normal end is Ctrl-C. */

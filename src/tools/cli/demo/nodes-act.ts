@@ -5,7 +5,7 @@
 import { dirname, join } from 'node:path';
 import type { Themis } from '../../../api/database/index.js';
 import { inLanes, isThemisError, must } from '../../../runtime/base/index.js';
-import { useOpened } from '../common/with-store.js';
+import { withHandle } from '../../../runtime/io/index.js';
 import { durationText, plural } from '../text/units-text.js';
 import { byteValues, Ledger } from './ledger.js';
 import { NodeProcesses } from './node-processes.js';
@@ -38,7 +38,7 @@ export async function onNodes(
 export async function nodesAct(scene: Scene, nodes: NodeProcesses) {
   const { endpoints, certificates } = nodes;
   const opening = scene.context.environment.connectStore(endpoints, { certificates });
-  const report = await useOpened(opening, (store) => killUnderLoad(scene, store, nodes));
+  const report = await withHandle(opening, (store) => killUnderLoad(scene, store, nodes));
   return { nodes: endpoints.length, ...report };
 }
 

@@ -2,10 +2,10 @@
 
 import type { Themis } from '../../../api/database/index.js';
 import { ThemisError } from '../../../runtime/base/index.js';
-import { pause } from '../../../runtime/io/index.js';
+import { pause, withHandle } from '../../../runtime/io/index.js';
 import type { CommandContext } from '../common/command.js';
 import { engineOptions } from '../common/engine-flags.js';
-import { throwIfAborted, useOpened } from '../common/with-store.js';
+import { throwIfAborted } from '../common/with-store.js';
 import type { Ledger } from './ledger.js';
 
 export interface Scene {
@@ -34,7 +34,7 @@ export function onStore<T>(
   use: (store: Themis) => Promise<T>,
 ): Promise<T> {
   throwIfAborted(context.signal);
-  return useOpened(context.environment.openStore(folder, engineOptions(context.settings)), use);
+  return withHandle(context.environment.openStore(folder, engineOptions(context.settings)), use);
 }
 
 const pollMs = 20;

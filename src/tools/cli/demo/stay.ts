@@ -1,8 +1,9 @@
 /** The end of the demo: its nodes serve a light load, with a console, until a signal. */
 
 import { Deferred } from '../../../runtime/base/index.js';
+import { withHandle } from '../../../runtime/io/index.js';
 import { settingWords } from '../common/settings.js';
-import { untilSignal, useOpened } from '../common/with-store.js';
+import { untilSignal } from '../common/with-store.js';
 import { consolePortFlag } from '../console/commands.js';
 import { renderTable } from '../text/table.js';
 import { Child } from './child.js';
@@ -31,7 +32,7 @@ export async function stay(scene: Scene, nodes: NodeProcesses): Promise<void> {
   const ended = server.ended();
   try {
     await Promise.race([first, ended]);
-    await useOpened(
+    await withHandle(
       context.environment.connectStore(endpoints, { certificates }),
       async (store) => {
         await introduce(scene, nodes, await first);

@@ -28,6 +28,7 @@ import {
   type FileSystem,
   seededRandom,
   unchangedFiles,
+  withHandle,
 } from '../../../runtime/io/index.js';
 import { type LoadedKernel, loadKernel } from '../../../runtime/kernel/index.js';
 import { auditLevelDb } from '../../../storage/tables/index.js';
@@ -49,7 +50,7 @@ import {
   openFolder,
 } from '../../../store/core/index.js';
 import type { CommandContext } from '../common/command.js';
-import { kindOfFolder, useOpened } from '../common/with-store.js';
+import { kindOfFolder } from '../common/with-store.js';
 import { bytesText, countText, plural } from '../text/units-text.js';
 import { checkDevices } from './device-checks.js';
 import { type Finding, fail, good, warn } from './finding.js';
@@ -111,7 +112,7 @@ async function checkInUse({ environment }: CommandContext, folder: string): Prom
     const store = await environment.attachStore(folder);
     if (typeof store === 'string')
       return warn('store', 'another process has it open', 'close it there');
-    const { verdict, findings } = await useOpened(store, (opened) => opened.health());
+    const { verdict, findings } = await withHandle(store, (opened) => opened.health());
     const text = `another process has it open, and says that it is ${verdict}`;
     if (verdict === 'healthy') return good('store', text);
     const advice = 'see themis status';
