@@ -83,14 +83,9 @@ export class Plantation {
 
   /** Threads start from their bundles, which is much faster; no edit reaches them any more. */
   useBundledThreads(): void {
-    fs.mkdirSync(path.join(this.#output, 'bundle'));
-    fs.cpSync(
-      path.join(outputFolder, 'bundle/workers'),
-      path.join(this.#output, 'bundle/workers'),
-      {
-        recursive: true,
-      },
-    );
+    for (const part of ['bundle/workers', 'bundle/code-cache.cjs']) {
+      fs.cpSync(path.join(outputFolder, part), path.join(this.#output, part), { recursive: true });
+    }
   }
 
   /** Removes the copy. */
