@@ -53,7 +53,7 @@ import {
 import { type HostedDeps, ShardReplica } from './shard-replica.js';
 import { type InstalledSnapshot, SnapshotReceiver } from './snapshot-receiver.js';
 import { SnapshotSender, type SnapshotSenderOptions } from './snapshot-sender.js';
-import { entryTruncated, StateFailure, wrongSnapshotsFirst } from './state-failure.js';
+import { entryTruncated, StateFailure } from './state-failure.js';
 
 export interface ReplicaHostOptions
   extends HostedDeps,
@@ -460,7 +460,10 @@ export class ReplicaHost implements GroupListener {
     const { index, sessions, ...rest } = snapshot;
     if (this.#isClosed || !this.node.isRunning || index <= this.#heldIndex) return;
     // The rebuild would prefer the wrong snapshots; the leader offers this one again.
-    if (this.#failure.areSnapshotsWrong) throw wrongSnapshotsFirst();
+    if (this.#failure.areSnapshotsWrong) {
+      const message = 'Snapshots of a state that differs are removed first; send this one again.';
+      throw new ThemisError('THEMIS_UNAVAILABLE', message);
+    }
     this.node.stateUsable(this.group, false);
     // A log that extends past the snapshot has newer sessions.
     if (index > this.#committedIndex)

@@ -145,11 +145,6 @@ export class StateFailure {
   }
 }
 
-export function wrongSnapshotsFirst(): ThemisError {
-  const message = 'Snapshots of a state that differs are removed first; send this one again.';
-  return new ThemisError('THEMIS_UNAVAILABLE', message);
-}
-
 export function entryTruncated(index: number): ThemisError {
   const message = `The state lacks entry ${index}, which the log has truncated; a snapshot is needed.`;
   return new ThemisError('THEMIS_SNAPSHOT_CORRUPT', message);
