@@ -322,6 +322,13 @@ export const adapters: Topic = {
     await until('it has expired', async () => (await sessions.get('a')) === undefined);
   },
 
+  'a session has ended as soon as its logout is called': async (trial) => {
+    const sessions = sessionsOf(trial);
+    await sessions.set('a', { user: 'ada' });
+    const [, during] = await Promise.all([sessions.destroy('a'), sessions.get('a')]);
+    assert.equal([during, await sessions.get('a')], [undefined, undefined]);
+  },
+
   'a slow request does not undo the age that another has saved': async (trial) => {
     const sessions = sessionsOf(trial);
     const remembered = { cookie: { originalMaxAge: 100 * hourMs }, user: 'ada' };

@@ -61,6 +61,9 @@ export function sessionStore(db: AnyDatabase, options?: SessionStoreOptions): Se
   const encodings = { keyEncoding: 'utf8', valueEncoding: 'json' };
   const sessions = db.sublevel<string, StoredSession | false>(name, encodings);
   const { clock } = globalTiming();
+  /** Logouts that are not durable yet. Without a callback, the next request may come that early. */
+  const ending = new Set<string>();
+  const live = async (id: string) => (!ending.has(id) && (await sessions.get(id))) || undefined;
 
   /** `change` gets the live session, and returns undefined to leave it. */
   async function write(
@@ -81,17 +84,17 @@ export function sessionStore(db: AnyDatabase, options?: SessionStoreOptions): Se
   }
 
   return {
-    get: (id, callback) =>
-      answer(
-        sessions.get(id).then((session) => session || undefined),
-        callback,
-      ),
+    get: (id, callback) => answer(live(id), callback),
     set: (id, session, callback) =>
       answer(
         write(id, session, (_, own) => own),
         callback,
       ),
-    destroy: (id, callback) => answer(sessions.put(id, false, { ttlMs: dayMs }), callback),
+    destroy(id, callback) {
+      ending.add(id);
+      const ended = sessions.put(id, false, { ttlMs: dayMs }).finally(() => ending.delete(id));
+      answer(ended, callback);
+    },
     touch(id, session, callback) {
       answer(write(id, session, touched), callback);
     },
