@@ -151,5 +151,18 @@ test('a damaged table restarts a copy, and a killed leader finishes it as a foll
     absence.finish();
   }));
 
+test('a node whose folder of copies is unusable starts, and its stalled copy is reported', () =>
+  DirectedCluster.with(3, (cluster) => {
+    const absence = new Absence(cluster, 2, 30);
+    const { leader, absent, shard } = absence;
+    const copies = `${location}/shards/group-${shard}/snapshots/copies`;
+    absent.disk.files.open(copies, { access: 'read-write', create: true }).close();
+    absent.start();
+    absence.until('the copy stalls', () => (leader.copies[0]?.stalledSeconds ?? 0) >= 10);
+    assert.ok(absent.events.some(({ event }) => event === 'copy failed'));
+    absent.disk.files.unlink(copies);
+    absence.finish();
+  }));
+
 testProbes(test, import.meta.url);
 test.run();

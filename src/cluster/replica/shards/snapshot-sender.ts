@@ -20,7 +20,7 @@ import {
 } from '../../../protocols/consensus/index.js';
 import { assert, isThemisError, ThemisError, viewOf } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import { readWhole, type TimerHandle } from '../../../runtime/io/index.js';
+import { readWhole, type TimerHandle, unlessRefused } from '../../../runtime/io/index.js';
 import { snapshotPath } from '../../../storage/wal/index.js';
 import { copyPath } from '../../../store/core/index.js';
 import { openTables, type SentState, type SentTablesDeps } from './sent-tables.js';
@@ -83,8 +83,9 @@ export class SnapshotSender {
   /** Resumes the copies that an earlier process was sending. */
   resume(): void {
     const { backend, setting, lagging } = this.#options;
-    if (backend.fileSystem.stat(copyPath(setting)) === null) return;
-    for (const to of backend.fileSystem.list(copyPath(setting)).map(Number).filter(Boolean)) {
+    // The node starts without this folder. If it is unreadable, the next copy reports that.
+    const names = unlessRefused(() => backend.fileSystem.list(copyPath(setting))) ?? [];
+    for (const to of names.map(Number).filter(Boolean)) {
       lagging.track(to);
       this.send(to);
     }
