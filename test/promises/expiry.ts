@@ -371,6 +371,25 @@ export const expiry: Topic = {
     );
   },
 
+  'update gives the TTL of its sublevel to a new value only': async ({ db, prefix }) => {
+    const timed = db.sublevel(prefix, { ttlMs: hourMs });
+    const lasting = { ttlMs: Infinity };
+    await timed.batch([put('alone'), put('grouped'), put('in tx')], lasting);
+    await timed.update('alone', () => 'w');
+    const keys = ['grouped', 'new'].flatMap((key) => [key, key, key]);
+    await Promise.all(keys.map((key) => timed.update(key, () => 'w')));
+    await timed.transaction(async (tx) => {
+      await tx.put('own', 'v', lasting);
+      await tx.put('own default', 'v');
+      for (const key of ['in tx', 'own', 'own default']) await tx.update(key, () => 'w');
+    });
+    const entries = await timed.iterator(wrong<object>({ expiries: true })).all();
+    assert.equal(
+      entries.filter((entry) => entry.length > 2).map(([key]) => key),
+      ['new', 'own default'],
+    );
+  },
+
   'a time that is none is refused': async ({ db, keys: [a], prefix }) => {
     const years100 = 100 * 366 * 24 * hourMs;
     for (const ttlMs of [0, -1, Number.NaN, -Infinity, years100, '5', null, 5n]) {

@@ -297,9 +297,9 @@ export class Transaction<K = string, V = string> {
       await this.#run.writes.check(this.#storedKey(key(), options), options);
       return value;
     }
-    const isNew = options.ttlMs !== undefined || options.expiresMs !== undefined;
-    const kept = isNew ? undefined : this.#attempt.expiryOf(this.#storedKey(key(), options));
-    const timed = kept === undefined ? options : { ...options, expiresMs: kept };
+    const { ttlMs, expiresMs } = options;
+    const isNew = old === undefined || ttlMs !== undefined || expiresMs !== undefined;
+    const timed = isNew ? options : { ...options, ...this.#storedTtl(key(), options) };
     await this.#run.writes.write(
       this.#level as AnyLevel,
       [{ type: 'put', key: key(), value }],
@@ -308,6 +308,13 @@ export class Transaction<K = string, V = string> {
       call,
     );
     return value;
+  }
+
+  /** The options that keep a value's TTL. A value without one must not get its sublevel's. */
+  #storedTtl(key: K, options: UpdateOptions): UpdateOptions {
+    const expiresMs = this.#attempt.expiryOf(this.#storedKey(key, options));
+    if (expiresMs !== undefined) return { expiresMs };
+    return Reflect.get(this.#level, 'ttlMs') === undefined ? {} : { ttlMs: Infinity };
   }
 
   /** A value that is in memory, or `far`: abstract-level then validates the call and reads it. */
