@@ -96,6 +96,27 @@ test('a path may be long, and have any letters', async () => {
   await withStore(folder, {}, check);
 });
 
+test('every spelling of a path names the same folder', async () => {
+  const root = temporaryFolder();
+  const folder = join(root, 'Data');
+  const spellings = [folder.toLowerCase(), folder.toUpperCase(), `\\\\?\\${folder}`];
+  const same = spellings.slice(0, 2).map((one) => `${one} device`);
+  const twice = await refusalOf(folder, { devices: same, redundancy: '1+1' });
+  assert.is(twice, 'THEMIS_DEVICE_DUPLICATE');
+  const devices = spellings.map((one, at) => join(one, `drive ${at}`));
+  await withStore(folder, { devices, redundancy: '2+1' }, async (db) => {
+    await fill(db);
+    for (const one of spellings) {
+      assert.is(await db.backup(join(one, 'backup')).catch(codeOf), 'THEMIS_FOLDER_INVALID');
+    }
+  });
+  fs.renameSync(folder, join(root, 'moved'));
+  await withStore(join(root, 'moved'), {}, async (db) => {
+    for (const { path } of await db.devices()) assert.match(path, '/moved/');
+    await check(db);
+  });
+});
+
 test('a missing drive is refused', async () => {
   assert.match(String(await refusalOf('Q:\\data')), /^(THEMIS_|ENOENT)/);
 });

@@ -60,6 +60,7 @@ export {
 } from './files/transfer.js';
 export { unchangedFiles } from './files/unchanged-files.js';
 export {
+  canonicalPath,
   isWithin,
   readingFrom,
   wholePath,

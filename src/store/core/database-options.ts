@@ -1,5 +1,6 @@
 /** Validates the options of a database and makes their paths absolute. */
-import { resolve } from 'node:path';
+import { isAbsolute, join, relative, resolve } from 'node:path';
+import { ThemisError } from '../../runtime/base/index.js';
 import {
   isUrl,
   optionTable,
@@ -7,7 +8,13 @@ import {
   type ValidatedOptions,
   validateOptions,
 } from '../../runtime/config/index.js';
-import { unlessRefused, wholePath, withSlashes } from '../../runtime/io/index.js';
+import {
+  canonicalPath,
+  isWithin,
+  unlessRefused,
+  wholePath,
+  withSlashes,
+} from '../../runtime/io/index.js';
 
 /** Drops unknown options. Throws THEMIS_CONFIG_INVALID. */
 export function databaseOptions(location: string, options: ThemisOptions): ValidatedOptions {
@@ -41,21 +48,36 @@ export function absolute(location: string): string {
 }
 
 /**
- * Resolves the symbolic links in `folder`, if `path` is that folder or lies in it. A store opens
- * files by name as long as it runs, and a link that changes must not lead it into another store.
+ * Resolves the symbolic links in `folder`, if `path` leads into that folder by any spelling. A store
+ * opens files by name as long as it runs, and a link that changes must not lead it into another
+ * store. Links inside the folder stay, because they move with it.
  */
 export function pinnedIn(folder: string, path = folder): string {
-  if (!`${path}/`.startsWith(`${folder}/`)) return path;
   // Opening reports a folder that cannot be reached.
-  return unlessRefused(() => wholePath(folder) + path.slice(folder.length)) ?? path;
+  const pinned = unlessRefused(() => wholePath(folder)) ?? folder;
+  if (path === folder) return pinned;
+  // The validation refuses it.
+  if (!isAbsolute(`${path}`)) return path;
+  const own = canonicalPath(folder);
+  for (const { index } of `${path}/`.matchAll(/\//g)) {
+    const reached = canonicalPath(path.slice(0, index + 1));
+    if (!isWithin(own, reached)) continue;
+    return withSlashes(join(pinned, relative(own, reached), path.slice(index)));
+  }
+  return path;
 }
 
 /**
  * Applies `pinnedIn` to a store and its devices. The device table recognizes the devices inside the
- * store's folder by their paths.
+ * store's folder by their paths. Throws THEMIS_DEVICE_DUPLICATE for two names of one folder.
  */
 export function pinnedOptions(options: ValidatedOptions): ValidatedOptions {
   const { location, devices, spares } = options;
+  const all = [...(devices ?? []), ...(spares ?? [])].map(canonicalPath);
+  const twice = all.find((path, at) => all.slice(0, at).some((one) => relative(one, path) === ''));
+  if (twice !== undefined) {
+    throw new ThemisError('THEMIS_DEVICE_DUPLICATE', `${twice} is given twice; give it once.`);
+  }
   const pinned = (path: string): string => pinnedIn(location, path);
   const paths = { devices: devices?.map(pinned), spares: spares?.map(pinned) };
   return { ...options, ...paths, location: pinned(location) };

@@ -3,6 +3,7 @@ import * as fs from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open } from '../../../src/index.js';
+import { codeOf } from '../../../src/runtime/base/index.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 
 const large = 'v'.repeat(2 ** 21);
@@ -42,6 +43,40 @@ test('devices that were named through the link move with the folder', async () =
   assert.equal(paths, ['moved/one', 'moved/two']);
   assert.ok((await again.get('large')) === large);
   await again.close();
+});
+
+const spellings = [
+  { link: '.', location: 'shop', device: 'link/shop/one' },
+  { link: 'shop', location: 'shop', device: 'link/one' },
+  { link: 'shop', location: 'link', device: 'shop/one' },
+  { link: 'shop/one', location: 'shop', device: 'link' },
+];
+
+for (const { link, location, device } of spellings) {
+  test(`a copy of ${location} spares the device ${device}, with a link to ${link}`, async () => {
+    const root = temporaryFolder();
+    const put = async (folder: string, key: string, devices?: string[]): Promise<void> => {
+      const db = await open(`${root}/${folder}`, { devices, redundancy: 'NONE' });
+      await db.put(key, key + large).finally(() => db.close());
+    };
+    await (await open(`${root}/shop`)).close();
+    fs.mkdirSync(`${root}/shop/one`);
+    fs.symlinkSync(link, `${root}/link`);
+    await put(location, 'old', [`${root}/${device}`]);
+    fs.cpSync(`${root}/shop`, `${root}/copy`, { recursive: true });
+    await put(location, 'new');
+    await put('copy', 'other');
+    const db = await open(`${root}/shop`);
+    assert.ok((await db.get('new').finally(() => db.close())) === `new${large}`);
+  });
+}
+
+test('two names of one new device are refused', async () => {
+  const root = temporaryFolder();
+  fs.symlinkSync('.', `${root}/link`);
+  const devices = ['a', 'link/a', 'b'].map((name) => `${root}/${name}`);
+  const opening = open(`${root}/shop`, { devices, redundancy: '2+1' });
+  assert.is(await opening.then((db) => db.close(), codeOf), 'THEMIS_DEVICE_DUPLICATE');
 });
 
 test.run();

@@ -15,10 +15,15 @@ export function isWithin(folder: string, path: string): boolean {
 }
 
 /** The path of a folder that may not exist yet, without links. */
-export function wholePath(folder: string): string {
+export function wholePath(folder: string, follow: (path: string) => string = realpathSync): string {
   const path = resolve(folder);
-  const real = path === dirname(path) ? path : unlessRefused(() => realpathSync(path), 'ENOENT');
-  return withSlashes(real ?? join(wholePath(dirname(path)), basename(path)));
+  const real = path === dirname(path) ? path : unlessRefused(() => follow(path), 'ENOENT');
+  return withSlashes(real ?? join(wholePath(dirname(path), follow), basename(path)));
+}
+
+/** For comparisons: the system's own spelling, which also undoes letter case and short names. */
+export function canonicalPath(path: string): string {
+  return unlessRefused(() => wholePath(path, realpathSync.native)) ?? path;
 }
 
 /** Null if it was removed; absolute paths need none. */

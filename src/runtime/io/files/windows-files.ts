@@ -22,9 +22,10 @@ export const unflushableCodes = ['EPERM', 'EISDIR'];
 /** Retries of a call while another program holds the file. As in SQLite, they take 1,375 ms. */
 export const heldRetries = { maxRetries: 10, retryDelay: 25 };
 
-/** The engine joins and splits paths at `/`, which Windows accepts too. */
+/** The engine splits paths at `/`, and spells a drive one way: `C:` for `c:` and `\\?\C:`. */
 export function withSlashes(path: string): string {
-  return isWindows ? path.replaceAll('\\', '/') : path;
+  if (!isWindows) return path;
+  return path.replaceAll('\\', '/').replace(/^(?:\/\/\?\/)?(\w:)/, (_, name) => name.toUpperCase());
 }
 
 /** A new name for a file that is being deleted. */
