@@ -6,7 +6,7 @@
 export { checkCollection, type IndexCheck } from './check.js';
 export { openCollection, type UntypedCollection } from './collection.js';
 export { readDefinitions, type StoredDefinition } from './definition.js';
-export { isRecordKey, recordJson, recordsWithExpiries } from './inspect.js';
+export { collectionAt, isRecordKey, recordJson, recordsWithExpiries } from './inspect.js';
 export { Themis, typed } from './method.js';
 export type {
   Collection,

@@ -1,6 +1,7 @@
 /** Stored records for the command line, which knows no types. */
 import type { Themis } from '../../api/database/index.js';
 import { bufferOf, isThemisError, toTagged } from '../../runtime/base/index.js';
+import { readDefinitions } from './definition.js';
 import { asBuffers, CollectionLayout, type Fields, recordIn } from './layout.js';
 import { wholeSpan } from './ranges.js';
 
@@ -15,6 +16,14 @@ export async function* recordsWithExpiries(
     const [key, value, expiresMs] = entry as readonly [Buffer, Buffer, number?];
     yield [recordIn(value, key), expiresMs];
   }
+}
+
+/** A collection whose definition, records or index entries can begin with this prefix. */
+export async function collectionAt(db: Themis, prefix: Uint8Array): Promise<string | undefined> {
+  const text = bufferOf(prefix).toString('latin1');
+  const overlaps = (own: string): boolean => own.startsWith(text) || text.startsWith(own);
+  const names = overlaps('!$') ? [...(await readDefinitions(db)).keys()] : [];
+  return names.find((name) => [`!$!${name}`, `!$${name}!`, `!$${name}$`].some(overlaps));
 }
 
 export function isRecordKey(key: Uint8Array): boolean {

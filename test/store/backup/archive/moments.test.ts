@@ -4,6 +4,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open, restoreFrom } from '../../../../src/api/database/index.js';
 import { openAnyStore } from '../../../../src/api/database/open-any-store.js';
+import { open as openWithCollections } from '../../../../src/index.js';
 import { KiB, MiB } from '../../../../src/runtime/base/index.js';
 import { validateOptions } from '../../../../src/runtime/config/index.js';
 import { seededRandom } from '../../../../src/runtime/io/index.js';
@@ -232,6 +233,35 @@ test('a range from the archive of another store comes with a warning', () =>
     assert.equal([own.exit, other.exit], [0, 0]);
     assert.match(own.err, /^warning: no key had this prefix.*\n$/);
     assert.match(other.err, /^warning: .*archive is the archive of the store \w+, and .*other is /);
+  }));
+
+test('a range with a part of a collection is refused, and export and import restore it', () =>
+  inFolder(async (at) => {
+    const run = (line: string) => runCli(line.split(' '), { cwd: at('') });
+    const openUsers = async (archive?: string) => {
+      const db = await openWithCollections(at('db'), { ...small, archive });
+      const indexes = { byName: { fields: ['name'], unique: true } } as const;
+      return { db, users: await db.collection('users', { key: ['id'], indexes }) };
+    };
+    const first = await openUsers(at('archive'));
+    await first.users.put({ id: 1, name: 'ada' }).finally(() => first.db.close());
+    const { db, users } = await openUsers();
+    try {
+      await users.clear();
+      for (const prefix of ['!', '!$!', '!$users!', '!$users$byName!']) {
+        const { exit, err } = await run(`restore archive --dir db --prefix ${prefix}`);
+        assert.is(exit, 2, prefix);
+        assert.match(err, 'would break the indexes of the collection users');
+      }
+      assert.is((await run('restore archive --dir db --prefix !$users2!')).exit, 0);
+      assert.is(await users.count(), 0);
+      await run('restore archive --dir look --copy');
+      writeFileSync(at('lines'), (await run('collection export users --dir look')).out);
+      await run('collection import users lines --dir db');
+      assert.equal(await users.by('byName').get(['ada']), { id: 1, name: 'ada' });
+    } finally {
+      await db.close();
+    }
   }));
 
 test.run();
