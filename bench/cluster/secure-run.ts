@@ -39,6 +39,8 @@ export interface HandshakeRun extends SecureNodes {
 const randomKeys = 100_000;
 const retryMs = 100;
 const outstandingMax = 20_000;
+/** On a busy host, the puts of the warm-up alone can outlast a short window. */
+const graceMs = 60_000;
 
 export async function runPaced(run: PacedRun): Promise<Sample> {
   const { nodes, certificates, servers, seed, valueBytes, putsPerSecond } = run;
@@ -59,6 +61,7 @@ export async function runPaced(run: PacedRun): Promise<Sample> {
       ...meter,
       ratePerSecond: putsPerSecond,
       outstandingMax,
+      graceMs,
       operation: put,
       pacer: realPacer,
     });
