@@ -43,7 +43,9 @@ test('a bug that no test notices is told, and so is one without a place', async 
   const elsewhere = await plantation.try({ ...bug, find: 'nowhere to be found' });
   assert.match(elsewhere.problem ?? '', 'occurs 0 times');
   const other = await plantation.try({ ...bug, expects: 'another test' });
-  assert.match(other.problem ?? '', 'failed, but not "another test"');
+  assert.match(other.problem ?? '', 'survived');
+  const whole = await plantation.try({ ...bug, filter: '', expects: 'another test' });
+  assert.match(whole.problem ?? '', 'failed, but not "another test"');
 });
 
 test.after(() => plantation.remove());

@@ -12,7 +12,7 @@ export const readBugs: readonly PlantedBug[] = [
     find: `key === split || newest !== versions[0]`,
     replace: `newest !== versions[0]`,
     test: order,
-    expects: 'classic-level: reads give the newest version',
+    expects: 'classic-level: a key that is split',
   },
   {
     name: 'without the addon, a stale key is written over a newer write in the log',
@@ -20,7 +20,7 @@ export const readBugs: readonly PlantedBug[] = [
     find: `logged.keys.has(nameOf(entry.key))`,
     replace: `false`,
     test: order,
-    expects: 'a write in the log outranks',
+    expects: 'classic-level: a write in the log outranks',
   },
   {
     name: 'without the addon, a long snapshot keeps that of LevelDB',
@@ -28,7 +28,7 @@ export const readBugs: readonly PlantedBug[] = [
     find: `this.#level.status !== 'open'`,
     replace: `true`,
     test: order,
-    expects: 'long readers keep their view',
+    expects: 'classic-level: long readers keep their view',
   },
   {
     name: 'the checksum of a record in the state is not looked at',
@@ -51,8 +51,8 @@ export const readBugs: readonly PlantedBug[] = [
     file: 'src/storage/state/cache/range-cache.js',
     find: `this.#isPaused || mark !== this.#mark`,
     replace: `this.#isPaused`,
-    test: scans,
-    expects: 'a scan returns what was there when it was created',
+    test: 'test/storage/state/cache/range-cache.test.js',
+    expects: 'a page that is found is what the state has',
   },
   {
     name: 'a snapshot reads ranges that were written since',

@@ -6,7 +6,7 @@ import { spawn } from 'node:child_process';
 import * as fs from 'node:fs';
 import * as os from 'node:os';
 import * as path from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 
 export interface PlantedBug {
   readonly name: string;
@@ -17,7 +17,7 @@ export interface PlantedBug {
   readonly replace: string;
   /** A compiled test file, below the output folder. */
   readonly test: string;
-  /** Argument that makes the test run only some of its cases. */
+  /** Argument that chooses the file's cases. Without it, only the expected test runs. */
   readonly filter?: string;
   /** The name, or the beginning of it, of the test that must fail. */
   readonly expects: string;
@@ -57,8 +57,6 @@ const testSeedsMax = 10;
 export class Plantation {
   readonly #root: string;
   readonly #output: string;
-  /** Tests that pass without a bug, each with its filter and seed. */
-  readonly #sound = new Set<string>();
 
   /** Copies what is compiled into a temporary folder. */
   constructor() {
@@ -138,16 +136,15 @@ export class Plantation {
   async #search(bug: PlantedBug): Promise<Verdict> {
     const { test, expects } = bug;
     const filter = bug.filter === undefined ? [] : [bug.filter];
+    const narrowing = bug.filter === undefined ? [this.#onlyExpected(bug)] : [];
     let problem = `it survived ${test}`;
     for (let seed = 0; seed < testSeedsMax; seed++) {
-      const run = await this.runWith([bug], test, filter, seed);
+      const run = await this.runWith([bug, ...narrowing], test, filter, seed);
       if (typeof run === 'string') return { problem: run, seed: null };
       const takesSeed = run.output.includes('THEMIS_TEST_SEED=');
       if (failuresIn(run.output).some((name) => name.startsWith(expects))) {
-        return {
-          problem: await this.#whyUnsound(test, filter, seed),
-          seed: takesSeed ? seed : null,
-        };
+        const control = await this.runWith(narrowing, test, filter, seed);
+        return { problem: whyUnsound(test, control), seed: takesSeed ? seed : null };
       }
       if (run.failed) problem = `${test} failed, but not "${expects}": ${run.output.slice(-1500)}`;
       if (!takesSeed) break;
@@ -155,13 +152,11 @@ export class Plantation {
     return { problem, seed: null };
   }
 
-  async #whyUnsound(test: string, filter: readonly string[], seed: number): Promise<string | null> {
-    const name = [test, ...filter, seed].join(' ');
-    if (this.#sound.has(name)) return null;
-    const { failed, output } = await this.#run(test, filter, seed);
-    if (failed) return `${test} fails without it: ${output.slice(-1500)}`;
-    this.#sound.add(name);
-    return null;
+  /** The other tests of a file can take minutes, and decide nothing. */
+  #onlyExpected({ test, expects }: PlantedBug): Edit {
+    const url = pathToFileURL(path.join(this.#output, 'test/planted/expected-test.js'));
+    url.searchParams.set('name', expects);
+    return { file: test, find: "from 'uvu'", replace: `from ${JSON.stringify(url)}` };
   }
 
   #run(script: string, scriptArguments: readonly string[], seed: number): Promise<ScriptRun> {
@@ -179,6 +174,12 @@ export class Plantation {
       child.on('close', (code) => resolve({ failed: code !== 0, output }));
     });
   }
+}
+
+/** Null if the run without the bug has passed. */
+function whyUnsound(test: string, run: ScriptRun | string): string | null {
+  if (typeof run === 'string') return run;
+  return run.failed ? `${test} fails without it: ${run.output.slice(-1500)}` : null;
 }
 
 /** Names of failed tests in uvu's output: `FAIL  "name"`, perhaps with a suite before it. */

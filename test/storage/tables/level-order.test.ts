@@ -155,6 +155,17 @@ function splitTables(level: number, sequence: number): [Table, Table] {
   ];
 }
 
+for (const [name, kernel] of Object.entries(bindings)) {
+  test(`${name}: a key that is split over two tables outlasts the compaction of one`, async () => {
+    const folder = nextPath();
+    const below = { level: 2, number: 80, writes: [{ key: 'a', sequence: 1, value: 'old' }] };
+    writeFolder(folder, [...splitTables(1, 3), below]);
+    const store = await open(folder, kernel);
+    await store.compact(Buffer.from('a'), Buffer.from('a'));
+    await compare(store, new Map([['a', 'a']])).finally(() => store.close());
+  });
+}
+
 /** The keys that a whole pass fixes, and its steps. */
 async function pass(store: KeyValueStore): Promise<{ fixed: string; steps: number }> {
   for (let [fixed, steps] = ['', 1]; ; steps++) {
