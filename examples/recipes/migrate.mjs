@@ -7,7 +7,7 @@ export async function migrate(db, name, level, upgrade, limit = 100) {
     const { after, done = false } = (await tx.in(migrations).get(name)) ?? {};
     if (done) return true;
     const records = tx.in(level);
-    const asHex = { keyEncoding: 'hex' }; // any key survives JSON so
+    const asHex = { keyEncoding: 'hex' }; // hex lets JSON store any key
     const keys = await records.keys({ gt: after, limit, ...asHex }).all();
     const change = (old) => (old === undefined ? old : upgrade(old));
     // `update` keeps the TTL of a value, which `put` would drop.

@@ -57,9 +57,9 @@ export interface NodeOptions extends FailoverOptions {
    */
   readonly advertise?: string | undefined;
   /**
-   * Addresses of the nodes that found the cluster, the same list in the same order at all of them.
+   * Addresses of the nodes that create the cluster, the same list in the same order at each.
    * A list without this node makes this node join the cluster of those nodes. Default: this node
-   * founds a cluster alone.
+   * creates a cluster alone.
    */
   readonly peers?: readonly string[] | undefined;
   /** Folder with ca.crt, node.crt and node.key. Null: plaintext, on loopback addresses only. */
@@ -68,10 +68,10 @@ export interface NodeOptions extends FailoverOptions {
   readonly zone?: string | undefined;
   /** Lists the node in etcd while it serves: `etcd:host:port/prefix`, as clients write it. */
   readonly announce?: string | undefined;
-  /** Number of shards when the cluster is founded. Default 4. */
+  /** Number of shards when the cluster is created. Default 4. */
   readonly shards?: number | undefined;
   /**
-   * Replicas of each shard when the cluster is founded: 3, or 5 to let any two nodes fail.
+   * Replicas of each shard when the cluster is created: 3, or 5 to let any two nodes fail.
    * Default 3.
    */
   readonly replicas?: number | undefined;

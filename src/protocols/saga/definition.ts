@@ -47,7 +47,7 @@ export interface SagaStep<Input, Results, Tx> {
   run(context: SagaContext<Input, Results, Tx>): unknown;
   /**
    * Undoes the effects that `run` had, or may have had: it is also called for the step that failed.
-   * It is called until it succeeds.
+   * It is retried; after ten failures the saga is parked.
    */
   compensate?(context: CompensationContext<Input, Results, Tx>): unknown;
   /** How often `run` may fail before the saga compensates. Default 1. */
