@@ -218,8 +218,8 @@ const expiry: readonly ChaosBug[] = [
   {
     name: 'chaos: an update drops the time of its value',
     file: 'src/api/database/transaction.js',
-    find: 'return { expiresMs };',
-    replace: 'return {};',
+    find: '{ ...options, expiresMs: kept }',
+    replace: 'options',
     words: 'no-faults',
     checks: ['expiry'],
   },

@@ -17,7 +17,7 @@ export const readBugs: readonly PlantedBug[] = [
   {
     name: 'without the addon, a stale key is written over a newer write in the log',
     file: 'src/storage/tables/classic-order.js',
-    find: `logged.keys.has(nameOf(entry.key))`,
+    find: `logged.keys.has(latin1(entry.key))`,
     replace: `false`,
     test: order,
     expects: 'classic-level: a write in the log outranks',

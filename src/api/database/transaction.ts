@@ -297,9 +297,12 @@ export class Transaction<K = string, V = string> {
       await this.#run.writes.check(this.#storedKey(key(), options), options);
       return value;
     }
-    const { ttlMs, expiresMs } = options;
-    const isNew = old === undefined || ttlMs !== undefined || expiresMs !== undefined;
-    const timed = isNew ? options : { ...options, ...this.#storedTtl(key(), options) };
+    const isNew = options.ttlMs !== undefined || options.expiresMs !== undefined;
+    const kept = isNew ? undefined : this.#attempt.expiryOf(this.#storedKey(key(), options));
+    // The default of a sublevel is for new values: a stored value keeps its lack of a TTL, too.
+    const isExempt = !isNew && old !== undefined && Reflect.get(this.#level, 'ttlMs') !== undefined;
+    const untimed = isExempt ? { ...options, ttlMs: Infinity } : options;
+    const timed = kept === undefined ? untimed : { ...options, expiresMs: kept };
     await this.#run.writes.write(
       this.#level as AnyLevel,
       [{ type: 'put', key: key(), value }],
@@ -308,13 +311,6 @@ export class Transaction<K = string, V = string> {
       call,
     );
     return value;
-  }
-
-  /** The options that keep a value's TTL. A value without one must not get its sublevel's. */
-  #storedTtl(key: K, options: UpdateOptions): UpdateOptions {
-    const expiresMs = this.#attempt.expiryOf(this.#storedKey(key, options));
-    if (expiresMs !== undefined) return { expiresMs };
-    return Reflect.get(this.#level, 'ttlMs') === undefined ? {} : { ttlMs: Infinity };
   }
 
   /** A value that is in memory, or `far`: abstract-level then validates the call and reads it. */

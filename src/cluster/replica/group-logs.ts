@@ -19,7 +19,7 @@ import {
   endOf,
   type ForcedGroup,
   forceGroup,
-  isSame,
+  isSameMember,
   logAfterState,
   logOf,
   newestMembership,
@@ -89,7 +89,7 @@ export function hasReplica(backend: OpenedLogs['backend'], node: ClusterNode, gr
 }
 
 function isMember({ kernel }: OpenedLogs['backend'], self: MemberName, log: RecoveredGroup) {
-  return newestMembership(log, kernel.kernel).members.some((member) => isSame(member, self));
+  return newestMembership(log, kernel.kernel).members.some((member) => isSameMember(member, self));
 }
 
 /** `learns`: whether another node stays in the group, as a learner, when the best log is forced. */
@@ -153,7 +153,7 @@ export function canContinue(logs: OpenedLogs, group: number): boolean {
 }
 
 function nodeNamed({ nodes }: OpenedLogs, name: MemberName): ClusterNode | undefined {
-  return nodes.find(({ self }) => isSame(self, name));
+  return nodes.find(({ self }) => isSameMember(self, name));
 }
 
 /**

@@ -35,5 +35,6 @@ export type { LogState } from './shards/fitness.js';
 export { type LossCause, lossTexts } from './shards/leader-losses.js';
 export { isDamage, ReplicaHost, stoppedError } from './shards/replica-host.js';
 export { ShardReplica } from './shards/shard-replica.js';
+export { isSameMember } from './unsafe-recover.js';
 export { tooWideFor } from './values/cluster-code.js';
 export { hasDevices } from './values/local-fragments.js';

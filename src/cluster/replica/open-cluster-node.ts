@@ -46,7 +46,7 @@ import type { LogOnDisk } from './shards/lagging-members.js';
 import { NodeMemory } from './shards/node-memory.js';
 import { hasEntries, ReplicaHost, type ReplicaHostOptions } from './shards/replica-host.js';
 import { lacksTable, type PreparedReplica, prepareReplicaState } from './shards/replica-state.js';
-import { isSame } from './unsafe-recover.js';
+import { isSameMember } from './unsafe-recover.js';
 import { ClusterValues, type LargeValues } from './values/cluster-values.js';
 import { LocalFragments, type LocalFragmentsDeps } from './values/local-fragments.js';
 
@@ -135,7 +135,7 @@ async function openNode(options: ClusterNodeOptions, undo: Undo): Promise<Cluste
 
 /** The last start in which the node may have voted. A refused open counts a boot, but no start. */
 function storedStart({ self, starts }: NodeMembership): NodeStart {
-  return starts.find((start) => isSame(start, self)) ?? self;
+  return starts.find((start) => isSameMember(start, self)) ?? self;
 }
 
 function auditPaceOf({ backend, options }: ClusterNodeOptions): AuditPace | null {

@@ -99,7 +99,7 @@ export function forceGroup(
   const end = endOf({ ...recovered, blocks });
   const before = newestMembership({ ...recovered, blocks }, kernel);
   const left = [self, ...others];
-  const gone = before.members.filter((member) => !left.some((name) => isSame(name, member)));
+  const gone = before.members.filter((member) => !left.some((name) => isSameMember(name, member)));
   const membership: Membership = {
     epoch: before.epoch + 1,
     members: left
@@ -157,6 +157,6 @@ export function newestMembership(
   return newest;
 }
 
-export function isSame(a: MemberName, b: MemberName): boolean {
-  return a.node === b.node && a.incarnation === b.incarnation;
+export function isSameMember(a: MemberName, b: MemberName | undefined): boolean {
+  return a.node === b?.node && a.incarnation === b.incarnation;
 }

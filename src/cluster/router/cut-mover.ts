@@ -13,6 +13,7 @@
 import { isInRange, nameOf } from '../../protocols/transaction/index.js';
 import {
   inLanes,
+  isLeaderLost,
   isThemisError,
   type KeyRange,
   must,
@@ -33,7 +34,7 @@ import { type ChangePage, commitsOf } from '../../store/watch/index.js';
 import { cutUnavailable } from './cut-errors.js';
 import { LaterWrites } from './later-writes.js';
 import { MovableCut } from './movable-cut.js';
-import { isLeaderLost, type ShardLeader } from './shard-leader.js';
+import type { ShardLeader } from './shard-leader.js';
 
 export interface CutMoverDeps {
   readonly timers: Pick<Timers, 'every'>;

@@ -3,7 +3,7 @@
  * and a client asks a node to do that. A client's scan first tries without a pause.
  */
 
-import { isThemisError, type KeyRange, must } from '../../runtime/base/index.js';
+import { isLeaderLost, isThemisError, type KeyRange, must } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import type { Cut, ShardService } from '../../store/contract/index.js';
@@ -13,7 +13,7 @@ import type { KeyShards } from './followed-slots.js';
 import { type HeldShard, HeldVersion } from './held-shard.js';
 import { needsEarlierCut } from './legacy.js';
 import { type HeldShards, pauseShards } from './paused-shards.js';
-import { isLeaderLost, type ShardLeader } from './shard-leader.js';
+import type { ShardLeader } from './shard-leader.js';
 import type { RoutedShards } from './shard-route.js';
 import { ShardsCut } from './shards-cut.js';
 import { UnchangedRange, type UnchangedRangeDeps } from './unchanged-range.js';

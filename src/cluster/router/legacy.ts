@@ -15,6 +15,7 @@ import { isThemisError, must, ThemisError } from '../../runtime/base/index.js';
 import {
   type OpenedRanges,
   openRanges,
+  orIfUnknown,
   type RangesRequest,
   type ShardService,
   type TransactionCommit,
@@ -36,14 +37,6 @@ export function commitFromClient(
   const commit = { name, home: must(home, 'a commit has a part'), others };
   if (others.length > 0) return commitProtocols[protocol].commit(commit);
   return commitProtocols['two-phase'].commit(commit).catch(adviseOnSize);
-}
-
-/** A node before 0.2.0 cannot bind a commit without reads to a ballot, and gets it unbound. */
-export function orWithoutBallot<T>(bound: Promise<T>, unbound: () => Promise<T>): Promise<T> {
-  return bound.catch((error: unknown) => {
-    if (!isThemisError(error, 'THEMIS_CALL_UNKNOWN')) throw error;
-    return unbound();
-  });
 }
 
 function cannotReturnVersion(): ThemisError {
@@ -83,11 +76,8 @@ export function openRangesAt(
   request: RangesRequest,
 ): Promise<OpenedRanges> {
   const each = () => openRanges(serviceOf, request);
-  const opened = first.openRanges?.(request).catch((error: unknown) => {
-    if (!isThemisError(error, 'THEMIS_CALL_UNKNOWN')) throw error;
-    return each();
-  });
-  return opened ?? each();
+  const opened = first.openRanges?.(request);
+  return opened === undefined ? each() : orIfUnknown(opened, each);
 }
 
 /** Rethrows the failure of `origin`. A watch cannot follow a split without it, and ends. */

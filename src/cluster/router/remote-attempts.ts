@@ -3,10 +3,11 @@
 import type { Attempts, TrackedPoint } from '../../protocols/transaction/index.js';
 import { harmless, isThemisError, must, type ThemisError } from '../../runtime/base/index.js';
 import type { Clock } from '../../runtime/io/index.js';
-import type {
-  NodeCoordinator,
-  ShardService,
-  TransactionCommit,
+import {
+  type NodeCoordinator,
+  orIfUnknown,
+  type ShardService,
+  type TransactionCommit,
 } from '../../store/contract/index.js';
 import {
   askedOutcome,
@@ -16,7 +17,7 @@ import {
   withReceipt,
 } from './commit-outcome.js';
 import { unlessDone } from './coordinated-commit.js';
-import { commitFromClient, orWithoutBallot } from './legacy.js';
+import { commitFromClient } from './legacy.js';
 import type { Route, RoutedShards } from './shard-route.js';
 import { type RemoteShards, VersionedAttempt } from './versioned-attempt.js';
 
@@ -109,7 +110,8 @@ async function send(
   const point = await home.leader.unlessDeposed(service, points.at(service));
   if (point === null) return sendAt(deps, service, sending, null);
   const bound = { ...sending, transaction: { ...transaction, ballot: point.ballot }, sent: null };
-  const failure = await orWithoutBallot(sendAt(deps, service, bound, point), () => {
+  // A node before 0.2.0 cannot bind a commit without reads to a ballot, and gets it unbound.
+  const failure = await orIfUnknown(sendAt(deps, service, bound, point), () => {
     return sendAt(deps, service, sending, null);
   });
   if (failure !== null) points.drop(service.group);

@@ -1,6 +1,6 @@
 /** A router's scans and snapshots. Each reads a cut, and none shows a write called after it. */
 
-import { type KeyRange, must } from '../../runtime/base/index.js';
+import { isLeaderLost, type KeyRange, must } from '../../runtime/base/index.js';
 import type { StoreCursor, StoreEntry } from '../../storage/state/index.js';
 import type { Cut } from '../../store/contract/index.js';
 import { scanLost, snapshotClosed } from './cut-errors.js';
@@ -8,7 +8,6 @@ import { CutMover, type CutMoverDeps } from './cut-mover.js';
 import { CutTaker, type CutTakerDeps, type ScanOfCut } from './cut-taker.js';
 import type { ReadOrder } from './read-order.js';
 import { RetriedCut } from './retried-cut.js';
-import { isLeaderLost } from './shard-leader.js';
 import { ScanPoints } from './unchanged-range.js';
 
 export interface RoutedCutsDeps extends CutTakerDeps, Omit<CutMoverDeps, 'take'> {

@@ -17,6 +17,7 @@ import {
   assert,
   closingError,
   harmless,
+  isLeaderLost,
   isThemisError,
   ThemisError,
 } from '../../runtime/base/index.js';
@@ -468,11 +469,6 @@ const refusals: ReadonlySet<string> = new Set([
   'THEMIS_PERMISSION_DENIED',
 ]);
 const nodeFailures: ReadonlySet<string> = new Set(['THEMIS_UNAVAILABLE', 'THEMIS_OUTCOME_UNKNOWN']);
-
-/** Whether another node may answer the call that failed with this error. */
-export function isLeaderLost(error: unknown): error is ThemisError {
-  return isThemisError(error, 'THEMIS_UNAVAILABLE') || isThemisError(error, 'THEMIS_NOT_LEADER');
-}
 
 interface OpenRead {
   readonly work: (service: ShardService) => Promise<unknown>;

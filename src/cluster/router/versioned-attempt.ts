@@ -33,6 +33,7 @@ import {
 } from '../../protocols/transaction/index.js';
 import {
   groupBy,
+  isLeaderLost,
   isThemisError,
   type KeyRange,
   must,
@@ -42,7 +43,6 @@ import {
 import { readBy, type StoreCursor } from '../../storage/state/index.js';
 import type { TransactionCommit } from '../../store/contract/index.js';
 import { HeldVersion } from './held-shard.js';
-import { isLeaderLost } from './shard-leader.js';
 import { ShardLedger } from './shard-ledger.js';
 import type { RoutedShards } from './shard-route.js';
 

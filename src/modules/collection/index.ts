@@ -3,10 +3,10 @@
  * Invariants: every write reads the stored definition in its transaction, so each index that is
  * ready has exactly the entries of the records, whichever release of a program wrote them.
  */
-export { checkCollection, type IndexCheck } from './check.js';
+export { checkCollection } from './check.js';
 export { openCollection, type UntypedCollection } from './collection.js';
 export { readDefinitions, type StoredDefinition } from './definition.js';
-export { collectionAt, isRecordKey, recordJson, recordsWithExpiries } from './inspect.js';
+export { isRecordKey, recordJson, recordsWithExpiries, refuseCollections } from './inspect.js';
 export { Themis, typed } from './method.js';
 export type {
   Collection,

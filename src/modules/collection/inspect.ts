@@ -1,6 +1,8 @@
 /** Stored records for the command line, which knows no types. */
+
 import type { Themis } from '../../api/database/index.js';
-import { bufferOf, isThemisError, toTagged } from '../../runtime/base/index.js';
+import { bufferOf, latin1, toTagged, usageError } from '../../runtime/base/index.js';
+import { unlessRefused } from '../../runtime/io/index.js';
 import { readDefinitions } from './definition.js';
 import { asBuffers, CollectionLayout, type Fields, recordIn } from './layout.js';
 import { wholeSpan } from './ranges.js';
@@ -18,12 +20,15 @@ export async function* recordsWithExpiries(
   }
 }
 
-/** A collection whose definition, records or index entries can begin with this prefix. */
-export async function collectionAt(db: Themis, prefix: Uint8Array): Promise<string | undefined> {
-  const text = bufferOf(prefix).toString('latin1');
+/** For a restore of a prefix, which cannot change records and their index entries in one commit. */
+export async function refuseCollections(db: Themis, prefix: Uint8Array): Promise<void> {
+  const text = latin1(prefix);
   const overlaps = (own: string): boolean => own.startsWith(text) || text.startsWith(own);
   const names = overlaps('!$') ? [...(await readDefinitions(db)).keys()] : [];
-  return names.find((name) => [`!$!${name}`, `!$${name}!`, `!$${name}$`].some(overlaps));
+  const name = names.find((one) => [`!$!${one}`, `!$${one}!`, `!$${one}$`].some(overlaps));
+  if (name === undefined) return;
+  const advice = 'restore with --copy, then use "themis collection export" and "import"';
+  throw usageError(`--prefix would break the indexes of the collection ${name}; ${advice}`);
 }
 
 export function isRecordKey(key: Uint8Array): boolean {
@@ -32,10 +37,6 @@ export function isRecordKey(key: Uint8Array): boolean {
 
 /** A record as tagged JSON; null for an entry that no collection has written. */
 export function recordJson(key: Uint8Array, value: Uint8Array): string | null {
-  try {
-    return isRecordKey(key) ? JSON.stringify(toTagged(recordIn(bufferOf(value), key))) : null;
-  } catch (error) {
-    if (isThemisError(error, 'LEVEL_DECODE_ERROR')) return null;
-    throw error;
-  }
+  const decode = () => JSON.stringify(toTagged(recordIn(bufferOf(value), key)));
+  return isRecordKey(key) ? unlessRefused(decode, 'LEVEL_DECODE_ERROR') : null;
 }

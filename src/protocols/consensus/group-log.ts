@@ -6,7 +6,7 @@
  * (log matching: Ongaro, Consensus: Bridging Theory and Practice, 3.5); the first block begins
  * after the base.
  */
-import { assert } from '../../runtime/base/index.js';
+import { assert, lowerBound } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { EntryBlock, EntryName } from './entry-block.js';
 import type { IndexRange } from './message.js';
@@ -214,14 +214,8 @@ export class GroupLog {
 
   /** Position of the first block that ends at or after `index`. */
   #find(index: number): number {
-    let low = this.#from;
-    let high = this.#blocks.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((this.#blocks[middle] as EntryBlock).lastIndex < index) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    const isBefore = (at: number): boolean => (this.#blocks[at] as EntryBlock).lastIndex < index;
+    return lowerBound(this.#from, this.#blocks.length, isBefore);
   }
 
   #shorten(): void {

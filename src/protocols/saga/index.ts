@@ -21,7 +21,7 @@ export type {
   SagaStep,
   StepTransactionOptions,
 } from './definition.js';
-export { addSagaCounts, ReportedSagas, type SagaCount } from './saga-counts.js';
+export { addSagaCounts, ReportedSagas } from './saga-counts.js';
 export type { SagaDatabase, SagaRecords } from './saga-database.js';
 export { defineSagaMetrics, type SagaMeter, silentSagaMeter } from './saga-metrics.js';
 export type { Direction, SagaState, ThrownError } from './saga-record.js';

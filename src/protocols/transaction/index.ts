@@ -85,7 +85,6 @@ export {
   type UnfinishedTransactions,
   unfinishedOver,
 } from './common/unfinished-transactions.js';
-export type { VotingAnswer, VotingMessage } from './common/voting-messages.js';
 export { votingAnswer, votingMessage } from './common/voting-wire.js';
 export type { HeldExpiries, OnVersion, WriteCheck } from './common/write-check.js';
 export { commitInOneRound } from './coordinator/percolator.js';

@@ -113,3 +113,7 @@ export function alignUp(value: number, step: number): number {
   const rest = value % step;
   return rest === 0 ? value : value + (step - rest);
 }
+
+export function latin1(bytes: Uint8Array): string {
+  return bufferOf(bytes).toString('latin1');
+}

@@ -205,6 +205,11 @@ export function isThemisError(error: unknown, code?: ErrorCode): error is Themis
   return error instanceof ThemisError && (code === undefined || error.code === code);
 }
 
+/** Whether another node may answer the call that failed with this error. */
+export function isLeaderLost(error: unknown): error is ThemisError {
+  return isThemisError(error, 'THEMIS_UNAVAILABLE') || isThemisError(error, 'THEMIS_NOT_LEADER');
+}
+
 /** True if a close, a lost leader or a conflict stopped the work, and not a fault of its own. */
 export function wasInterrupted(error: unknown): boolean {
   const statuses = ['UNAVAILABLE', 'CANCELLED', 'UNKNOWN', 'DEADLINE_EXCEEDED', 'ABORTED'];

@@ -136,7 +136,7 @@ export {
   within,
 } from './time/clock.js';
 export { machineMs, nodeClock } from './time/clock-node.js';
-export { EventLoopHold, type EventLoopHoldDeps } from './time/event-loop-hold.js';
+export { EventLoopHold } from './time/event-loop-hold.js';
 export { eagerDefer, globalTiming } from './time/global-time.js';
 export type { Random, RandomStream } from './time/random.js';
 export { seededRandom, systemRandom } from './time/random-seeded.js';

@@ -7,7 +7,12 @@
  * Invariant: a copy is deleted only after the copy that stays was read from its disk and verified.
  * An interrupted repair therefore leaves at worst a surplus copy, which the next one deletes.
  */
-import { type ErrorCode, isThemisError, ThemisError } from '../../runtime/base/index.js';
+import {
+  type ErrorCode,
+  isLeaderLost,
+  isThemisError,
+  ThemisError,
+} from '../../runtime/base/index.js';
 import type { FragmentName } from '../device/index.js';
 import type { FragmentCopy, FragmentHosts, LocatedValue } from './fragment-hosts.js';
 import { fragmentLength, slotBytes, strideOf, stripeLength } from './stripe-layout.js';
@@ -42,7 +47,7 @@ export async function repairStripes(
         await repairStripe(deps, value, stripe);
       } catch (error) {
         errors.push(asThemisError(error, 'repairing a stripe'));
-        if (isThemisError(error, 'THEMIS_CLOSED') || isInterruption(error)) return;
+        if (isThemisError(error, 'THEMIS_CLOSED') || isLeaderLost(error)) return;
       }
     }
   };
@@ -50,11 +55,6 @@ export async function repairStripes(
   await Promise.all(Array.from({ length }, work));
   const error = errors.find(({ code }) => gravest.includes(code)) ?? errors[0];
   if (error !== undefined) throw error;
-}
-
-/** A node was lost or the leader changed: the error says nothing about the value. */
-export function isInterruption(error: unknown): boolean {
-  return isThemisError(error, 'THEMIS_UNAVAILABLE') || isThemisError(error, 'THEMIS_NOT_LEADER');
 }
 
 async function repairStripe(

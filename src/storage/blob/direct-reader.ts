@@ -8,9 +8,11 @@
  * never returned, since a task may still write to it; at most `tasksMax` of libuv's threads are in
  * use, even if devices hang.
  */
-import { isThemisError, must } from '../../runtime/base/index.js';
+
+import { must } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { TimerHandle, Timers } from '../../runtime/io/index.js';
+import { unlessRefused } from '../../runtime/io/index.js';
 import {
   type FragmentReads,
   fragmentRowNumbers,
@@ -266,12 +268,7 @@ export class DirectReader {
   }
 
   #open(path: string): number | null {
-    try {
-      return this.#deps.reads.open(path);
-    } catch (error) {
-      if (isThemisError(error, 'THEMIS_KERNEL_ARGUMENT')) return null;
-      throw error;
-    }
+    return unlessRefused(() => this.#deps.reads.open(path), 'THEMIS_KERNEL_ARGUMENT');
   }
 
   #closeVolume(path: string): void {

@@ -23,7 +23,6 @@ export type { BlobNames } from './blob-generation.js';
 export { type BlobExtent, BlobPins } from './blob-pins.js';
 export type { BlobDevices, WriteDevices } from './blob-ports.js';
 export { type ByteRange, readInChunks } from './blob-read-stream.js';
-export { isInterruption } from './blob-repair.js';
 export { BlobStore } from './blob-store.js';
 export {
   type BlobCompute,

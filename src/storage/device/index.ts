@@ -23,7 +23,7 @@ export {
   type FragmentLocation,
   type FragmentMemory,
 } from './device-set.js';
-export { type DeviceRole, type DeviceRow, readTable, tableName } from './device-table.js';
+export { type DeviceRow, readTable, tableName } from './device-table.js';
 export {
   type DeviceTasks,
   type DeviceThreads,
@@ -39,7 +39,6 @@ export {
   sealedFragment,
   sealFragment,
 } from './fragment.js';
-export type { FragmentSpot } from './fragment-index.js';
 export {
   type FragmentRead,
   FragmentReader,

@@ -19,7 +19,7 @@
  * Every open of LevelDB begins a new MANIFEST, so the file expires when another program opens the
  * folder. It is not synced: if it is lost or torn, the search is repeated.
  */
-import { bufferOf } from '../../runtime/base/index.js';
+import { latin1 } from '../../runtime/base/index.js';
 import { withFile } from '../../runtime/io/index.js';
 import type { BlockFormat } from '../../runtime/kernel/index.js';
 import { checkLog, LogFileWriter } from './leveldb-log.js';
@@ -73,7 +73,7 @@ function writeLog(folder: string, borders: TableBorders, files: FolderFiles): nu
   try {
     let { sequence } = logged;
     for (const entry of staleKeys(folder, version.liveTables, splitKeys, files)) {
-      if (logged.keys.has(nameOf(entry.key))) continue;
+      if (logged.keys.has(latin1(entry.key))) continue;
       log ??= new LogFileWriter(fileSystem, partial, kernel);
       log.append(encodeWrite({ ...entry, sequence: ++sequence }));
     }
@@ -99,17 +99,13 @@ function readLogs(folder: string, version: LevelDbVersion, { fileSystem, kernel 
     withFile(fileSystem, `${folder}/${name}`, { access: 'read' }, (file) =>
       checkLog(file, kernel, (record) => {
         for (const { key, sequence } of decodeWrite(record)) {
-          logged.keys.add(nameOf(key));
+          logged.keys.add(latin1(key));
           logged.sequence = Math.max(logged.sequence, sequence);
         }
       }),
     );
   }
   return logged;
-}
-
-function nameOf(key: Uint8Array): string {
-  return bufferOf(key).toString('latin1');
 }
 
 function numberIn(name: string): number {

@@ -12,7 +12,7 @@ export {
   openError,
   storeError,
 } from './leveldb-errors.js';
-export { nextCompactionStep, type StepQuery } from './leveldb-steps.js';
+export { nextCompactionStep } from './leveldb-steps.js';
 export { readVersion, removeUnusedTables, tablesIn } from './leveldb-unused.js';
 export type { LiveTable, NamedTable } from './leveldb-version.js';
 export {
@@ -29,7 +29,7 @@ export {
   writeDescription,
 } from './linked-snapshot.js';
 export { restoreLinked } from './linked-snapshot-restore.js';
-export { type ReopenSpace, reopenSpace } from './reopen-space.js';
+export { reopenSpace } from './reopen-space.js';
 export {
   allSound,
   decideRepair,

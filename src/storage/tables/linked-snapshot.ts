@@ -62,10 +62,8 @@ export function linkedPaths(fileSystem: FileSystem, directory: string): string[]
 /** Whether a linked snapshot of this data folder was set aside as damaged. */
 export function hasLinkedAside(fileSystem: FileSystem, directory: string): boolean {
   const folder = `${directory}/aside`;
-  return (
-    fileSystem.stat(folder) !== null &&
-    fileSystem.list(folder).some((name) => linkedName.test(name))
-  );
+  const names = fileSystem.stat(folder) === null ? [] : fileSystem.list(folder);
+  return names.some((name) => linkedName.test(name));
 }
 
 export function nextLinkedPath(fileSystem: FileSystem, directory: string, index: number): string {

@@ -20,7 +20,7 @@ export { LogWriter, type LogWriterStatus } from './log-writer.js';
 export { giveUpSegments, missingText } from './missing-segments.js';
 export { createPreparationPool, makeBallast, type PreparationPool } from './preparation.js';
 export { readRecordHeader, recordHeaderBytes, recordKinds, writeRecordHeader } from './record.js';
-export { type RecoveredLog, recoverLog } from './recovery.js';
+export { type RecoveredLog, recoverLog, requireSegments } from './recovery.js';
 export {
   isShortOfSpace,
   logDirectory,

@@ -6,7 +6,7 @@
  * batch when the batch header is bad too. Records after damage are delivered; the damages list the
  * gaps. Only where loss is accepted does a damage or a gap end the log.
  */
-import { alignUp, KiB, ThemisError } from '../../runtime/base/index.js';
+import { alignUp, invalid, KiB, type ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { type FileHandle, parentOf } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
@@ -458,8 +458,7 @@ export class RecoveryScan {
 }
 
 function tooLong(segment: FoundSegment, offset: number, byteLength: number): ThemisError {
-  return new ThemisError(
-    'THEMIS_CONFIG_INVALID',
+  return invalid(
     `The batch at ${segment.path}:${offset} has ${byteLength} bytes, more than the memory given ` +
       'to read the log; give at least what it was written with.',
   );

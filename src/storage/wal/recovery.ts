@@ -13,7 +13,7 @@
  */
 import { defect, probe, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { systemFailure, withFile } from '../../runtime/io/index.js';
+import { type FileSystem, systemFailure, withFile } from '../../runtime/io/index.js';
 import type { Damage, StreamRange } from './damage.js';
 import type { LogRecord } from './log-record.js';
 import type { LogTail } from './log-tail.js';
@@ -105,7 +105,8 @@ export function recoverLog(deps: RecoverLogDeps): RecoveredLog {
 }
 
 function recover(deps: RecoverLogDeps): RecoveredLog {
-  if (deps.acceptLoss !== true && isShort(0, deps)) requireSegments(deps);
+  const mustHaveFiles = deps.acceptLoss !== true && isShort(0, deps);
+  if (mustHaveFiles) requireSegments(deps.fileSystem, deps.directory, deps.adviceWithoutFiles);
   const store = new SegmentStore(deps);
   try {
     return recoverFrom(store, deps);
@@ -115,11 +116,11 @@ function recover(deps: RecoverLogDeps): RecoveredLog {
 }
 
 /** Runs before any write: the folder may be the mount point of a temporarily absent drive. */
-function requireSegments({ fileSystem, directory, adviceWithoutFiles = '' }: RecoverLogDeps): void {
+export function requireSegments(fileSystem: FileSystem, directory: string, advice = ''): void {
   const folder = logDirectory(directory);
   const names = fileSystem.stat(folder) === null ? [] : fileSystem.list(folder);
   if (names.some((name) => segmentSequence(name) !== null)) return;
-  const message = `${folder} has no log files. Put the missing files back${adviceWithoutFiles}.`;
+  const message = `${folder} has no log files. Put the missing files back${advice}.`;
   throw new ThemisError('THEMIS_LOG_CORRUPT', message);
 }
 

@@ -2,7 +2,7 @@
  * Finds the segments of a log and reads their headers: refuses those of another cluster, node or
  * version, and takes the good copy where one of the two is damaged.
  */
-import { bufferOf, ThemisError } from '../../runtime/base/index.js';
+import { bufferOf, invalid, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { type FileSystem, readDamaged, withFile } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
@@ -199,8 +199,7 @@ function checkHeader(
     );
   }
   if (header.segmentBytes !== segmentBytes) {
-    throw new ThemisError(
-      'THEMIS_CONFIG_INVALID',
+    throw invalid(
       `${path} belongs to a log with segments of ${header.segmentBytes} bytes, not ` +
         `${segmentBytes}; open it with the size it was made with.`,
     );

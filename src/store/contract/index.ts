@@ -31,6 +31,7 @@ export type {
   ReportedNode,
   SingleReport,
 } from './health-report.js';
+export { orIfUnknown } from './legacy.js';
 export { closeRange, mergedCursor, openRanges } from './node-ranges.js';
 export type {
   CopyReport,

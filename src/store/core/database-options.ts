@@ -48,7 +48,7 @@ export function absolute(location: string): string {
 }
 
 /**
- * Resolves the symbolic links in `folder`, if `path` leads into that folder by any spelling. A store
+ * Resolves the symbolic links in `folder`, if `path` leads into it by any spelling. A store
  * opens files by name as long as it runs, and a link that changes must not lead it into another
  * store. Links inside the folder stay, because they move with it.
  */

@@ -30,7 +30,7 @@ import type { EncodedValue, ValueStat } from '../contract/index.js';
 import { HoldingCursor, WaitingCursor } from '../scans/index.js';
 import { type BlobSink, ValueWriter } from '../values/index.js';
 import type { ChangeFeed } from '../watch/index.js';
-import { notFound } from '../writes/index.js';
+import { isKeyList, notFound } from '../writes/index.js';
 import type { Backend } from './backend/backend.js';
 import type { OpenState } from './backend/open-state.js';
 import { clearEntries, deleteOlder } from './clear-entries.js';
@@ -230,7 +230,7 @@ export class Store {
   /** Deletes keys that were not written after version `upTo`; resolves with their number. */
   clearUpTo(what: KeyRange | readonly Uint8Array[], upTo: number): Promise<number> {
     const { metrics } = this.#deps;
-    if (isList(what)) return deleteOlder(this, metrics, what, upTo);
+    if (isKeyList(what)) return deleteOlder(this, metrics, what, upTo);
     const cursor = this.cursor(what, this.#deps.log.committedIndex);
     return clearEntries(this, metrics, cursor, upTo, Number.POSITIVE_INFINITY);
   }
@@ -526,8 +526,4 @@ function createReader(deps: StoreDeps, { pending }: Committer): VersionedReader 
 
 function isInline(value: StoredValue | undefined): value is Buffer | undefined {
   return !(value instanceof BlobReference);
-}
-
-function isList(what: object): what is readonly Uint8Array[] {
-  return Array.isArray(what);
 }

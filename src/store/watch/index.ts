@@ -19,7 +19,6 @@ export {
   commitsOf,
   isChangeOf,
   isOfTerritory,
-  type PackedPage,
   PageCommands,
   packPage,
   putsLarge,

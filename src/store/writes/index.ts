@@ -3,7 +3,7 @@
  * Invariants: no write overtakes an earlier call on one of its keys.
  */
 
-export { Latch, Latches } from './latches.js';
+export { isKeyList, Latch, Latches } from './latches.js';
 export {
   type LatchedWrite,
   OrderedWrites,

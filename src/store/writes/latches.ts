@@ -346,7 +346,7 @@ function waitFor(latches: readonly Latch[]): LatchWait | null {
   return wait.isOver ? null : wait;
 }
 
-function isKeyList(scope: LatchScope): scope is readonly Uint8Array[] {
+export function isKeyList(scope: object): scope is readonly Uint8Array[] {
   return Array.isArray(scope);
 }
 

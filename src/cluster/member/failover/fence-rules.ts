@@ -14,6 +14,7 @@ import {
 } from '../../../protocols/metadata/index.js';
 import { invalid, ThemisError } from '../../../runtime/base/index.js';
 import { groupName, withoutNode } from '../../../store/health/index.js';
+import { isSameMember } from '../../replica/index.js';
 import { withSpareFor } from './spares.js';
 
 export interface NodeNeed {
@@ -105,7 +106,7 @@ export function fenceUpdate(
 /** Whether the node takes part under the name that the directory has for it. */
 export function isCurrent(answer: Introduction, { nodes }: Topology): boolean {
   const self = answer.membership?.self;
-  return isTakingPart(answer) && nodes.some((record) => isSame(record, self));
+  return isTakingPart(answer) && nodes.some((record) => isSameMember(record, self));
 }
 
 /** The voters of each shard, as its newest leader reports them. */
@@ -120,12 +121,8 @@ function groupsOf({ shards, nodes }: Topology, current: readonly Introduction[])
     const replicas = voters.map((voter) => ({
       node: voter.node,
       isVoter: true,
-      counts: storing.some(({ membership }) => isSame(voter, membership?.self)),
+      counts: storing.some(({ membership }) => isSameMember(voter, membership?.self)),
     }));
     return { shard, replicas, isLed: group !== undefined };
   });
-}
-
-function isSame(a: MemberName, b: MemberName | undefined): boolean {
-  return a.node === b?.node && a.incarnation === b.incarnation;
 }

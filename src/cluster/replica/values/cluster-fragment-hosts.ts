@@ -3,14 +3,13 @@
  * and deletions carry the leader's ballot as a fencing token, so that a deposed leader cannot
  * delete a copy that the new one relies on.
  */
-import { must, ThemisError } from '../../../runtime/base/index.js';
+import { isLeaderLost, must, ThemisError } from '../../../runtime/base/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
 import {
   type CatalogValue,
   digestOf,
   type FragmentCopy,
   type FragmentHosts,
-  isInterruption,
   type LocatedValue,
   type Manifest,
   type PlaceZones,
@@ -178,7 +177,7 @@ class ValueOnNodes implements LocatedValue {
     try {
       await sendFragment(kernel, this.#node(place), name, { memory, offset, bytes });
     } catch (error) {
-      if (!isInterruption(error)) this.zones.refusing.add(place);
+      if (!isLeaderLost(error)) this.zones.refusing.add(place);
       throw error;
     }
     this.zones.refusing.delete(place);

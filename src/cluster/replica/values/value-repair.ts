@@ -4,6 +4,7 @@
  */
 
 import type { ValueRisk } from '../../../protocols/metadata/index.js';
+import { isLeaderLost } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { EventRecorder } from '../../../runtime/events/index.js';
 import type { TimerHandle, Timing } from '../../../runtime/io/index.js';
@@ -11,7 +12,6 @@ import type { Kernel } from '../../../runtime/kernel/index.js';
 import {
   decodeManifest,
   deviceBytes,
-  isInterruption,
   type RepairMetrics,
   ShardRepair,
   stripeCount,
@@ -104,7 +104,7 @@ export class ValueRepair {
           };
         },
         failed: (error) => {
-          if (isInterruption(error)) term.membership = null;
+          if (isLeaderLost(error)) term.membership = null;
         },
       },
     });
@@ -184,7 +184,7 @@ async function repairPage(
   const range = { after, last: page.at(-1)?.blob ?? Number.POSITIVE_INFINITY };
   const { repaired, failures } = await repair.repair(range, () => repair.inspect(page));
   const errors = [...failures.values()];
-  const interruption = errors.find(isInterruption);
+  const interruption = errors.find(isLeaderLost);
   if (interruption !== undefined) throw interruption;
   const why = errors.at(-1)?.message ?? null;
   return { ...reportOf(page), repaired, failed: errors.length, why };

@@ -2,8 +2,10 @@
  * Commits at a node of feature level 0. It tracks no reads and gives no turns: the caller reads
  * values with their versions, and the node validates those versions.
  */
+
 import type { ShardCommits } from '../../../protocols/transaction/index.js';
-import { isThemisError, ThemisError } from '../../../runtime/base/index.js';
+import { ThemisError } from '../../../runtime/base/index.js';
+import { orIfUnknown } from '../../../store/contract/index.js';
 import { type AtShard, methods } from '../calls/table.js';
 
 /** Uses the earlier form of a call wherever it suffices, and where the node lacks the newer one. */
@@ -46,13 +48,6 @@ export function withEarlierCalls(current: ShardCommits, at: AtShard): ShardCommi
       await inOneCall(ends, current.finishAll, at(methods.finishCommit));
     },
   };
-}
-
-function orIfUnknown<T>(call: Promise<T>, instead: () => Promise<T>): Promise<T> {
-  return call.catch((error: unknown) => {
-    if (!isThemisError(error, 'THEMIS_CALL_UNKNOWN')) throw error;
-    return instead();
-  });
 }
 
 /** A node that tracks no reads cannot be the leader that tracked the reads of this transaction. */

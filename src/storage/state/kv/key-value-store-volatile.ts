@@ -3,7 +3,7 @@
  * snapshot or an iterator only keeps the root of its time.
  */
 
-import { bufferOf, type KeyRange, must, ThemisError } from '../../../runtime/base/index.js';
+import { type KeyRange, latin1, must, ThemisError } from '../../../runtime/base/index.js';
 import type { RandomStream } from '../../../runtime/io/index.js';
 import type {
   KeyCount,
@@ -176,10 +176,6 @@ class VolatileStore implements KeyValueStore {
 
 function checkOpen(isOpen: boolean): void {
   if (!isOpen) throw new ThemisError('THEMIS_CLOSED', 'The state is closed; open it again.');
-}
-
-function latin1(bytes: Uint8Array): string {
-  return bufferOf(bytes).toString('latin1');
 }
 
 function entryOf({ key, value }: TreapNode): KeyValueEntry {

@@ -7,10 +7,8 @@
  *   devices   refuse writes, as a read-only disk does
  */
 
-import { ThemisError } from '../../../runtime/base/index.js';
 import {
   alignedBytes,
-  type FileSystem,
   nodeFileSystem,
   SystemError,
   setImmediate,
@@ -21,8 +19,7 @@ import {
   Log,
   type LogDriver,
   logControlWords,
-  logDirectory,
-  segmentSequence,
+  requireSegments,
 } from '../../../storage/wal/index.js';
 import { acquireReadLock } from '../folder/folder-lock.js';
 import { examineLog, type LogReport } from '../log/log-service.js';
@@ -51,16 +48,10 @@ export function readingOnly(threads: DeviceThreads): DeviceThreads {
   };
 }
 
-/** Refuses a log without files: recovery would create a segment, which needs a write. */
-function requireSegments(fileSystem: FileSystem, directory: string): void {
-  const folder = logDirectory(directory);
-  const names = fileSystem.stat(folder) === null ? [] : fileSystem.list(folder);
-  if (names.some((name) => segmentSequence(name) !== null)) return;
-  const advice =
-    'Put the missing files back. Or copy the folder, and open the copy without readOnly and with ' +
-    "recovery: 'accept-loss': a new log must be written.";
-  throw new ThemisError('THEMIS_LOG_CORRUPT', `${folder} has no log files. ${advice}`);
-}
+/** For a log without files: recovery would create a segment, which needs a write. */
+const adviceWithoutFiles =
+  '. Or copy the folder, and open the copy without readOnly and with ' +
+  "recovery: 'accept-loss': a new log must be written";
 
 export function createReadOnlyBackend(location: string, options: NodeBackendOptions): Backend {
   const node = createNodeBackend(options);
@@ -88,7 +79,7 @@ export function createReadOnlyBackend(location: string, options: NodeBackendOpti
       };
     },
     startLog: async (start, { ring }) => {
-      requireSegments(fileSystem, start.directory);
+      requireSegments(fileSystem, start.directory, adviceWithoutFiles);
       const staging = alignedBytes(Math.max(stagingBytes, start.segmentBytes ?? 0));
       const report = examineLog(start, { fileSystem, kernel: kernel.kernel, staging });
       return { log: new ReadOnlyLog(ring, report), report };

@@ -3,7 +3,7 @@
  * opens the files for each call, so an idle watch holds no file and pins no segment.
  */
 
-import { isThemisError, type KeyRange } from '../../../runtime/base/index.js';
+import { isThemisError, type KeyRange, lowerBound } from '../../../runtime/base/index.js';
 import {
   historySequence,
   LogReader,
@@ -127,13 +127,8 @@ function startOf(
       throw error;
     }
   };
-  let [from, to] = [0, sequences.length];
-  while (to - from > 1) {
-    const middle = (from + to) >>> 1;
-    if (isEarly(sequences[middle] as number)) from = middle;
-    else to = middle;
-  }
-  return sequences[from] ?? 0;
+  const late = lowerBound(1, sequences.length, (at) => isEarly(sequences[at] as number));
+  return sequences[late - 1] ?? 0;
 }
 
 /** The first index that `indexOf` finds in the stream's records of a segment; null without one. */

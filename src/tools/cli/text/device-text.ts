@@ -1,8 +1,9 @@
 /** Devices of large values, in words and tables. */
 
 import type { Themis } from '../../../api/database/index.js';
-import { groupBy, isThemisError, must } from '../../../runtime/base/index.js';
+import { groupBy, must } from '../../../runtime/base/index.js';
 import type { FileSystem } from '../../../runtime/io/index.js';
+import { unlessRejected } from '../../../runtime/io/index.js';
 import type { DeviceStatus } from '../../../store/contract/index.js';
 import { escapedLine } from './escapes.js';
 import type { Style } from './style.js';
@@ -80,9 +81,8 @@ export function sharedDriveText(
  */
 export async function surveyed(store: Themis): Promise<void> {
   if ((await store.devices()).length === 0) return;
-  await new Promise<void>((resolve, reject) => {
+  const survey = new Promise<void>((resolve, reject) => {
     store.repair({ onProgress: () => resolve() }).then(() => resolve(), reject);
-  }).catch((error: unknown) => {
-    if (!isThemisError(error, 'THEMIS_READ_ONLY')) throw error;
   });
+  await unlessRejected(survey, 'THEMIS_READ_ONLY');
 }
