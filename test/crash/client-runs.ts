@@ -52,6 +52,7 @@ export async function runClients(job: ClientJob, plan: KillPlan): Promise<KeyVal
   let isPauseDue = plan.pauseMs !== undefined;
   if (left === 0) killLater(child, plan.delayMs);
   child.stdout.setEncoding('utf8').on('data', (chunk: string) => {
+    patience.refresh();
     text += chunk;
     const before = left;
     left -= chunk.split('\n').length - 1;

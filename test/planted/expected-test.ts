@@ -3,9 +3,9 @@ import { test as anyTest } from 'uvu';
 
 export * from 'uvu';
 
-/** The beginning of their names, from the query of the import. */
+/** A part of their names, from the query of the import. */
 const expected = new URL(import.meta.url).searchParams.get('name') ?? '';
 
 export const test = Object.assign((...[name, run]: Parameters<typeof anyTest>) => {
-  if (name.startsWith(expected)) anyTest(name, run);
+  if (name.includes(expected)) anyTest(name, run);
 }, anyTest);

@@ -6,7 +6,7 @@ import { spawn } from 'node:child_process';
 import * as fs from 'node:fs';
 import * as os from 'node:os';
 import * as path from 'node:path';
-import { fileURLToPath, pathToFileURL } from 'node:url';
+import { fileURLToPath } from 'node:url';
 
 export interface PlantedBug {
   readonly name: string;
@@ -19,7 +19,7 @@ export interface PlantedBug {
   readonly test: string;
   /** Argument that chooses the file's cases. Without it, only the expected test runs. */
   readonly filter?: string;
-  /** The name, or the beginning of it, of the test that must fail. */
+  /** The name, or a part of it, of the test that must fail. */
   readonly expects: string;
 }
 
@@ -142,7 +142,7 @@ export class Plantation {
       const run = await this.runWith([bug, ...narrowing], test, filter, seed);
       if (typeof run === 'string') return { problem: run, seed: null };
       const takesSeed = run.output.includes('THEMIS_TEST_SEED=');
-      if (failuresIn(run.output).some((name) => name.startsWith(expects))) {
+      if (failuresIn(run.output).some((name) => name.includes(expects))) {
         const control = await this.runWith(narrowing, test, filter, seed);
         return { problem: whyUnsound(test, control), seed: takesSeed ? seed : null };
       }
@@ -154,7 +154,7 @@ export class Plantation {
 
   /** The other tests of a file can take minutes, and decide nothing. */
   #onlyExpected({ test, expects }: PlantedBug): Edit {
-    const url = pathToFileURL(path.join(this.#output, 'test/planted/expected-test.js'));
+    const url = new URL('./expected-test.js', import.meta.url);
     url.searchParams.set('name', expects);
     return { file: test, find: "from 'uvu'", replace: `from ${JSON.stringify(url)}` };
   }

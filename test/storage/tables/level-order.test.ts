@@ -158,7 +158,8 @@ function splitTables(level: number, sequence: number): [Table, Table] {
 for (const [name, kernel] of Object.entries(bindings)) {
   test(`${name}: a key that is split over two tables outlasts the compaction of one`, async () => {
     const folder = nextPath();
-    const below = { level: 2, number: 80, writes: [{ key: 'a', sequence: 1, value: 'old' }] };
+    // With a table at level 2, LevelDB would widen the compaction to both.
+    const below = { level: 3, number: 80, writes: [{ key: 'a', sequence: 1, value: 'old' }] };
     writeFolder(folder, [...splitTables(1, 3), below]);
     const store = await open(folder, kernel);
     await store.compact(Buffer.from('a'), Buffer.from('a'));
