@@ -374,8 +374,9 @@ export const expiry: Topic = {
   'update gives the TTL of its sublevel to a new value only': async ({ db, prefix }) => {
     const timed = db.sublevel(prefix, { ttlMs: hourMs });
     const lasting = { ttlMs: Infinity };
-    await timed.batch([put('alone'), put('grouped'), put('in tx')], lasting);
+    await timed.batch([put('alone'), put('grouped'), put('in tx'), put('named')], lasting);
     await timed.update('alone', () => 'w');
+    await db.update('named', () => 'w', wrong<object>({ sublevel: timed }));
     const keys = ['grouped', 'new'].flatMap((key) => [key, key, key]);
     await Promise.all(keys.map((key) => timed.update(key, () => 'w')));
     await timed.transaction(async (tx) => {

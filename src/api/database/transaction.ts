@@ -297,11 +297,12 @@ export class Transaction<K = string, V = string> {
       await this.#run.writes.check(this.#storedKey(key(), options), options);
       return value;
     }
-    const isNew = options.ttlMs !== undefined || options.expiresMs !== undefined;
+    const isNew =
+      old === undefined || options.ttlMs !== undefined || options.expiresMs !== undefined;
     const kept = isNew ? undefined : this.#attempt.expiryOf(this.#storedKey(key(), options));
     // The default of a sublevel is for new values: a stored value keeps its lack of a TTL, too.
-    const isExempt = !isNew && old !== undefined && Reflect.get(this.#level, 'ttlMs') !== undefined;
-    const untimed = isExempt ? { ...options, ttlMs: Infinity } : options;
+    const hasDefault = Reflect.get(levelIn(this.#level, options), 'ttlMs') !== undefined;
+    const untimed = hasDefault && !isNew ? { ...options, ttlMs: Infinity } : options;
     const timed = kept === undefined ? untimed : { ...options, expiresMs: kept };
     await this.#run.writes.write(
       this.#level as AnyLevel,
