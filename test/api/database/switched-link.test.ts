@@ -50,17 +50,20 @@ const spellings = [
   { link: 'shop', location: 'shop', device: 'link/one' },
   { link: 'shop', location: 'link', device: 'shop/one' },
   { link: 'shop/one', location: 'shop', device: 'link' },
+  { link: './shop', location: 'shop', device: 'link/one', isNew: true },
 ];
 
-for (const { link, location, device } of spellings) {
+for (const { link, location, device, isNew } of spellings) {
   test(`a copy of ${location} spares the device ${device}, with a link to ${link}`, async () => {
     const root = temporaryFolder();
     const put = async (folder: string, key: string, devices?: string[]): Promise<void> => {
       const db = await open(`${root}/${folder}`, { devices, redundancy: 'NONE' });
       await db.put(key, key + large).finally(() => db.close());
     };
-    await (await open(`${root}/shop`)).close();
-    fs.mkdirSync(`${root}/shop/one`);
+    if (!isNew) {
+      await (await open(`${root}/shop`)).close();
+      fs.mkdirSync(`${root}/shop/one`);
+    }
     fs.symlinkSync(link, `${root}/link`);
     await put(location, 'old', [`${root}/${device}`]);
     fs.cpSync(`${root}/shop`, `${root}/copy`, { recursive: true });

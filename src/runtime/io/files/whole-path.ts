@@ -1,6 +1,6 @@
 /** Paths that do not depend on the working directory. */
 
-import { realpathSync } from 'node:fs';
+import { readlinkSync, realpathSync } from 'node:fs';
 import { basename, dirname, isAbsolute, join, relative, resolve, sep } from 'node:path';
 import { codeOf } from '../../base/index.js';
 import { unlessRefused } from '../system-failure.js';
@@ -23,7 +23,11 @@ export function wholePath(folder: string, follow: (path: string) => string = rea
 
 /** For comparisons: the system's own spelling, which also undoes letter case and short names. */
 export function canonicalPath(path: string): string {
-  return unlessRefused(() => wholePath(path, realpathSync.native)) ?? path;
+  // A link also counts before its target exists.
+  const target = (link: string) => resolve(canonicalPath(dirname(link)), readlinkSync(link));
+  const follow = (one: string): string =>
+    unlessRefused(() => realpathSync.native(one), 'ENOENT') ?? canonicalPath(target(one));
+  return unlessRefused(() => wholePath(path, follow)) ?? path;
 }
 
 /** Null if it was removed; absolute paths need none. */
