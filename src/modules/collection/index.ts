@@ -6,7 +6,7 @@
 export { checkCollection } from './check.js';
 export { openCollection, type UntypedCollection } from './collection.js';
 export { readDefinitions, type StoredDefinition } from './definition.js';
-export { isRecordKey, recordJson, recordsWithExpiries, refuseCollections } from './inspect.js';
+export { collectionOf, isRecordKey, recordJson, recordsWithExpiries } from './inspect.js';
 export { Themis, typed } from './method.js';
 export type {
   Collection,

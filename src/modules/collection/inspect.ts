@@ -1,9 +1,8 @@
 /** Stored records for the command line, which knows no types. */
 
 import type { Themis } from '../../api/database/index.js';
-import { bufferOf, latin1, toTagged, usageError } from '../../runtime/base/index.js';
+import { bufferOf, latin1, toTagged } from '../../runtime/base/index.js';
 import { unlessRefused } from '../../runtime/io/index.js';
-import { readDefinitions } from './definition.js';
 import { asBuffers, CollectionLayout, type Fields, recordIn } from './layout.js';
 import { wholeSpan } from './ranges.js';
 
@@ -20,15 +19,9 @@ export async function* recordsWithExpiries(
   }
 }
 
-/** For a restore of a prefix, which cannot change records and their index entries in one commit. */
-export async function refuseCollections(db: Themis, prefix: Uint8Array): Promise<void> {
-  const text = latin1(prefix);
-  const overlaps = (own: string): boolean => own.startsWith(text) || text.startsWith(own);
-  const names = overlaps('!$') ? [...(await readDefinitions(db)).keys()] : [];
-  const name = names.find((one) => [`!$!${one}`, `!$${one}!`, `!$${one}$`].some(overlaps));
-  if (name === undefined) return;
-  const advice = 'restore with --copy, then use "themis collection export" and "import"';
-  throw usageError(`--prefix would break the indexes of the collection ${name}; ${advice}`);
+/** The name of the collection whose definition, record or index entry would have this key. */
+export function collectionOf(key: Uint8Array): string | undefined {
+  return /^!\$!?([^!$]+)/.exec(latin1(key))?.[1];
 }
 
 export function isRecordKey(key: Uint8Array): boolean {

@@ -121,4 +121,27 @@ test('check finds the writes that bypassed a collection', async () => {
   );
 });
 
+test('an import of raw entries copies a collection, and never changes one', async () => {
+  const [machine, other] = [await withOrders(), new Machine()];
+  const { out: lines } = await run(machine, ['export']);
+  assert.is((await run(other, ['import'], lines)).exit, 0);
+  await other.use(async (db) => (await openOrders(db)).put({ id: 1, invoice: 'C' }));
+  for (const flags of [[], ['--resume']]) {
+    const { err } = await run(other, ['import', ...flags], lines);
+    assert.match(err, 'would break the collection orders');
+  }
+  assert.is((await run(other, ['collection', 'check', 'orders'])).exit, 0);
+});
+
+test('an import resumes inside a collection that it has begun', async () => {
+  const [machine, other] = [await withOrders(), new Machine()];
+  const more = Array.from({ length: 4_500 }, (_, at) => ({ id: 3 + at, invoice: `${at}` }));
+  await machine.use(async (db) => (await openOrders(db)).putMany(more));
+  const { out: lines } = await run(machine, ['export']);
+  const first = lines.split('\n').slice(0, 8_500).join('\n');
+  assert.match((await run(other, ['import'], first)).err, 'cut off');
+  assert.is((await run(other, ['import', '--resume'], lines)).exit, 0);
+  assert.is((await run(other, ['collection', 'check', 'orders'])).exit, 0);
+});
+
 test.run();

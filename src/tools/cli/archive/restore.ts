@@ -7,9 +7,10 @@ import {
   type Themis,
 } from '../../../api/database/index.js';
 import { spanFrom } from '../../../api/level/index.js';
-import { refuseCollections } from '../../../modules/collection/index.js';
+import { collectionOf, readDefinitions } from '../../../modules/collection/index.js';
 import {
   type KeyRange,
+  latin1,
   ThemisError,
   untilAborted,
   usageError,
@@ -114,6 +115,17 @@ async function confirmTakeover(context: CommandContext, point: RestorePoint): Pr
   const { value = [] } = await line.finally(() => stdin.destroy?.());
   if (/^y(es)?$/i.test(Buffer.from(value).toString().trim())) return;
   throw new ThemisError('THEMIS_ABORTED', 'Nothing was restored; --copy leaves the archive alone.');
+}
+
+/** Records and their index entries must change in one commit, and a restore writes key by key. */
+async function refuseCollections(target: Themis, prefix: Uint8Array): Promise<void> {
+  const reaches = (key: string): boolean => key.startsWith(latin1(prefix));
+  if (!reaches('!$!') && collectionOf(prefix) === undefined) return;
+  for (const name of (await readDefinitions(target)).keys()) {
+    if (name !== collectionOf(prefix) && ![`!$${name}`, `!$!${name}`].some(reaches)) continue;
+    const advice = 'restore with --copy, then use "themis collection export" and "import"';
+    throw usageError(`--prefix would break the indexes of the collection ${name}; ${advice}`);
+  }
 }
 
 /** Only a warning: a restored copy has its own id, and importing keys may be intended. */

@@ -1,6 +1,7 @@
 /** themis import [file]: stores entries from lines of JSON. */
 
 import { storeOf, type Themis } from '../../../api/database/index.js';
+import { collectionOf, readDefinitions } from '../../../modules/collection/index.js';
 import { isThemisError, KiB, ThemisError, usageError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { type OutageDeps, repeated } from '../../../store/backup/index.js';
@@ -46,6 +47,8 @@ class Importer {
   #entries = 0;
   #line = 0;
   #writes = 0;
+  /** The collections that the store had before this input. Raw entries would break their indexes. */
+  #collections: Map<string, unknown> | undefined;
   readonly #progress: ImportProgress;
   readonly #outages: OutageDeps;
   readonly #signal: AbortSignal;
@@ -107,6 +110,13 @@ class Importer {
 
   async #add(entry: ImportedEntry): Promise<void> {
     const { key, value, expiresMs } = entry;
+    const name = collectionOf(key);
+    if (name !== undefined) {
+      this.#collections ??= await repeated(this.#outages, () => readDefinitions(this.#store));
+      if (this.#progress.isSkipping) this.#collections.delete(name);
+      const advice = 'use "themis collection import", or an empty store';
+      if (this.#collections.has(name)) throw wrong(`would break the collection ${name}: ${advice}`);
+    }
     const writes = this.#writes;
     if (this.#progress.isSkipping) {
       if (entry.more) for await (const _ of this.#parts(entry));
