@@ -35,8 +35,8 @@ export const commitBugs: readonly PlantedBug[] = [
     file: 'src/protocols/transaction/participant/participant.js',
     find: '-lock.graceMs / sweepMs',
     replace: '0',
-    test: commits,
-    expects: 'a long commit by',
+    test: 'test/protocols/transaction/two-phase/participant.test.js',
+    expects: 'a long commit is aborted only after its grace',
   },
   {
     name: 'a log gets a short command before its superblock has the new version',

@@ -17,8 +17,8 @@ export const momentBugs: readonly PlantedBug[] = [
     file: 'src/cluster/replica/shards/shard-log.js',
     find: `pause === undefined ? end : Math.min(end, pause.index)`,
     replace: `end`,
-    test,
-    expects: 'a snapshot shows no write without one that was acknowledged before its call',
+    test: 'test/cluster/replica/shards/shard-log.test.js',
+    expects: 'a pause holds back what is committed behind it',
   },
   {
     name: 'a snapshot lacks what a transaction has not written in each shard',

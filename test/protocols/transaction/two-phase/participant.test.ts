@@ -112,7 +112,7 @@ async function preparedFor(keys: readonly string[], operationsMax: number) {
     await participant.prepare(key, { home: 1, keys: locked, operations }, () => undefined);
   }
   commands.length = 0;
-  return { participant, locks, commands };
+  return { participant, locks, commands, clock };
 }
 
 const commit = (transaction: string) => ({ transaction, isCommitted: true });
@@ -135,6 +135,20 @@ test('ends that do not fit into one command are written one by one', async () =>
   await participant.finishAll(['a', 'b'].map(commit));
   assert.equal(commands, [['a'], ['b']]);
   assert.ok(locks.isEmpty);
+});
+
+test('a long commit is aborted only after its grace', async () => {
+  const { participant, clock } = await preparedFor([], 100);
+  for (const graceMs of [0, 10_000]) {
+    const keys = { writes: [`${graceMs}`], reads: { keys: [], spans: [] }, graceMs };
+    participant.lock(`${graceMs}`, { keys, operations: [] });
+  }
+  const openAt = async (ms: number): Promise<number> => {
+    for (; clock.monotonicMs() - startMs < ms; await turn()) clock.advance(500);
+    return participant.open;
+  };
+  const startMs = clock.monotonicMs();
+  assert.equal([await openAt(1_000), await openAt(11_000), await openAt(14_000)], [2, 1, 0]);
 });
 
 test.run();
