@@ -11,7 +11,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect } from '../../src/index.js';
 import { identityOf } from '../../src/network/security/index.js';
-import { codeOf, must } from '../../src/runtime/base/index.js';
+import { codeOf, inLanes, must } from '../../src/runtime/base/index.js';
 import { dayMs, issueFor, nowMs } from '../network/security/certificates.js';
 import { DemoSite } from './demo-site.js';
 import { eventually } from './eventually.js';
@@ -123,7 +123,7 @@ async function blockCopies(): Promise<void> {
   const { endpoints, certificates } = site.demo;
   await site.stop(3);
   const db = await connect(endpoints, { certificates });
-  for (let put = 0; put < 4_000; put++) await db.put('overwritten', 'v'.repeat(50_000));
+  await inLanes(4_000, 32, () => db.put('overwritten', 'v'.repeat(50_000)));
   await db.close();
   for (const path of blockers()) {
     rmSync(path, { recursive: true, force: true });
