@@ -26,6 +26,7 @@ import {
   holdProcess,
   nodeClock,
   nodeTimers,
+  pinnedIn,
   systemRandom,
   type Timers,
   wholePath,
@@ -47,7 +48,7 @@ import {
   type StoreContents,
   type ValueStat,
 } from '../../store/contract/index.js';
-import { absolute, databaseOptions, pinnedIn } from '../../store/core/index.js';
+import { absolute, databaseOptions } from '../../store/core/index.js';
 import { pinnedChunks } from '../../store/scans/index.js';
 import { expiryOf, StreamSource } from '../../store/writes/index.js';
 import {

@@ -153,7 +153,7 @@ const aliases: ReadonlyMap<unknown, string> = new Map([
   ['binary', 'buffer'],
 ]);
 
-interface LevelEncodings {
+export interface LevelEncodings {
   readonly keyEncoding?: unknown;
   readonly valueEncoding?: unknown;
 }

@@ -1,16 +1,11 @@
 /** Adds the key to LEVEL_DECODE_ERROR. abstract-level decodes after the store has answered. */
 
 import { codeOf, harmless, messageOf, ThemisError } from '../../runtime/base/index.js';
-import { builtInOf } from './built-in-encodings.js';
+import { builtInOf, type LevelEncodings } from './built-in-encodings.js';
 import { throwWithCaller } from './coded-errors.js';
 import { quotedKey } from './key-text.js';
 import { type AnyLevel, prefixed, rootOf, storedKey } from './levels.js';
 import { storedRange } from './ranges.js';
-
-interface ReadEncodings {
-  readonly keyEncoding?: unknown;
-  readonly valueEncoding?: unknown;
-}
 
 const asBytes = { keyEncoding: 'buffer', valueEncoding: 'buffer' };
 /** The entry may have changed since, so the search for it must end. */
@@ -28,7 +23,7 @@ export function throwOfKey(
   error: unknown,
   level: AnyLevel,
   key: unknown,
-  options: ReadEncodings,
+  options: LevelEncodings,
 ): never {
   if (codeOf(error) !== 'LEVEL_DECODE_ERROR') throwWithCaller(error);
   const stored = storedKey(level, key, options.keyEncoding);
@@ -40,7 +35,7 @@ export async function throwOfEntries(
   error: unknown,
   level: AnyLevel,
   keys: readonly unknown[] | null,
-  options: ReadEncodings,
+  options: LevelEncodings,
 ): Promise<never> {
   if (codeOf(error) !== 'LEVEL_DECODE_ERROR') throwWithCaller(error);
   const encodings = [
@@ -56,7 +51,7 @@ export async function throwOfEntries(
 async function firstUndecodable(
   level: AnyLevel,
   keys: readonly unknown[] | null,
-  options: ReadEncodings,
+  options: LevelEncodings,
 ) {
   const prefixBytes = prefixed(level, Buffer.alloc(0)).length;
   for await (const [key, value] of storedEntries(level, keys, options)) {
@@ -76,7 +71,7 @@ async function firstUndecodable(
 async function* storedEntries(
   level: AnyLevel,
   keys: readonly unknown[] | null,
-  options: ReadEncodings,
+  options: LevelEncodings,
 ) {
   const root = rootOf(level) as AnyLevel;
   // The methods of the class make no spans.

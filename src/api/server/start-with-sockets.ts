@@ -23,12 +23,13 @@ import {
   nodeJsonCalls,
   nodeRuntime,
   nodeTimers,
+  pinnedIn,
   readingFrom,
   systemNames,
   systemRandom,
 } from '../../runtime/io/index.js';
 import { Archiver } from '../../store/backup/index.js';
-import { auditFileName, pinnedIn } from '../../store/core/index.js';
+import { auditFileName } from '../../store/core/index.js';
 import { announcedNode } from './announce-node.js';
 import { GrpcLinks } from './grpc-links.js';
 import { nodeAdmin } from './node-admin.js';

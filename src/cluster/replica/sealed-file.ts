@@ -1,14 +1,13 @@
 /** Files of one sealed block, which are replaced atomically. */
+
 import { ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { type FileSystem, readDamaged, withFile, writeSmallFile } from '../../runtime/io/index.js';
-import { type BlockFormat, checkSeal, type Kernel, sealBlock } from '../../runtime/kernel/index.js';
+import { readDamaged, withFile, writeSmallFile } from '../../runtime/io/index.js';
+import { type BlockFormat, checkSeal, sealBlock } from '../../runtime/kernel/index.js';
+import type { FolderFiles } from '../../storage/tables/index.js';
 import type { Backend } from '../../store/core/index.js';
 
-export interface ClusterPorts {
-  readonly fileSystem: FileSystem;
-  readonly kernel: Kernel;
-}
+export type ClusterPorts = FolderFiles;
 
 export function portsOf({ fileSystem, kernel }: Pick<Backend, 'fileSystem' | 'kernel'>) {
   return { fileSystem, kernel: kernel.kernel };

@@ -62,6 +62,7 @@ export { unchangedFiles } from './files/unchanged-files.js';
 export {
   canonicalPath,
   isWithin,
+  pinnedIn,
   readingFrom,
   wholePath,
   whyNoThreads,

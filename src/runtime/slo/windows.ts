@@ -12,11 +12,7 @@ export const tiers = [
 ] as const;
 
 /** Measurements from `fromMs` to `toMs`. */
-export interface TallySpan {
-  readonly fromMs: number;
-  readonly toMs: number;
-  readonly tally: Tally;
-}
+export type TallySpan = Readonly<WindowBucket>;
 
 /** A slot stores which part of its step was measured, so that the edge of a window is exact. */
 interface WindowBucket {

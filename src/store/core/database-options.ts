@@ -1,5 +1,5 @@
 /** Validates the options of a database and makes their paths absolute. */
-import { isAbsolute, join, relative, resolve } from 'node:path';
+import { relative, resolve } from 'node:path';
 import { ThemisError } from '../../runtime/base/index.js';
 import {
   isUrl,
@@ -8,13 +8,7 @@ import {
   type ValidatedOptions,
   validateOptions,
 } from '../../runtime/config/index.js';
-import {
-  canonicalPath,
-  isWithin,
-  unlessRefused,
-  wholePath,
-  withSlashes,
-} from '../../runtime/io/index.js';
+import { canonicalPath, pinnedIn, withSlashes } from '../../runtime/io/index.js';
 
 /** Drops unknown options. Throws THEMIS_CONFIG_INVALID. */
 export function databaseOptions(location: string, options: ThemisOptions): ValidatedOptions {
@@ -45,26 +39,6 @@ export function absolute(location: string): string {
   return typeof location === 'string' && location !== ''
     ? withSlashes(resolve(location))
     : location;
-}
-
-/**
- * Resolves the symbolic links in `folder`, if `path` leads into it by any spelling. A store
- * opens files by name as long as it runs, and a link that changes must not lead it into another
- * store. Links inside the folder stay, because they move with it.
- */
-export function pinnedIn(folder: string, path = folder): string {
-  // Opening reports a folder that cannot be reached.
-  const pinned = unlessRefused(() => wholePath(folder)) ?? folder;
-  if (path === folder) return pinned;
-  // The validation refuses it.
-  if (!isAbsolute(`${path}`)) return path;
-  const own = canonicalPath(folder);
-  for (const { index } of `${path}/`.matchAll(/\//g)) {
-    const reached = canonicalPath(path.slice(0, index + 1));
-    if (!isWithin(own, reached)) continue;
-    return withSlashes(join(pinned, relative(own, reached), path.slice(index)));
-  }
-  return path;
 }
 
 /**

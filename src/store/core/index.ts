@@ -27,13 +27,7 @@ export { BlobCatalog } from './blob-catalog.js';
 export { recordedClear } from './clear-entries.js';
 export { Committer } from './committer.js';
 export { damageText } from './damage-verdict.js';
-export {
-  absolute,
-  databaseOptions,
-  pinnedIn,
-  pinnedOptions,
-  wholePaths,
-} from './database-options.js';
+export { absolute, databaseOptions, pinnedOptions, wholePaths } from './database-options.js';
 export {
   identityIn,
   needsMigration,

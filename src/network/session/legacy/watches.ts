@@ -1,6 +1,6 @@
 /** Watches at a node, or at the process of a store, that lacks `nextChanges`. */
 import { rangeOf } from '../../../protocols/transaction/index.js';
-import { isThemisError, type KeyRange } from '../../../runtime/base/index.js';
+import { codeOf, isThemisError, type KeyRange } from '../../../runtime/base/index.js';
 import {
   type ChangeFeed,
   type ChangeFollower,
@@ -56,8 +56,7 @@ export function orPolling(
 
 /** The process of a store reports an unknown call as an invalid message. */
 function isUnknownCall(error: unknown): boolean {
-  const codes = ['THEMIS_CALL_UNKNOWN', 'THEMIS_MESSAGE_INVALID'] as const;
-  return codes.some((code) => isThemisError(error, code));
+  return ['THEMIS_CALL_UNKNOWN', 'THEMIS_MESSAGE_INVALID'].includes(codeOf(error) ?? '');
 }
 
 /**

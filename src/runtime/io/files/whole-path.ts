@@ -30,6 +30,26 @@ export function canonicalPath(path: string): string {
   return unlessRefused(() => wholePath(path, follow)) ?? path;
 }
 
+/**
+ * Resolves the symbolic links in `folder`, if `path` leads into it by any spelling. A store
+ * opens files by name as long as it runs, and a link that changes must not lead it into another
+ * store. Links inside the folder stay, because they move with it.
+ */
+export function pinnedIn(folder: string, path = folder): string {
+  // Opening reports a folder that cannot be reached.
+  const pinned = unlessRefused(() => wholePath(folder)) ?? folder;
+  if (path === folder) return pinned;
+  // The validation refuses it.
+  if (!isAbsolute(`${path}`)) return path;
+  const own = canonicalPath(folder);
+  for (const { index } of `${path}/`.matchAll(/\//g)) {
+    const reached = canonicalPath(path.slice(0, index + 1));
+    if (!isWithin(own, reached)) continue;
+    return withSlashes(join(pinned, relative(own, reached), path.slice(index)));
+  }
+  return path;
+}
+
 /** Null if it was removed; absolute paths need none. */
 export function workingFolder(): string | null {
   return unlessRefused(() => process.cwd());
