@@ -307,9 +307,11 @@ export class MemoryFileSystem implements FileSystem {
 function partsOf(path: string, syscall: string): readonly string[] {
   const known = knownParts.get(path);
   if (known !== undefined) return known;
-  if (!path.startsWith('/')) throw new SystemError('EINVAL', syscall, path);
+  // On Windows the engine adds a drive, and the one disk stands for it.
+  const rooted = path.replace(/^[A-Z]:/, '/');
+  if (!rooted.startsWith('/')) throw new SystemError('EINVAL', syscall, path);
   const parts = posix
-    .normalize(path)
+    .normalize(rooted)
     .split('/')
     .filter((part) => part !== '');
   if (knownParts.size === knownPathsMax) knownParts.clear();

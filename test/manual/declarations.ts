@@ -25,7 +25,7 @@ export function readDeclarations(entry: string): Declaration[] {
   const found: Declaration[] = [];
   for (const file of files) {
     // The protocol's messages are not public, and some have the names of public types.
-    if (file.includes('/rpc/generated/')) continue;
+    if (file.includes(join('rpc', 'generated'))) continue;
     const text = readFileSync(file, 'utf8');
     for (const [, module] of text.matchAll(/['"](\.[^'"]*)\.js['"]/g)) {
       files.add(join(dirname(file), `${module}.d.ts`));

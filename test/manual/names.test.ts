@@ -1,7 +1,7 @@
 /** The manual names only what the product has, and docs/reference/API.md all that it exports. */
 import { EventEmitter } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { dirname, join, posix } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open, Themis } from '../../src/index.js';
@@ -169,7 +169,7 @@ test('every type that API describes is exported', () => {
 /** The pages that a page links to. */
 function linkedFrom(path: string): string[] {
   const links = [...(pages.get(path) ?? '').matchAll(/\]\(([^)#]+)/g)];
-  return links.map(([, link = '']) => join(dirname(path), link));
+  return links.map(([, link = '']) => posix.join(dirname(path), link));
 }
 
 test('the tables of contents list every page', () => {

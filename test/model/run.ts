@@ -28,7 +28,9 @@ export async function runModel(plan: Plan): Promise<Counts> {
     const [code, signal] = await once(running, 'close');
     const { kills } = progress.counts;
     progress = Progress.load(folder);
-    const hasKilledItself = signal === 'SIGKILL' && progress.counts.kills > kills;
+    // Windows reports a signal only to the process that has sent it.
+    const isKilled = process.platform === 'win32' ? code === 1 : signal === 'SIGKILL';
+    const hasKilledItself = isKilled && progress.counts.kills > kills;
     // A failed assertion of the engine may be only a warning.
     if ((code === 0 || hasKilledItself) && errors === '') continue;
     const run = `${plan.form}, seed ${plan.seed}`;

@@ -36,7 +36,11 @@ export function runPromises(form: Form): void {
   let changes: LeaderChanges | null = null;
   const atEnd: (() => void)[] = [];
   test.before(async () => {
-    site = await Site.start(form);
+    // uvu swallows an error of this hook.
+    site = await Site.start(form).catch((error: unknown) => {
+      console.log(error);
+      throw error;
+    });
     if (changing.includes(form)) changes = new LeaderChanges(meantIn(site.access.kind));
   });
   test.after(async () => {

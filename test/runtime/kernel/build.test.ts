@@ -34,7 +34,10 @@ function buildWithoutTools(
   return { status: result.status, output: `${result.stdout}${result.stderr}` };
 }
 
-test('without a compiler one line says so, and the installation goes on', () => {
+/** These tests link folders, and expect the tools of Unix to be missed. */
+const onUnix = process.platform === 'win32' ? test.skip : test;
+
+onUnix('without a compiler one line says so, and the installation goes on', () => {
   const folder = temporaryFolder();
   const { status, output } = buildWithoutTools(folder, {});
   assert.is(output, 'themis: no C++ compiler found, using the portable kernel\n');
@@ -42,7 +45,7 @@ test('without a compiler one line says so, and the installation goes on', () => 
   assert.is(existsSync(join(folder, 'build/Release/themis.node')), false);
 });
 
-test('THEMIS_REQUIRE_NATIVE=1 turns that into a failure', () => {
+onUnix('THEMIS_REQUIRE_NATIVE=1 turns that into a failure', () => {
   const folder = temporaryFolder();
   const { status, output } = buildWithoutTools(folder, { THEMIS_REQUIRE_NATIVE: '1' });
   assert.is(status, 1);
@@ -70,7 +73,7 @@ test('an addon newer than its sources is packed and not built again', () => {
   assert.ok(existsSync(join(folder, 'prebuilds', platform, 'themis.node')));
 });
 
-test('a release is refused before it compiles, with every tool that is missing', () => {
+onUnix('a release is refused before it compiles, with every tool that is missing', () => {
   const { status, output } = buildWithoutTools(temporaryFolder(), {}, ['release.mjs']);
   assert.is(status, 1);
   for (const name of ['linux-x64', 'linux-arm64', 'win32-x64']) {
@@ -79,7 +82,7 @@ test('a release is refused before it compiles, with every tool that is missing',
   assert.match(output, /no CMake found(.*\n)+.*qemu-user/);
 });
 
-test('a tarball that lacks a promised platform is no release', () => {
+onUnix('a tarball that lacks a promised platform is no release', () => {
   const folder = temporaryFolder();
   mkdirSync(join(folder, 'package/prebuilds/linux-x64'), { recursive: true });
   writeFileSync(join(folder, 'package/prebuilds/linux-x64/themis.node'), '');

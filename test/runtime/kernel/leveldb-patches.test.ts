@@ -12,13 +12,18 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { basename, join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 import { addonFile, root } from './addon-file.js';
 
-const { applyHunks, parseDiff } = await import(join(root, 'native/leveldb/unified-diff.mjs'));
-const { patchNames, readPatch } = await import(join(root, 'native/leveldb/sources.mjs'));
+const { applyHunks, parseDiff } = await import(
+  pathToFileURL(join(root, 'native/leveldb/unified-diff.mjs')).href
+);
+const { patchNames, readPatch } = await import(
+  pathToFileURL(join(root, 'native/leveldb/sources.mjs')).href
+);
 
 function patched(text: string, hunks: string): string {
   const files = new Map([['f', text]]);
@@ -66,7 +71,10 @@ function checkout(): string {
     cpSync(join(root, path), join(folder, path), { recursive: true, dereference: true });
   }
   for (const name of ['node_modules/node-addon-api', 'node_modules/cmake-js']) {
-    symlinkSync(join(root, name), join(folder, name), 'junction');
+    // Wine has no junctions, and the build only checks that these packages are there.
+    const [from, to] = [join(root, name), join(folder, name)];
+    if (process.platform === 'win32') cpSync(from, to, { recursive: true });
+    else symlinkSync(from, to);
   }
   return folder;
 }

@@ -2,9 +2,11 @@
  * The data that outlives a process: the files of all nodes, and the states, whose files LevelDB
  * would have.
  */
+
 import type { ThemisError } from '../../../src/runtime/base/index.js';
 import { type RandomStream, SystemError } from '../../../src/runtime/io/index.js';
 import { toStoredKey } from '../../../src/storage/state/records/state-key.js';
+import { absolute } from '../../../src/store/core/index.js';
 import {
   type CrashChoice,
   FaultyFileSystem,
@@ -13,7 +15,8 @@ import {
   MemoryStores,
 } from '../../doubles/index.js';
 
-export const location = '/cluster';
+/** On Windows it has a drive, as every path that the engine has made absolute. */
+export const location = absolute('/cluster');
 const filler = '/filler';
 /** Room for everything that a cluster keeps, several times, whatever its shards are split into. */
 const diskBytes = 128 * 1024 * 1024;

@@ -1,5 +1,4 @@
 /** The whole state against its model: commits, snapshots, reads at versions, pruning, crashes. */
-import * as path from 'node:path';
 import fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -238,7 +237,7 @@ test('the state over LevelDB answers as the model does, through reopening', asyn
   const stores = levelStores(nodeFileSystem());
   await fc.assert(
     fc.asyncProperty(script, async (steps) => {
-      await runScript(new StateUnderTest(stores, path.join(root, `s${folders++}`)), null, steps);
+      await runScript(new StateUnderTest(stores, `${root}/s${folders++}`), null, steps);
     }),
     { numRuns: 40 },
   );

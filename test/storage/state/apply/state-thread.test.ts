@@ -1,7 +1,6 @@
 /** The state's loop: inline turn by turn, and in a thread over shared memory. */
 
 import { once } from 'node:events';
-import * as path from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -26,7 +25,7 @@ import { openState } from '../open-state.js';
 import { clusterId } from '../state-under-test.js';
 
 const root = temporaryFolder();
-const place = path.join(root, 'state');
+const place = `${root}/state`;
 const stream = 1;
 const ringBytes = 1 << 16;
 
