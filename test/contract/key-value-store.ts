@@ -213,6 +213,16 @@ function iterateContract(withStore: WithStore): void {
     assert.equal(await keys(store, {}), ['b', 'c']);
   });
 
+  withStore('nextv takes a count that no memory could hold', async (store) => {
+    await fill(store, ['a', 'b', 'c']);
+    const snapshot = store.snapshot();
+    for (const iterator of [store.iterate({}), snapshot.iterate({})]) {
+      assert.is((await iterator.nextv(2 ** 31 - 1)).length, 3);
+      await iterator.close();
+    }
+    await snapshot.close();
+  });
+
   withStore('nextv returns at most as many as asked for, and nothing at the end', async (store) => {
     await fill(store, ['a', 'b', 'c']);
     const iterator = store.iterate({});

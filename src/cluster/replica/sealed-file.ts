@@ -1,5 +1,4 @@
 /** Files of one sealed block, which are replaced atomically. */
-
 import { ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { readDamaged, withFile, writeSmallFile } from '../../runtime/io/index.js';

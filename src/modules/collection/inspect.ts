@@ -1,5 +1,4 @@
 /** Stored records for the command line, which knows no types. */
-
 import type { Themis } from '../../api/database/index.js';
 import { bufferOf, latin1, toTagged } from '../../runtime/base/index.js';
 import { unlessRefused } from '../../runtime/io/index.js';

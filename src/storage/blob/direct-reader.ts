@@ -8,7 +8,6 @@
  * never returned, since a task may still write to it; at most `tasksMax` of libuv's threads are in
  * use, even if devices hang.
  */
-
 import { must } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { TimerHandle, Timers } from '../../runtime/io/index.js';

@@ -2,7 +2,6 @@
  * Commits at a node of feature level 0. It tracks no reads and gives no turns: the caller reads
  * values with their versions, and the node validates those versions.
  */
-
 import type { ShardCommits } from '../../../protocols/transaction/index.js';
 import { ThemisError } from '../../../runtime/base/index.js';
 import { orIfUnknown } from '../../../store/contract/index.js';

@@ -17,6 +17,7 @@
 import { createRequire } from 'node:module';
 import type { ClassicLevel } from 'classic-level';
 import { assert, bufferOf, type KeyRange, ThemisError } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
 import { nodeTimers } from '../../../runtime/io/index.js';
 import { type FolderFiles, type TableBorders, watchBorders } from '../../tables/index.js';
 import { ClassicSnapshot, withSnapshot } from './classic-snapshot.js';
@@ -165,7 +166,8 @@ class ClassicStore implements KeyValueStore {
 
   #checkedIterator(iterator: KeyValueIterator): KeyValueIterator {
     return {
-      nextv: (count) => iterator.nextv(count).then(this.#checked),
+      // classic-level reserves memory for `count` entries, and aborts the process if that fails.
+      nextv: (count) => iterator.nextv(Math.min(count, limits.readKeysMax)).then(this.#checked),
       close: () => iterator.close(),
     };
   }
