@@ -35,7 +35,8 @@ function testIfWanted(title: string, run: () => Promise<void>): void {
 }
 
 async function restartAll(...flags: readonly string[]): Promise<void> {
-  for (const node of [1, 2, 3]) {
+  // Node 3 first: the others power off only a node that they have seen serving.
+  for (const node of [3, 2, 1]) {
     await site.stop(node, 'SIGTERM');
     await site.restart(node, ['--dir', site.folderOf(node), ...flags]);
     await site.whenHealthy();
