@@ -2,7 +2,6 @@
  * The data that outlives a process: the files of all nodes, and the states, whose files LevelDB
  * would have.
  */
-
 import type { ThemisError } from '../../../src/runtime/base/index.js';
 import { type RandomStream, SystemError } from '../../../src/runtime/io/index.js';
 import { toStoredKey } from '../../../src/storage/state/records/state-key.js';

@@ -66,9 +66,9 @@ class Producer {
     this.ring.release(position);
   }
 
-  /** Waits for news of the state, in turns short enough not to hang a broken test for long. */
+  /** Waits for news of the state. The first wait includes the start of its thread. */
   async news(seen: number): Promise<void> {
-    const wait = Atomics.waitAsync(this.control.words, this.control.signalWord, seen, 5_000);
+    const wait = Atomics.waitAsync(this.control.words, this.control.signalWord, seen, 60_000);
     const outcome = wait.async ? await wait.value : wait.value;
     assert.is.not(outcome, 'timed-out', 'the state thread has news in time');
   }
