@@ -119,12 +119,14 @@ function blockers(): string[] {
   return readdirSync(shards).map((shard) => join(shards, shard, 'snapshots/copies'));
 }
 
-/** Node 3 misses far more log than its shard has data, so it needs a copy. */
+/** Node 3 misses log that the others then delete, so it needs a copy. */
 async function blockCopies(): Promise<void> {
   const { endpoints, certificates } = site.demo;
   await site.stop(3);
   const db = await connect(endpoints, { certificates });
   await inLanes(4_000, 32, () => db.put('overwritten', 'v'.repeat(50_000)));
+  // The running nodes take theirs.
+  assert.is(await db.takeSnapshot().catch(codeOf), 'THEMIS_UNAVAILABLE');
   await db.close();
   for (const path of blockers()) {
     rmSync(path, { recursive: true, force: true });
