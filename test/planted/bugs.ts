@@ -496,6 +496,22 @@ export const plantedBugs: readonly PlantedBug[] = [
     expects: 'clients over',
   },
   {
+    name: 'a new leader serves before its state has all that is committed',
+    file: 'src/cluster/replica/shards/shard-replica.js',
+    find: 'await state.client.tryToApply(committedIndex);',
+    replace: 'true;',
+    test: 'test/cluster/replica/shards/state-failures.test.js',
+    expects: 'a new leader serves only when',
+  },
+  {
+    name: 'a deposed leader keeps in its ring what was not committed',
+    file: 'src/cluster/replica/shards/shard-log.js',
+    find: 'this.#ring.rewind(this.#committedPosition);',
+    replace: '',
+    test: 'test/cluster/replica/shards/shard-log.test.js',
+    expects: 'lost leadership takes the ring back',
+  },
+  {
     name: 'a write that is in the log is written again',
     file: 'src/cluster/replica/shards/write-sessions.js',
     find: `if (sequence <= attached.sequence)

@@ -35,18 +35,6 @@ export const engineBugs: readonly SimulatedBug[] = [
     ],
   },
   bug(
-    'a new leader serves before its state has all that is committed',
-    'src/cluster/replica/shards/shard-replica.js',
-    `await state.client.tryToApply(committedIndex);`,
-    `true;`,
-  ),
-  bug(
-    'a deposed leader keeps in its ring what was not committed',
-    'src/cluster/replica/shards/shard-log.js',
-    `this.#ring.rewind(this.#committedPosition);`,
-    ``,
-  ),
-  bug(
     'a snapshot is said to be in use before it is',
     'src/cluster/replica/shards/snapshot-receiver.js',
     `if (index <= heldIndex())`,

@@ -5,7 +5,13 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
 import { StateFailure } from '../../../../src/cluster/replica/shards/state-failure.js';
-import { type ErrorCode, MiB, must, ThemisError } from '../../../../src/runtime/base/index.js';
+import {
+  Deferred,
+  type ErrorCode,
+  MiB,
+  must,
+  ThemisError,
+} from '../../../../src/runtime/base/index.js';
 import type { ThemisOptions } from '../../../../src/runtime/config/index.js';
 import { holdProcess, type Timers } from '../../../../src/runtime/io/index.js';
 import { type KeyValueStore, pagesOf } from '../../../../src/storage/state/index.js';
@@ -22,6 +28,8 @@ type Call = 'write' | 'get';
 /** Stores of which one folder's calls fail while a test says so. */
 class FailingStores extends MemoryStores {
   #rule: { path: RegExp; call: Call; code: ErrorCode; times: number } | null = null;
+  /** Writes to the states of group 1 wait for it. */
+  held: Promise<void> | null = null;
 
   /** Lets `times` calls fail in the state of group 1 on a node, or on each. */
   fail(node: number | 'each', call: Call, code: ErrorCode, times = Number.POSITIVE_INFINITY): void {
@@ -44,6 +52,7 @@ class FailingStores extends MemoryStores {
     return {
       batch: () => store.batch(),
       write: async (batch, options) => {
+        if (this.held !== null && path.endsWith('/group-1/state')) await this.held;
         check('write');
         await store.write(batch, options);
       },
@@ -155,6 +164,24 @@ test('states on disks that others keep full are read, also at the next leader', 
   await until(() => store.health().verdict === 'healthy');
   assert.is(await keys(), 'k0,k3');
   await store.close();
+});
+
+test('a new leader serves only when its state has every commit', async () => {
+  const { store, stores, leader } = await openFailing();
+  const held = new Deferred();
+  stores.held = held.promise;
+  await write(store, 'k', 1);
+  const next = (leader % 3) + 1;
+  const host = store.cluster.hostsOf(1).find(({ node }) => node.self.node === next);
+  while (host?.leader !== next) {
+    await transferLeader(store.cluster, 1, next);
+    await new Promise(setImmediate);
+  }
+  for (let turn = 0; turn < 500; turn++) await new Promise(setImmediate);
+  const hasServed = host.isServing;
+  held.resolve();
+  const value = await store.get(bytes('k0')).finally(() => store.close());
+  assert.equal([hasServed, String(value)], [false, 'k0']);
 });
 
 test('a state that finds no space to reopen gets a part of the reserve', async () => {
