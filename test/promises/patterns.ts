@@ -6,7 +6,7 @@ import fc from 'fast-check';
 import * as assert from 'uvu/assert';
 import type { Themis, Transaction } from '../../src/index.js';
 import { withClock } from '../fixtures/thread-clock.js';
-import { steady } from './forms.js';
+import { openNew, steady } from './forms.js';
 import { ownWritesPassed } from './internals.js';
 import {
   all,
@@ -45,6 +45,26 @@ async function takeFirst(tx: Transaction, range: object): Promise<string | undef
   const [key] = await tx.keys({ ...range, limit: 1 }).all();
   if (key !== undefined) await tx.del(key);
   return key;
+}
+
+async function emptyQueue(db: Themis, workers: readonly Themis[], prefix: string): Promise<void> {
+  const jobs = numbered(prefix, 30);
+  await fill(db, jobs);
+  const taken: string[] = [];
+  let runs = 0;
+  const work = async (worker: Themis) => {
+    for (;;) {
+      const job = await worker.transaction((tx) => {
+        runs++;
+        return takeFirst(tx, { prefix });
+      });
+      if (job === undefined) return;
+      taken.push(job);
+    }
+  };
+  await all(workers.map(work));
+  assert.equal(taken.sort(), jobs);
+  assert.ok(runs <= 4 * jobs.length, `${runs} runs`);
 }
 
 export const patterns: Topic = {
@@ -162,23 +182,19 @@ export const patterns: Topic = {
   "workers of one queue do not repeat each other's work": marked(
     { forms: steady },
     async ({ db, another, prefix }) => {
-      const jobs = numbered(prefix, 30);
-      await fill(db, jobs);
-      const taken: string[] = [];
-      let runs = 0;
-      const work = async (worker: Themis) => {
-        for (;;) {
-          const job = await worker.transaction((tx) => {
-            runs++;
-            return takeFirst(tx, { prefix });
-          });
-          if (job === undefined) return;
-          taken.push(job);
-        }
-      };
-      await all((await all(times(8, another))).map(work));
-      assert.equal(taken.sort(), jobs);
-      assert.ok(runs <= 4 * jobs.length, `${runs} runs`);
+      await emptyQueue(db, await all(times(8, another)), prefix);
+    },
+  ),
+
+  'workers of one queue do not repeat it either where every scan needs a thread': marked(
+    { forms: ['plain'] },
+    async ({ own, prefix }) => {
+      const db = own(await openNew('plain', { kernel: 'portable' }));
+      await emptyQueue(
+        db,
+        times(8, () => db),
+        prefix,
+      );
     },
   ),
 

@@ -228,7 +228,9 @@ export class TransactionRunner implements Transactions {
       for (const [shard, { keys, spans }] of ascending) {
         // Turns wait only for turns that have one of their keys, or a key in their ranges. Two
         // that held up the same expiries at once would make each other conflict.
-        const firstKeys = heldRanges.get(shard)?.map(({ low }) => low) ?? [];
+        // So would two workers that met their conflict in the scan, before they had a key.
+        const ranges = heldRanges.get(shard) ?? ([...keys].length === 0 ? contested : []);
+        const firstKeys = ranges.map(({ low }) => low);
         const own = { keys: [...keys, ...firstKeys], spans: [...spans, ...contested] };
         const wanted = isWholeShard ? allKeys : own;
         const turn = await attempts.takeTurn(shard, wanted);
