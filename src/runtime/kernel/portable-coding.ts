@@ -11,7 +11,7 @@ import { must, viewOf } from '../base/index.js';
 import { blockProduct } from './block-product.js';
 import type { CodingKernel, PreparedProduct, ShardProduct } from './coding-kernel.js';
 import { product } from './galois-field.js';
-import { at4, portableKernel } from './portable.js';
+import { portableKernel } from './portable.js';
 
 const blockBytes = 4_096;
 /** Targets in a word, one a byte. */
@@ -57,6 +57,11 @@ function groupOf({ coefficients, sources, targets }: ShardProduct, first: number
     passes.push([a, b]);
   }
   return { targets: rows.map((row) => targets[row] as number), passes };
+}
+
+/** The entry of a table for the byte of `word` that starts at bit `shift`. */
+function at4(table: Int32Array, word: number, shift: number): number {
+  return table[(word >>> shift) & 0xff] as number;
 }
 
 /** words[i] = the products of bytes a + i and b + i, for i < count, a multiple of four. */

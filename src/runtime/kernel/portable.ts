@@ -93,7 +93,7 @@ type Eight = [
 ];
 
 /** The entry of a table for the byte of `word` that starts at bit `shift`. */
-export function at4(table: Int32Array, word: number, shift: number): number {
+function at4(table: Int32Array, word: number, shift: number): number {
   return table[(word >>> shift) & 0xff] as number;
 }
 
