@@ -86,10 +86,9 @@ export class DeviceRegister {
   recognize(folders: readonly FolderAtPath[], table: DeviceTable | null): boolean {
     const recognized = recognizeDevices(folders, table, this.#deps);
     const identities = recognized.flatMap(({ identity }) => identity ?? []);
-    const generation = Math.max(this.#table.generation, ...identities.map((one) => one.generation));
     const numbers = identities.map(({ number }) => number + 1);
     const nextNumber = Math.max(this.#table.nextNumber, ...numbers);
-    this.#table = { ...this.#table, generation, nextNumber };
+    this.#table = { ...this.#table, nextNumber };
     for (const one of recognized) {
       const device = this.#create(one);
       this.#locks.adopt(device.number, device.path);

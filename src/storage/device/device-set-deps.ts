@@ -27,4 +27,6 @@ export interface DeviceSetDeps extends Owner, Omit<Runtime, 'hold'> {
   readonly volumeBytes?: number;
   /** Nothing is written: no compaction runs and no volume is freed. Default false. */
   readonly isReadOnly?: boolean;
+  /** Takes devices over from a newer copy of the data folder. Default false. */
+  readonly acceptLoss?: boolean;
 }

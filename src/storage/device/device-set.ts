@@ -98,15 +98,15 @@ export class DeviceSet {
     const folders = foldersOf(deps, found);
     checkFolders(folders, deps);
     const locks = new DeviceLocks(deps);
+    const set = new DeviceSet(deps, table, locks);
     try {
       const used = folders.filter((folder) => folder.found.kind === 'device');
       await locks.takeEarly(used.map(({ path }) => path));
-      const set = new DeviceSet(deps, table, locks);
       // Read again under the locks: another engine may have changed them before it unlocked.
       await set.#open(foldersOf(deps, found), found);
       return set;
     } catch (error) {
-      await locks.close();
+      await set.close();
       throw error;
     }
   }
@@ -319,9 +319,26 @@ export class DeviceSet {
     const known = register.devices.filter(({ identity }) => identity !== null);
     await Promise.all(known.map((device) => device.load()));
     if (!hasDevices) return;
+    if (table !== null && this.#deps.acceptLoss !== true) this.#refuseOlderCopy(table);
+    const generations = known.map(({ identity }) => identity?.generation ?? 0);
+    register.generation = Math.max(register.generation, ...generations);
     await register.initialize();
     await register.writeTable();
     this.#startWatch();
+  }
+
+  /** An older copy of the data folder would delete the later values as unreferenced. */
+  #refuseOlderCopy({ generation }: DeviceTable): void {
+    const { directory } = this.#deps;
+    const outside = this.#register.devices.filter(({ path }) => !path.startsWith(`${directory}/`));
+    const later = outside.find(({ identity }) => (identity?.generation ?? 0) > generation);
+    // A crash can leave an identity ahead of the table, but no blob.
+    if (later === undefined || Math.floor(this.#index.blobMax() / 2 ** 32) <= generation) return;
+    throw new ThemisError(
+      'THEMIS_FOLDER_FOREIGN',
+      `Device ${later.path} was written by a newer copy of ${directory}. Open that copy, or this ` +
+        "one with recovery: 'accept-loss', which deletes the large values that only that copy has.",
+    );
   }
 
   async #startGeneration(knownBlobMax: number): Promise<DeviceGeneration> {

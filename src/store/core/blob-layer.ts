@@ -255,6 +255,7 @@ export class BlobLayer implements BlobSource, StoreBlobs {
       lockFolder: (path) => backend.lock(path),
       volumeBytes: backend.volumeBytes,
       isReadOnly: options.readOnly,
+      acceptLoss: options.recovery === 'accept-loss',
     });
   }
 

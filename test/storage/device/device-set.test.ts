@@ -177,6 +177,16 @@ test('a device restored from an older copy is rebuilt', async () => {
   assert.is(await states(fs), '0 rebuilding, 1 healthy; right right');
 });
 
+test('a generation that reached the devices but not the table is no newer copy', async () => {
+  const fs = await closedStore();
+  const older = fs.clone();
+  const { set } = await openSet(fs);
+  await set.startGeneration(0);
+  await set.close();
+  fs.restoreStale('/data/devices', older);
+  assert.is(await states(fs), '0 healthy, 1 healthy; right right');
+});
+
 test('devices of others, doubled ones, and folders with other things are refused', async () => {
   const fs = await closedStore();
   const other = new Uint8Array(16).fill(77);
