@@ -1,5 +1,5 @@
 /** Retries transient failures of the database with backoff, until it closes. */
-import { isThemisError, messageOf, warnOnce, wasInterrupted } from '../../runtime/base/index.js';
+import { messageOf, warnOnce, wasInterrupted } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { maySucceed, retrying } from '../../runtime/io/index.js';
 import type { Closing } from './closing.js';
@@ -20,10 +20,6 @@ export function repeat<T>(
     // The cap lets a saga continue soon after an outage of any length.
     return closing.pause(Math.min(retryDelayMs(failures), limits.sagaPollMs));
   });
-}
-
-export function isOutcomeLost(error: unknown): boolean {
-  return isThemisError(error, 'THEMIS_OUTCOME_UNKNOWN');
 }
 
 /** A client has no log of events, so this is a warning of the process. */

@@ -15,7 +15,7 @@ import { Coordinator, type CoordinatorDeps } from './coordinator.js';
 import { type CheckedStep, checkedSteps, checkName, type SagaDefinition } from './definition.js';
 import { advance, isCalled, type SagaEvent } from './protocol.js';
 import { readAny, readOpen, writeRecord } from './records.js';
-import { isOutcomeLost, repeat, warnOfResumption } from './repeat.js';
+import { repeat, warnOfResumption } from './repeat.js';
 import type { SagaDatabase, SagaRecords } from './saga-database.js';
 import {
   decodeRecord,
@@ -323,6 +323,7 @@ export class Sagas<Tx> {
       writeRecord(records, next, 'notes', clock);
       return next;
     };
+    const isOutcomeLost = (error: unknown) => isThemisError(error, 'THEMIS_OUTCOME_UNKNOWN');
     const claimed = await repeat(this.#closing, () => database.update(claim), isOutcomeLost);
     if (claimed !== null && !this.#closing.isClosed) this.#start(claimed, steps);
   }

@@ -57,7 +57,7 @@ export interface WriterDeps {
   readonly encoder: StripeEncoder;
   readonly blockBytes: number;
   readonly nonce: Uint8Array;
-  /** Whether to compress a new value. */
+  /** Whether to compress a new value, if the kernel can. Default: never. */
   readonly compresses?: (() => boolean) | undefined;
   /** A committed value lacks these fragments. */
   readonly incomplete: (missing: readonly FragmentName[]) => void;

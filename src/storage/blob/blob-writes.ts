@@ -6,10 +6,7 @@
 import { assert, harmless, must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { RandomStream, TimerHandle, Timers } from '../../runtime/io/index.js';
-import type { Kernel } from '../../runtime/kernel/index.js';
-import type { FragmentName } from '../device/index.js';
 import type { BlobNames } from './blob-generation.js';
-import type { WriteDevices } from './blob-ports.js';
 import type { BlobCompute } from './blob-tasks.js';
 import { BlobWriteStream } from './blob-write-stream.js';
 import {
@@ -29,21 +26,16 @@ import { fullStripeBytes, layoutOf } from './stripe-layout.js';
 import { tooFewDevices } from './stripe-write.js';
 import { ValueSource } from './value-source.js';
 
-export interface WritesDeps {
-  readonly devices: WriteDevices;
+export interface WritesDeps
+  extends Pick<WriterDeps, 'devices' | 'kernel' | 'compresses' | 'incomplete'> {
   readonly compute: BlobCompute;
-  readonly kernel: Kernel;
   readonly timers: Timers;
   readonly random: RandomStream;
   readonly clusterId: Uint8Array;
   /** Size of the slab. */
   readonly memoryBytes: number;
-  /** Whether to compress a new value, if the kernel can. Default: never. */
-  readonly compresses?: () => boolean;
   /** Called before the first write, and again by the next one if it fails. */
   readonly names: () => Promise<BlobNames>;
-  /** Reports fragments that a committed value lacks. */
-  readonly incomplete: (missing: readonly FragmentName[]) => void;
 }
 
 /** Created by the first write. */

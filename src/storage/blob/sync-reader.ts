@@ -1,22 +1,17 @@
 /** Synchronous reads: runs the reading task in the calling thread. */
 import { assert, must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import type { BlobDevices } from './blob-ports.js';
+import type { ReaderDeps } from './blob-reader.js';
 import type { Manifest } from './manifest.js';
 import { PathTable, planPiece } from './piece-plan.js';
 import { decompressSpan, spanOf } from './read-frames.js';
 import { pieceLayout, readPieces } from './read-pieces.js';
 import { checkReadable } from './read-stripes.js';
-import { lostPiece, mayChange, reportFindings, type TriageDeps } from './read-triage.js';
-import type { SharedSlab } from './shared-slab.js';
+import { lostPiece, mayChange, reportFindings } from './read-triage.js';
 import { type StripeRange, stripeLength, stripeRanges } from './stripe-layout.js';
 import { TaskContext, type TaskDeps } from './task-context.js';
 
-export interface SyncReaderDeps extends TaskDeps, TriageDeps {
-  readonly devices: Pick<BlobDevices, 'locate' | 'readPlace' | 'reportReadFailure'>;
-  readonly clusterId: Uint8Array;
-  readonly slab: SharedSlab;
-}
+export type SyncReaderDeps = TaskDeps & Omit<ReaderDeps, 'compute' | 'clock' | 'timers'>;
 
 export class SyncReader {
   readonly #deps: SyncReaderDeps;

@@ -661,11 +661,8 @@ export class ProposalRounds {
   }
 }
 
-interface OutboxOptions {
-  readonly transport: Transport;
-  readonly clusterId: Uint8Array;
-  readonly kernel: Kernel;
-  readonly hasShortCommand?: JournalQueueOptions['hasShortCommand'];
+interface OutboxOptions
+  extends Pick<ReplicaNodeOptions, 'transport' | 'clusterId' | 'kernel' | 'hasShortCommand'> {
   /** Runs a task at the end of this tick. */
   readonly endOfTurn: (task: () => void) => void;
 }

@@ -42,11 +42,8 @@ import {
 } from '../../../store/contract/index.js';
 import {
   type AuditPace,
-  type Backend,
   BlobCatalog,
   type Checkpoint,
-  type ComputeTarget,
-  type EngineMetrics,
   type OperationKind,
   StateAudit,
   Store,
@@ -69,12 +66,9 @@ import { ShardTerritory } from './shard-territory.js';
 import { WriteSessions } from './write-sessions.js';
 
 /** The part of a replica's dependencies that outlives its state. */
-export interface HostedDeps {
-  readonly backend: Backend;
-  readonly group: number;
-  readonly setting: ComputeTarget;
+export interface HostedDeps
+  extends Pick<ReplicaSnapshotsDeps, 'backend' | 'group' | 'setting' | 'metrics'> {
   readonly readJournalChanges: ReadJournalChanges;
-  readonly metrics: EngineMetrics;
   /** Shared by all replicas of the node. */
   readonly values: ClusterValues;
   readonly memory: NodeMemory;
