@@ -319,7 +319,7 @@ export class DeviceSet {
     const known = register.devices.filter(({ identity }) => identity !== null);
     await Promise.all(known.map((device) => device.load()));
     if (!hasDevices) return;
-    if (table !== null && this.#deps.acceptLoss !== true) this.#refuseOlderCopy(table);
+    if (table !== null && this.#deps.acceptLoss !== true) this.#refuseOlderCopy(table, known);
     const generations = known.map(({ identity }) => identity?.generation ?? 0);
     register.generation = Math.max(register.generation, ...generations);
     await register.initialize();
@@ -328,15 +328,16 @@ export class DeviceSet {
   }
 
   /** An older copy of the data folder would delete the later values as unreferenced. */
-  #refuseOlderCopy({ generation }: DeviceTable): void {
+  #refuseOlderCopy({ generation }: DeviceTable, known: readonly Device[]): void {
     const { directory } = this.#deps;
-    const outside = this.#register.devices.filter(({ path }) => !path.startsWith(`${directory}/`));
-    const later = outside.find(({ identity }) => (identity?.generation ?? 0) > generation);
-    // A crash can leave an identity ahead of the table, but no blob.
-    if (later === undefined || Math.floor(this.#index.blobMax() / 2 ** 32) <= generation) return;
+    const outside = known.filter(({ path }) => !path.startsWith(`${directory}/`));
+    const later = outside.filter(({ identity }) => (identity?.generation ?? 0) > generation);
+    // A minority is repaired. A crash can leave identities ahead of the table, but no blob.
+    if (2 * later.length <= outside.length) return;
+    if (Math.floor(this.#index.blobMax() / 2 ** 32) <= generation) return;
     throw new ThemisError(
       'THEMIS_FOLDER_FOREIGN',
-      `Device ${later.path} was written by a newer copy of ${directory}. Open that copy, or this ` +
+      `A newer copy of ${directory} has written to its devices. Open that copy, or this ` +
         "one with recovery: 'accept-loss', which deletes the large values that only that copy has.",
     );
   }
