@@ -6,7 +6,7 @@ import {
   type ThemisOptions,
   validateOptions,
 } from '../../runtime/config/index.js';
-import { nodeFileSystem, systemFailure, wholePath } from '../../runtime/io/index.js';
+import { coded, nodeFileSystem, wholePath } from '../../runtime/io/index.js';
 import {
   type BackupOptions,
   type BackupReport,
@@ -82,7 +82,7 @@ function ownStoreOptions(folder: string, store: ThemisOptions): ThemisOptions {
 /** `location` is `backup` without links. */
 function checkBackup(backup: string, location: string): void {
   const fileSystem = nodeFileSystem();
-  try {
+  coded(`Opening ${location}`, () => {
     const isForeign = inspectFolder(fileSystem, location).kind === 'foreign';
     if (isForeign && fileSystem.stat(`${location}/${descriptorName}`) !== null) {
       const advice = 'Restore it with the command themis restore.';
@@ -90,9 +90,7 @@ function checkBackup(backup: string, location: string): void {
       throw new ThemisError('THEMIS_FOLDER_INVALID', message);
     }
     checkFolderAt('restore', fileSystem, location);
-  } catch (error) {
-    throw systemFailure(`Opening ${location}`, error);
-  }
+  });
 }
 
 export interface SourceRestoreOptions extends RestoreOptions {

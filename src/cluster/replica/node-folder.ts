@@ -19,7 +19,7 @@
 import { isPlacedFounding, type NodeMembership, SlotMap } from '../../protocols/metadata/index.js';
 import { isThemisError, messageOf, ThemisError, viewOf } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { readSmallFile, stateSpaceOf, systemFailure } from '../../runtime/io/index.js';
+import { coded, readSmallFile, stateSpaceOf, systemFailure } from '../../runtime/io/index.js';
 import { type BlockFormat, checkSeal, type Kernel, sealBlock } from '../../runtime/kernel/index.js';
 import { removeUnusedTables } from '../../storage/tables/index.js';
 import {
@@ -86,7 +86,7 @@ export class NodeFolder {
   /** Creates the folder if it is missing. Throws LEVEL_LOCKED, THEMIS_FOLDER_INVALID, THEMIS_IO. */
   static async open(directory: string, machine: NodeMachine): Promise<NodeFolder> {
     const options = { location: directory, createIfMissing: true, errorIfExists: false };
-    typed(`Opening ${directory}`, () => prepareFolder(machine, options));
+    coded(`Opening ${directory}`, () => prepareFolder(machine, options));
     const unlock = await machine.lock(directory);
     try {
       removeLeftovers(portsOf(machine), directory);
@@ -149,19 +149,19 @@ export class NodeFolder {
   /** Like `lastBootOf`, with system errors as THEMIS_IO. */
   lastBoot(): number | string {
     const what = `Reading ${superblockPath(this.directory)}`;
-    return typed(what, () => lastBootOf(portsOf(this.#machine), this.directory));
+    return coded(what, () => lastBootOf(portsOf(this.#machine), this.directory));
   }
 
   /** Throws if `clear` would be refused. `why` is the cause of the rejoin, for the message. */
   requireClearable(why: string): void {
-    typed(`Reading ${this.directory}`, () => requireMovable(this.#machine, this.directory, why));
+    coded(`Reading ${this.directory}`, () => requireMovable(this.#machine, this.directory, why));
   }
 
   /** Moves the node's data into `lost/`. Throws like `setAside`, THEMIS_IO and THEMIS_DISK_FULL. */
   clear(): void {
     const { directory } = this;
     this.#nodeId = undefined;
-    typed(`Moving old data of ${directory} aside`, () => setAside(this.#machine, directory));
+    coded(`Moving old data of ${directory} aside`, () => setAside(this.#machine, directory));
   }
 
   close(): Promise<void> {
@@ -180,7 +180,7 @@ export class NodeFolder {
   /** Undefined while the folder has no sound identity. */
   #identity(): string | undefined {
     const { fileSystem, kernel } = this.#machine;
-    this.#nodeId ??= typed(`Reading ${this.directory}/${identityName}`, () => {
+    this.#nodeId ??= coded(`Reading ${this.directory}/${identityName}`, () => {
       const found = identityIn(fileSystem, this.directory, kernel.kernel);
       return found === null ? undefined : Buffer.from(found.nodeId).toString('hex');
     });
@@ -189,15 +189,6 @@ export class NodeFolder {
 
   get #path(): string {
     return `${this.directory}/${nodeFileName}`;
-  }
-}
-
-/** Gives the system's errors a code of Themis. */
-function typed<T>(what: string, work: () => T): T {
-  try {
-    return work();
-  } catch (error) {
-    throw systemFailure(what, error);
   }
 }
 

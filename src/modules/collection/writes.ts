@@ -1,6 +1,7 @@
 /** Writes records together with their index entries, within a transaction. */
 import { quotedKey } from '../../api/level/index.js';
-import { isThemisError, ThemisError } from '../../runtime/base/index.js';
+import { ThemisError } from '../../runtime/base/index.js';
+import { unlessRefused } from '../../runtime/io/index.js';
 import type { Lifetime } from '../../store/writes/index.js';
 import { type ByteTransaction, definitionIn, type StoredIndex } from './definition.js';
 import {
@@ -115,13 +116,9 @@ function oldEntries(
   if (value === undefined || indexes.length === 0) return [];
   const record = recordIn(value, key);
   return indexes.flatMap((index) => {
-    try {
-      return entriesOf(layout, [index], { key, record });
-    } catch (error) {
-      // The record is older than the index, and does not fit it. It must be possible to fix it.
-      if (isThemisError(error, 'THEMIS_RECORD_INVALID')) return [];
-      throw error;
-    }
+    const entries = () => entriesOf(layout, [index], { key, record });
+    // A record that is older than the index may not fit it. It must be possible to fix it.
+    return unlessRefused(entries, 'THEMIS_RECORD_INVALID') ?? [];
   });
 }
 

@@ -91,15 +91,10 @@ export const logStart: EntryName = { index: 0, ballot: 0, chain: 0 };
 
 type PayloadTest = (memory: Uint8Array, offset: number, bytes: number) => boolean;
 
-interface BlockFields {
-  readonly firstIndex: number;
-  readonly count: number;
-  readonly previousBallot: Ballot;
-  readonly previousChain: number;
-  readonly lastBallot: Ballot;
-  readonly lastChain: number;
-  readonly frames: Uint8Array;
-}
+type BlockFields = Pick<
+  EntryBlock,
+  'firstIndex' | 'count' | `${'previous' | 'last'}${'Ballot' | 'Chain'}` | 'frames'
+>;
 
 export class EntryBlock {
   readonly firstIndex: number;

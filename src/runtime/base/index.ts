@@ -23,6 +23,7 @@ export {
   viewOf,
   writeU64,
 } from './bytes.js';
+export { countText, plural } from './count-text.js';
 export {
   closingError,
   codeOf,

@@ -45,7 +45,6 @@ export {
   makeWithParents,
   parentOf,
 } from './files/make-folder.js';
-export { claimFolder } from './files/name-lock.js';
 export { spaceOf, stateSpaceOf } from './files/state-space.js';
 export {
   appender,
@@ -98,7 +97,7 @@ export {
   connectionBoundsOf,
 } from './sockets/connection-bounds.js';
 export { answerCalls, callOwner, removeSocketAtExit } from './sockets/folder-socket.js';
-export { type FrameListener, type FramePort, noListener } from './sockets/frame-port.js';
+export { type FramePort, noListener } from './sockets/frame-port.js';
 export { memoryFramePorts } from './sockets/frame-port-memory.js';
 export { socketFramePort } from './sockets/frame-port-socket.js';
 export {
@@ -110,6 +109,8 @@ export {
 } from './sockets/http-pages.js';
 export { readJsonBody } from './sockets/json-body.js';
 export { type JsonCalls, nodeJsonCalls } from './sockets/json-calls.js';
+export { listen } from './sockets/listen.js';
+export { claimFolder } from './sockets/name-lock.js';
 export { type NameLookup, systemNames } from './sockets/name-lookup.js';
 export { acceptsConnections } from './sockets/port-probe.js';
 export { peerOf, SilentSockets } from './sockets/silent-sockets.js';
@@ -117,6 +118,7 @@ export type { Network, Transport } from './sockets/transport.js';
 export { MemoryNetwork } from './sockets/transport-memory.js';
 export { SystemError } from './system-error.js';
 export {
+  coded,
   isTransient,
   systemFailure,
   type TransientCode,

@@ -45,6 +45,15 @@ export function systemFailure(what: string, error: unknown): unknown {
   return new ThemisError(typed, message, error);
 }
 
+/** Gives the system's errors a code of Themis, which they keep between threads. */
+export function coded<T>(what: string, work: () => T): T {
+  try {
+    return work();
+  } catch (error) {
+    throw systemFailure(what, error);
+  }
+}
+
 /** Null unless the failure passes by itself, so that nothing is wrong with the file. */
 export function transientFailure(what: string, error: unknown): TransientFailure | null {
   const failure = systemFailure(what, error);

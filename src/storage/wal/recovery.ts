@@ -13,7 +13,7 @@
  */
 import { defect, probe, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { type FileSystem, systemFailure, withFile } from '../../runtime/io/index.js';
+import { coded, type FileSystem, withFile } from '../../runtime/io/index.js';
 import type { Damage, StreamRange } from './damage.js';
 import type { LogRecord } from './log-record.js';
 import type { LogTail } from './log-tail.js';
@@ -97,11 +97,7 @@ export interface RecoveredLog {
  * `acceptLoss`, THEMIS_LOG_CORRUPT when all segments are missing.
  */
 export function recoverLog(deps: RecoverLogDeps): RecoveredLog {
-  try {
-    return recover(deps);
-  } catch (error) {
-    throw systemFailure(`Recovery of the log in ${logDirectory(deps.directory)}`, error);
-  }
+  return coded(`Recovery of the log in ${logDirectory(deps.directory)}`, () => recover(deps));
 }
 
 function recover(deps: RecoverLogDeps): RecoveredLog {

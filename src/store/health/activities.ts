@@ -10,7 +10,7 @@ import type {
   NodeHealth,
   ReportedNode,
 } from '../contract/index.js';
-import { counted, groupName, groupsName, named, withCommas } from './words.js';
+import { countText, groupName, groupsName, named, plural } from './words.js';
 
 interface JudgedCluster {
   readonly cluster: ClusterReport;
@@ -52,11 +52,11 @@ export function repairActivities(
 
 function activity(subject: string, facts: Omit<Activity, 'sentence'>, more = ''): Activity {
   const { done, total, unit, waitsFor } = facts;
-  const of = total === null ? '' : ` of ${withCommas(total)}`;
+  const of = total === null ? '' : ` of ${countText(total)}`;
   const waiting = waitsFor === null ? '' : `; waits for ${waitsFor}`;
   return {
     ...facts,
-    sentence: `${subject}: ${withCommas(done)}${of} ${unit}${more}${waiting}.`,
+    sentence: `${subject}: ${countText(done)}${of} ${unit}${more}${waiting}.`,
   };
 }
 
@@ -98,9 +98,9 @@ function copies(health: GroupHealth, { cluster, nodes }: JudgedCluster): Activit
 function phaseOf({ unit, done, total, attempt, secondsLeft, stalledSeconds }: CopyReport): string {
   const copying = total === 0 ? 'preparing' : done < total ? 'sending' : 'installing';
   const phase = unit === 'entries' ? 'replaying' : copying;
-  const left = secondsLeft ? `, about ${withCommas(secondsLeft)} s left` : '';
+  const left = secondsLeft ? `, about ${countText(secondsLeft)} s left` : '';
   const isStalled = stalledSeconds >= limits.copyStalledSeconds;
-  const time = isStalled ? `, no nearer for ${withCommas(stalledSeconds)} s` : left;
+  const time = isStalled ? `, no nearer for ${countText(stalledSeconds)} s` : left;
   return ` (${phase}${attempt === 0 ? '' : `, attempt ${attempt}`}${time})`;
 }
 
@@ -135,7 +135,7 @@ function leave(
     state === 'DRAINING' && report === null ? `node ${node} to answer, or to count as lost` : null,
     ...receivers.map((replica) => obstacleAt(nodes.find((one) => one.node === replica.node))),
     state === 'DRAINING' && fragments > 0 ? roomForFragments(node, cluster) : null,
-    held.length === 0 && fragments > 0 ? `${counted(fragments, 'fragment')} to move` : null,
+    held.length === 0 && fragments > 0 ? `${plural(fragments, 'fragment')} to move` : null,
   ];
   const subject =
     state === 'LOST' ? `The replicas of lost node ${node} move` : `Node ${node} leaves`;
@@ -158,7 +158,7 @@ function roomForFragments(node: number, { nodes }: ClusterReport): string | null
   const staying = nodes.filter(({ state }) => state === 'ACTIVE').length;
   if (width <= staying) return null;
   return (
-    `a further node: some large values have ${width} fragments, and ${counted(staying, 'node')} ` +
+    `a further node: some large values have ${width} fragments, and ${plural(staying, 'node')} ` +
     `would remain. Add a node, write those values again, or run themis cluster stay ${node}`
   );
 }

@@ -10,4 +10,4 @@ export { asFinding, findingSentence } from './findings.js';
 export { judge, verdictCodes } from './judge.js';
 export { notServingYet } from './node-health.js';
 export { withoutNode } from './without-node.js';
-export { capitalized, counted, groupName, named } from './words.js';
+export { capitalized, groupName, named, plural } from './words.js';

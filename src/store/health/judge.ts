@@ -27,7 +27,7 @@ import { legacyFinding } from './legacy.js';
 import { withNewestDirectory } from './newest-directory.js';
 import { judgeNodes, silenceOf } from './node-health.js';
 import { lackOfNodes, replicaCaveats } from './replica-count.js';
-import { capitalized, counted, groupsName } from './words.js';
+import { capitalized, groupsName, plural } from './words.js';
 
 /** The values of the gauge themis_health_verdict. */
 export const verdictCodes = { healthy: 0, degraded: 1, failed: 2 } as const;
@@ -102,7 +102,7 @@ function judgeCluster(cluster: ClusterReport): Health {
   const causes = distinct(silence, problemsWith(joinShared(reported)), ofValues, notes);
   const lost = sum.status === 'FAILED' ? [...ofValues.slice(0, 1), ...whichKeys] : [];
   const spare = `${mayFail || 'no'} ${numbers.length > 0 ? 'further ' : ''}node${mayFail > 1 ? 's' : ''} may fail`;
-  const size = `${counted(nodes.length, 'node')}, ${counted(used.filter(({ group }) => group > 0).length, 'shard')}`;
+  const size = `${plural(nodes.length, 'node')}, ${plural(used.filter(({ group }) => group > 0).length, 'shard')}`;
   const { problemsInSentenceMax: most } = limits;
   const available = `All data is available; ${spare}.`;
   const wordings = {
@@ -182,7 +182,7 @@ function worded(
 ): Pick<Health, 'sentence' | 'causes' | 'summary'> {
   const causes = all.slice(0, causesMax);
   const rest = all.length - causes.length;
-  const further = rest > 0 ? [`(${counted(rest, 'further finding')}.)`] : [];
+  const further = rest > 0 ? [`(${plural(rest, 'further finding')}.)`] : [];
   const sentence = frame([...causes, ...further].join(' '));
   return { sentence, causes, summary: frame(causes[0] ?? '') };
 }

@@ -18,7 +18,7 @@ import {
   type ValueNeed,
   withoutNode,
 } from './without-node.js';
-import { capitalized, counted, groupsName, named } from './words.js';
+import { capitalized, groupsName, named, plural } from './words.js';
 
 export function judgeNodes(
   cluster: ClusterReport,
@@ -161,7 +161,7 @@ function valuesAtRisk(
   if (parity === 0) return withoutParity;
   if (need === undefined) return null;
   return need === 'fragile'
-    ? `The repair of ${counted(fragileCount, 'large value')} has not ended.`
+    ? `The repair of ${plural(fragileCount, 'large value')} has not ended.`
     : 'The survey of large values has not ended.';
 }
 

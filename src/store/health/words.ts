@@ -1,16 +1,8 @@
 /** Parts of the sentences about a cluster. */
+export { countText, plural } from '../../runtime/base/index.js';
 
 export function groupName(group: number): string {
   return group === 0 ? 'the metadata shard' : `shard ${group}`;
-}
-
-/** `1,234`. The first `toLocaleString` takes 20 ms, and a store judges its health when it opens. */
-export function withCommas(count: number): string {
-  return `${count}`.replace(/\B(?=(\d{3})+$)/g, ',');
-}
-
-export function counted(count: number, what: string): string {
-  return `${withCommas(count)} ${what}${count === 1 ? '' : 's'}`;
 }
 
 /** `node 2`, `nodes 2 and 3`, `shards 1, 2 and 4`. */

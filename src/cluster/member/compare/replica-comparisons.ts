@@ -15,10 +15,10 @@ import {
 } from '../../../store/contract/index.js';
 import {
   capitalized,
-  counted,
   differenceText,
   groupName,
   named,
+  plural,
 } from '../../../store/health/index.js';
 import { Duty, type NodeContext } from '../directory/node-context.js';
 import type { NodePeers } from '../peers/node-peers.js';
@@ -221,7 +221,7 @@ export class ReplicaComparisons {
     if (result === 'equal') this.#findings.delete(shard);
     if (result !== 'different') return;
     const ranges = differences.slice(0, limits.comparisonEventRangesMax).map(differenceText);
-    const message = `${where}: replicas differ in ${counted(differences.length, 'range')}; ${ranges.join('; ')}.`;
+    const message = `${where}: replicas differ in ${plural(differences.length, 'range')}; ${ranges.join('; ')}.`;
     environment.events.record('error', 'replicas differ', message, { shard });
     const wrong = new Set(differences.flatMap(({ nodes }) => nodes));
     const left = [...wrong].filter((node) => !rebuilt.includes(node)).sort((a, b) => a - b);

@@ -11,6 +11,7 @@ import {
   type ByteSocket,
   type ConnectionBounds,
   connectionBoundsOf,
+  listen,
   peerOf,
   type ServeBytes,
   SilentSockets,
@@ -140,11 +141,7 @@ export class RpcServer {
 
   async #listen({ host, port, refused = () => undefined }: RpcServerOptions): Promise<void> {
     try {
-      await new Promise<void>((resolve, reject) => {
-        // Never removed: a later error of accept(2) must not end the process.
-        this.#server.on('error', reject);
-        this.#server.listen({ host, port, exclusive: true }, resolve);
-      });
+      await listen(this.#server, { host, port, exclusive: true });
       this.#server.on('error', refused);
     } catch (error) {
       this.#release();

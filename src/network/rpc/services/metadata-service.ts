@@ -7,7 +7,7 @@ import type {
   VersionedTopology,
   Welcome,
 } from '../../../protocols/metadata/index.js';
-import { isThemisError } from '../../../runtime/base/index.js';
+import { unlessRefused } from '../../../runtime/io/index.js';
 import {
   MetadataServiceDefinition,
   type Shard,
@@ -55,13 +55,8 @@ export function metadataService(handlers: MetadataHandlers): Method[] {
 }
 
 function mayRead(peer: Peer): boolean {
-  try {
-    peer.authorize(methods.watchCluster.name, ['read']);
-    return true;
-  } catch (error) {
-    if (!isThemisError(error, 'THEMIS_PERMISSION_DENIED')) throw error;
-    return false;
-  }
+  const authorize = () => peer.authorize(methods.watchCluster.name, ['read']);
+  return unlessRefused(authorize, 'THEMIS_PERMISSION_DENIED') !== null;
 }
 
 function welcomeMessage({ slots, leaders, wallMs }: Welcome): WelcomeMessage {

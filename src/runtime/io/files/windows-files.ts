@@ -49,7 +49,7 @@ export async function whenReleased<T>(call: () => Promise<T>): Promise<T> {
   }
 }
 
-function block(ms: number): void {
+export function block(ms: number): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 }
 

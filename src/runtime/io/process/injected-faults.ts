@@ -10,6 +10,7 @@ import { dirname, join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { isMainThread } from 'node:worker_threads';
 import { reachedProbes } from '../../base/index.js';
+import { block } from '../files/windows-files.js';
 import { SystemError } from '../system-error.js';
 
 export type InjectedDisk =
@@ -59,10 +60,6 @@ export function injectFaults(file: string): void {
 function recordProbes(path: string): void {
   const [{ writeSync }, descriptor] = [fs, fs.openSync(path, 'a')];
   reachedProbes.subscribe((name) => writeSync(descriptor, `${name}\n`));
-}
-
-function block(ms: number): void {
-  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 }
 
 function injectIntoLog(disk: () => InjectedDisk): void {

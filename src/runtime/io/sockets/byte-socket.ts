@@ -2,7 +2,7 @@
  * Carries bytes between processes, in order, until one of them ends it: the part of Node's sockets
  * that calls need. Simulations have sockets of their own.
  */
-import { createServer } from 'node:net';
+import { createServer, type ListenOptions } from 'node:net';
 
 export interface ByteSocket {
   readonly destroyed: boolean;
@@ -39,10 +39,7 @@ export function encryptedBytesRead(socket: ByteSocket): number {
 
 export interface ByteServer {
   address(): { readonly port: number } | string | null;
-  listen(
-    place: { readonly host: string; readonly port: number; readonly exclusive: boolean },
-    done: () => void,
-  ): unknown;
+  listen(place: ListenOptions, done: () => void): unknown;
   on(event: 'error', listener: (error: Error) => void): unknown;
   close(done: () => void): unknown;
 }

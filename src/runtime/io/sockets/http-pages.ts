@@ -8,6 +8,7 @@ import type { Socket } from 'node:net';
 import { codeOf, messageOf, must, ThemisError } from '../../base/index.js';
 import { limits } from '../../config/index.js';
 import { connectionBounds } from './connection-bounds.js';
+import { listen } from './listen.js';
 import { SilentSockets } from './silent-sockets.js';
 
 export interface HttpReply {
@@ -80,7 +81,9 @@ export async function serveHttpPages(
       response,
     );
   });
-  await listen(server, host, port);
+  await listen(server, { host, port }).catch((error: Error) => {
+    throw unavailable(host, port, error);
+  });
   server.unref();
   const address = must(server.address(), 'a listening server has an address');
   let closing: Promise<void> | null = null;
@@ -127,14 +130,6 @@ class Connections {
       else this.serve(socket);
     });
   }
-}
-
-function listen(server: Server, host: string, port: number): Promise<void> {
-  return new Promise((resolve, reject) => {
-    // Never removed: a later error of accept(2) must not end the process.
-    server.on('error', (error) => reject(unavailable(host, port, error)));
-    server.listen(port, host, resolve);
-  });
 }
 
 function unavailable(host: string, port: number, error: Error): ThemisError {

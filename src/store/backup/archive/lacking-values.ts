@@ -22,7 +22,7 @@ import {
   ThemisError,
 } from '../../../runtime/base/index.js';
 import type { EventRecorder } from '../../../runtime/events/index.js';
-import type { Clock } from '../../../runtime/io/index.js';
+import { type Clock, unlessRejected } from '../../../runtime/io/index.js';
 import type { ArchiveObjects } from './archive-objects.js';
 import {
   isLacking,
@@ -140,13 +140,8 @@ export class LackingValues {
     chunks: AsyncIterable<Buffer>,
     unreadable: 'THEMIS_BLOB_LOST' | 'THEMIS_ARCHIVE_CORRUPT' = 'THEMIS_BLOB_LOST',
   ): Promise<boolean> {
-    try {
-      this.#deps.shipped(await writeValue(archive, bufferOf(reference), chunks));
-      return true;
-    } catch (error) {
-      if (isThemisError(error, unreadable)) return false;
-      throw error;
-    }
+    const writing = writeValue(archive, bufferOf(reference), chunks).then(this.#deps.shipped);
+    return (await unlessRejected(writing, unreadable)) !== null;
   }
 }
 

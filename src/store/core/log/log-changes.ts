@@ -4,6 +4,7 @@
  */
 
 import { isThemisError, type KeyRange, lowerBound } from '../../../runtime/base/index.js';
+import { unlessRefused } from '../../../runtime/io/index.js';
 import {
   historySequence,
   LogReader,
@@ -119,13 +120,9 @@ function startOf(
   firstIn: PageSource<unknown>['firstIn'],
 ): number {
   const isEarly = (sequence: number): boolean => {
-    try {
-      return (firstIn(sequence) ?? Number.POSITIVE_INFINITY) <= after + 1;
-    } catch (error) {
-      // No watch gets past a damaged segment, so only a later start can succeed.
-      if (isThemisError(error, 'THEMIS_LOG_CORRUPT')) return true;
-      throw error;
-    }
+    const startsInTime = () => (firstIn(sequence) ?? Number.POSITIVE_INFINITY) <= after + 1;
+    // No watch gets past a damaged segment, so only a later start can succeed.
+    return unlessRefused(startsInTime, 'THEMIS_LOG_CORRUPT') ?? true;
   };
   const late = lowerBound(1, sequences.length, (at) => isEarly(sequences[at] as number));
   return sequences[late - 1] ?? 0;

@@ -6,12 +6,7 @@
 import { ceilingFor } from '../../../protocols/consensus/index.js';
 import { isThemisError, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import {
-  type Clock,
-  type FileSystem,
-  systemFailure,
-  unlessRefused,
-} from '../../../runtime/io/index.js';
+import { type Clock, coded, type FileSystem, unlessRefused } from '../../../runtime/io/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
 import { outcomeOf } from '../../../runtime/pool/index.js';
 import { BacklogBuilder, type BacklogData } from '../../../storage/state/index.js';
@@ -207,7 +202,8 @@ const adviceWithoutFiles = {
 
 function readLog(start: LogStart, deps: LogFiles, cut: LogCut) {
   const { fileSystem, kernel } = deps;
-  const { superblock: before, isLost } = typed(start, () => superblockOf(start, deps));
+  const what = `The superblock of ${start.directory}`;
+  const { superblock: before, isLost } = coded(what, () => superblockOf(start, deps));
   // The records of a node go to its journals, and those of a plain store to a backlog.
   const groups = start.journals ? new JournalRecovery(start.journals, kernel) : null;
   const backlog = groups ? null : new BacklogBuilder(commandStream, start.appliedIndex);
@@ -380,7 +376,8 @@ function beginRun(
     // Writing to a damaged log before the verdict would hide how much was lost.
     if (!isDamaged && !mayBeRefused) writer.forceMark();
     const isKept = log.tail.isEndHidden === true || (isDamaged && refusesLoss(start));
-    return typed(start, () => raiseBallot(start, deps, isKept ? null : writer));
+    const what = `The superblock of ${start.directory}`;
+    return coded(what, () => raiseBallot(start, deps, isKept ? null : writer));
   } catch (error) {
     // The first failure is reported; a failing close frees the descriptors as well.
     void outcomeOf(() => writer.close());
@@ -396,17 +393,6 @@ function segmentBytesFor(start: LogStart, { fileSystem, kernel }: LogFiles): num
 function placeOf(position: number, segmentBytes: number): BatchLocation {
   const sequence = Math.floor(position / segmentBytes);
   return { sequence, offset: position - sequence * segmentBytes };
-}
-
-/**
- * Converts system errors at the superblock to typed ones, which keep their code between threads.
- */
-function typed<T>(start: LogStart, work: () => T): T {
-  try {
-    return work();
-  } catch (error) {
-    throw systemFailure(`The superblock of ${start.directory}`, error);
-  }
 }
 
 /**

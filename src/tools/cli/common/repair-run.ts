@@ -27,18 +27,15 @@ export async function runRepair(
   store: Themis,
   work: RepairRequest,
 ): Promise<RepairResult> {
-  const { clock } = context.environment;
   const label = work.kind === 'scrub' ? 'Verifying' : 'Repairing';
-  const progress = startProgress(context.terminal, clock, label);
-  const startedAt = clock.monotonicMs();
-  const elapsed = (): number => clock.monotonicMs() - startedAt;
+  const progress = startProgress(context.terminal, context.environment.clock, label);
   const onProgress = (job: RepairJob): void => {
-    progress.update(ratioOf(job), () => progressText(job, elapsed()));
+    progress.update(ratioOf(job), () => progressText(job, progress.elapsedMs()));
   };
   try {
     const options = work.kind === 'key' ? { key: work.key, onProgress } : { onProgress };
     const running = work.kind === 'scrub' ? store.scrub(options) : store.repair(options);
-    return { job: await untilAborted(context.signal, running), durationMs: elapsed() };
+    return { job: await untilAborted(context.signal, running), durationMs: progress.elapsedMs() };
   } finally {
     progress.clear();
   }

@@ -32,21 +32,18 @@ export function startTransfer(
   source: AsyncIterable<Uint8Array>,
   total: number | null,
 ) {
-  const { clock } = context.environment;
-  const progress = startProgress(context.terminal, clock, label);
-  const startedAt = clock.monotonicMs();
-  const elapsed = (): number => clock.monotonicMs() - startedAt;
+  const progress = startProgress(context.terminal, context.environment.clock, label);
   const counted = countedChunks(source, (bytes) => {
     throwIfAborted(context.signal);
     const ratio = total === null ? 0 : bytes / Math.max(1, total);
-    progress.update(ratio, () => transferText(bytes, total, elapsed()));
+    progress.update(ratio, () => transferText(bytes, total, progress.elapsedMs()));
   });
   return {
     chunks: counted.chunks,
     /** Removes the line; returns the bytes transferred and the duration. */
     end() {
       progress.clear();
-      return { bytes: counted.bytes(), durationMs: elapsed() };
+      return { bytes: counted.bytes(), durationMs: progress.elapsedMs() };
     },
   };
 }

@@ -1,7 +1,7 @@
 /** themis slo: the objectives on the terminal, or as a report in two files. */
 
 import { join } from 'node:path';
-import { makeWithParents, systemFailure } from '../../../runtime/io/index.js';
+import { coded, makeWithParents } from '../../../runtime/io/index.js';
 import { type SloReport, sloOf } from '../../../runtime/slo/index.js';
 import { absolute } from '../common/absolute.js';
 import type { Answer, CommandContext } from '../common/command.js';
@@ -37,11 +37,9 @@ function write(context: CommandContext, folder: string, report: SloReport): stri
     [`${path}.txt`, sloText(report)],
     [`${path}.json`, JSON.stringify(report, null, 2)],
   ] as const;
-  try {
+  coded(`Writing the report to ${folder}`, () => {
     makeWithParents(fileSystem, folder);
     for (const [file, text] of contents) writeText(fileSystem, file, `${text}\n`);
-  } catch (error) {
-    throw systemFailure(`Writing the report to ${folder}`, error);
-  }
+  });
   return contents.map(([file]) => file);
 }

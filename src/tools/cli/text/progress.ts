@@ -15,9 +15,11 @@ const redrawMs = 100;
 const gaugeWidth = 20;
 
 export function startProgress(terminal: Terminal, clock: Clock, label: string) {
+  const startedAt = clock.monotonicMs();
   let drawnAt = Number.NEGATIVE_INFINITY;
   let isDrawn = false;
   return {
+    elapsedMs: (): number => clock.monotonicMs() - startedAt,
     /** Shows that `ratio` (0 to 1) is done, with a few words; cheap when called often. */
     update(ratio: number, words: () => string): void {
       if (terminal.noteColumns === 0) return;

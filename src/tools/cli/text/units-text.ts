@@ -1,5 +1,7 @@
 /** Numbers for people: bytes, durations, rates and counts. */
-import { GiB, KiB, MiB } from '../../../runtime/base/index.js';
+import { countText, GiB, KiB, MiB } from '../../../runtime/base/index.js';
+
+export { countText, plural } from '../../../runtime/base/index.js';
 
 /** `512 B`, `1.5 KiB`, `12 MiB`, `1.2 GiB`. */
 export function bytesText(bytes: number): string {
@@ -25,13 +27,6 @@ export function spanText(seconds: number): string {
   return seconds < 172_800 ? `${short(seconds / 3_600)} h` : `${short(seconds / 86_400)} days`;
 }
 
-/** `1,234,567`. */
-export function countText(count: number): string {
-  return Math.round(count)
-    .toString()
-    .replace(/\B(?=(\d{3})+$)/g, ',');
-}
-
 /** `12,345/s`; a dash when nothing was measured. */
 export function rateText(count: number, durationMs: number): string {
   return durationMs > 0 ? `${countText((count * 1000) / durationMs)}/s` : '-';
@@ -40,11 +35,6 @@ export function rateText(count: number, durationMs: number): string {
 /** `87.1 MiB/s`; a dash when nothing was measured. */
 export function throughputText(bytes: number, durationMs: number): string {
   return durationMs > 0 ? `${bytesText((bytes * 1000) / durationMs)}/s` : '-';
-}
-
-/** `1 file`, `2 files`. */
-export function plural(count: number, one: string, many = `${one}s`): string {
-  return `${countText(count)} ${count === 1 ? one : many}`;
 }
 
 /** Three significant digits at most, without trailing zeros after the point. */

@@ -13,7 +13,7 @@ import {
   usageError,
 } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import { readJsonBody } from '../../../runtime/io/index.js';
+import { listen, readJsonBody } from '../../../runtime/io/index.js';
 import { failureOf } from './failure.js';
 
 export interface ConsoleRequest {
@@ -84,13 +84,9 @@ export async function listenOnLoopback(port: number, handle: ConsoleHandler) {
   });
   server.maxConnections = limits.consoleConnectionsMax;
   server.on('request', (request, response) => void respond(handle, request, response));
-  await new Promise<void>((resolve, reject) => {
-    // Never removed: a later error of accept(2) must not end the process.
-    server.on('error', (error) => {
-      const message = `The console cannot listen on ${host}:${port} (${messageOf(error)}); choose another --port, or none.`;
-      reject(new ThemisError('THEMIS_PORT_UNAVAILABLE', message, error));
-    });
-    server.listen(port, host, resolve);
+  await listen(server, { host, port }).catch((error: unknown) => {
+    const message = `The console cannot listen on ${host}:${port} (${messageOf(error)}); choose another --port, or none.`;
+    throw new ThemisError('THEMIS_PORT_UNAVAILABLE', message, error);
   });
   return {
     origin: `http://${host}:${(server.address() as AddressInfo).port}`,

@@ -3,7 +3,7 @@ import { mkdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { claimFolder } from '../../../../src/runtime/io/files/name-lock.js';
+import { claimFolder } from '../../../../src/runtime/io/sockets/name-lock.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
 
 test('a folder is claimed once, until it is released', async () => {

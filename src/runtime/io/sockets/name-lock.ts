@@ -6,6 +6,7 @@
 import { closeSync, fstatSync, openSync } from 'node:fs';
 import { Server } from 'node:net';
 import { codeOf } from '../../base/index.js';
+import { listen } from './listen.js';
 
 /** Length of sun_path behind its first zero: some versions of Node fill names up with zeros. */
 const nameLength = 107;
@@ -25,12 +26,8 @@ export async function claimFolder(path: string): Promise<ReleaseClaim | null> {
   const name = `themis:${dev}:${ino}`.padEnd(nameLength, '-');
   const server = new Server((socket) => socket.destroy());
   try {
-    await new Promise<void>((resolve, reject) => {
-      // Never removed: a later error of accept(2) must not end the process.
-      server.on('error', reject);
-      // Exclusive: a worker of node:cluster would otherwise leave the socket to its parent process.
-      server.listen({ path: `\0${name}`, exclusive: true }, resolve);
-    });
+    // Exclusive: a worker of node:cluster would otherwise leave the socket to its parent process.
+    await listen(server, { path: `\0${name}`, exclusive: true });
   } catch (error) {
     closeSync(descriptor);
     return codeOf(error) === 'EADDRINUSE' ? null : nothing;
