@@ -25,7 +25,7 @@ import { importsOf, loadedBy, sourceOf, specifierOf } from './direct-imports.mjs
 const target = 'node20.19';
 const folder = 'dist/bundle';
 const pools = ['compute', 'device', 'preparation'];
-const threads = [...pools, 'log', 'state'];
+const threads = [...pools, 'archive', 'log', 'state'];
 /** The entry points `themis-engine/<name>`. */
 const modules = ['keyv', 'queue', 'session'];
 const benchmarks = [

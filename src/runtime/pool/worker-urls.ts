@@ -17,6 +17,7 @@ function urlOf(name: string, extension = isBundled ? 'cjs' : 'js'): URL {
 }
 
 export const workerUrls = {
+  archive: urlOf('archive'),
   compute: urlOf('compute'),
   device: urlOf('device'),
   faults: urlOf('faults', 'js'),

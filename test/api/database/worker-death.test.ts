@@ -16,8 +16,9 @@ import * as assert from 'uvu/assert';
 import { open, startNode, type Themis } from '../../../src/index.js';
 import { isThemisError, must } from '../../../src/runtime/base/index.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { stateAt } from '../../store/backup/archive/archived.js';
 
-type Role = 'log' | 'state' | 'compute';
+type Role = 'log' | 'state' | 'compute' | 'archive';
 
 const threads: typeof WorkerThreads = createRequire(import.meta.url)('node:worker_threads');
 const workers = new Map<Role, WorkerThreads.Worker>();
@@ -27,7 +28,9 @@ let onStarted: (role: Role, worker: WorkerThreads.Worker) => void = () => undefi
 class KnownWorker extends threads.Worker {
   override postMessage(message: unknown, transfer?: readonly WorkerThreads.TransferListItem[]) {
     const isStart = typeof message === 'object' && message !== null && 'filename' in message;
-    const role = /workers\/(log|state|compute)\.c?js/.exec(isStart ? String(message.filename) : '');
+    const role = /workers\/(log|state|compute|archive)\.c?js/.exec(
+      isStart ? String(message.filename) : '',
+    );
     if (role !== null) {
       workers.set(role[1] as Role, this);
       if (role[1] === 'log') logThreads.push(this);
@@ -298,6 +301,17 @@ test('a compute thread killed while it takes a snapshot: typed, and the next one
     assert.is.not((await db.info()).snapshotIndex, 0);
     await answered('closing', db.close());
     await assertReopens(folder, []);
+  }));
+
+test('an archive thread that is killed is replaced, and the archive lacks nothing', () =>
+  inFolder(async (folder) => {
+    const archive = `${folder}-archive`;
+    const db = await open(folder, { ...options, archive });
+    await db.put('before', '1');
+    await kill('archive');
+    await db.put('after', '2');
+    await answered('closing', db.close());
+    assert.equal(await stateAt(archive, null), { after: '2', before: '1' });
   }));
 
 test.run();

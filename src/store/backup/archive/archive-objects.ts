@@ -75,11 +75,12 @@ export function accessTo(
   secret: Buffer | null,
   { timers, random, objects: given }: AccessDeps,
   signal: AbortSignal,
+  folderAt = objectFolder,
 ): ArchiveAccess & { readonly objects: WatchedObjects } {
   const { location } = place;
   const store =
     place.kind === 'folder'
-      ? objectFolder(location)
+      ? folderAt(location)
       : new BucketObjects(place, { timers, random: random.stream('archive'), signal });
   const advice = place.kind === 'folder' ? '; check the folder that the setting archive names' : '';
   const objects = new WatchedObjects(given ?? store, signal, (request, error) => {

@@ -21,6 +21,7 @@ import {
 import type { EventRecorder } from '../../../runtime/events/index.js';
 import { isWithin, type TimerHandle, wholePath, within } from '../../../runtime/io/index.js';
 import { loadKernel } from '../../../runtime/kernel/index.js';
+import { folderOnThread } from '../../../runtime/pool/index.js';
 import type { MetricsArena } from '../../../runtime/telemetry/index.js';
 import { isReserved } from '../../../storage/state/index.js';
 import type { ArchiveStatus, DataStore, NodeReport, RunningArchive } from '../../contract/index.js';
@@ -35,7 +36,7 @@ import {
   readSecret,
   replacedText,
 } from './archive-objects.js';
-import { type RestorePoint, restorePointAt } from './archive-reader.js';
+import { openArchive, type RestorePoint, restorePointAt } from './archive-reader.js';
 import { type ArchiveState, isLasting, ruleIn, stateAfterFailure } from './archive-states.js';
 import { ArchiveWriter, type RoundKind } from './archive-writer.js';
 import { isBlank } from './histories.js';
@@ -124,7 +125,7 @@ export class Archiver implements RunningArchive {
   ) {
     this.#deps = deps;
     this.#options = options;
-    this.#access = accessTo(place, secret, deps, this.#stop.signal);
+    this.#access = accessTo(place, secret, deps, this.#stop.signal, folderOnThread);
     this.#startedMs = deps.clock.monotonicMs();
   }
 
@@ -150,7 +151,11 @@ export class Archiver implements RunningArchive {
   async restore(fill: (point: RestorePoint, pace: Pace) => Promise<unknown>) {
     const choice = { atMs: null, range: null, readsOnce: true, takesOver: true };
     const pace = new Pace(this.#deps, { signal: this.#stop.signal });
-    const point = await restorePointAt(await this.#open(), { ...choice, isUnattended: true });
+    const reading = { keyFile: this.#options.archiveKeyFile, signal: this.#stop.signal };
+    const own = await this.#open();
+    // A folder is read without its thread, whose copies take memory that small containers lack.
+    const archive = own.isFolder ? await openArchive(own.location, reading) : own;
+    const point = await restorePointAt(archive, { ...choice, isUnattended: true });
     try {
       await point.source.requireWhole?.({});
       await fill(point, pace);
