@@ -16,7 +16,7 @@
 import { isInRange, nameOf } from '../../protocols/transaction/index.js';
 import { assert, type KeyRange, ThemisError, Waiters } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { type Timers, within } from '../../runtime/io/index.js';
+import { type Runtime, type Timers, within } from '../../runtime/io/index.js';
 import { type Latch, Latches, type LatchMode } from './latches.js';
 import { StreamedValues } from './streamed-values.js';
 import { copyOf, keysOf, payloadBytes, type WriteOperation } from './write-operation.js';
@@ -254,8 +254,9 @@ export class OrderedWrites {
   }
 
   /** Makes later writes of these keys wait, for an archive that lags. */
-  hold(covers: (key: Uint8Array) => boolean): Latch {
-    return this.latches.acquire('archive', covers);
+  hold(covers: (key: Uint8Array) => boolean, holdProcess: Runtime['hold']): Latch {
+    // Only a timer ends the wait, and timers keep no process alive.
+    return this.latches.acquire('archive', covers, () => ({ cancel: holdProcess() }));
   }
 
   /** Passes an error of `work` to `rejected`, too. */

@@ -339,7 +339,7 @@ export class Archiver implements RunningArchive {
       this.#hold = undefined;
       return;
     }
-    this.#hold ??= this.#order?.hold((key) => !isReserved(key));
+    this.#hold ??= this.#order?.hold((key) => !isReserved(key), this.#deps.hold);
     const failure = this.#state.error ?? this.#writer?.keeper.problem;
     if (!isLasting(failure) && !(failure && this.#isLate(limits.archiveRefuseMs))) return;
     this.#hold?.refuseWaiters(this.#unshipped('Nothing was written: the archive takes no writes.'));

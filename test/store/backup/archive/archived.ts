@@ -50,7 +50,8 @@ export class Stepped {
   readonly store: PublicStore;
   readonly archiver: Archiver;
   readonly events = new EventLog(nodeClock());
-  readonly time: { nowMs: number; wrongMs: number; tick: () => void };
+  /** `holds`: the archiver's reasons to keep the process alive. */
+  readonly time: { nowMs: number; wrongMs: number; tick: () => void; holds: Set<unknown> };
 
   private constructor(store: PublicStore, archiver: Archiver, time: Stepped['time']) {
     this.store = store;
@@ -65,7 +66,7 @@ export class Stepped {
     nowMs = Date.now(),
     term = 0,
   ): Promise<Stepped> {
-    const time = { nowMs, wrongMs: 0, tick: (): void => undefined };
+    const time = { nowMs, wrongMs: 0, tick: (): void => undefined, holds: new Set() };
     const every = (_: number, tick: () => void) => {
       time.tick = tick;
       return { cancel: () => undefined };
@@ -74,7 +75,11 @@ export class Stepped {
       clock: { wallMs: () => time.nowMs + time.wrongMs, monotonicMs: () => time.nowMs },
       timers: { ...nodeTimers(), every },
       random: systemRandom(),
-      hold: holdProcess,
+      hold: () => {
+        const release = holdProcess();
+        time.holds.add(release);
+        return () => time.holds.delete(release) && release();
+      },
     });
     const store = await openAnyStore(validateOptions(folder, optionsFor(options)));
     const stepped = new Stepped(store, must(archiver, 'it has an archive'), time);

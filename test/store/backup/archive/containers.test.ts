@@ -198,6 +198,7 @@ for (const layout of [{}, { replicas: 3, shards: 2 }, { shared: true }]) {
       };
       const held = await lagBehind(limits.archiveHoldMs + 1_000);
       assert.equal(ended, []);
+      assert.is(container.time.holds.size, 1, 'waiting writes keep the process alive');
       renameSync(at('away'), options.archive);
       await container.step();
       await container.step();
@@ -206,6 +207,7 @@ for (const layout of [{}, { replicas: 3, shards: 2 }, { shared: true }]) {
       const refused = await lagBehind(limits.archiveHoldMs + 1_000);
       await container.step(limits.archiveRefuseMs);
       assert.equal(await refused(), ['THEMIS_ARCHIVE_UNAVAILABLE', 'THEMIS_ARCHIVE_UNAVAILABLE']);
+      assert.is(container.time.holds.size, 0, 'a lag alone does not');
       await container.close();
     }));
 }
