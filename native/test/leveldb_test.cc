@@ -516,15 +516,19 @@ CASE(writes_survive_a_flush_of_all_files) {
   leveldb::WritableFile* file = nullptr;
   CHECK(leveldb::Env::Default()->NewWritableFile(name, &file).ok());
   std::atomic<int> flushes{0};
+  std::atomic<bool> is_written{false};
   std::thread flusher([&] {
-    for (; flushes < 20'000; flushes += 1) fflush(nullptr);
+    for (; !is_written; flushes += 1) fflush(nullptr);
   });
   std::string expected, found;
-  for (int i = 0; flushes < 20'000 && i < 5'000'000; i += 1) {
+  // Counts the appends that met a flush: on a busy machine the threads seldom run at once.
+  for (int i = 0, met = 0; met < 5'000 && i < 5'000'000; i += 1) {
+    if (flushes.exchange(0) > 0) met += 1;
     expected += key_of(i);
     CHECK(file->Append(key_of(i)).ok());
     if (i % 16 == 0) CHECK(file->Flush().ok());
   }
+  is_written = true;
   flusher.join();
   CHECK(file->Close().ok());
   delete file;
