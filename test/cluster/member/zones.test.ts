@@ -3,6 +3,7 @@
 // real-time: nodes gossip, detect failures and elect leaders by the real clock
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { nextPlacement } from '../../../src/protocols/metadata/index.js';
 import { MiB, must } from '../../../src/runtime/base/index.js';
 import { clientOf } from '../../api/server/client-of.js';
 import { NodeWorld } from './node-world.js';
@@ -20,6 +21,18 @@ async function fragmentsOf({ land, peers }: NodeWorld): Promise<number[]> {
   return answers.map(({ fragments }) => fragments);
 }
 
+/** A move has four voters for a moment, so only a settled cluster outlives the loss of a zone. */
+function isSettled({ running }: NodeWorld, node: number): boolean {
+  const status = must(running.get(node), 'it runs').status();
+  const isSpread = status.shards.every(({ shard, members }) => {
+    const voters = status.groups.find(({ group }) => group === shard)?.voters ?? [];
+    const hasMoved = voters.map((voter) => voter.node).join() === members.join();
+    return hasMoved && members.slice(1).join() === '4,5';
+  });
+  if (!isSpread || status.shards.length === 0) return false;
+  return nextPlacement({ ...status, slots: null }, new Set()) === null;
+}
+
 async function write(world: NodeWorld, some: readonly Buffer[]): Promise<void> {
   const client = await clientOf(world);
   for (const key of some) await client.put(key, filmOf(key));
@@ -33,13 +46,7 @@ test('values from before and after the zones outlive three of five nodes in one 
     await write(world, keys.slice(0, 8));
     for (const node of nodes) await world.stop(node);
     for (const node of nodes) await world.start(node, { zone: 'aaabc'.charAt(node - 1) });
-    const last = must(world.running.get(5), 'it runs');
-    await world.until(() => {
-      const voters = last.status().groups.map((group) => group.voters.length);
-      const { shards } = last.status();
-      const isSpread = shards.every(({ members }) => members.slice(1).join() === '4,5');
-      return isSpread && voters.join() === '3,3,3';
-    });
+    await world.until(() => [4, 5].every((node) => isSettled(world, node)));
     await write(world, keys.slice(8));
     for (let counts: number[] = []; counts.slice(3).join() !== '16,16'; ) {
       await new Promise(setImmediate);
