@@ -91,10 +91,8 @@ export const logStart: EntryName = { index: 0, ballot: 0, chain: 0 };
 
 type PayloadTest = (memory: Uint8Array, offset: number, bytes: number) => boolean;
 
-type BlockFields = Pick<
-  EntryBlock,
-  'firstIndex' | 'count' | `${'previous' | 'last'}${'Ballot' | 'Chain'}` | 'frames'
->;
+type ChainEnds = 'previousBallot' | 'previousChain' | 'lastBallot' | 'lastChain';
+type BlockFields = Pick<EntryBlock, 'firstIndex' | 'count' | ChainEnds | 'frames'>;
 
 export class EntryBlock {
   readonly firstIndex: number;

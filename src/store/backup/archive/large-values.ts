@@ -19,8 +19,10 @@ const [segmentDigits, identityDigits] = [12, 32];
 /** Large values that are copied concurrently. */
 export const largeAtOnce = 8;
 
-export interface ValuePart extends Omit<ValueNote, 'name'> {
+export interface ValuePart {
   readonly objectName: string;
+  readonly segment: number;
+  readonly identity: string;
   readonly index: number;
 }
 
