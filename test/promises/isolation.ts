@@ -2,6 +2,7 @@
 import * as assert from 'uvu/assert';
 import type { Themis, Transaction, TransactionOptions } from '../../src/index.js';
 import { steady } from './forms.js';
+import { moveLeader } from './internals.js';
 import { type Keys, keyIn, shardOf, spreadKeys } from './keys.js';
 import {
   all,
@@ -20,6 +21,7 @@ import {
   type Topic,
   type Trial,
   times,
+  until,
 } from './trial.js';
 
 type Read = (db: Themis, trial: Trial) => Promise<readonly (string | undefined)[]>;
@@ -234,6 +236,24 @@ export const isolation: Topic = {
       assert.equal(await tx.getMany([c, d]), [first, first]);
     });
   },
+
+  'a conflict while a read looks for a leader leaves no unhandled rejection': marked(
+    { forms: ['replicas'] },
+    async ({ db, keys }) => {
+      await fill(db, keys, 'old');
+      const [a, b, c] = keys;
+      const interfere = once(async () => {
+        await asAnother(() => db.put(a, 'new'));
+        await until('the leader has moved', () => moveLeader(shardOf(b)));
+      });
+      const seen = await db.transaction(async (tx) => {
+        const first = await tx.get(a);
+        await interfere();
+        return [first, ...(await tx.getMany([b, c]))];
+      });
+      assert.equal(seen, ['new', 'old', 'old']);
+    },
+  ),
 
   'a token that moves between two keys is found under one, however late a message is': async (
     trial,

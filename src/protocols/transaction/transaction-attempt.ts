@@ -64,7 +64,7 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
     this.#deps = options;
     // Begins at the shards of the last attempt: joining them later could conflict every time.
     if (this.#isSerializable && options.heldRanges.size === 0) return;
-    for (const shard of options.shardsBefore) this.#beginEarly(shard);
+    for (const shard of options.shardsBefore) void this.#begin(shard);
   }
 
   get readAtMs(): number {
@@ -339,20 +339,17 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
     return undefined;
   }
 
+  /** A rejection counts as handled: a conflict may end the attempt before it uses the shard. */
   #begin(number: number): Promise<ShardReads> | ShardReads {
     const known = this.#begunAt(number) ?? this.#beginning?.get(number);
     if (known !== undefined) return known;
     const opened = this.#shards.open(number);
     if (!(opened instanceof Promise)) return this.#beginAt(number, opened);
     const beginning = this.#read(async () => this.#beginAt(number, await opened));
+    beginning.catch(harmless('its first use gets the error'));
     this.#beginning ??= new Map();
     this.#beginning.set(number, beginning);
     return beginning;
-  }
-
-  #beginEarly(number: number): void {
-    const begun = this.#begin(number);
-    if (begun instanceof Promise) begun.catch(harmless('its first use gets the error'));
   }
 
   #beginAt(number: number, shard: TransactionShard): ShardReads {
