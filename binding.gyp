@@ -52,6 +52,7 @@
         "native/leveldb/table_file.cc",
         "native/leveldb/table_parity.cc",
         "native/windows/calls.cc",
+        "native/windows/delay_load.cc",
         "native/windows/system_env.cc"
       ],
       "include_dirs": [

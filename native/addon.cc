@@ -16,6 +16,11 @@
 namespace {
 
 Napi::Object initialize(Napi::Env env, Napi::Object exports) {
+#ifdef __MINGW32__
+  // The first call of a delayed import resolves it, and dlltool's stub for that does not save the
+  // floating-point registers. This is the one imported function that takes a double.
+  Napi::Number::New(env, 0);
+#endif
   if (!themis::binding::create_state(env)) {
     Napi::Error::New(env, "The addon's state cannot be created").ThrowAsJavaScriptException();
     return exports;
