@@ -46,7 +46,7 @@ bool has_ending(const std::string& name, const char (&ending)[5]) {
 
 #ifdef __linux__
 leveldb::Status failure(const std::string& name) {
-  return leveldb::Status::IOError(name, strerror(errno));
+  return leveldb::Status::SystemError(name, errno);
 }
 
 struct OpenFileLock : leveldb::FileLock {
@@ -142,7 +142,8 @@ class Environment : public FolderEnvironment {
       *lock = new OpenFileLock(descriptor);
       return leveldb::Status::OK();
     }
-    const leveldb::Status refused = failure("lock " + name);
+    const bool is_held = errno == EAGAIN || errno == EACCES;
+    const leveldb::Status refused = is_held ? leveldb::Status::Locked(name) : failure(name);
     close(descriptor);
     return refused;
   }

@@ -214,7 +214,7 @@ Status read_node(leveldb::RandomAccessFile* file, const BlockHandle& handle, Sli
   node = {{contents.data.data()}, nullptr};
   if (node.is_well_formed(contents.data.size())) return status;
   delete[] node.bytes;
-  return Status::Corruption(name_of(file), "its index tree names a block that is no node");
+  return Status::DamagedFile(name_of(file), "its index tree names a block that is no node");
 }
 
 bool find_root(leveldb::RandomAccessFile* file, uint64_t table_bytes, BlockHandle& root,
@@ -318,7 +318,7 @@ class Cursor : public leveldb::Iterator {
       depth_ += 1;
       below.at = choose(below.node);
       if (below.node.height() + 1 != node.height()) {
-        status_ = Status::Corruption(name_of(tree_.file), "its index tree has a misplaced node");
+        status_ = Status::DamagedFile(name_of(tree_.file), "its index tree has a misplaced node");
       }
     }
   }

@@ -110,7 +110,7 @@ Status link_tables(const Store& store, const std::string& target, const std::str
       const std::string from = leveldb::TableFileName(store.path(), file->number);
       if (link(from.c_str(), leveldb::TableFileName(target, file->number).c_str()) != 0) {
         const bool is_lost = access(from.c_str(), F_OK) != 0 && errno == ENOENT;
-        return is_lost ? Status::Corruption(from, "it is missing") : Status::OK();
+        return is_lost ? Status::DamagedFile(from, "it is missing") : Status::OK();
       }
       edit.AddFile(level, file->number, file->file_size, file->smallest, file->largest);
     }

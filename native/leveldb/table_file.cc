@@ -34,11 +34,11 @@ namespace {
 constexpr size_t kWriteBytes = 256 * 1024;
 [[maybe_unused]] constexpr uint64_t kWritebackBytes = 512 * 1024;
 
-Status failure(const std::string& name) { return Status::IOError(name, strerror(errno)); }
+Status failure(const std::string& name) { return Status::SystemError(name, errno); }
 
 // LevelDB opens only the tables that its MANIFEST lists, so a missing one is damage.
 Status failure_to_open(const std::string& name) {
-  return errno == ENOENT ? Status::Corruption(name, "it is missing") : failure(name);
+  return errno == ENOENT ? Status::DamagedFile(name, "it is missing") : failure(name);
 }
 
 thread_local bool may_wait = true;
@@ -169,8 +169,8 @@ class TableFile : public leveldb::RandomAccessFile {
 
   // Damage that cannot be repaired names the file, so that it can be rebuilt from others.
   Status named(const Status& status) const {
-    const bool lacks_name = status.IsCorruption() && status.ToString().find(name_) == name_.npos;
-    return lacks_name ? Status::Corruption(name_, status.ToString()) : status;
+    const bool lacks_name = status.IsCorruption() && *status.file() == '\0';
+    return lacks_name ? Status::DamagedFile(name_, status.ToString()) : status;
   }
 
   const std::string& name() const { return name_; }
@@ -287,7 +287,7 @@ Status read_block(leveldb::RandomAccessFile* file, const leveldb::ReadOptions& o
   auto& table = *static_cast<TableFile*>(file);
   // No checksum covers the handles of a footer, and LevelDB allocates what they say.
   if (handle.size() > table.bytes || handle.offset() > table.bytes) {
-    return Status::Corruption("a block lies outside its table");
+    return Status::DamagedFile(table.name(), "a block lies outside its table");
   }
   StampedRead block(table, stamp);
   const Status status = leveldb::ReadBlock(&block, options, handle, result);

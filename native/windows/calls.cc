@@ -46,10 +46,12 @@ int errno_of(DWORD error) {
       return EBUSY;
     case ERROR_WRITE_PROTECT:
       return EROFS;
-    // Both mean a shortage that passes, and src/storage/tables recognizes the text of EMFILE.
     case ERROR_TOO_MANY_OPEN_FILES:
-    case ERROR_NO_SYSTEM_RESOURCES:
       return EMFILE;
+    case ERROR_NO_SYSTEM_RESOURCES:
+    case ERROR_NOT_ENOUGH_MEMORY:
+    case ERROR_OUTOFMEMORY:
+      return ENOMEM;
     case ERROR_INVALID_FUNCTION:
     case ERROR_INVALID_PARAMETER:
     case ERROR_NOT_SUPPORTED:

@@ -22,7 +22,7 @@ using leveldb::Status;
 namespace {
 
 Status status_of(bool has_succeeded, const std::string& name) {
-  return has_succeeded ? Status::OK() : Status::IOError(name, strerror(errno));
+  return has_succeeded ? Status::OK() : Status::SystemError(name, errno);
 }
 
 class Reader : public leveldb::SequentialFile {
@@ -135,7 +135,7 @@ class SystemEnv : public leveldb::Env {
     const int descriptor = open(name.c_str(), O_RDWR | O_CREAT | kExclusive);
     *lock = descriptor < 0 ? nullptr : new OpenFileLock(descriptor);
     if (descriptor >= 0) return Status::OK();
-    return status_of(false, errno == EBUSY ? "lock " + name : name);
+    return errno == EBUSY ? Status::Locked(name) : status_of(false, name);
   }
   Status UnlockFile(leveldb::FileLock* lock) override {
     const std::unique_ptr<OpenFileLock> locked(static_cast<OpenFileLock*>(lock));

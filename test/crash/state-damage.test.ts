@@ -156,7 +156,10 @@ test('writes outlast a disk that fails the state and its rebuild for a while', a
   await put('before');
   await done(storedIn(store));
   failedReads = 0;
-  stores.failWrites(statePath, new ThemisError('THEMIS_IO', 'IO error: Input/output error'));
+  stores.failWrites(
+    statePath,
+    new ThemisError('THEMIS_IO', 'IO error: Input/output error', undefined, { errno: 'EIO' }),
+  );
   for (let puts = 0; failedReads < 3; puts++) {
     assert.ok(puts < 100, 'the rebuild is tried again');
     await put('during');

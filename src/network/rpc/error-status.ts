@@ -4,6 +4,7 @@
  */
 import {
   type ErrorCode,
+  type ErrorHints,
   errorCodes,
   isErrorCode,
   isThemisError,
@@ -32,7 +33,7 @@ export function statusOf(error: unknown): CallStatus {
   const { code: reason, hints } = known;
   const message = shortened(known.message);
   const traits = errorCodes[reason];
-  const metadata: Record<string, string> = {};
+  const metadata = faultMetadata(hints);
   if (traits.outcome !== undefined) metadata['outcome'] = traits.outcome;
   if (hints.leader !== undefined) metadata['leader'] = String(hints.leader);
   const details = [detail('ErrorInfo', ErrorInfo.encode({ reason, domain, metadata }).finish())];
@@ -42,6 +43,23 @@ export function statusOf(error: unknown): CallStatus {
   }
   const code = statusCodes[traits.status];
   return { code, message, details: Status.encode({ code, message, details }).finish() };
+}
+
+function faultMetadata({ errno, files = [], isWrongRecord }: ErrorHints): Record<string, string> {
+  const metadata: Record<string, string> = {};
+  if (errno !== undefined) metadata['errno'] = errno;
+  if (isWrongRecord) metadata['record'] = 'wrong';
+  const list = files.join('\0');
+  if (list !== '' && Buffer.byteLength(list) <= messageBytesMax) metadata['files'] = list;
+  return metadata;
+}
+
+function sentFault({ errno, files, record }: Record<string, string>): ErrorHints {
+  return {
+    ...(errno && { errno }),
+    ...(files && { files: files.split('\0') }),
+    ...(record === 'wrong' && { isWrongRecord: true }),
+  };
 }
 
 function shortened(message: string): string {
@@ -93,6 +111,7 @@ function sentError(bytes: Uint8Array): ThemisError | null {
   const leader = Number(info.metadata['leader'] ?? Number.NaN);
   const delay = retry?.retryDelay;
   const hints = {
+    ...sentFault(info.metadata),
     leader: Number.isInteger(leader) ? leader : undefined,
     retryAfterMs: delay && delay.seconds * 1000 + delay.nanos / 1_000_000,
   };

@@ -141,12 +141,25 @@ export interface ErrorHints {
   readonly wasSilent?: true | undefined;
   /** For THEMIS_SESSION_GAP: a transaction has locked a key of this write. */
   readonly isLocked?: true | undefined;
+  /** The system's name of the error behind this one, such as `EIO` or `EMFILE`. */
+  readonly errno?: string | undefined;
+  /** The files at fault, by path or by name. */
+  readonly files?: readonly string[] | undefined;
+  /** For THEMIS_STATE_CORRUPT: a record failed its own checksum. */
+  readonly isWrongRecord?: true | undefined;
 }
 
 /** Names of the system's errors by the negative number that Node reports. */
 const errorNames: ReadonlyMap<unknown, string> = new Map(
-  Object.entries(constants.errno).map(([name, number]) => [-number, name]),
+  Object.entries(constants.errno)
+    .filter(([name]) => name !== 'EWOULDBLOCK')
+    .map(([name, number]) => [-number, name]),
 );
+
+/** `EIO` for -5. A number with two names, EAGAIN and EWOULDBLOCK, has the one that Node uses. */
+export function errnoName(number: unknown): string | undefined {
+  return errorNames.get(number);
+}
 
 /** Codes that libuv gives to error numbers that it has no name for. */
 const unnamed = /^(UNKNOWN|Unknown system error -\d+)$/;
@@ -176,8 +189,27 @@ export class ThemisError extends Error {
     this.name = 'ThemisError';
     this.code = code;
     this.retryable = errorCodes[code].retryable;
-    this.hints = hints;
+    this.hints = cause === undefined ? hints : { ...faultHints(cause), ...hints };
   }
+}
+
+/**
+ * The hints that say what failed, from a ThemisError or an error of the system. An error inherits
+ * them from its cause, because causes do not cross threads or connections, and hints do.
+ */
+export function faultHints(error: unknown): ErrorHints {
+  if (isThemisError(error)) {
+    const { errno, files, isWrongRecord } = error.hints;
+    return {
+      ...(errno && { errno }),
+      ...(files && { files }),
+      ...(isWrongRecord && { isWrongRecord }),
+    };
+  }
+  const errno = codeOf(error);
+  if (errno === undefined || !Object.hasOwn(constants.errno, errno)) return noHints;
+  const { path } = error as { path?: unknown };
+  return typeof path === 'string' ? { errno, files: [path] } : { errno };
 }
 
 /** For an option or an argument that is refused. */
@@ -224,7 +256,7 @@ export function codeOf(error: unknown): string | undefined {
   if (typeof error !== 'object' || error === null || !('code' in error)) return undefined;
   if (typeof error.code !== 'string') return undefined;
   if (!unnamed.test(error.code)) return error.code;
-  return ('errno' in error ? errorNames.get(error.errno) : undefined) ?? 'UNKNOWN';
+  return ('errno' in error ? errnoName(error.errno) : undefined) ?? 'UNKNOWN';
 }
 
 /** Text of an unknown thrown value, for messages. */

@@ -123,6 +123,7 @@ export {
   systemFailure,
   type TransientCode,
   type TransientFailure,
+  transientCodes,
   transientFailure,
   unlessRefused,
   unlessRejected,

@@ -13,7 +13,7 @@ export type TransientCode = 'THEMIS_DISK_FULL' | 'THEMIS_RESOURCES_EXHAUSTED';
 /** A refused call that is safe to retry: the retry overwrites anything it left. */
 export type TransientFailure = ThemisError & { readonly code: TransientCode };
 
-const transientCodes: Readonly<Record<string, TransientCode>> = {
+export const transientCodes: Readonly<Record<string, TransientCode>> = {
   ENOSPC: 'THEMIS_DISK_FULL',
   EDQUOT: 'THEMIS_DISK_FULL',
   EMFILE: 'THEMIS_RESOURCES_EXHAUSTED',

@@ -6,7 +6,7 @@
  * | no folder                                  | absent                            |
  * | no meta record (a build was interrupted)   | unusable: empty                   |
  * | damage that an audit or a read found       | unusable: damaged                 |
- * | LevelDB cannot open it                     | unusable: damaged                 |
+ * | LevelDB finds a file corrupt or missing    | unusable: damaged                 |
  * | meta record damaged                        | unusable: damaged                 |
  * | an error of the device                     | unusable: unreadable              |
  * | older format                               | unusable: unfit                   |
@@ -14,6 +14,7 @@
  * | state older than the log reaches back      | unusable: unfit                   |
  * | newer format                               | refused (THEMIS_FORMAT_NEWER)     |
  * | open in another process                    | refused (LEVEL_LOCKED)            |
+ * | any other failed call                      | refused (THEMIS_IO, or transient) |
  * | anything else                              | usable; its history is removed    |
  *
  * A build writes the meta record last, in a synced batch: until then the folder counts as
@@ -22,6 +23,7 @@
 import {
   bufferOf,
   compareBytes,
+  faultHints,
   harmless,
   isThemisError,
   messageOf,
@@ -29,7 +31,7 @@ import {
 } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
-import { isDeviceError, tablesNamedIn } from '../tables/index.js';
+import { isDeviceError, type StateDamage, stateDamage } from '../tables/index.js';
 import type { SnapshotEntry } from '../wal/index.js';
 import { clearHistory } from './apply/applier-history.js';
 import type { KeyValueStore, KeyValueStores } from './kv/key-value-store.js';
@@ -84,9 +86,10 @@ export interface OpenedState {
   readonly meta: StateMeta;
 }
 
-export interface UnusableState {
-  readonly kind: 'unusable';
-  readonly cause: 'empty' | 'unfit' | 'damaged' | 'unreadable';
+export type UnusableState = { readonly kind: 'unusable' } & (StateDamage | UnfitState);
+
+interface UnfitState {
+  readonly cause: 'empty' | 'unfit';
   readonly why: string;
   /** It is this store's and seems sound, but the log no longer continues it. */
   readonly isOutdated?: boolean;
@@ -113,24 +116,25 @@ export async function examineState(deps: StateFolderDeps): Promise<FolderVerdict
   let store: KeyValueStore | undefined;
   try {
     store = await deps.stores.open(deps.path);
-    const meta = await readStateMeta(store, deps.kernel);
-    if (typeof meta === 'string') {
+    const record = await store.get(metaKey);
+    if (record === undefined) {
       await store.close();
-      return { kind: 'unusable', cause: meta === unfinished ? 'empty' : 'damaged', why: meta };
+      return { kind: 'unusable', cause: 'empty', why: unfinished };
     }
-    const why = objectionTo(meta, deps) ?? (await claim(store, deps));
+    const meta = decodeMeta(deps.kernel, record);
+    const objection = objectionTo(meta, deps);
+    const isOutdated = objection === null && meta.appliedIndex < deps.logStart;
+    const why = isOutdated ? outdated(meta, deps) : (objection ?? (await claim(store, deps)));
     if (why !== null) {
       await store.close();
-      return { kind: 'unusable', cause: 'unfit', why, isOutdated: why === outdated(meta, deps) };
+      return { kind: 'unusable', cause: 'unfit', why, isOutdated };
     }
     await clearHistory(store, deps.kernel);
     return { kind: 'usable', store, meta };
   } catch (error) {
     await store?.close();
-    const why = messageOf(error);
-    if (isDeviceError(error)) return { kind: 'unusable', cause: 'unreadable', why };
-    if (!isThemisError(error, 'THEMIS_STATE_CORRUPT')) throw error;
-    return { kind: 'unusable', cause: 'damaged', why };
+    if (!isDeviceError(error) && !isThemisError(error, 'THEMIS_STATE_CORRUPT')) throw error;
+    return { kind: 'unusable', ...stateDamage(messageOf(error), faultHints(error)) };
   }
 }
 
@@ -158,11 +162,10 @@ function objectionTo(meta: StateMeta, deps: StateFolderDeps): string | null {
   }
   if (meta.format < stateFormat) return `its format ${meta.format} is older than ${stateFormat}`;
   if (compareBytes(meta.clusterId, deps.clusterId) !== 0) return "it is another cluster's";
-  return outdated(meta, deps);
+  return null;
 }
 
-function outdated({ appliedIndex }: StateMeta, { logStart }: StateFolderDeps): string | null {
-  if (appliedIndex >= logStart) return null;
+function outdated({ appliedIndex }: StateMeta, { logStart }: StateFolderDeps): string {
   return `it ends at ${appliedIndex}, and the log starts after ${logStart}`;
 }
 
@@ -219,10 +222,12 @@ async function restore(
   if (found.kind === 'usable') return found;
   const why = found.kind === 'unusable' ? found.why : 'it has no tables';
   // The open may have found damage in another table, which the next attempt rebuilds.
-  const more = tablesNamedIn(why).filter((number) => !suspects.includes(number));
+  const damage = 'tables' in found ? found : null;
+  const more = (damage?.tables ?? []).filter((number) => !suspects.includes(number));
   if (more.length > 0) return restore(source, deps, [...suspects, ...more]);
   const message = `The snapshot of ${source.index} cannot be used: ${why}`;
-  throw new ThemisError('THEMIS_SNAPSHOT_CORRUPT', message);
+  const hints = damage?.cause === 'unreadable' ? { errno: 'EIO' } : {};
+  throw new ThemisError('THEMIS_SNAPSHOT_CORRUPT', message, undefined, hints);
 }
 
 /**

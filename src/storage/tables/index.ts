@@ -4,6 +4,7 @@
  */
 
 export { watchBorders } from './classic-order.js';
+export { levelFault } from './level-fault.js';
 export { auditLevelDb } from './leveldb-audit.js';
 export {
   closedError,
@@ -39,6 +40,7 @@ export {
   type StorePart,
 } from './repair-table.js';
 export { type CheckedState, checkState } from './state-check.js';
+export { damageBehind, type StateDamage, stateDamage, tablesDamaged } from './state-damage.js';
 export { type FolderFiles, readStateNote, writeStateNote } from './state-note.js';
 export { TableBorders } from './table-borders.js';
 export type { DamagedKeyRange, SuspectTables, TableLosses } from './table-damage.js';
@@ -58,6 +60,5 @@ export {
   type TableDeps,
   tableDeps,
   tableName,
-  tablesNamedIn,
 } from './table-repair.js';
 export { salvageTables, verifyTables } from './table-salvage.js';

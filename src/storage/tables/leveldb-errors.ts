@@ -1,5 +1,14 @@
 /** Converts LevelDB's errors into those of the store, with advice. */
-import { codeOf, isThemisError, messageOf, ThemisError } from '../../runtime/base/index.js';
+import {
+  codeOf,
+  type ErrorHints,
+  faultHints,
+  isThemisError,
+  messageOf,
+  ThemisError,
+} from '../../runtime/base/index.js';
+import { transientCodes } from '../../runtime/io/index.js';
+import { levelFault } from './level-fault.js';
 
 /** Codes of calls on a closed database, iterator or snapshot. */
 const notOpenCodes: ReadonlySet<unknown> = new Set([
@@ -19,60 +28,44 @@ export function isStateBroken(error: unknown): error is ThemisError {
 
 /** Whether an error, or one of its causes, is a failed read of the device. */
 export function isDeviceError(error: unknown): boolean {
-  if (codeOf(error) === 'EIO' || /input\/output error|i\/o error/i.test(messageOf(error)))
-    return true;
-  return error instanceof Error && error.cause !== undefined && isDeviceError(error.cause);
+  return faultHints(error).errno === 'EIO';
 }
 
 export function storeError(error: unknown): ThemisError {
   if (isThemisError(error, 'THEMIS_STATE_CORRUPT') || isThemisError(error, 'THEMIS_CLOSED')) {
     return error;
   }
-  if (codeOf(error) === 'LEVEL_CORRUPTION' || /corruption/i.test(messageOf(error))) {
-    return new ThemisError(
-      'THEMIS_STATE_CORRUPT',
-      `LevelDB found damage in its files (${messageOf(error)}); try again when the state is rebuilt.`,
-      error,
-    );
-  }
   if (notOpenCodes.has(codeOf(error))) return closedError();
-  const refusal = refusalOf(error);
-  if (refusal !== null) return refusal;
-  return new ThemisError(
-    'THEMIS_IO',
-    `LevelDB could not read or write its files (${messageOf(error)}); check disk and permissions.`,
-    error,
-  );
+  const { kind, hints } = levelFault(error);
+  if (kind !== 'corruption') return refusal(error, hints);
+  const message = `LevelDB found damage in its files (${messageOf(error)}); try again when the state is rebuilt.`;
+  return new ThemisError('THEMIS_STATE_CORRUPT', message, error, hints);
 }
 
-/** A temporary refusal by the system: LevelDB's files are still intact. */
-function refusalOf(error: unknown): ThemisError | null {
+/** A failed call, which is no evidence against LevelDB's files. */
+function refusal(error: unknown, hints: ErrorHints): ThemisError {
+  const code = transientCodes[hints.errno ?? ''] ?? 'THEMIS_IO';
   const why = messageOf(error);
-  if (/no space left|quota exceeded/i.test(why)) {
-    const message = `LevelDB found no space (${why}). What was acknowledged is in the log; free space.`;
-    return new ThemisError('THEMIS_DISK_FULL', message, error);
-  }
-  if (/too many open files|cannot allocate memory/i.test(why)) {
-    const message = `LevelDB found no file descriptor or memory (${why}). What was acknowledged is in the log; raise the limit (ulimit -n), then open again.`;
-    return new ThemisError('THEMIS_RESOURCES_EXHAUSTED', message, error);
-  }
-  return null;
+  const messages = {
+    THEMIS_DISK_FULL: `LevelDB found no space (${why}). What was acknowledged is in the log; free space.`,
+    THEMIS_RESOURCES_EXHAUSTED: `LevelDB found no file descriptor or memory (${why}). What was acknowledged is in the log; raise the limit (ulimit -n), then open again.`,
+    THEMIS_IO: `LevelDB could not read or write its files (${why}); check disk and permissions.`,
+  };
+  return new ThemisError(code, messages[code], error, hints);
 }
 
+/** Only a file that is corrupt, missing or unreadable on its device asks for a rebuild. */
 export function openError(path: string, error: unknown): ThemisError {
-  const cause = error instanceof Error && error.cause !== undefined ? error.cause : error;
-  if (codeOf(cause) === 'LEVEL_LOCKED') {
-    return new ThemisError(
-      'LEVEL_LOCKED',
-      `The state in ${path} is open in another process; close that one first.`,
-      error,
-    );
+  if (isThemisError(error)) return error;
+  // abstract-level wraps the error of an open.
+  const cause = (error as Error).cause ?? error;
+  const { kind, hints } = levelFault(cause);
+  if (kind === 'locked') {
+    const message = `The state in ${path} is open in another process; close that one first.`;
+    return new ThemisError('LEVEL_LOCKED', message, error);
   }
-  const refusal = refusalOf(cause);
-  if (refusal !== null) return refusal;
-  return new ThemisError(
-    'THEMIS_STATE_CORRUPT',
-    `LevelDB cannot open ${path} (${messageOf(cause)}); the state has to be rebuilt.`,
-    error,
-  );
+  const isLost = kind === 'corruption' || hints.errno === 'ENOENT' || hints.errno === 'EIO';
+  if (!isLost) return refusal(cause, hints);
+  const message = `LevelDB cannot open ${path} (${messageOf(cause)}); the state has to be rebuilt.`;
+  return new ThemisError('THEMIS_STATE_CORRUPT', message, error, hints);
 }

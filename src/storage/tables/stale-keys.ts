@@ -2,10 +2,11 @@
  * Finds the keys of a closed LevelDB folder that a get would read wrongly, now or after a
  * compaction of classic-level's LevelDB. The addon has its own search (native/leveldb/order.h).
  */
-import { compareKeys, keyAfter, ThemisError } from '../../runtime/base/index.js';
+import { compareKeys, keyAfter } from '../../runtime/base/index.js';
 import type { FileHandle } from '../../runtime/io/index.js';
 import { blockEntries, type DataBlock, dataBlocks, type TableEntry } from './leveldb-table.js';
 import type { LiveTable } from './leveldb-version.js';
+import { tablesDamaged } from './state-damage.js';
 import type { FolderFiles } from './state-note.js';
 import { tableName } from './table-repair.js';
 
@@ -127,5 +128,5 @@ function popUntil<T>(items: T[], isWanted: (item: T) => boolean): T | undefined 
 
 function sound<T>(read: T | null, table: string): T {
   if (read !== null) return read;
-  throw new ThemisError('THEMIS_STATE_CORRUPT', `The table ${table} is damaged.`);
+  throw tablesDamaged(`The table ${table} is damaged.`, [table]);
 }

@@ -11,9 +11,13 @@ import { limits } from '../../runtime/config/index.js';
 import { rewriteStaleKeys } from './classic-order.js';
 import { type AuditResult, repairLevelDb } from './leveldb-audit.js';
 import { type FolderTables, removeUnusedTables } from './leveldb-unused.js';
+import type { StateDamage } from './state-damage.js';
 import { bytesOfFiles, repairTable, type TableDeps, tableName } from './table-repair.js';
 
-export type CheckedState = AuditResult & {
+/** The damage is known from a corruption marker, so no file was checked. */
+type MarkedState = { readonly kind: 'marked'; readonly damage: StateDamage };
+
+export type CheckedState = (AuditResult | MarkedState) & {
   /** Tables that were repaired by their parity. */
   readonly repairs?: number;
   /** Bytes of the tables that were not read. */

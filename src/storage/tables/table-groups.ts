@@ -8,7 +8,7 @@
  * compaction replaces neighbours together: so each snapshot encodes little more than the new
  * tables.
  */
-import { compareBytes, MiB, must, ThemisError } from '../../runtime/base/index.js';
+import { compareBytes, MiB, must } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import {
   type FileHandle,
@@ -20,6 +20,7 @@ import {
   writeWhole,
 } from '../../runtime/io/index.js';
 import type { LiveTable, NamedTable } from './leveldb-version.js';
+import { tablesDamaged } from './state-damage.js';
 import type { FolderFiles } from './state-note.js';
 import { repairTable, type TableDeps, tableName } from './table-repair.js';
 
@@ -80,9 +81,9 @@ export function encodeGroup(
         )
       : null;
   if (crc !== null) return { tables, crc };
-  const names = (damaged === undefined ? tables : [damaged]).map(tableName).join(' or ');
-  const message = `The table ${names} of the state is damaged; try again when it is rebuilt.`;
-  throw new ThemisError('THEMIS_STATE_CORRUPT', message);
+  const names = (damaged === undefined ? tables : [damaged]).map(tableName);
+  const message = `The table ${names.join(' or ')} of the state is damaged; try again when it is rebuilt.`;
+  throw tablesDamaged(message, names);
 }
 
 export function hasSoundParity(folder: string, group: TableGroup, deps: FolderFiles): boolean {

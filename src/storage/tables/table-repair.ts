@@ -27,11 +27,6 @@ export function tableName({ number }: Pick<LiveTable, 'number'>): string {
   return `${String(number).padStart(6, '0')}.ldb`;
 }
 
-/** LevelDB reports damage only as a sentence. This takes the numbers of the tables from it. */
-export function tablesNamedIn(report: string): number[] {
-  return [...report.matchAll(/(\d+)\.(?:ldb|sst)\b/g)].map(([, number]) => Number(number));
-}
-
 export function bytesOfFiles(files: readonly { readonly bytes: number }[]): number {
   return files.reduce((sum, { bytes }) => sum + bytes, 0);
 }

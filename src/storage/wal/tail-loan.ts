@@ -7,7 +7,13 @@
  *
  * The event loop never waits here. The log thread waits for one write at most.
  */
-import { codeOf, isErrorCode, messageOf, ThemisError } from '../../runtime/base/index.js';
+import {
+  codeOf,
+  faultHints,
+  isErrorCode,
+  messageOf,
+  ThemisError,
+} from '../../runtime/base/index.js';
 
 const states = { kept: 0, offered: 1, borrowed: 2, wanted: 3 } as const;
 
@@ -46,7 +52,7 @@ export class TailLoan {
   readonly buffer: SharedArrayBuffer;
   readonly #state: Int32Array;
   readonly #numbers: Float64Array;
-  /** Code and message of a failed write, as two lines; all zeros if no write failed. */
+  /** Code, errno and message of a failed write, as lines; all zeros if no write failed. */
   readonly #failure: Buffer;
 
   constructor(buffer = new SharedArrayBuffer(loanBytes)) {
@@ -79,7 +85,8 @@ export class TailLoan {
 
   /** Reports the typed error of the borrower's write, and ends the offer. */
   fail(error: unknown): void {
-    this.#failure.write(`${codeOf(error)}\n${messageOf(error)}`);
+    const { errno = '' } = faultHints(error);
+    this.#failure.write(`${codeOf(error)}\n${errno}\n${messageOf(error)}`);
     this.tail = { ...this.tail, untilMs: Number.NEGATIVE_INFINITY };
   }
 
@@ -103,9 +110,15 @@ export class TailLoan {
   /** After `reclaim`: returns the reported error once, or null. */
   takeFailure(): ThemisError | null {
     if (this.#failure[0] === 0) return null;
-    const [code = '', message = ''] = this.#failure.toString().replaceAll('\0', '').split('\n');
+    const [code, errno, ...lines] = this.#failure.toString().replaceAll('\0', '').split('\n');
     this.#failure.fill(0);
-    return new ThemisError(isErrorCode(code) ? code : 'THEMIS_IO', message);
+    const hints = errno ? { errno } : {};
+    return new ThemisError(
+      isErrorCode(code) ? code : 'THEMIS_IO',
+      lines.join('\n'),
+      undefined,
+      hints,
+    );
   }
 
   #change(from: number, to: number): boolean {

@@ -211,7 +211,7 @@ async function serve(opening: StoreOpening, recovered: Recovered): Promise<Serve
     clock: backend.clock,
     timers: backend.timers,
     conditions,
-    mark: (why) => backend.compute('mark-corrupt', { ...setting, why }),
+    mark: (damage) => backend.compute('mark-corrupt', { ...setting, damage }),
     // A salvaged state has no source, and a rebuilt one would lack its guard.
     rebuild: (why) => (prepared.damagedRanges ? undefined : client.replace(why)),
     whenRebuilt: () => client.whenRestarted(),

@@ -30,7 +30,7 @@ const usual = /The replica moved to another node|the log starts after|it was lef
 /** The repair that a compute task made, or null. */
 export function repairOfTask(call: TaskCall): Repair | null {
   let why: string | null = null;
-  if (call.task === 'mark-corrupt') why = call.argument.why;
+  if (call.task === 'mark-corrupt') why = call.argument.damage?.why ?? null;
   if (call.task === 'prepare-state') why = call.result.rebuilt?.why ?? null;
   if (why === null || usual.test(why)) return null;
   return { needs: 'state', what: `${call.argument.directory} is built anew: ${why}` };

@@ -82,15 +82,19 @@ const meta = { format: stateFormat, clusterId, appliedIndex: 7, appliedBallot: 2
 
 test('the verdict on an unusable state has its cause, and says why', async () => {
   type Harm = (stores: MemoryStores) => unknown;
-  const refused = (code: 'THEMIS_STATE_CORRUPT' | 'THEMIS_IO', message: string): Harm => {
-    return (stores) => stores.refuse(path, new ThemisError(code, message));
+  const refused = (
+    code: 'THEMIS_STATE_CORRUPT' | 'THEMIS_IO',
+    message: string,
+    errno?: string,
+  ): Harm => {
+    return (stores) => stores.refuse(path, new ThemisError(code, message, undefined, { errno }));
   };
   const changed = (fields: Partial<typeof meta>): Harm => {
     return (stores) => withMeta(stores, encodeMeta(kernel, { ...meta, ...fields }));
   };
   const cases: [string, RegExp, Harm][] = [
-    ['damaged', /CURRENT/, refused('THEMIS_STATE_CORRUPT', 'CURRENT is broken')],
-    ['unreadable', /CURRENT/, refused('THEMIS_IO', 'CURRENT: Input/output error')],
+    ['damaged', /CURRENT/, refused('THEMIS_STATE_CORRUPT', '/i/o error/CURRENT is broken')],
+    ['unreadable', /CURRENT/, refused('THEMIS_IO', 'CURRENT', 'EIO')],
     ['empty', /unfinished/, (stores) => withMeta(stores, null)],
     ['damaged', /meta record/, (stores) => withMeta(stores, new Uint8Array(40))],
     ['damaged', /meta record/, (stores) => withMeta(stores, new Uint8Array(3))],

@@ -32,6 +32,7 @@ import {
 } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
+import { stateDamage } from '../../../storage/tables/index.js';
 import {
   type Backend,
   firstRecord,
@@ -363,8 +364,8 @@ export class ReplicaHost implements GroupListener {
     this.#sessions = new WriteSessionTable();
     await this.node.whenJournalled(this.group);
     await this.#closeReplica();
-    const why = 'The replica moved to another node.';
-    await backend.compute('mark-corrupt', { ...setting, why, areSnapshotsWrong: true });
+    const damage = stateDamage('The replica moved to another node.');
+    await backend.compute('mark-corrupt', { ...setting, damage, areSnapshotsWrong: true });
     const prepared = await this.#prepare(0, { isEmptied: true });
     // The group may have added this node again during the awaits above.
     if (this.#paxos?.nextIndex !== 1) return this.#serve(await this.#open(prepared));
@@ -564,8 +565,9 @@ export class ReplicaHost implements GroupListener {
   /** Makes the next open of the state rebuild it, if it is damaged. */
   async #markDamage(): Promise<void> {
     const { backend, setting } = this.#options;
-    const { damage: why, areSnapshotsWrong } = this.#failure;
-    if (why !== null) await backend.compute('mark-corrupt', { ...setting, why, areSnapshotsWrong });
+    const { damage, areSnapshotsWrong } = this.#failure;
+    if (damage !== null)
+      await backend.compute('mark-corrupt', { ...setting, damage, areSnapshotsWrong });
     this.#failure.snapshotsRemoved();
   }
 
@@ -583,10 +585,10 @@ export class ReplicaHost implements GroupListener {
 
   /** Counts a rebuild after damage. Installing a snapshot over a sound state is no such rebuild. */
   #noteDamage(): void {
-    const { rebuilt, wasDamaged } = this.#prepared?.prepared ?? {};
-    if (!rebuilt || (wasDamaged !== true && this.#failure.damage === null)) return;
+    const { rebuilt, damage = this.#failure.damage } = this.#prepared?.prepared ?? {};
+    if (!rebuilt || damage === null) return;
     this.#options.metrics.stateRebuilds.inc();
-    this.#failure.foundDamaged(rebuilt.why);
+    this.#failure.foundDamaged(damage);
   }
 
   async #closeReplica(): Promise<void> {

@@ -2,8 +2,8 @@
  * Tracks the failure of a replica's state: its cause, whether it needs a rebuild, and the retry.
  */
 import { isThemisError, messageOf, ThemisError } from '../../../runtime/base/index.js';
-import type { TimerHandle, Timers } from '../../../runtime/io/index.js';
-import { isWrongRecord } from '../../../storage/state/index.js';
+import { isTransient, type TimerHandle, type Timers } from '../../../runtime/io/index.js';
+import { damageBehind, type StateDamage } from '../../../storage/tables/index.js';
 
 /** Delay before the state is reopened, in milliseconds; it doubles with each failure. */
 const retryMsMin = 20;
@@ -18,12 +18,12 @@ const divergencesMax = 3;
 export class StateFailure {
   /** Null while the state serves. */
   #error: ThemisError | null = null;
-  #damage: string | null = null;
+  #damage: StateDamage | null = null;
   #areSnapshotsWrong = false;
   #divergences = 0;
   #retryMs = retryMsMin;
   #rebuilds = 0;
-  #lastDamage = '';
+  #lastDamage: StateDamage | null = null;
   #retry: TimerHandle | null = null;
   readonly #timers: Timers;
 
@@ -40,7 +40,7 @@ export class StateFailure {
   }
 
   /** Why the state must be rebuilt, or null. */
-  get damage(): string | null {
+  get damage(): StateDamage | null {
     return this.#damage;
   }
 
@@ -61,8 +61,8 @@ export class StateFailure {
 
   begin(error: ThemisError): void {
     this.#error = error;
-    // A full disk leaves LevelDB intact. After any other error its files cannot be trusted.
-    if (error.code !== 'THEMIS_DISK_FULL') this.#damage = error.message;
+    // A lack of space, descriptors or memory leaves LevelDB intact. Any other error may not.
+    if (!isTransient(error)) this.#damage = damageBehind(error);
   }
 
   /** A quorum has another state at `index`. Throws when that has happened too often. */
@@ -84,7 +84,7 @@ export class StateFailure {
    * that snapshot is used after all: a record that is wrong everywhere must cost only its key.
    */
   requireSoundSnapshot(isLedByPeer: boolean): void {
-    if (!isWrongRecord(this.#lastDamage) || !isWrongRecord(this.#damage ?? '')) return;
+    if (!this.#lastDamage?.isWrongRecord || !this.#damage?.isWrongRecord) return;
     if (!isLedByPeer && this.#retryMs === retryMsMax) return;
     throw new ThemisError('THEMIS_SNAPSHOT_CORRUPT', 'A record is wrong again after a rebuild.');
   }
@@ -103,10 +103,10 @@ export class StateFailure {
   /**
    * Counts a rebuild during an open. Damage that `begin` has recorded is counted by `end` instead.
    */
-  foundDamaged(why: string): void {
+  foundDamaged(damage: StateDamage): void {
     if (this.#damage !== null) return;
     this.#rebuilds++;
-    this.#lastDamage = why;
+    this.#lastDamage = damage;
   }
 
   /** The state serves again. */
@@ -123,10 +123,10 @@ export class StateFailure {
   /** Sentences for health(); `where` names the replica of `node`. */
   findings(node: number, where: string): string[] {
     const findings: string[] = [];
-    if (this.#rebuilds > 0) {
+    if (this.#lastDamage !== null) {
       const times = `${this.#rebuilds}x since the start`;
       findings.push(
-        `${where}: the state was rebuilt (${times}). ${this.#lastDamage.replace(/\.?$/, '.')}`,
+        `${where}: the state was rebuilt (${times}). ${this.#lastDamage.why.replace(/\.?$/, '.')}`,
       );
     }
     if (this.lacksSpace) {

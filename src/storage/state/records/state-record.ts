@@ -231,11 +231,11 @@ export function encodeMeta(kernel: Kernel, meta: StateMeta): Uint8Array {
 
 /** Throws THEMIS_STATE_CORRUPT; any format's meta record begins with crc and format. */
 export function decodeMeta(kernel: Kernel, record: Uint8Array): StateMeta {
-  if (record.length < 8 || !hasValidCrc(kernel, record, 0)) throw corruptMeta();
+  if (record.length < 8 || !hasValidCrc(kernel, record, 0)) throw wrongRecord('its meta record');
   const view = viewOf(record);
   const format = view.getUint32(4, true);
   const isKnown = format === stateFormat || format === expiringStateFormat;
-  if (isKnown && record.length !== metaBytes) throw corruptMeta();
+  if (isKnown && record.length !== metaBytes) throw wrongRecord('its meta record');
   if (!isKnown) {
     return { format, clusterId: new Uint8Array(clusterIdBytes), appliedIndex: 0, appliedBallot: 0 };
   }
@@ -274,8 +274,7 @@ export function decodeBlobEntry(kernel: Kernel, blob: number, record: Buffer): B
     record.length < blobEntryHeaderBytes || !hasValidCrc(kernel, record, blobSeed(kernel, blob));
   const keyEnd = damaged ? 0 : blobEntryHeaderBytes + u32(record, crcBytes);
   if (damaged || record.length < keyEnd + manifestBytesMin) {
-    const message = `The state is damaged: the record of blob ${blob} failed its check; reopen to rebuild it.`;
-    throw new ThemisError('THEMIS_STATE_CORRUPT', message);
+    throw wrongRecord(`the record of blob ${blob}`);
   }
   const key = record.subarray(blobEntryHeaderBytes, keyEnd);
   return { blob, key, manifest: record.subarray(keyEnd) };
@@ -315,22 +314,12 @@ function hasValidCrc(kernel: Kernel, record: Uint8Array, seed: number): boolean 
 /** The error for a damaged record of a key. */
 export function corrupt(what: string, key: Uint8Array): ThemisError {
   const name = Buffer.from(key.subarray(0, 32)).toString('hex');
-  return new ThemisError(
-    'THEMIS_STATE_CORRUPT',
-    `The state is damaged: ${what} of key 0x${name} failed its check; reopen to rebuild it.`,
-  );
+  return wrongRecord(`${what} of key 0x${name}`);
 }
 
-/** Whether this is the message of a record that failed its own checksum. */
-export function isWrongRecord(why: string): boolean {
-  return why.includes('failed its check');
-}
-
-function corruptMeta(): ThemisError {
-  return new ThemisError(
-    'THEMIS_STATE_CORRUPT',
-    'The state is damaged: its meta record failed its check; the state has to be rebuilt.',
-  );
+function wrongRecord(what: string): ThemisError {
+  const message = `The state is damaged: ${what} failed its check; reopen to rebuild it.`;
+  return new ThemisError('THEMIS_STATE_CORRUPT', message, undefined, { isWrongRecord: true });
 }
 
 export function u32(bytes: Uint8Array, offset: number): number {

@@ -15,6 +15,7 @@ import {
   nextCompactionStep,
   removeUnusedTables,
   reopenSpace,
+  type StateDamage,
   type TableDeps,
   tableDeps,
 } from '../../../storage/tables/index.js';
@@ -63,7 +64,7 @@ export interface ComputeTarget {
 
 interface MarkCorruptArgument extends ComputeTarget {
   /** Null removes the marker. */
-  readonly why: string | null;
+  readonly damage: StateDamage | null;
   /** Also removes all snapshots, because they were taken of a wrong state. */
   readonly areSnapshotsWrong?: boolean;
 }
@@ -94,9 +95,9 @@ const tasks = {
   'audit-state': auditState,
   'audit-step': auditStep,
   'mark-corrupt': (argument: MarkCorruptArgument, deps) => {
-    const { directory, why } = argument;
-    if (why === null) removeCorruptionMarker(deps.fileSystem, directory);
-    else writeCorruptionMarker(deps.fileSystem, directory, why);
+    const { directory, damage } = argument;
+    if (damage === null) removeCorruptionMarker(deps.fileSystem, directory);
+    else writeCorruptionMarker(deps.fileSystem, directory, damage);
     if (argument.areSnapshotsWrong !== true) return;
     // Also those that were set aside, because a rebuild tries them again.
     for (const path of asideSnapshotPaths(deps, directory)) deps.fileSystem.removeTree(path);
@@ -193,10 +194,10 @@ function auditState(
   { repair, fileSystem, kernel }: ComputeTaskDeps,
 ): CheckedState {
   adoptMovedState(fileSystem, directory);
-  const why = readCorruptionMarker(fileSystem, directory);
-  if (why === null) return repair(stateDirectory(directory));
+  const damage = readCorruptionMarker(fileSystem, directory);
+  if (damage === null) return repair(stateDirectory(directory));
   removeUnusedTables(fileSystem, stateDirectory(directory), kernel);
-  return { kind: 'damaged', file: 'state', offset: 0, why };
+  return { kind: 'marked', damage };
 }
 
 let keptStaging: WeakRef<Uint8Array<SharedArrayBuffer>> | null = null;

@@ -7,7 +7,7 @@
  */
 import { isThemisError, messageOf, ThemisError } from '../../../runtime/base/index.js';
 import type { KeyValueStore } from '../../../storage/state/index.js';
-import type { CheckedState } from '../../../storage/tables/index.js';
+import { type CheckedState, type StateDamage, stateDamage } from '../../../storage/tables/index.js';
 import { missingText } from '../../../storage/wal/index.js';
 import type { LogReport } from '../log/log-service.js';
 import type { SnapshotSurvey } from '../state/snapshot-tasks.js';
@@ -61,8 +61,11 @@ export class StateOpener {
     logStart: number,
     handle: 'now' | 'later',
   ): Promise<PreparedState> {
+    if (audit.kind === 'marked') return this.#run(logStart, audit.damage, 'closed');
     if (audit.kind === 'damaged') {
-      return this.#run(logStart, `${audit.file} at ${audit.offset}: ${audit.why}`, 'closed');
+      const { file, offset, why, isUnreadable } = audit;
+      const hints = { files: [file], errno: isUnreadable ? 'EIO' : undefined };
+      return this.#run(logStart, stateDamage(`${file} at ${offset}: ${why}`, hints), 'closed');
     }
     if (handle === 'later' || this.#alone?.onLoss === 'accept')
       return this.#run(logStart, null, 'closed');
@@ -127,7 +130,7 @@ export class StateOpener {
     await handle?.close();
   }
 
-  #run(logStart: number, damage: string | null, folder: 'closed' | 'open' | 'new') {
+  #run(logStart: number, damage: StateDamage | null, folder: 'closed' | 'open' | 'new') {
     const snapshots = this.#snapshots;
     const argument = { ...this.#setting, statePath: this.#path, damage, logStart, snapshots };
     return this.#backend.compute('prepare-state', { ...argument, folder, alone: this.#alone });

@@ -18,6 +18,7 @@
 import type { ClassicLevel } from 'classic-level';
 import {
   codeOf,
+  type ErrorHints,
   isThemisError,
   messageOf,
   must,
@@ -32,6 +33,7 @@ import {
 } from '../../../runtime/io/index.js';
 import { loadFileLock } from '../../../runtime/kernel/index.js';
 import { classicLevel } from '../../../storage/state/index.js';
+import { levelFault } from '../../../storage/tables/index.js';
 
 export interface FolderLock {
   release(): Promise<void>;
@@ -49,7 +51,7 @@ export async function acquireFolderLock(directory: string, kernel?: string): Pro
     if (lock !== null) return withUse(directory, lock);
   } catch (error) {
     if (isThemisError(error)) throw error;
-    throw unlockable(path, messageOf(error), error);
+    throw unlockable(path, messageOf(error), levelFault(error).hints, error);
   }
   throw inUse(directory);
 }
@@ -128,7 +130,7 @@ async function take(path: string, kernel: string | undefined): Promise<FolderLoc
     case 'in-use':
       return null;
     case 'refused':
-      throw unlockable(path, lock.code);
+      throw unlockable(path, lock.code, { errno: lock.code });
     case 'unsupported':
       return takeByLevel(path);
     case 'locked':
@@ -162,7 +164,7 @@ async function takeByLevel(path: string): Promise<FolderLock | null> {
     };
   } catch (error) {
     await release();
-    if (isLevelInUse(error)) return null;
+    if (levelFault(error).kind === 'locked') return null;
     throw error;
   }
 }
@@ -206,16 +208,10 @@ function removeLevel(path: string): void {
   for (const name of remainsOfLevel(path)) nodeFileSystem().unlink(`${path}/${name}`);
 }
 
-/** LevelDB gives one code to every failure to lock. */
-const noLocks = /No locks available|ENOLCK/;
-
-function isLevelInUse(error: unknown): boolean {
-  return codeOf(error) === 'LEVEL_LOCKED' && !noLocks.test(messageOf(error));
-}
-
-function unlockable(path: string, why: string, cause?: unknown): ThemisError {
-  const advice = noLocks.test(why)
-    ? 'A store needs file locks: mount the disk with them, or choose another one.'
-    : 'Check the permissions of the folder and the disk.';
-  return new ThemisError('THEMIS_IO', `${path} cannot be locked: ${why}. ${advice}`, cause);
+function unlockable(path: string, why: string, hints: ErrorHints, cause?: unknown): ThemisError {
+  const advice =
+    hints.errno === 'ENOLCK'
+      ? 'A store needs file locks: mount the disk with them, or choose another one.'
+      : 'Check the permissions of the folder and the disk.';
+  return new ThemisError('THEMIS_IO', `${path} cannot be locked: ${why}. ${advice}`, cause, hints);
 }

@@ -22,6 +22,7 @@ import { limits } from '../../../runtime/config/index.js';
 import { alignedBytes, hardLinks, readDamaged, withFile } from '../../../runtime/io/index.js';
 import type { BlockFormat } from '../../../runtime/kernel/index.js';
 import {
+  type FileCondition,
   hasSoundParity,
   type NamedTable,
   parityName,
@@ -57,10 +58,12 @@ export interface AuditStep extends AuditTarget {
   readonly position: AuditPosition | null;
 }
 
+export type TableFault = Exclude<FileCondition, 'sound'>;
+
 export type AuditFinding =
   | { readonly kind: 'repaired' }
   /** The state must be rebuilt. */
-  | { readonly kind: 'state'; readonly why: string }
+  | { readonly kind: 'state'; readonly table: string; readonly fault: TableFault }
   /** The snapshot or the log could not rebuild the state, so a new snapshot must replace them. */
   | { readonly kind: 'source'; readonly part: 'snapshot' | 'parity' | 'log'; readonly why: string };
 
@@ -141,16 +144,16 @@ function checkTable(table: NamedTable, step: AuditStep, deps: TableDeps): AuditF
   }
   if (!isLive(table, step, deps)) return null;
   const fault = faultOf(`${step.statePath}/${tableName(table)}`, deps);
-  return { kind: 'state', why: `The table ${tableName(table)} ${fault}.` };
+  return { kind: 'state', table: tableName(table), fault };
 }
 
-/** `repairTable` takes unreadable pages for damaged ones. `isDeviceError` knows this wording. */
-function faultOf(path: string, { fileSystem }: TableDeps): string {
+/** `repairTable` takes unreadable pages for damaged ones. */
+function faultOf(path: string, { fileSystem }: TableDeps): TableFault {
   const bytes = new Uint8Array(fileSystem.stat(path)?.bytes ?? 0);
-  if (bytes.length === 0) return 'is missing or empty';
+  if (bytes.length === 0) return 'missing';
   return withFile(fileSystem, path, { access: 'read' }, (file) => {
     const isRead = readDamaged(file, bytes, bytes.length, 0);
-    return isRead ? 'is damaged beyond its parity' : 'cannot be read: the disk gives an I/O error';
+    return isRead ? 'damaged' : 'unreadable';
   });
 }
 
@@ -158,7 +161,7 @@ function checkListing(step: AuditStep, deps: TableDeps): AuditFinding | null {
   const missing = tablesIn(deps.fileSystem, step.statePath, deps.kernel)?.missing ?? [];
   // A compaction may have ended between the read of the MANIFEST and the listing.
   const lost = missing.find((table) => isLive(table, step, deps));
-  return lost ? { kind: 'state', why: `The table ${tableName(lost)} is missing.` } : null;
+  return lost ? { kind: 'state', table: tableName(lost), fault: 'missing' } : null;
 }
 
 /** Reads the whole MANIFEST. A rebuilt state reuses numbers, so the lengths are compared too. */

@@ -6,7 +6,13 @@
  * nor a snapshot is moved or removed, so the next open finds what this one has found. The choice of
  * a source does not depend on `onLoss`, so a refusal announces the loss that `accept-loss` causes.
  */
-import { isThemisError, must, probe, ThemisError } from '../../../runtime/base/index.js';
+import {
+  type ErrorHints,
+  isThemisError,
+  must,
+  probe,
+  ThemisError,
+} from '../../../runtime/base/index.js';
 import {
   asidePath,
   buildState,
@@ -29,12 +35,14 @@ import {
 import {
   allSound,
   type DamagedKeyRange,
+  damageBehind,
   decideRepair,
   type FileCondition,
   isDeviceError,
   readLinked,
+  type StateDamage,
   type StorePart,
-  tablesNamedIn,
+  stateDamage,
 } from '../../../storage/tables/index.js';
 import { type Identity, openSnapshot, setSnapshotAside } from '../../../storage/wal/index.js';
 import type { LogStart } from '../log/log-service.js';
@@ -59,7 +67,7 @@ export interface StatePrepare {
   readonly statePath: string;
   readonly identity: Identity;
   /** The damage that an audit or a read found, or null. */
-  readonly damage: string | null;
+  readonly damage: StateDamage | null;
   /** The log has the records after this index; 0 if it was not read yet. */
   readonly logStart: number;
   /** Newest first. */
@@ -87,8 +95,8 @@ export interface LoneStore {
 export interface PreparedState {
   readonly meta: StateMeta;
   readonly rebuilt: { readonly why: string; readonly from: string } | null;
-  /** It was rebuilt because it was damaged, not because it was missing, unfinished or old. */
-  readonly wasDamaged?: boolean;
+  /** The damage that it was rebuilt for; none if it was only missing, unfinished or old. */
+  readonly damage?: StateDamage | undefined;
   /** Snapshots that were moved aside because they failed their checks. */
   readonly setAside: readonly string[];
   /** See CheckedState. */
@@ -169,17 +177,18 @@ async function examine(start: StatePrepare, deps: StateDeps): ReturnType<typeof 
   if (start.folder === 'new' || !deps.stores.exists(statePath)) return { kind: 'absent' };
   // A loss can only be accepted if it is found, and the open of a large state reads no table.
   const isVerified = alone?.onLoss === 'accept' || alone?.onLoss === 'plan';
-  const why = start.damage ?? (isVerified ? damageIn(statePath, deps) : null);
-  if (why === null) return examineState(folderAt(statePath, start, deps));
-  return { kind: 'unusable', cause: isDeviceError(why) ? 'unreadable' : 'damaged', why };
+  const damage = start.damage ?? (isVerified ? damageIn(statePath, deps) : null);
+  if (damage === null) return examineState(folderAt(statePath, start, deps));
+  return { kind: 'unusable', ...damage };
 }
 
-function damageIn(statePath: string, { stores }: StateDeps): string | null {
+function damageIn(statePath: string, { stores }: StateDeps): StateDamage | null {
   try {
     const { tables = [] } = stores.tables?.verify(statePath, [], () => undefined) ?? {};
-    return tables.length === 0 ? null : `${tables.join(', ')}: damaged beyond their parity`;
+    if (tables.length === 0) return null;
+    return stateDamage(`${tables.join(', ')}: damaged beyond their parity`, { files: tables });
   } catch (error) {
-    if (isThemisError(error, 'THEMIS_STATE_CORRUPT')) return error.message;
+    if (isThemisError(error, 'THEMIS_STATE_CORRUPT')) return damageBehind(error);
     throw error;
   }
 }
@@ -199,6 +208,7 @@ class StateReplacement {
   readonly #deps: StateDeps;
   /** Null if there is no state. */
   readonly #old: UnusableState | null;
+  readonly #damage: StateDamage | undefined;
   readonly #why: string;
   readonly #found: Record<StorePart, FileCondition>;
   readonly #listed: readonly SourceSnapshot[];
@@ -210,8 +220,9 @@ class StateReplacement {
     this.#start = start;
     this.#deps = deps;
     this.#old = old;
-    this.#why = old?.why ?? start.damage ?? 'its folder is missing';
-    const state = old?.cause === 'damaged' || old?.cause === 'unreadable' ? old.cause : 'missing';
+    this.#why = old?.why ?? start.damage?.why ?? 'its folder is missing';
+    this.#damage = old !== null && 'tables' in old ? old : undefined;
+    const state = this.#damage?.cause ?? 'missing';
     this.#found = { state, snapshot: 'missing', parity: 'missing', log: 'sound' };
     // An earlier attempt may have set one aside.
     this.#listed = start.snapshots.filter(({ path }) => deps.fileSystem.stat(path) !== null);
@@ -291,7 +302,8 @@ class StateReplacement {
   /** Null if the snapshot fails its checks. */
   async #rebuildFrom(snapshot: SourceSnapshot, path: string): Promise<NewState | null> {
     try {
-      const meta = await this.#build(path, this.#sourceOf(snapshot), tablesNamedIn(this.#why));
+      const suspects = (this.#damage ?? this.#start.damage)?.tables;
+      const meta = await this.#build(path, this.#sourceOf(snapshot), suspects);
       const from = snapshot === noSnapshot ? 'the log' : `${snapshot.path} and the log`;
       return { path, meta, base: snapshot.path, from };
     } catch (error) {
@@ -305,7 +317,11 @@ class StateReplacement {
     }
   }
 
-  async #build(path: string, source: RebuildSource, suspects: number[] = []): Promise<StateMeta> {
+  async #build(
+    path: string,
+    source: RebuildSource,
+    suspects?: readonly number[],
+  ): Promise<StateMeta> {
     if (path !== this.#start.statePath) this.#deps.stores.remove(path);
     const built = await buildState(source, folderAt(path, this.#start, this.#deps), suspects);
     await built.store.close();
@@ -350,7 +366,8 @@ class StateReplacement {
       stores.rename(path, statePath);
       fileSystem.syncDirectory(directory);
       // A replica that has only lagged would otherwise take twice its disk for good.
-      if (identity.group !== undefined && this.#old?.isOutdated) stores.remove(aside);
+      const hasLagged = this.#old?.cause === 'unfit' && this.#old.isOutdated;
+      if (identity.group !== undefined && hasLagged) stores.remove(aside);
     }
     // While the store is open, the result is not verified before the log is applied to it.
     const failed = serving === undefined ? this.#listed.filter((one) => this.#failed.has(one)) : [];
@@ -358,7 +375,7 @@ class StateReplacement {
     return {
       meta,
       rebuilt: isNew ? null : { why: this.#old?.why ?? 'its folder was missing', from },
-      wasDamaged: this.#old?.cause === 'damaged' || this.#old?.cause === 'unreadable',
+      damage: this.#damage,
       setAside: failed.map((one) => setSnapshotAside(fileSystem, directory, one.path)),
       ...(acceptedLoss !== undefined && { acceptedLoss }),
     };
@@ -437,8 +454,8 @@ class StateReplacement {
     try {
       if (!this.#isContinued(base, meta)) return null;
       // Sound blocks do not explain a wrong record, or versions of a key in the wrong order.
-      const why = from === start.statePath && this.#old?.cause === 'damaged' ? this.#old.why : null;
-      const doubt = why === null || tablesNamedIn(why).length > 0 ? null : why;
+      const damage = from === start.statePath ? this.#damage : undefined;
+      const doubt = damage?.cause === 'damaged' && damage.tables.length === 0 ? damage.why : null;
       const source = `the readable blocks of ${from} and the log`;
       const salvaged = { path: view, meta, base: from, from: source };
       if (doubt === null && tables.length === 0) return salvaged;
@@ -512,7 +529,8 @@ class StateReplacement {
     const { refusal, missing } = this.#logAfter(this.#listed[0] ?? noSnapshot);
     // A replica asks a peer for a snapshot when it gets THEMIS_SNAPSHOT_CORRUPT.
     if (this.#start.alone === undefined || decideRepair(this.#found).mayDiscard) {
-      throw refusal ?? noSource(this.#why, missing);
+      const hints = this.#found.snapshot === 'unreadable' ? { errno: 'EIO' } : {};
+      throw refusal ?? noSource(this.#why, missing, hints);
     }
     throw new ThemisError(
       'THEMIS_IO',
@@ -523,8 +541,8 @@ class StateReplacement {
   }
 }
 
-function noSource(why: string, missing = ''): ThemisError {
+function noSource(why: string, missing = '', hints?: ErrorHints): ThemisError {
   const what = 'no sound snapshot reaches up to the start of the log';
   const message = `The state must be rebuilt (${why}), but ${what}.${missing} ${advice}`;
-  return new ThemisError('THEMIS_SNAPSHOT_CORRUPT', message);
+  return new ThemisError('THEMIS_SNAPSHOT_CORRUPT', message, undefined, hints);
 }

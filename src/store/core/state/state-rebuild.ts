@@ -5,6 +5,7 @@
 import { ThemisError } from '../../../runtime/base/index.js';
 import { alignedBytes, unchangedFiles } from '../../../runtime/io/index.js';
 import { Applier, LiveSnapshots, LogReplay } from '../../../storage/state/index.js';
+import type { StateDamage } from '../../../storage/tables/index.js';
 import {
   type Identity,
   LogReader,
@@ -29,8 +30,7 @@ export interface StateRebuild {
   readonly from: string;
   readonly to: string;
   readonly log: LogLocation;
-  /** The message of the error that found the damage. */
-  readonly damage: string;
+  readonly damage: StateDamage;
   /** The last record that the damaged state had applied. */
   readonly appliedIndex: number;
   /** Versions that open snapshots read. */

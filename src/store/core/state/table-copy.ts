@@ -72,7 +72,9 @@ export const tableCopyTasks = {
       const isShared = hardLinks.isSame(`${folder}/${name}`, live);
       deps.fileSystem.removeTree(folder);
       const code = isShared ? 'THEMIS_STATE_CORRUPT' : 'THEMIS_SNAPSHOT_CORRUPT';
-      throw new ThemisError(code, `${name} is damaged beyond its parity.`);
+      throw new ThemisError(code, `${name} is damaged beyond its parity.`, undefined, {
+        files: [name],
+      });
     }
     const bytes = new Uint8Array(Math.min(limits.snapshotChunkBytes, file.fileBytes - offset));
     withFile(deps.fileSystem, `${folder}/${name}`, { access: 'read' }, (handle) => {

@@ -17,6 +17,7 @@
 import { harmless, isThemisError, MiB, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { asThemisError } from '../../../storage/blob/index.js';
+import { tablesDamaged } from '../../../storage/tables/index.js';
 import type { SnapshotKind } from '../state/snapshot-tasks.js';
 import { FileConditions } from './file-conditions.js';
 
@@ -312,7 +313,7 @@ export class Checkpoint {
     const damaged = this.newest?.kind === 'links' ? await verifyTables?.(this.stop) : undefined;
     if (damaged !== undefined && damaged.length > 0) {
       const message = `${damaged.join(', ')}: damaged beyond their parity; the state is rebuilt.`;
-      const error = new ThemisError('THEMIS_STATE_CORRUPT', message);
+      const error = tablesDamaged(message, damaged);
       stateDamaged?.(error);
       throw error;
     }

@@ -8,7 +8,7 @@ import { ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { TimerHandle } from '../../../runtime/io/index.js';
 import type { AuditProgress } from '../../contract/index.js';
-import type { AuditFinding, AuditPosition } from '../state/audit-step.js';
+import type { AuditFinding, AuditPosition, TableFault } from '../state/audit-step.js';
 import { AuditLoop } from './audit-loop.js';
 import type { Checkpoint } from './checkpoint.js';
 import { OrderAudit, type OrderAuditDeps } from './order-audit.js';
@@ -106,17 +106,30 @@ export class StateAudit {
   }
 
   #act(findings: readonly AuditFinding[]): void {
-    const whys = (kind: 'state' | 'source'): string =>
-      findings.flatMap((finding) => (finding.kind === kind ? finding.why : [])).join(' ');
+    const sources = findings.flatMap((one) => (one.kind === 'source' ? one.why : [])).join(' ');
     this.#repairs += findings.filter(({ kind }) => kind === 'repaired').length;
-    this.#damage = whys('source') || this.#damage;
+    this.#damage = sources || this.#damage;
     for (const finding of findings) {
       if (finding.kind === 'source')
         this.#deps.checkpoint.conditions.sourceIs(finding.part, 'damaged');
     }
-    const state = whys('state');
+    const tables = findings.filter((one) => one.kind === 'state');
     // A snapshot of a damaged state would replace the one that can rebuild it.
-    if (state !== '') this.#deps.stateDamaged(new ThemisError('THEMIS_STATE_CORRUPT', state));
-    else if (whys('source') !== '') this.#deps.checkpoint.begin();
+    if (tables.length > 0) this.#deps.stateDamaged(auditError(tables));
+    else if (sources !== '') this.#deps.checkpoint.begin();
   }
+}
+
+const faultTexts: Readonly<Record<TableFault, string>> = {
+  missing: 'is missing or empty',
+  damaged: 'is damaged beyond its parity',
+  unreadable: 'cannot be read: the disk gives an I/O error',
+};
+
+function auditError(found: readonly { table: string; fault: TableFault }[]): ThemisError {
+  const sentences = found.map(({ table, fault }) => `The table ${table} ${faultTexts[fault]}.`);
+  return new ThemisError('THEMIS_STATE_CORRUPT', sentences.join(' '), undefined, {
+    files: found.map(({ table }) => table),
+    errno: found.some(({ fault }) => fault === 'unreadable') ? 'EIO' : undefined,
+  });
 }

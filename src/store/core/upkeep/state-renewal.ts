@@ -8,6 +8,7 @@
  *   no space   a new LevelDB opens the same tables there
  *   damage     the state is rebuilt from a snapshot and the log (state-rebuild.ts)
  */
+import { isDeepStrictEqual } from 'node:util';
 import { harmless, isThemisError, messageOf, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { isTransient, pause, systemFailure } from '../../../runtime/io/index.js';
@@ -17,7 +18,7 @@ import {
   type StateControl,
   type SwitchedStore,
 } from '../../../storage/state/index.js';
-import { isDeviceError } from '../../../storage/tables/index.js';
+import { damageBehind, isDeviceError } from '../../../storage/tables/index.js';
 import type { StateRebuildReport } from '../../contract/index.js';
 import type { Backend, RenewedState } from '../backend/backend.js';
 import type { ComputeTarget } from '../backend/compute-tasks.js';
@@ -60,8 +61,9 @@ export class StateRenewal {
   #restsUntilMs = 0;
   #rebuilds = 0;
   #last: StateRebuildReport | null = null;
-  /** The applied index of the last rebuild. */
-  #lastIndex = 0;
+  /** The error that caused the last rebuild, and the applied index at that time. */
+  #lastCause: (Pick<ThemisError, 'code' | 'hints'> & { readonly appliedIndex: number }) | null =
+    null;
 
   constructor(deps: StateRenewalDeps) {
     this.#deps = deps;
@@ -106,7 +108,11 @@ export class StateRenewal {
   async renew(why: ThemisError, isWanted: () => boolean): Promise<RenewedState> {
     const { appliedIndex } = this.#deps.control;
     // The same I/O error at the same index comes from the replayed log, so no rebuild gets past it.
-    const isRepeated = why.message === this.#last?.why && appliedIndex === this.#lastIndex;
+    const isRepeated = isDeepStrictEqual(this.#lastCause, {
+      code: why.code,
+      hints: why.hints,
+      appliedIndex,
+    });
     if (why.code === 'THEMIS_IO' && isRepeated) throw why;
     if (why.code === 'THEMIS_DISK_FULL' && isWanted()) await this.#deps.makeRoom();
     const { clock, timers } = this.#deps.backend;
@@ -152,7 +158,7 @@ export class StateRenewal {
       // Snapshots opened later read `appliedIndex` or above, which the rebuilt state has.
       const versions = liveSnapshots.versions().filter((version) => version < appliedIndex);
       const state = { ...setting, from: this.path, to: this.#nextPath, appliedIndex, versions };
-      const rebuild = { ...state, stop, damage: why.message, log: await findLog() };
+      const rebuild = { ...state, stop, damage: damageBehind(why), log: await findLog() };
       const built = await backend.compute('rebuild-state', rebuild);
       if (built === null) return null;
       const { from, firstVersion, historyRecords } = built;
@@ -164,7 +170,7 @@ export class StateRenewal {
       });
       this.#rebuilds++;
       this.#last = { why: why.message, from };
-      this.#lastIndex = appliedIndex;
+      this.#lastCause = { code: why.code, hints: why.hints, appliedIndex };
       repair.stateSound();
       metrics.stateRebuilds.inc();
       return renewed;

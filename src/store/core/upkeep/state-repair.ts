@@ -11,17 +11,18 @@ import { limits } from '../../../runtime/config/index.js';
 import { isTransient, type TimerHandle, type Timing } from '../../../runtime/io/index.js';
 import { losesKeys, rangeDamaged } from '../../../storage/state/index.js';
 import {
+  damageBehind,
   isDeviceError,
   isStateBroken,
+  type StateDamage,
   type TableLosses,
-  tablesNamedIn,
 } from '../../../storage/tables/index.js';
 import type { FileConditions } from './file-conditions.js';
 
 export interface StateRepairDeps extends Timing {
   readonly conditions: FileConditions;
   /** Writes the corruption marker with this reason; null removes it. */
-  readonly mark: (why: string | null) => Promise<unknown>;
+  readonly mark: (damage: StateDamage | null) => Promise<unknown>;
   /** See StateClient.replace and StateClient.whenRestarted. */
   readonly rebuild: (why: ThemisError) => void;
   readonly whenRebuilt: () => Promise<void>;
@@ -92,7 +93,8 @@ export class StateRepair {
       this.#retryLater(cause, 0);
       return;
     }
-    const condition = isDeviceError(error) ? 'unreadable' : 'damaged';
+    const isUnread = isDeviceError(error) || codeOf(error) === 'THEMIS_IO';
+    const condition = isUnread ? 'unreadable' : 'damaged';
     const parts = codeOf(error) === 'THEMIS_LOG_CORRUPT' ? ['log' as const] : snapshotParts;
     for (const part of parts) this.#deps.conditions.sourceIs(part, condition);
     const failure = ++this.#failures;
@@ -117,12 +119,12 @@ export class StateRepair {
 
   async #mark(cause: ThemisError): Promise<void> {
     if (this.#cause === cause)
-      await this.#deps.mark(cause.message).catch(harmless('the damage is found again'));
+      await this.#deps.mark(damageBehind(cause)).catch(harmless('the damage is found again'));
   }
 
   #found(cause: ThemisError, finding: string): void {
     this.#cause = cause;
-    this.#deps.conditions.stateIs(isDeviceError(cause) ? 'unreadable' : 'damaged', finding);
+    this.#deps.conditions.stateIs(damageBehind(cause).cause, finding);
   }
 
   async #verify(cause: ThemisError): Promise<void> {
@@ -133,7 +135,7 @@ export class StateRepair {
       this.#found(cause, this.#loss.message);
     }
     // Sound blocks do not explain a wrong record, or versions of a key in the wrong order.
-    if (losses.tables.length > 0 || tablesNamedIn(cause.message).length === 0) return;
+    if (losses.tables.length > 0 || damageBehind(cause).tables.length === 0) return;
     await this.#deps.mark(null);
     this.stateSound();
   }

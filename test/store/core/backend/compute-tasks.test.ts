@@ -3,6 +3,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { portableKernel as kernel } from '../../../../src/runtime/kernel/index.js';
 import { outcomeValue } from '../../../../src/runtime/pool/index.js';
+import { stateDamage } from '../../../../src/storage/tables/index.js';
 import type { AuditResult } from '../../../../src/storage/tables/leveldb-audit.js';
 import { snapshotPath } from '../../../../src/storage/wal/index.js';
 import {
@@ -57,9 +58,9 @@ test('an audit is of the folder of the state', async () => {
 
 test('damage that a read met counts as damage until the state is prepared anew', async () => {
   const it = world({ kind: 'sound', files: 1, bytes: 1 });
-  await it.run('mark-corrupt', { ...setting, why: 'a record fails its checksum' });
+  await it.run('mark-corrupt', { ...setting, damage: stateDamage('a record fails its checksum') });
   const doubted = await it.run('audit-state', setting);
-  assert.is(doubted.kind, 'damaged');
+  assert.is(doubted.kind, 'marked');
   assert.match(JSON.stringify(doubted), 'a record fails its checksum');
   await it.run('prepare-state', { ...setting, ...empty });
   assert.is((await it.run('audit-state', setting)).kind, 'sound');

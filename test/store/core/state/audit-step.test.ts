@@ -6,7 +6,7 @@ import * as assert from 'uvu/assert';
 import { must } from '../../../../src/runtime/base/index.js';
 import { nodeFileSystem, SystemError } from '../../../../src/runtime/io/index.js';
 import { levelStores } from '../../../../src/storage/state/index.js';
-import { isDeviceError, linkedPaths, tableDeps } from '../../../../src/storage/tables/index.js';
+import { linkedPaths, tableDeps } from '../../../../src/storage/tables/index.js';
 import { type AuditFinding, auditStep } from '../../../../src/store/core/state/audit-step.js';
 import { pruneAll, takeSnapshot } from '../../../../src/store/core/state/snapshot-tasks.js';
 import { copyOf } from '../../../crash/large-state.js';
@@ -56,7 +56,7 @@ for (const [what, damage] of Object.entries(damages)) {
     `a table that is ${what} during a pass is named in it`,
     (_, oldest) => damage(oldest),
     (findings, oldest) => {
-      const isFound = findings.some((one) => one.kind === 'state' && one.why.includes(oldest));
+      const isFound = findings.some((one) => one.kind === 'state' && one.table === oldest);
       assert.ok(isFound, JSON.stringify(findings));
     },
   );
@@ -88,8 +88,8 @@ test('a table that the disk cannot read is not called damaged', () => {
     },
   });
   const { findings } = auditStep({ ...target, position: null }, { ...deps, fileSystem: failing });
-  const whys = findings.flatMap((one) => (one.kind === 'state' ? one.why : []));
-  assert.ok(whys.length > 0 && whys.every(isDeviceError), whys.join());
+  const faults = findings.flatMap((one) => (one.kind === 'state' ? one.fault : []));
+  assert.equal([...new Set(faults)], ['unreadable']);
 });
 
 test.run();

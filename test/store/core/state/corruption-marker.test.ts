@@ -5,7 +5,8 @@ import { ClassicLevel } from 'classic-level';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open } from '../../../../src/index.js';
-import { nodeFileSystem } from '../../../../src/runtime/io/index.js';
+import { nodeFileSystem, writeSmallFile } from '../../../../src/runtime/io/index.js';
+import { stateDamage } from '../../../../src/storage/tables/index.js';
 import {
   readCorruptionMarker,
   removeCorruptionMarker,
@@ -22,14 +23,43 @@ test('a note survives a power cut, the first one stays, and clearing removes it'
   const disk = new MemoryFileSystem();
   disk.makeDirectory('/data');
   disk.syncDirectory('/');
+  const first = stateDamage('first', { errno: 'EIO', files: ['000007.ldb'], isWrongRecord: true });
   assert.is(readCorruptionMarker(disk, '/data'), null);
-  writeCorruptionMarker(disk, '/data', 'first');
-  writeCorruptionMarker(disk, '/data', 'second');
+  writeCorruptionMarker(disk, '/data', first);
+  writeCorruptionMarker(disk, '/data', stateDamage('second'));
   const after = disk.crash('drop-unsynced');
-  assert.is(readCorruptionMarker(after, '/data'), 'first');
+  assert.equal(readCorruptionMarker(after, '/data'), first);
   removeCorruptionMarker(after, '/data');
   removeCorruptionMarker(after, '/data');
   assert.is(readCorruptionMarker(after.crash('drop-unsynced'), '/data'), null);
+});
+
+test('the sentence of a release, or a torn marker, keeps its meaning in any folder', () => {
+  const table = '/i/o error/000009.ldb/failed its check/state/000007.ldb';
+  const cases: [text: string, cause: string, tables: number[], isWrongRecord?: boolean][] = [
+    [
+      `LevelDB found damage in its files (Corruption: ${table}: it is missing); try`,
+      'damaged',
+      [7],
+    ],
+    [`LevelDB could not read (IO error: ${table}: Input/output error); check`, 'unreadable', [7]],
+    ['The table 000007.ldb cannot be read: the disk gives an I/O error.', 'unreadable', [7]],
+    [
+      '000007.ldb, 000008.ldb: damaged beyond their parity; the state is rebuilt.',
+      'damaged',
+      [7, 8],
+    ],
+    ['The state is damaged: a record of key 0x61 failed its check; reopen', 'damaged', [], true],
+    ['{"cause":"damaged","tab', 'damaged', []],
+    ['null', 'damaged', []],
+    ['', 'damaged', []],
+  ];
+  for (const [why, cause, tables, isWrongRecord = false] of cases) {
+    const disk = new MemoryFileSystem();
+    disk.makeDirectory('/data');
+    writeSmallFile(disk, '/data/state.doubt', Buffer.from(why));
+    assert.equal(readCorruptionMarker(disk, '/data'), { cause, tables, isWrongRecord, why });
+  }
 });
 
 test('a record that rotted under a right block checksum is refused, then healed', async () => {
@@ -55,7 +85,7 @@ test('a record that rotted under a right block checksum is refused, then healed'
   assert.is(await db.get('key-7'), 'value-7');
   await db.close();
   assert.not.ok(existsSync(join(folder, 'state.doubt')));
-  writeCorruptionMarker(nodeFileSystem(), folder, 'The store was closed before it was rebuilt.');
+  writeCorruptionMarker(nodeFileSystem(), folder, stateDamage('It was closed before its rebuild.'));
   db = await open(folder, { segmentBytes });
   assert.ok((await db.info()).recovery.rebuilt !== null);
   for (let i = 0; i < 50; i++) assert.is(await db.get(`key-${i}`), `value-${i}`);

@@ -2,23 +2,24 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { ThemisError } from '../../../../src/runtime/base/index.js';
+import { tablesDamaged } from '../../../../src/storage/tables/index.js';
 import { FileConditions } from '../../../../src/store/core/upkeep/file-conditions.js';
 import { StateRepair } from '../../../../src/store/core/upkeep/state-repair.js';
 import { ManualClock, memoryTimers } from '../../../doubles/index.js';
 
-const damage = new ThemisError('THEMIS_STATE_CORRUPT', '000007.ldb is damaged.');
+const damage = tablesDamaged('A table is damaged.', ['000007.ldb']);
 const noSource = new ThemisError('THEMIS_SNAPSHOT_CORRUPT', 'No snapshot is sound.');
 
 for (const finder of ['read', 'compaction']) {
   test(`damage that a ${finder} has found is marked for the next open`, async () => {
     const clock = new ManualClock();
     const conditions = new FileConditions();
-    const marks: (string | null)[] = [];
+    const marks: unknown[] = [];
     const repair = new StateRepair({
       clock,
       timers: memoryTimers(clock),
       conditions,
-      mark: async (why) => marks.push(why),
+      mark: async (marked) => marks.push(marked?.tables),
       rebuild: () => undefined,
       whenRebuilt: async () => undefined,
       verify: async () => ({ tables: ['000007.ldb'], ranges: [] }),
@@ -26,7 +27,7 @@ for (const finder of ['read', 'compaction']) {
     if (finder === 'read') repair.readFailed(damage);
     repair.rebuildFailed(damage, noSource);
     await repair.close();
-    assert.equal([conditions.plan.verdict, marks], ['failed', [damage.message]]);
+    assert.equal([conditions.plan.verdict, marks], ['failed', [[7]]]);
   });
 }
 
