@@ -177,6 +177,18 @@ tests:
       - expr: count by (job) (ALERTS{alertname="ThemisStateDamaged",alertstate="firing"})
         eval_time: 75m
         exp_samples: [{ labels: '{job="bad"}', value: 1 }]
+  - name: 'ThemisFileRepaired: within the last hour or at a start, and not after a crash'
+    interval: 1m
+    input_series:
+      - { series: 'themis_file_repairs_total{kind="table",job="bad",instance="a"}', values: 0x50 1x40 }
+      - { series: 'themis_file_repairs_total{kind="log",job="bad",instance="b"}', values: 1x90 }
+      - { series: 'process_start_time_seconds{job="bad",instance="b"}', values: 0x69 4200x20 }
+      - { series: 'themis_file_repairs_total{kind="table",job="ok",instance="c"}', values: 0 1x90 }
+      - { series: 'themis_file_repairs_total{kind="crash",job="ok",instance="c"}', values: 0x50 1x40 }
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="ThemisFileRepaired",alertstate="firing"})
+        eval_time: 75m
+        exp_samples: [{ labels: '{job="bad"}', value: 2 }]
   - name: 'ThemisCertificateExpires: its own or a client''s, and not for a short validity alone'
     interval: 1m
     input_series:

@@ -138,6 +138,16 @@ groups:
         annotations:
           summary: 'The disk of {{ $labels.instance }} has returned damaged data.'
           runbook: docs/RUNBOOKS.md#themisstatedamaged
+      - alert: ThemisFileRepaired
+        # A rebuilt state has the alert above. The other kinds say nothing about this disk.
+        expr: |
+          increase(themis_file_repairs_total{kind!~"state|crash|rejoin|archive|order"}[1h]) > 0
+          or themis_file_repairs_total{kind!~"state|crash|rejoin|archive|order"} > 0
+          and on (job, instance) time() - process_start_time_seconds < 3600
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} has repaired a damaged file ({{ $labels.kind }}).'
+          runbook: docs/RUNBOOKS.md#themisfilerepaired
       - alert: ThemisCertificateExpires
         # The second part is for nodes of 0.1.0, which lack the first gauge.
         expr: |

@@ -187,6 +187,13 @@ const incidents: Record<string, Incident> = {
       await site.restart(3);
     },
   },
+  ThemisFileRepaired: {
+    cause: async () => {
+      await site.stop(3);
+      writeFileSync(join(site.folderOf(3), 'superblock'), 'rot', { flag: 'r+' });
+      await site.restart(3);
+    },
+  },
   ThemisCertificateExpires: { cause: ageCertificate },
   ThemisArchiveLags: {
     cause: async () => {

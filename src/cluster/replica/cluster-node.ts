@@ -43,6 +43,7 @@ import {
   firstGroup,
   firstMembership,
   type LogReport,
+  logRepair,
   stateDirectory,
 } from '../../store/core/index.js';
 import { endsAfter, type LogEnd, unknownEnd, writeLogEnds } from './log-ends.js';
@@ -317,6 +318,9 @@ export class ClusterNode {
     // After an unknown end or a forced log, new records may contradict those in the missing files.
     const failure = this.areEndsKnown && forced.size === 0 ? null : this.giveUpMissing();
     if (failure !== null) throw failure;
+    for (const damage of this.report.damages) {
+      backend.events.repaired(logRepair(damage, 'the replicas replace the entries that they need'));
+    }
     const { electionTimeoutMs: minMs = limits.heartbeatTimeoutMs } = options;
     const adaptive = { minMs, maxMs: limits.adaptiveTimeoutMsMax };
     const transport = network.connect(this.self.node);

@@ -21,7 +21,7 @@ import type { ClusterPorts } from './sealed-file.js';
 export function lastBootOf(ports: ClusterPorts, directory: string): number | string {
   const path = superblockPath(directory);
   try {
-    const read = readSuperblock(ports.fileSystem, path, ports.kernel);
+    const read = readSuperblock(ports.fileSystem, path, ports.kernel, undefined, ports.repaired);
     return read.kind === 'absent' ? 0 : read.superblock.sequence;
   } catch (error) {
     if (!isThemisError(error, 'THEMIS_SUPERBLOCK_CORRUPT')) throw error;

@@ -80,12 +80,13 @@ export class NodeEngine {
     const machine = options.machine.engine(directory, { ...options.options, snapshotSecondsMax });
     const { clusterId, groups } = membership;
     const telemetry = options.telemetry ?? nodeTelemetry(groups, machine.own, 'replicas');
+    const events = options.events ?? machine.own.events;
     let engine: NodeEngine | null = null;
     try {
       const node = await openClusterNode({
         ...options,
         ...telemetry,
-        backend: { ...machine.member(), events: options.events ?? machine.own.events },
+        backend: { ...machine.member(events), events },
         options: machine.options,
         clusterId: Buffer.from(clusterId, 'hex'),
         changed: (group) => {

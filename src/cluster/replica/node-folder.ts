@@ -17,7 +17,13 @@
  */
 
 import { isPlacedFounding, type NodeMembership, SlotMap } from '../../protocols/metadata/index.js';
-import { isThemisError, messageOf, ThemisError, viewOf } from '../../runtime/base/index.js';
+import {
+  type FileRepairListener,
+  isThemisError,
+  messageOf,
+  ThemisError,
+  viewOf,
+} from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { coded, readSmallFile, stateSpaceOf, systemFailure } from '../../runtime/io/index.js';
 import { type BlockFormat, checkSeal, type Kernel, sealBlock } from '../../runtime/kernel/index.js';
@@ -147,9 +153,9 @@ export class NodeFolder {
   }
 
   /** Like `lastBootOf`, with system errors as THEMIS_IO. */
-  lastBoot(): number | string {
+  lastBoot(repaired?: FileRepairListener): number | string {
     const what = `Reading ${superblockPath(this.directory)}`;
-    return coded(what, () => lastBootOf(portsOf(this.#machine), this.directory));
+    return coded(what, () => lastBootOf({ ...portsOf(this.#machine), repaired }, this.directory));
   }
 
   /** Throws if `clear` would be refused. `why` is the cause of the rejoin, for the message. */

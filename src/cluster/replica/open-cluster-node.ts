@@ -6,7 +6,7 @@ import {
   type NodeStart,
   replicasWantedIn,
 } from '../../protocols/metadata/index.js';
-import { inLanes, ThemisError, Undo } from '../../runtime/base/index.js';
+import { copyRepair, inLanes, ThemisError, Undo } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { makeSyncedFolder } from '../../runtime/io/index.js';
 import { outcomeOf } from '../../runtime/pool/index.js';
@@ -26,10 +26,12 @@ import {
   type ComputeTarget,
   damageText,
   defineMetrics,
+  identityName,
   isEmptyFolder,
   type LogReport,
   openFolder,
   reviveGroup,
+  stateRepairs,
 } from '../../store/core/index.js';
 import { unpackPage } from '../../store/watch/index.js';
 import { ClusterNode, type ClusterNodeOptions, type OpenedNode } from './cluster-node.js';
@@ -68,9 +70,7 @@ export async function openClusterNode(options: ClusterNodeOptions): Promise<Clus
 async function openNode(options: ClusterNodeOptions, undo: Undo): Promise<ClusterNode> {
   const { backend, directory, clusterId } = options;
   const beganMs = backend.clock.monotonicMs();
-  const folder = { location: directory, createIfMissing: true, errorIfExists: false };
-  const { nodeId, clusterId: found } = openFolder(backend, folder, clusterId);
-  const identity: Identity = { clusterId: found, nodeId };
+  const identity = openIdentity(options);
   backend.warmNodeLog?.(directory);
   // On a full disk, one state at a time: the open of a state needs space before it frees any.
   let isShort = isShortOfSpace(backend.fileSystem, directory, limits.statesOpenedAtOnce);
@@ -86,6 +86,7 @@ async function openNode(options: ClusterNodeOptions, undo: Undo): Promise<Cluste
     },
   );
   undo.add(() => log.close());
+  started.report.repairs?.forEach(backend.events.repaired);
   const recovered = recoveredGroups(options, started.report);
   // The report lives as long as the node, so it must not retain the journals' entries.
   const report = { ...started.report, journals: [] };
@@ -115,6 +116,10 @@ async function openNode(options: ClusterNodeOptions, undo: Undo): Promise<Cluste
       found === null || isWhole || awaitsPeer || journal === undefined || !hasEntries(journal)
         ? found
         : await prepareReplicaState(backend, setting, journal.baseIndex);
+    const rebuilt = whole?.prepared.rebuilt ?? found?.prepared.rebuilt ?? null;
+    const state = { wasMissing: true, ...found?.prepared, rebuilt };
+    const hasWrites = journal !== undefined && journal.commitIndex > 0;
+    stateRepairs(setting.directory, state, hasWrites).forEach(backend.events.repaired);
     return createHost(options, shared, { setting, prepared: whole }, group, { log, report });
   };
   for (const group of prepared.keys()) hosts.push(await openHost(group));
@@ -131,6 +136,13 @@ async function openNode(options: ClusterNodeOptions, undo: Undo): Promise<Cluste
     ends,
     openMs: backend.clock.monotonicMs() - beganMs,
   });
+}
+
+function openIdentity({ backend, directory, clusterId }: ClusterNodeOptions): Identity {
+  const folder = { location: directory, createIfMissing: true, errorIfExists: false };
+  const { nodeId, clusterId: found, repaired } = openFolder(backend, folder, clusterId);
+  if (repaired > 0) backend.events.repaired(copyRepair('identity', `${directory}/${identityName}`));
+  return { clusterId: found, nodeId };
 }
 
 /** The last start in which the node may have voted. A refused open counts a boot, but no start. */

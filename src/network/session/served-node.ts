@@ -62,7 +62,7 @@ export interface ServedNodeDeps extends Pick<Runtime, 'timers' | 'hold'> {
   readonly expectStalls?: () => (() => void) | undefined;
   /** Absent: no node drains. */
   readonly drains?: Drains;
-  readonly report: () => NodeReport;
+  readonly report: () => NodeReport | Promise<NodeReport>;
   readonly comparisons: () => {
     compare(shard: number | null): Promise<ShardComparison[]>;
     answer(request: ComparisonRequest): Promise<unknown>;

@@ -47,6 +47,12 @@ export {
 export { escapedCharacter, escapedLine, steeringCharacters } from './escaped-line.js';
 export { type EventDetails, type EventLevel, eventLevels, type ThemisEvent } from './event.js';
 export { evictOldest } from './evict-oldest.js';
+export {
+  copyRepair,
+  type FileRepair,
+  type FileRepairListener,
+  repairKinds,
+} from './file-repair.js';
 export { decodeFileSlices, decodeFileText } from './file-text.js';
 export { groupBy } from './group-by.js';
 export { harmless, reportIfDefect } from './harmless.js';

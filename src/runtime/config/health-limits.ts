@@ -33,6 +33,8 @@ export const reportWaitMs = 2_000;
 export const reportsApartMs = 250;
 /** A shard may be between two leaders for so long, if a majority of its voters hear each other. */
 export const leaderChangeMs = 2_000;
+/** A shard whose waiting writes have seen no commit for so long counts as not writable. */
+export const writeStallMs = 3_000;
 /** A replica has caught up when it has all that its leader had committed this long ago. */
 export const caughtUpMs = 2_500;
 /** A replica has fallen behind when it lacks an entry that was committed this long ago. */

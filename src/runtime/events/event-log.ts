@@ -1,5 +1,12 @@
 /** The recent events of a node or an embedded store, in memory. */
-import { escapedLine, groupBy, messageOf, reportIfDefect, wasInterrupted } from '../base/index.js';
+import {
+  escapedLine,
+  type FileRepair,
+  groupBy,
+  messageOf,
+  reportIfDefect,
+  wasInterrupted,
+} from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { Clock } from '../io/index.js';
 import type { EventDetails, EventLevel, EventRecorder, ThemisEvent } from './event.js';
@@ -11,9 +18,12 @@ export class EventLog implements EventRecorder {
   node: number | null = null;
   readonly #clock: Pick<Clock, 'wallMs'>;
   readonly #listeners = new Set<EventListener>();
+  /** A read-only store repairs only its scratch copies, so it records no repair. */
+  readonly #isReadOnly: boolean;
   #kept: ThemisEvent[] = [];
 
-  constructor(clock: Pick<Clock, 'wallMs'>) {
+  constructor(clock: Pick<Clock, 'wallMs'>, { isReadOnly = false } = {}) {
+    this.#isReadOnly = isReadOnly;
     this.#clock = clock;
   }
 
@@ -45,6 +55,13 @@ export class EventLog implements EventRecorder {
     const message = `${work} failed, and is retried: ${messageOf(error)}`;
     this.record('warn', 'work failed', message, { work });
   }
+
+  /** The one way to report the repair of a file; `countRepairs` counts these events. */
+  readonly repaired = ({ kind, path, what }: FileRepair): void => {
+    if (this.#isReadOnly) return;
+    const message = `${path}: ${what.replace(/\.$/, '')}.`;
+    this.record(kind === 'crash' ? 'info' : 'warn', 'file repaired', message, { kind, path });
+  };
 
   /** Adds an event that another log has recorded. */
   add(event: ThemisEvent): void {

@@ -23,6 +23,7 @@ const ownEvents = new Set([
   'connections refused',
   'disk full',
   'disk has room',
+  'file repaired',
   'node failed',
   'stood still',
   'certificate replaced',

@@ -15,3 +15,4 @@ export {
 export { EventFile, eventFileName } from './event-file.js';
 export { EventLog } from './event-log.js';
 export { checkEventQuery, selectEvents } from './event-query.js';
+export { countRepairs } from './repair-counts.js';

@@ -4,6 +4,7 @@
  */
 
 import { harmless, ThemisError } from '../../runtime/base/index.js';
+import type { EventLog } from '../../runtime/events/index.js';
 import type { FragmentName } from '../device/index.js';
 import type { BlobEntry } from '../state/index.js';
 import { catalogPages } from './catalog-lookup.js';
@@ -22,6 +23,7 @@ import { stripeCount } from './stripe-layout.js';
 export interface DeviceRepairDeps
   extends DeviceFragmentHostsDeps,
     Omit<ShardRepairDeps, 'shardId' | 'places' | 'listener'> {
+  readonly events?: EventLog;
   readonly catalog: BlobListing & {
     /** The current value of a key, or null if that is no blob. */
     find(key: Uint8Array): Promise<BlobEntry | null>;
@@ -73,7 +75,10 @@ export class DeviceRepair {
       steps: (after) => this.#scrubFrom(after),
       notes: {
         read: () => {
-          const read = compute.run('read-scrub-note', place).then((note) => this.#recall(note));
+          const read = compute.run('read-scrub-note', place).then(({ note, repair }) => {
+            if (repair !== null) deps.events?.repaired(repair);
+            return this.#recall(note);
+          });
           this.#recalled = read.catch(harmless('the scrub reports it'));
           return read;
         },

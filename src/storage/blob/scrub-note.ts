@@ -17,7 +17,14 @@
  * All integers are little-endian. If the note is lost, damaged or from another cluster, the pass
  * starts over, and finds the damage again.
  */
-import { bufferOf, readU64, viewOf, writeU64 } from '../../runtime/base/index.js';
+import {
+  bufferOf,
+  copyRepair,
+  type FileRepair,
+  readU64,
+  viewOf,
+  writeU64,
+} from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { type BlockFormat, checkSeal, type Kernel, sealBlock } from '../../runtime/kernel/index.js';
 import { readTwin, writeTwin } from '../device/index.js';
@@ -81,13 +88,22 @@ export function decodeScrubNote(
   };
 }
 
-/** Runs in a compute thread. Null if there is no usable note. */
-export function readScrubNote(place: ScrubNoteLocation, context: TaskContext): ScrubNote | null {
+/** Runs in a compute thread. `note` is null if there is no usable one. */
+export function readScrubNote(
+  place: ScrubNoteLocation,
+  context: TaskContext,
+): { note: ScrubNote | null; repair: FileRepair | null } {
   const { fileSystem, kernel } = context;
   const read = readTwin(fileSystem, pathOf(place), (copy) =>
     decodeScrubNote(kernel, place.clusterId, copy),
   );
-  return read.kind === 'valid' ? read.value : null;
+  const path = pathOf(place);
+  if (read.kind === 'absent') return { note: null, repair: null };
+  if (read.kind === 'valid') {
+    return { note: read.value, repair: read.repaired ? copyRepair('device', path) : null };
+  }
+  const what = 'it is damaged; the scrub starts over, and writes it again';
+  return { note: null, repair: { kind: 'device', path, what } };
 }
 
 /** Runs in a compute thread; durable when it returns. Throws the system's errors. */

@@ -1,4 +1,6 @@
 /** The dependencies and settings of a DeviceSet. */
+
+import type { FileRepairListener } from '../../runtime/base/index.js';
 import type { FileSystem, Runtime } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import type { Owner } from './device-identity.js';
@@ -21,6 +23,7 @@ export interface DeviceSetDeps extends Owner, Omit<Runtime, 'hold'> {
   /** The kernel that device threads load; undefined for the best. */
   readonly kernelName: string | undefined;
   readonly threads: DeviceThreads;
+  readonly repaired?: FileRepairListener;
   /** For devices outside the data folder, which is locked as a whole. */
   readonly lockFolder: LockFolder;
   /** Size of a volume file; a multiple of 4 KiB. Default limits.volumeBytes. */

@@ -9,7 +9,7 @@
  *   references (the state) removes it again.
  * - A device is changed only under its lock (device-locks.ts).
  */
-import { must, ThemisError } from '../../runtime/base/index.js';
+import { copyRepair, must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { queueMicrotask, type TimerHandle } from '../../runtime/io/index.js';
 import type { Device, DeviceListener, DeviceView } from './device.js';
@@ -90,6 +90,9 @@ export class DeviceSet {
   static async open(deps: DeviceSetDeps): Promise<DeviceSet> {
     const { fileSystem, directory, kernel, clusterId, nodeId } = deps;
     const read = readTable(fileSystem, directory, kernel);
+    if (read.kind === 'valid' && read.repaired) {
+      deps.repaired?.(copyRepair('device', `${directory}/${tableName}`));
+    }
     const found = read.kind === 'valid' ? read.value : null;
     if (found !== null) checkOwner(`${directory}/${tableName}`, found, deps);
     const { redundancy } = deps;
@@ -323,7 +326,13 @@ export class DeviceSet {
     const generations = known.map(({ identity }) => identity?.generation ?? 0);
     register.generation = Math.max(register.generation, ...generations);
     await register.initialize();
-    await register.writeTable();
+    const fault = await register.writeTable();
+    if (table === null && fault === null) {
+      // The first large value is written only after the table.
+      const kind = this.#index.blobMax() > 0 ? 'device' : 'crash';
+      const path = `${this.#deps.directory}/${tableName}`;
+      this.#deps.repaired?.({ kind, path, what: 'it was lost, and was rebuilt from the devices' });
+    }
     this.#startWatch();
   }
 
@@ -401,7 +410,7 @@ export class DeviceSet {
 function foldersOf(deps: DeviceSetDeps, table: DeviceTable | null): FolderAtPath[] {
   const { fileSystem, kernel, spares, defaultPaths } = deps;
   const folderAt = (role: DeviceRole) => (path: string) => {
-    return { path, role, found: recognizeFolder(fileSystem, path, kernel) };
+    return { path, role, found: recognizeFolder(fileSystem, path, kernel, deps.repaired) };
   };
   const rows = table?.rows ?? [];
   const paths = deps.paths ?? (rows.length > 0 ? [] : defaultPaths);

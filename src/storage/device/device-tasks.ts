@@ -2,7 +2,7 @@
  * The tasks of device threads, by name. Arguments and results are plain data; a thread keeps only
  * open files. Dependencies are injected: Node's file system in a thread, an in-memory one inline.
  */
-import { ThemisError } from '../../runtime/base/index.js';
+import { type FileRepair, ThemisError } from '../../runtime/base/index.js';
 import { type FileSystem, makeSyncedFolder } from '../../runtime/io/index.js';
 import { type Kernel, loadFileSystem, loadKernel } from '../../runtime/kernel/index.js';
 import { type Outcome, outcomeOf } from '../../runtime/pool/index.js';
@@ -37,6 +37,7 @@ export interface ProbeResult {
   readonly found: FoundFolder;
   /** Null if the folder is not a device. */
   readonly room: DeviceRoom | null;
+  readonly repairs: readonly FileRepair[];
 }
 
 interface WithIdentity extends OnDevice {
@@ -83,8 +84,9 @@ const tasks = {
   },
   /** The folder's current content and free space. */
   probe: ({ setting }: OnDevice, { fileSystem, kernel, space }): ProbeResult => {
-    const found = recognizeFolder(fileSystem, setting.path, kernel);
-    return { found, room: found.kind === 'device' ? space.room(setting.path) : null };
+    const repairs: FileRepair[] = [];
+    const found = recognizeFolder(fileSystem, setting.path, kernel, (one) => repairs.push(one));
+    return { found, repairs, room: found.kind === 'device' ? space.room(setting.path) : null };
   },
   'write-identity': ({ setting, identity }: WithIdentity, { fileSystem, kernel }) =>
     writeIdentity(fileSystem, setting.path, kernel, identity),

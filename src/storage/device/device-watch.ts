@@ -64,7 +64,8 @@ export class DeviceWatch {
     }
   }
 
-  async #judge(device: Device, { found, room }: ProbeResult): Promise<void> {
+  async #judge(device: Device, { found, room, repairs }: ProbeResult): Promise<void> {
+    for (const repair of repairs) device.repaired(repair);
     const id = must(device.deviceId, 'the id of a device that was one before');
     if (found.kind === 'device' && Buffer.compare(found.identity.deviceId, id) === 0) {
       const isBack = device.condition.kind === 'failed' && device.condition.cause === 'vanished';

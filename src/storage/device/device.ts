@@ -3,7 +3,7 @@
  * compaction. All file calls are made by its thread.
  */
 
-import { bufferOf, must, ThemisError } from '../../runtime/base/index.js';
+import { bufferOf, type FileRepair, must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { queueMicrotask } from '../../runtime/io/index.js';
 import { type AppendJob, AppendQueue } from './append-queue.js';
@@ -228,10 +228,15 @@ export class Device {
       }
       const taken = this.#take(loaded.value, doubled);
       if (loaded.value.source === 'scan') scanned.push(taken);
+      if (loaded.value.repair !== undefined) this.repaired(loaded.value.repair);
     }
     for (const name of doubled) await this.#resolve(name);
     for (const volume of scanned) this.#indexLater(volume);
     this.#compaction.wake();
+  }
+
+  repaired(repair: FileRepair): void {
+    this.#deps.repaired?.(repair);
   }
 
   /** Drops and reloads all state of the device after its folder has returned. */

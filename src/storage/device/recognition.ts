@@ -9,7 +9,13 @@
  *   damaged      has an identity that is damaged in both copies
  *   strange      holds other files
  */
-import { codeOf, messageOf, ThemisError } from '../../runtime/base/index.js';
+import {
+  codeOf,
+  copyRepair,
+  type FileRepairListener,
+  messageOf,
+  ThemisError,
+} from '../../runtime/base/index.js';
 import { type FileSystem, isIgnoredName, makeSyncedFolder } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import {
@@ -61,11 +67,19 @@ const lockName = 'lock';
 const harmless: ReadonlySet<string> = new Set([lockName, `${identityName}.partial`, volumesFolder]);
 
 /** Throws THEMIS_FORMAT_NEWER. */
-export function recognizeFolder(fileSystem: FileSystem, path: string, kernel: Kernel): FoundFolder {
+export function recognizeFolder(
+  fileSystem: FileSystem,
+  path: string,
+  kernel: Kernel,
+  repaired?: FileRepairListener,
+): FoundFolder {
   try {
     const found = fileSystem.stat(path);
     if (found?.kind !== 'directory') return { kind: 'missing' };
     const identity = readIdentity(fileSystem, path, kernel);
+    if (identity.kind === 'valid' && identity.repaired) {
+      repaired?.(copyRepair('device', `${path}/${identityName}`));
+    }
     if (identity.kind === 'damaged') return { kind: 'damaged' };
     if (identity.kind === 'valid') return { kind: 'device', identity: identity.value };
     return contentsOf(fileSystem, path);

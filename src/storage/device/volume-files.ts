@@ -6,7 +6,7 @@
  *   on the disk as it is filled.
  * - An index is never trusted over the volume: where it may be wrong, the volume is scanned.
  */
-import { bufferOf, ThemisError } from '../../runtime/base/index.js';
+import { bufferOf, type FileRepair, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import {
   type FileHandle,
@@ -58,6 +58,8 @@ export interface LoadedVolume {
   /** Nothing may be appended: it is full, or the content after its end is unknown. */
   readonly isSealed: boolean;
   readonly source: 'index' | 'scan';
+  /** After a scan: the caller writes the index again. */
+  readonly repair?: FileRepair;
   /** See fragment-list.ts. */
   readonly rows: Uint32Array;
 }
@@ -125,7 +127,11 @@ export class VolumeFiles {
         const { end, isSealed, rows } = index;
         return { number, fileBytes, end, isSealed, source: 'index', rows };
       }
-      return { number, fileBytes, isSealed: true, source: 'scan', ...this.#scan(number) };
+      const path = this.#pathOf(number, indexName);
+      // A volume has no index while it is being filled.
+      const kind = this.#fileSystem.stat(path) === null ? 'crash' : 'device';
+      const repair = { kind, path, what: 'it was rebuilt by a scan of its volume' } as const;
+      return { number, fileBytes, isSealed: true, source: 'scan', repair, ...this.#scan(number) };
     });
   }
 

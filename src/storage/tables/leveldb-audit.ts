@@ -19,7 +19,7 @@
  * An audit cannot detect a newest log that lost whole records at its end. The applied index in the
  * state shows how far the rest reaches.
  */
-import { codeOf, messageOf } from '../../runtime/base/index.js';
+import { codeOf, type FileRepairListener, messageOf } from '../../runtime/base/index.js';
 import { type FileHandle, type FileSystem, withFile } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import { checkLog, type LogFileVerdict } from './leveldb-log.js';
@@ -97,11 +97,13 @@ export function repairLevelDb(
   fs: FileSystem,
   directory: string,
   kernel: Kernel,
-  options?: AuditOptions,
+  options?: AuditOptions & { readonly repaired?: FileRepairListener | undefined },
 ): AuditResult {
   const found = auditLevelDb(fs, directory, kernel, options);
   if (found.kind !== 'damaged' || found.isUnreadable || !cutLogs(fs, directory, found))
     return found;
+  const what = `it was cut at offset ${found.offset} (${found.why}); the log has the later writes`;
+  options?.repaired?.({ kind: 'crash', path: `${directory}/${found.file}`, what });
   return auditLevelDb(fs, directory, kernel, options);
 }
 

@@ -28,14 +28,18 @@ export type CheckedState = (AuditResult | MarkedState) & {
  * Repairs what it can: deletes unused tables, cuts logs at a gap, and repairs tables by parity.
  */
 export function checkState(folder: string, deps: TableDeps): CheckedState {
-  const { fileSystem, kernel } = deps;
+  const { fileSystem, kernel, repaired } = deps;
   if (deps.tableFiles === null) return checkWithoutAddon(folder, deps);
   let listed: Pick<FolderTables, 'live' | 'missing'> = { live: [], missing: [] };
   const onTables = (tables: FolderTables): void => {
     listed = tables;
     removeUnusedTables(fileSystem, folder, kernel, tables);
   };
-  const found = repairLevelDb(fileSystem, folder, kernel, { skipsTables: true, onTables });
+  const found = repairLevelDb(fileSystem, folder, kernel, {
+    skipsTables: true,
+    onTables,
+    repaired,
+  });
   if (found.kind !== 'sound') return found;
   const tables = listed.live;
   const isLarge = bytesOfFiles(tables) > limits.smallStateBytesMax;
@@ -54,7 +58,7 @@ export function checkState(folder: string, deps: TableDeps): CheckedState {
 
 function checkWithoutAddon(folder: string, deps: TableDeps): CheckedState {
   removeUnusedTables(deps.fileSystem, folder, deps.kernel);
-  const found = repairLevelDb(deps.fileSystem, folder, deps.kernel);
+  const found = repairLevelDb(deps.fileSystem, folder, deps.kernel, { repaired: deps.repaired });
   const why = found.kind === 'sound' ? rewriteStaleKeys(folder, deps) : null;
   return why === null ? found : { kind: 'damaged', file: 'MANIFEST', offset: 0, why };
 }

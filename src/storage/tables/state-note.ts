@@ -2,13 +2,21 @@
  * Small files in a state's folder that only save work: sealed blocks (sealed-block.ts) of u64
  * fields. They are written in place and not synced, so one may be lost or torn.
  */
-import { codeOf, readU64, viewOf, writeU64 } from '../../runtime/base/index.js';
+import {
+  codeOf,
+  type FileRepairListener,
+  readU64,
+  viewOf,
+  writeU64,
+} from '../../runtime/base/index.js';
 import { type FileSystem, readSmallFile, withFile, writeWhole } from '../../runtime/io/index.js';
 import { type BlockFormat, checkSeal, type Kernel, sealBlock } from '../../runtime/kernel/index.js';
 
 export interface FolderFiles {
   readonly fileSystem: FileSystem;
   readonly kernel: Kernel;
+  /** Receives each repair of a file. Absent where the files are only examined. */
+  readonly repaired?: FileRepairListener | undefined;
 }
 
 const fieldsAt = 16;

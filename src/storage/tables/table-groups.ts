@@ -129,6 +129,7 @@ export function rebuildTable(
       writeXor(file, table.bytes, sources, deps),
     );
     if (repairTable(trial, table, deps) === 'damaged') return false;
+    deps.repaired?.({ kind: 'table', path, what: 'it was rebuilt from the parity of its group' });
     const old = fileSystem.stat(path);
     if (old !== null && old.isLink !== true) {
       unlessRefused(() => copyFile(fileSystem, rebuilt, path), 'EIO');

@@ -40,8 +40,16 @@ export function looksWhole(folder: string, table: NamedTable, { fileSystem }: Ta
 
 /** Reads the whole table. Adds parity to a sound table that lacks it, if the file is writable. */
 export function repairTable(folder: string, table: NamedTable, deps: TableDeps): TableFinding {
-  const { fileSystem, tableFiles } = deps;
   const path = `${folder}/${tableName(table)}`;
+  const finding = repairFile(path, table, deps);
+  if (finding === 'repaired') {
+    deps.repaired?.({ kind: 'table', path, what: 'damaged pages were restored' });
+  }
+  return finding;
+}
+
+function repairFile(path: string, table: NamedTable, deps: TableDeps): TableFinding {
+  const { fileSystem, tableFiles } = deps;
   if ((fileSystem.stat(path)?.bytes ?? 0) < table.bytes) return 'damaged';
   const condition = tableFiles?.repair(path) ?? 'without parity';
   if (condition === 'repaired in memory') return 'repaired';

@@ -40,6 +40,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import {
   bufferOf,
+  copyRepair,
+  type FileRepairListener,
   isZero,
   must,
   readU64,
@@ -104,6 +106,7 @@ export function readSuperblock(
   path: string,
   kernel: Kernel,
   expected?: Identity,
+  onRepair?: FileRepairListener,
 ): SuperblockRead {
   if (fs.stat(path) === null) return { kind: 'absent' };
   const copies = readCopies(fs, path, kernel);
@@ -112,6 +115,8 @@ export function readSuperblock(
   const superblock = isWhole ? first.superblock : choose(path, copies);
   if (expected !== undefined) checkIdentity(path, superblock, expected);
   const repaired = isWhole ? 0 : repair(fs, path, kernel, superblock, copies);
+  if (copies.some(({ kind }) => kind === 'invalid')) onRepair?.(copyRepair('superblock', path));
+  else if (repaired > 0) onRepair?.({ kind: 'crash', path, what: 'its last write was completed' });
   return { kind: 'valid', superblock, repaired };
 }
 

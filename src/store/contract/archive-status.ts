@@ -25,6 +25,8 @@ export interface ArchiveStatus {
 
 export interface RunningArchive {
   status(): ArchiveStatus;
+  /** With `restore: 'if-missing'`: writes wait or fail until the archive has caught up. */
+  readonly holdsWrites: boolean;
   /** The metrics, sampled now. */
   metrics(): MetricsArena;
   /** Ships the newest writes, for `archiveCloseMs` at most. */
@@ -50,8 +52,13 @@ export class ArchiveBinding {
     return this.running === null ? {} : { archive: this.running.status() };
   }
 
+  get holdsWrites(): boolean {
+    return this.running?.holdsWrites === true;
+  }
+
   get findings(): string[] {
     const problem = this.running?.status().problem ?? null;
-    return problem === null ? [] : [problem];
+    const held = this.holdsWrites ? ['No write is accepted until the archive has caught up.'] : [];
+    return problem === null ? held : [problem, ...held];
   }
 }

@@ -10,7 +10,7 @@ export type HealthReport = SingleReport | ClusterReport;
 /** The report of a store without replicas. */
 export interface SingleReport {
   readonly kind: 'single';
-  /** Its log or its state has failed. */
+  /** It takes no writes, or has lost keys. */
   readonly isFailed: boolean;
   readonly findings: readonly string[];
   readonly caveats: readonly string[];
@@ -29,6 +29,8 @@ export interface ClusterReport {
   readonly replicasWanted?: number | undefined;
   /** Only where all nodes are in one process; `notes` has the problems that its open found. */
   readonly embedded?: { readonly notes: readonly string[]; readonly caveats: readonly string[] };
+  /** The archive of an embedded store holds back all writes. */
+  readonly areWritesHeld?: boolean;
 }
 
 export type ReportedNode = NodeRecord & NodeAnswer;

@@ -87,6 +87,10 @@ export interface ReplicaReport extends Omit<ReplicaStatus, 'node' | 'lag'> {
   readonly hasLeftLeader?: boolean;
   /** The replica leads and serves calls; only then does it report its shard's large values. */
   readonly isServing?: boolean;
+  /** Nothing has committed for `writeStallMs`, although writes or an election wait. */
+  readonly isStalled?: boolean;
+  /** The replica drops its leader's entries until its state is restored. */
+  readonly dropsEntries?: boolean;
 }
 
 /** A member to which the reporting node sends a shard's state (`bytes`), or log from its disk. */

@@ -252,6 +252,7 @@ export class BlobLayer implements BlobSource, StoreBlobs {
       redundancy,
       kernelName: options.kernel,
       threads: backend.deviceThreads,
+      repaired: backend.events.repaired,
       lockFolder: (path) => backend.lock(path),
       volumeBytes: backend.volumeBytes,
       isReadOnly: options.readOnly,

@@ -79,6 +79,7 @@ export {
 export { arenaText, register, scrapeOf, scrapeText } from './metrics/metric-export.js';
 export { Metrics } from './metrics/metrics.js';
 export { loadVolatileBackends, openStore, openStoreOn } from './open-store.js';
+export { logRepair, stateRepairs } from './start-repairs.js';
 export { findSnapshots, type SnapshotSurvey } from './state/snapshot-tasks.js';
 export { StateClient, type StateListener } from './state/state-client.js';
 export { findState, stateDirectory } from './state/state-copy.js';

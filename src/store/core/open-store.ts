@@ -10,12 +10,20 @@
  */
 
 import { type ReplicatedLog, SingleVoter } from '../../protocols/consensus/index.js';
-import { bufferOf, isThemisError, must, ThemisError, Undo } from '../../runtime/base/index.js';
+import {
+  bufferOf,
+  copyRepair,
+  isThemisError,
+  must,
+  ThemisError,
+  Undo,
+} from '../../runtime/base/index.js';
 import {
   checkReplicasObjective,
   limits,
   type ValidatedOptions,
 } from '../../runtime/config/index.js';
+import { countRepairs } from '../../runtime/events/index.js';
 import { alignedBytes, systemFailure, type Timing } from '../../runtime/io/index.js';
 import { CallMeter, historyName } from '../../runtime/slo/index.js';
 import { MetricsArena } from '../../runtime/telemetry/index.js';
@@ -47,10 +55,12 @@ import { StateOpener } from './backend/state-opener.js';
 import { BlobLayer } from './blob-layer.js';
 import { judgeLog, type LogVerdict } from './damage-verdict.js';
 import { openFolder, prepareFolder } from './folder/folder.js';
+import { identityName } from './folder/folder-kind.js';
 import type { LogLocation, LogStart } from './log/log-service.js';
 import { commandStream, stagingBytes } from './log/log-terms.js';
 import { defineMetrics, type EngineMetrics } from './metrics/metric-catalog.js';
 import { PlainStore } from './plain-store.js';
+import { logRepair, stateRepairs } from './start-repairs.js';
 import { findInLog, type LogBacklog } from './state/backlog-reader.js';
 import { LogSearch } from './state/log-search.js';
 import { readLossNote, removeLossNote } from './state/loss-note.js';
@@ -150,6 +160,7 @@ export async function openStoreOn(
     },
     beganMs: backend.clock.monotonicMs(),
   };
+  countRepairs(backend.events, arena);
   try {
     checkReplicasObjective(options.slo, 1);
     const store = await assemble(opening, await serve(opening, await recover(opening)));
@@ -169,7 +180,8 @@ async function recover(opening: StoreOpening): Promise<Recovered> {
   const directory = options.location;
   prepareFolder(backend, options);
   undo.add(await backend.lock(directory).catch((error) => adviseSharing(error, options)));
-  const { clusterId, nodeId, isNew } = openFolder(backend, options);
+  const { clusterId, nodeId, isNew, repaired } = openFolder(backend, options);
+  if (repaired > 0) backend.events.repaired(copyRepair('identity', `${directory}/${identityName}`));
   const identity = { clusterId, nodeId };
   const { kernel, compression } = options;
   const setting: ComputeTarget = { directory, kernel, compression, identity };
@@ -186,6 +198,10 @@ async function recover(opening: StoreOpening): Promise<Recovered> {
     const { first, ...started } = await startBoth(opening, setting, opener, isNew ? null : survey);
     const prepared = await opener.closeGap(started.report, first);
     const verdict = judgeLog(started.report, prepared.meta.appliedIndex, options.recovery);
+    const { lastIndex, damages } = started.report;
+    const found = { ...first, rebuilt: prepared.rebuilt ?? first.rebuilt };
+    stateRepairs(directory, found, lastIndex > 0).forEach(backend.events.repaired);
+    for (const one of damages) backend.events.repaired(logRepair(one, 'a snapshot replaces it'));
     return { ...started, prepared, verdict };
   };
   const { log, report, prepared, verdict } = await decide().catch((error) => opener.fail(error));
@@ -312,7 +328,7 @@ function adviseSharing(error: unknown, { shared }: ValidatedOptions): never {
  * Otherwise new snapshots, with lower indexes, would be pruned in their place.
  */
 function withoutNewer(
-  { fileSystem }: Backend,
+  { fileSystem, events }: Backend,
   directory: string,
   survey: SnapshotSurvey,
   lastIndex: number,
@@ -323,6 +339,7 @@ function withoutNewer(
   const snapshots = present.filter(({ index }) => index <= lastIndex);
   const newer = present.filter(({ index }) => index > lastIndex);
   const setAside = newer.map(({ path }) => {
+    events.repaired({ kind: 'snapshot', path, what: `it was set aside. ${why}` });
     return { path: setSnapshotAside(fileSystem, directory, path), why };
   });
   return { snapshots, setAside: [...survey.setAside, ...setAside] };
@@ -392,6 +409,7 @@ async function startLog(
   const start = { ...logStartOf(opening, setting, indexes), ballotStep };
   const started = await backend.startLog(start, shared);
   undo.add(() => started.log.close());
+  started.report.repairs?.forEach(backend.events.repaired);
   const windowBytes = Math.min(limits.ringWindowBytes, options.ringBytes / limits.plainRingWindows);
   started.log.limitMemory(windowBytes, backend.discard);
   return started;
@@ -459,6 +477,8 @@ async function assemble(opening: StoreOpening, served: ServedFolder): Promise<Pl
   // The log measures free space only after a write, but health() must report a full disk at once.
   if (isShortOfSpace(backend.fileSystem, options.location, 2)) await wal.makeRoom();
   store.expiries.start();
+  const polls = backend.timers.every(limits.healthPollMs, () => store.poll());
+  undo.add(async () => polls.cancel());
   return store;
 }
 

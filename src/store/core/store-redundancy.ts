@@ -2,7 +2,7 @@
  * The redundancy of large values comes from the options, or else from the previous open. The table
  * of devices stores it as JSON.
  */
-import { must } from '../../runtime/base/index.js';
+import { copyRepair, must } from '../../runtime/base/index.js';
 import {
   type RedundancyOption,
   redundancyInWords,
@@ -10,7 +10,7 @@ import {
   type ValidatedOptions,
 } from '../../runtime/config/index.js';
 import { RedundancyRules } from '../../storage/blob/index.js';
-import { readTable } from '../../storage/device/index.js';
+import { readTable, tableName } from '../../storage/device/index.js';
 import type { StoreStatus } from '../contract/index.js';
 import type { Backend } from './backend/backend.js';
 
@@ -21,10 +21,13 @@ const atFirst: StoreRedundancy = { redundancy: '4+2', redundancyByPrefix: {} };
 
 /** The caller holds the folder's lock. Throws THEMIS_FORMAT_NEWER and system errors. */
 export function storeRedundancy(
-  { fileSystem, kernel }: Pick<Backend, 'fileSystem' | 'kernel'>,
+  { fileSystem, kernel, events }: Pick<Backend, 'fileSystem' | 'kernel' | 'events'>,
   { location, redundancy, redundancyByPrefix }: ValidatedOptions,
 ): StoreRedundancy {
   const table = readTable(fileSystem, location, kernel.kernel);
+  if (table.kind === 'valid' && table.repaired) {
+    events.repaired(copyRepair('device', `${location}/${tableName}`));
+  }
   const text = table.kind === 'valid' ? table.value.redundancy : '';
   const last: StoreRedundancy = text === '' ? atFirst : JSON.parse(text);
   return {

@@ -82,8 +82,10 @@ function judgeGroup(
   const servesWith = (...problems: ReplicaHealth['problem'][]): boolean => {
     return (leader ?? passing) !== null && having(...problems, ...(passing ?? [])) >= majority;
   };
-  // A replica that is behind catches up only if its node stores.
-  const storing = present.filter(({ report }) => report.notStoring === undefined).length;
+  // A replica that is behind catches up only if it stores.
+  const storing = voting.filter((one) => one.report.notStoring === undefined && !one.dropsEntries);
+  const isStalled = hasStalled(leading, voting);
+  const isBlocked = isStalled || cluster.areWritesHeld === true;
   const lags = running.map(({ applied }) => applied);
   return {
     group,
@@ -91,12 +93,20 @@ function judgeGroup(
     nodes,
     slots: placed?.slots ?? 0,
     committed,
-    isReadable: servesWith('behind', 'not storing'),
-    isWritable: servesWith('behind') && storing >= majority,
+    isReadable: servesWith('behind', 'not storing') && (!isStalled || leading?.isServing === true),
+    isWritable: servesWith('behind') && storing.length >= majority && !isBlocked,
     mayFail: having() - majority,
     behind: lags.length === 0 ? 0 : Math.max(...lags) - Math.min(...lags),
     replicas,
   };
+}
+
+/** A follower may be stalled by itself, so followers decide only together, and without a leader. */
+function hasStalled(
+  leading: AnsweredReplica | undefined,
+  voters: readonly AnsweredReplica[],
+): boolean {
+  return (leading ? [leading] : voters).every(({ isStalled }) => isStalled === true);
 }
 
 /** The node that most replicas name: a deposed leader may still name itself. */
@@ -157,5 +167,6 @@ function problemOf(
   const ignored = isMeasured ? limits.lagEntriesIgnored : limits.lagEntriesOfUnmeasured;
   const isNear = leading === own || committed - own.commit <= ignored;
   if (own.isCaughtUp !== true && !isNear) return 'behind';
-  return own.report.notStoring === undefined ? null : 'not storing';
+  if (own.report.notStoring !== undefined) return 'not storing';
+  return own.dropsEntries === true ? 'behind' : null;
 }

@@ -1,6 +1,6 @@
 /**
  * health: the verdict on a store or a cluster, and its findings in words.
- * Invariants: pure functions of reports.
+ * Invariants: no I/O and no clock; the verdict is a pure function of reports.
  */
 
 export { caveatsOf, inMemoryOnly, neverSurveyed } from './caveats.js';
@@ -11,3 +11,4 @@ export { judge, verdictCodes } from './judge.js';
 export { notServingYet } from './node-health.js';
 export { withoutNode } from './without-node.js';
 export { capitalized, groupName, named, plural } from './words.js';
+export { WriteStall } from './write-stall.js';

@@ -24,14 +24,14 @@ function setting(): { readonly files: MemoryFileSystem; readonly task: TaskConte
 
 test('a note comes back, also after a power cut and with one copy damaged', () => {
   const { files, task } = setting();
-  assert.is(readScrubNote(place, task), null);
+  assert.is(readScrubNote(place, task).note, null);
   writeScrubNote({ place, note: { ...note, after: 1 } }, task);
   writeScrubNote({ place, note }, task);
   const cut = files.crash('drop-unsynced');
   const parts = { fileSystem: cut, kernel, coding: portableCoding };
-  assert.equal(readScrubNote(place, new TaskContext(parts)), note);
+  assert.equal(readScrubNote(place, new TaskContext(parts)).note, note);
   cut.flipBit('/data/scrub', 40, 1);
-  assert.equal(readScrubNote(place, new TaskContext(parts)), note);
+  assert.equal(readScrubNote(place, new TaskContext(parts)).note, note);
 });
 
 test('every flipped bit, and another cluster, is no note', () => {

@@ -58,7 +58,16 @@ test('a volume is loaded by its index, and by a scan without one', () => {
   assert.equal(filesOn(fs).load(1), { ...loaded, isSealed: false, source: 'index' });
   filesOn(fs).reopen(1);
   assert.is(fs.stat(indexPath(1)), null);
-  assert.equal(filesOn(fs).load(1), { ...loaded, isSealed: true, source: 'scan' });
+  assert.equal(filesOn(fs).load(1), {
+    ...loaded,
+    isSealed: true,
+    source: 'scan',
+    repair: {
+      kind: 'crash',
+      path: '/d/volumes/00000001.index',
+      what: 'it was rebuilt by a scan of its volume',
+    },
+  });
 });
 
 test('one bit flipped in any sector of an index leads to a scan', () => {

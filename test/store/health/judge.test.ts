@@ -444,4 +444,30 @@ test('a copy shows its bytes, phase, attempt and time, as its furthest sender re
   }
 });
 
+test('a shard that takes no writes is never called available', () => {
+  const drops = { replica: { dropsEntries: true } };
+  const stuck = { replica: { isStalled: true, isServing: true } };
+  const neverElects = { replica: { ...stepsDown.replica, leader: null, isStalled: true } };
+  const cases: [Changes, verdict: string, mayFail: number, RegExp][] = [
+    [{ 2: drops }, 'degraded', 0, /^Node 2 has not caught up/],
+    [{ 2: drops, 3: drops }, 'failed', 0, /^Shard 1 cannot be written/],
+    [{ 2: drops, 3: null }, 'failed', 0, /^Shard 1 cannot be written/],
+    [{ 2: drops, 3: full }, 'failed', 0, /^Shard 1 cannot be written/],
+    [{ 1: stuck }, 'failed', 0, /^Shard 1 cannot be written/],
+    [{ 1: { replica: { isStalled: true, isServing: false } } }, 'failed', 0, /read or written/],
+    [{ 1: neverElects, 2: neverElects, 3: neverElects }, 'failed', 0, /read or written/],
+    [{ 2: stuck }, 'healthy', 1, /^Healthy/],
+  ];
+  for (const [changes, verdict, mayFail, sentence] of cases) {
+    const health = healthOf(3, changes);
+    assert.equal([health.verdict, health.mayFail], [verdict, mayFail], JSON.stringify(changes));
+    assert.match(health.sentence, sentence);
+  }
+});
+
+test('a learner with room does not make a shard of full voters writable', () => {
+  const { verdict } = healthOf(4, { 2: full, 3: { ...full, ...behind }, 4: learner }, [1, 2, 3]);
+  assert.is(verdict, 'failed');
+});
+
 test.run();

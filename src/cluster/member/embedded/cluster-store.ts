@@ -143,7 +143,8 @@ export class ClusterStore extends RoutedStore {
       slots,
       shards: cluster.numbers.map((shard) => ({ shard, members, epoch: 0 })),
     });
-    return judge({ kind: 'cluster', nodes, shards, embedded: { notes, caveats } });
+    const areWritesHeld = this.archive.holdsWrites;
+    return judge({ kind: 'cluster', nodes, shards, areWritesHeld, embedded: { notes, caveats } });
   }
 
   override async close(): Promise<void> {

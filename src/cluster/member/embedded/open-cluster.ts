@@ -7,6 +7,7 @@ import {
   limits,
   type ValidatedOptions,
 } from '../../../runtime/config/index.js';
+import { countRepairs } from '../../../runtime/events/index.js';
 import {
   backgroundFilesOver,
   makeWithParents,
@@ -20,6 +21,7 @@ import {
   type Backend,
   type ClusterBackends,
   checkFolderAt,
+  clusterName,
   damageText,
 } from '../../../store/core/index.js';
 import { createPins } from '../../../store/scans/index.js';
@@ -80,10 +82,12 @@ async function openAll(
   const cluster = new Cluster(manifest, backend);
   undo.add(() => cluster.close());
   const telemetry = nodeTelemetry(manifest.groups, backend, 'database');
+  countRepairs(backend.events, telemetry.arena);
   const machine = machineOf(backends, options);
   const deps = { options, backend, machine, network, telemetry, cluster, manifest, findings };
   const start = new ClusterStart(deps);
   await start.run();
+  if (isManifestLost && !options.readOnly) recordNewManifest(backend, options);
   const pins = createPins(backend, options, telemetry.metrics);
   let store: ClusterStore | null = null;
   const nodes = () => cluster.nodes.filter((node) => node !== null);
@@ -127,6 +131,11 @@ async function openAll(
   // Lag is measured against earlier reports; without one, the first burst of writes would be lag.
   store.health();
   return store;
+}
+
+function recordNewManifest(backend: Backend, options: ValidatedOptions): void {
+  const path = `${options.location}/${clusterName}`;
+  backend.events.repaired({ kind: 'identity', path, what: 'it was lost, and was written again' });
 }
 
 /** The existing cluster, or a new one built from the options. Writes nothing. */

@@ -133,7 +133,8 @@ export class ClusterStart {
 
   #survey(manifest = this.#manifest): ReplicasSurvey {
     const { backend, options } = this.#deps;
-    return surveyReplicas(portsOf(backend), options.location, manifest);
+    const repaired = options.readOnly ? undefined : backend.events.repaired;
+    return surveyReplicas({ ...portsOf(backend), repaired }, options.location, manifest);
   }
 
   /** If only old copies are left, an unsafe recovery uses them and fences the other nodes. */
@@ -255,7 +256,7 @@ export class ClusterStart {
     const { clock, timers, random } = backend;
     // There is no spare node to move a lost node's replicas to.
     const nodeLostMs = Number.POSITIVE_INFINITY;
-    const events = new EventLog(clock);
+    const events = new EventLog(clock, { isReadOnly: options.readOnly });
     events.subscribe((event) => backend.events.add(event));
     const node = new LocalNode(number, {
       location: options.location,

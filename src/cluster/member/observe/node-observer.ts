@@ -9,8 +9,8 @@ import {
 } from '../../../protocols/metadata/index.js';
 import { isThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import type { EventQuery } from '../../../runtime/events/index.js';
-import { packageVersion, whyNoThreads } from '../../../runtime/io/index.js';
+import { countRepairs, type EventQuery } from '../../../runtime/events/index.js';
+import { packageVersion, whyNoThreads, within } from '../../../runtime/io/index.js';
 import { lacksLevelDb } from '../../../runtime/kernel/index.js';
 import { DiskGauge, diskFamilies } from '../../../runtime/slo/index.js';
 import { MetricsArena } from '../../../runtime/telemetry/index.js';
@@ -48,6 +48,7 @@ import {
   whyNotStoring,
 } from './node-checks.js';
 import { NodeEvents } from './node-events.js';
+import { ReplicaWatch } from './replica-watch.js';
 
 /** Invariant: a node that has caught up once counts as caught up until it stops. */
 export class NodeObserver {
@@ -57,6 +58,7 @@ export class NodeObserver {
   readonly #folder: string;
   readonly #events: NodeEvents;
   readonly #health: HealthWatch;
+  readonly #replicas = new ReplicaWatch();
   readonly #catchUps = new Map<number, CatchUp>();
   /** By group: its leader, and when the previous leader was lost (monotonic). */
   readonly #leaders = new Map<number, { leader: number | null; leftMs: number }>();
@@ -86,6 +88,7 @@ export class NodeObserver {
     this.#folder = folder;
     this.#events = new NodeEvents(environment.events, record.current, node.zone);
     environment.events.node = record.current?.self.node ?? null;
+    countRepairs(environment.events, this.#arena);
     this.#hasCaughtUp = environment.isObserved !== true;
     this.#health = new HealthWatch({
       timers: environment.timers,
@@ -145,6 +148,7 @@ export class NodeObserver {
   }
 
   async health(): Promise<Health> {
+    if (this.restore === 'led') await this.#recheckRestore();
     const health = await this.#health.collect();
     if (health !== null) return health;
     const { phase, waitsFor } = this.#node;
@@ -229,10 +233,17 @@ export class NodeObserver {
     });
   }
 
+  /** The report for a caller, who may have finished a restore since the last poll. */
+  currentReport(): NodeReport | Promise<NodeReport> {
+    if (this.restore !== 'led') return this.report();
+    return this.#recheckRestore().then(() => this.report());
+  }
+
   report(): NodeReport {
     const { environment, record, phase, waitsFor, engine } = this.#node;
     const { links, clock, owner, archiver } = environment;
     const archive = archiver?.status();
+    this.#sampleReplicas();
     this.#sampleLags();
     // The nodes of an embedded store serve already before they have read the directory.
     const isStarting = phase === 'starting' && owner === undefined;
@@ -320,6 +331,7 @@ export class NodeObserver {
 
   /** Call it once per gossip round. */
   poll(): void {
+    this.#sampleReplicas();
     const peers = this.#peers();
     if (this.#pausedRounds + 1 < this.#roundsOfCollection) this.skip();
     else {
@@ -335,6 +347,7 @@ export class NodeObserver {
 
   /** Call it instead of `poll` in a round that an idle node skips. */
   skip(): void {
+    this.#sampleReplicas();
     if (!this.#health.isPaused) return;
     this.#skippedRounds++;
     this.#pausedRounds++;
@@ -351,9 +364,18 @@ export class NodeObserver {
     });
   }
 
+  #sampleReplicas(): void {
+    this.#replicas.sample(this.#node.engine, this.#node.environment.clock.monotonicMs());
+  }
+
   #waitingText(): Promise<string> {
     this.#waiting ??= waitingMetrics(this.#node.environment, this.#folder);
     return this.#waiting(this.latest);
+  }
+
+  /** Bounded, because a disk that hangs must not make the node count as silent. */
+  async #recheckRestore(): Promise<void> {
+    await within(this.#node.environment.timers, limits.reportsApartMs, this.#pollRestore());
   }
 
   async #pollRestore(): Promise<void> {
@@ -445,6 +467,7 @@ export class NodeObserver {
         voters: voters.map(({ node }) => node),
         isCaughtUp: isMeasured ? isCaughtUp === true : undefined,
         hasLeftLeader: nowMs - leftMs < limits.leaderChangeMs,
+        ...this.#replicas.signsOf(group),
       };
     });
   }

@@ -101,7 +101,9 @@ export class PlaceFinder {
       answers: gossip.answers,
     };
     if (current === null) return { ...state, own: null };
-    const own = withLastBoot(current, () => folder.lastBoot());
+    const own = withLastBoot(current, () =>
+      folder.lastBoot(this.#node.environment.events.repaired),
+    );
     if (typeof own !== 'string') return { ...state, own };
     const message = `${folder.directory}: ${own.replace(/\.$/, '')}.`;
     const damage = new ThemisError('THEMIS_SUPERBLOCK_CORRUPT', message);
@@ -142,7 +144,13 @@ export class PlaceFinder {
         if (this.#hasJoined && damage !== null) throw damage;
         environment.owner?.rejoins(step.why);
         if (record.current !== null) folder.requireClearable(step.why);
-        return this.#join(step.why);
+        if (!(await this.#join(step.why))) return false;
+        if (record.membership.self.incarnation > 1) {
+          const kind = damage === null ? 'rejoin' : 'folder';
+          const what = `the node starts empty, and copies from the others: ${step.why}`;
+          environment.events.repaired({ kind, path: folder.directory, what });
+        }
+        return true;
       }
     }
   }

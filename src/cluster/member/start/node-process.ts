@@ -170,7 +170,7 @@ export class NodeProcess implements RunningNode, NodeContext {
         isDraining: (node) => this.#isDraining(node),
         hasHandedOver: () => this.#isDraining() && this.#engine?.servesData === false,
       },
-      report: () => this.observer.report(),
+      report: () => this.observer.currentReport(),
       comparisons: () => this.comparisons,
       openPeer: (node) => this.#peers.openRelayed(node),
     });

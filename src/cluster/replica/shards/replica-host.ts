@@ -616,6 +616,11 @@ export class ReplicaHost implements GroupListener {
     this.#dormancy = null;
     if (group === undefined || this.#isClosed) return;
     if (blocks.length > 0) replica.log.groupCommitted(blocks, committed);
+    if (this.#failure.damage !== null) {
+      const path = stateDirectory(this.#options.setting.directory);
+      const what = `it was replaced: ${this.#failure.damage}`;
+      this.backend.events.repaired({ kind: 'state', path, what });
+    }
     this.#failure.end();
     this.node.stateUsable(this.group, true);
     this.#options.changed(this.group);

@@ -333,6 +333,7 @@ export class LocalFragments implements FragmentNode {
       redundancy: '',
       kernelName,
       threads: backend.deviceThreads,
+      repaired: backend.events.repaired,
       // The lock on the node's folder covers its device.
       lockFolder: async () => async () => undefined,
       volumeBytes: backend.volumeBytes,

@@ -214,6 +214,10 @@ export class Archiver implements RunningArchive {
     return this.#metrics.sampled({ ...status, lagMs }, this.#deps.clock.wallMs());
   }
 
+  get holdsWrites(): boolean {
+    return this.#hold !== undefined;
+  }
+
   /** The background job that runs: see BaseKeeper. */
   get job(): Promise<void> | null {
     return this.#writer?.keeper.running ?? null;

@@ -28,7 +28,9 @@ import {
 } from '../../../runtime/kernel/index.js';
 import {
   createThreadPool,
+  type Outcome,
   outcomeOf,
+  outcomeValue,
   PoolShare,
   SharedThread,
   type ThreadPool,
@@ -44,6 +46,7 @@ import type { StateListener } from '../state/state-client.js';
 import type { StateServe } from '../state/state-service.js';
 import { StateThreadDriver } from '../state/state-thread-driver.js';
 import type { Backend, StateMemory } from './backend.js';
+import type { ComputeTasks, TaskReport } from './compute-tasks.js';
 import { EventLoopDelay, monitorEventLoop } from './event-loop-delay.js';
 import { LogStarter, logThreadFor } from './log-starter.js';
 import { startState } from './start-state.js';
@@ -60,6 +63,8 @@ export interface NodeBackendOptions {
   readonly cacheBytes: number;
   /** Whether the state's tables are compressed. Default true. */
   readonly compression?: boolean;
+  /** Default: a log of its own. */
+  readonly events?: EventLog | undefined;
   /** Absent for a plain store. */
   readonly memory?: MemoryPlan;
   /** No value expires: none is read as absent, and none is deleted. Default false. */
@@ -116,12 +121,13 @@ export function createNodeBackend(options: NodeBackendOptions): Backend {
   let stateUser: ThreadUser | null = null;
   const states = (): ThreadUser => (stateUser ??= stateThread.use(opening));
   const fileSystem = loadFileSystem(kernel);
+  const events = options.events ?? new EventLog(nodeClock());
   return {
     fileSystem,
     clock: nodeClock(),
     expiryClock: options.keepsExpired === true ? beforeAllExpiries : nodeClock(),
     timers: nodeTimers(),
-    events: new EventLog(nodeClock()),
+    events,
     random: systemRandom(),
     kernel: loadKernel({ force: kernel }),
     ...blobDepsOf(options, compute, devices),
@@ -155,10 +161,11 @@ export function createNodeBackend(options: NodeBackendOptions): Backend {
       const start = (next: StateServe) => startStateIn(states(), kernel, next, shared, listener);
       return startState(serve, shared.stateControl, start, listener, renew);
     },
-    compute: (task, argument) =>
-      opening.usesStateThread && states().isAlone
-        ? states().run('compute', { task, argument })
-        : compute.run(task, argument),
+    compute: async (task, argument) => {
+      const isIdle = opening.usesStateThread && states().isAlone;
+      if (isIdle) return resultOf(task, await states().run('compute', { task, argument }), events);
+      return resultOf(task, await compute.run(task, argument), events);
+    },
     computeQueued: () => compute.queued,
     close: async () => {
       opening.usesStateThread = false;
@@ -169,6 +176,11 @@ export function createNodeBackend(options: NodeBackendOptions): Backend {
       await devices.close();
     },
   };
+}
+
+function resultOf<T extends keyof ComputeTasks>(task: T, report: TaskReport, events: EventLog) {
+  report.repairs.forEach(events.repaired);
+  return outcomeValue(report.outcome as Outcome<ComputeTasks[T]['result']>, task);
 }
 
 /**
@@ -212,8 +224,13 @@ export function createClusterBackends(
   const { cacheBytes } = options.memory;
   // Without the addon an open verifies whole states, which needs all threads.
   const opening = { usesStateThread: tableFiles(options.kernel) !== null };
-  const member = (): Backend => {
-    const backend = createNodeBackend({ ...options, cacheBytes, shared: { compute, opening } });
+  const member = (events?: EventLog): Backend => {
+    const backend = createNodeBackend({
+      ...options,
+      cacheBytes,
+      events,
+      shared: { compute, opening },
+    });
     return Object.assign(backend, { timers: alignedTimers(backend.timers, backend.clock) });
   };
   const own = member();
@@ -230,7 +247,7 @@ export interface ClusterBackends {
   readonly network: Network;
   /** Default: the file system of `own`, on the calling thread. */
   readonly files?: BackgroundFiles;
-  member(): Backend;
+  member(events?: EventLog): Backend;
 }
 
 function shareOfCompute(threads: number): ThreadPool {

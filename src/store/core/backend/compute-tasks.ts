@@ -4,6 +4,7 @@
  * inline (backend-memory.ts).
  */
 
+import type { FileRepair, FileRepairListener } from '../../../runtime/base/index.js';
 import { alignedBytes, systemFailure, unchangedFiles } from '../../../runtime/io/index.js';
 import { loadFileSystem } from '../../../runtime/kernel/index.js';
 import { type Outcome, outcomeOf } from '../../../runtime/pool/index.js';
@@ -174,17 +175,29 @@ export async function runComputeTask(
   return isBlobMessage(message) ? runBlobTask(message) : runTaskOnDisk(message);
 }
 
-/** Runs a task over real files. The state thread calls it, and so loads no code for large values. */
-export async function runTaskOnDisk(message: ComputeMessage): Promise<Outcome<unknown>> {
-  const deps = await outcomeOf(() => nodeTaskDeps(message.argument));
-  return deps.kind === 'ok' ? runTask(message, deps.value) : deps;
+/** A task that fails may have repaired files before. */
+export interface TaskReport {
+  readonly outcome: Outcome<unknown>;
+  readonly repairs: readonly FileRepair[];
 }
 
-function nodeTaskDeps(target: Pick<ComputeTarget, 'kernel' | 'compression'>): ComputeTaskDeps {
+/** Runs a task over real files. The state thread calls it, and so loads no code for large values. */
+export async function runTaskOnDisk(message: ComputeMessage): Promise<Outcome<TaskReport>> {
+  return outcomeOf(async () => {
+    const repairs: FileRepair[] = [];
+    const deps = nodeTaskDeps(message.argument, (repair) => repairs.push(repair));
+    return { outcome: await runTask(message, deps), repairs };
+  });
+}
+
+function nodeTaskDeps(
+  target: Pick<ComputeTarget, 'kernel' | 'compression'>,
+  repaired: FileRepairListener,
+): ComputeTaskDeps {
   const { kernel: force, compression } = target;
   const fileSystem = loadFileSystem(force);
-  const deps = tableDeps(fileSystem, force);
-  const stores = levelStores(fileSystem, force, { compression });
+  const deps = { ...tableDeps(fileSystem, force), repaired };
+  const stores = levelStores(fileSystem, force, { compression }, repaired);
   return { ...deps, stores, repair: (statePath) => checkState(statePath, deps) };
 }
 

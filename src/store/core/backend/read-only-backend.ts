@@ -7,6 +7,7 @@
  *   devices   refuse writes, as a read-only disk does
  */
 
+import { EventLog } from '../../../runtime/events/index.js';
 import {
   alignedBytes,
   nodeFileSystem,
@@ -63,6 +64,7 @@ export function createReadOnlyBackend(location: string, options: NodeBackendOpti
   const inline = createMemoryBackend({ fileSystem, stores, clock, timers, random, kernel, defer });
   return {
     ...node,
+    events: new EventLog(clock, { isReadOnly: true }),
     fileSystem,
     deviceThreads: readingOnly(inline.deviceThreads),
     lock: async (directory) => {

@@ -32,7 +32,7 @@ export class StateOpener {
   constructor(
     backend: Backend,
     setting: ComputeTarget,
-    { snapshots }: SnapshotSurvey,
+    { snapshots, setAside }: SnapshotSurvey,
     alone?: LoneStore,
   ) {
     this.#alone = alone;
@@ -40,6 +40,12 @@ export class StateOpener {
     this.#setting = setting;
     this.#snapshots = snapshots;
     this.#path = stateDirectory(setting.directory);
+    for (const { path } of setAside) this.#recordSetAside(path);
+  }
+
+  #recordSetAside(path: string): void {
+    const what = 'this snapshot failed its checks, and was set aside; a new one replaces it';
+    this.#backend.events.repaired({ kind: 'snapshot', path, what });
   }
 
   /**
@@ -53,7 +59,9 @@ export class StateOpener {
     // A restore from a linked snapshot does not read its tables, so the audit must.
     const linked = this.#snapshots.find(({ kind }) => kind === 'links');
     const unreadBytes = (prepared.rebuilt === null ? audit.unreadBytes : linked?.bytes) ?? 0;
-    return { ...prepared, checked: { repairs: audit.repairs ?? 0, unreadBytes } };
+    for (const path of prepared.setAside) this.#recordSetAside(path);
+    const wasMissing = audit.kind === 'absent';
+    return { ...prepared, wasMissing, checked: { repairs: audit.repairs ?? 0, unreadBytes } };
   }
 
   async #prepareAfter(

@@ -4,7 +4,12 @@
  */
 
 import { ceilingFor } from '../../../protocols/consensus/index.js';
-import { isThemisError, ThemisError } from '../../../runtime/base/index.js';
+import {
+  type FileRepair,
+  type FileRepairListener,
+  isThemisError,
+  ThemisError,
+} from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { type Clock, coded, type FileSystem, unlessRefused } from '../../../runtime/io/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
@@ -117,6 +122,8 @@ export interface LogReport extends Pick<RecoveredLog, ReportedField> {
   readonly replayFrom: BatchLocation | null;
   /** The recovered replicas of this node; empty for a plain store. */
   readonly journals: readonly JournalFound[];
+  /** The changes of this start to superblock and segments. Absent for a log that is examined. */
+  readonly repairs?: readonly FileRepair[];
 }
 
 export interface LogFiles {
@@ -124,6 +131,7 @@ export interface LogFiles {
   readonly kernel: Kernel;
   /** Page-aligned buffer in which batches are read and assembled. */
   readonly staging: Uint8Array;
+  readonly repaired?: FileRepairListener | undefined;
 }
 
 export interface LogDeps extends LogFiles {
@@ -142,7 +150,9 @@ export interface StartedLog {
 
 /** Recovers the log and makes it ready to write. Errors are those of recoverLog and superblock. */
 export function startLog(start: LogStart, deps: LogDeps): StartedLog {
-  const { options, recovered, reportOf, mayBeRefused } = readUsable(start, deps);
+  const repairs: FileRepair[] = [];
+  const files: LogFiles = { ...deps, repaired: (repair) => repairs.push(repair) };
+  const { options, recovered, reportOf, mayBeRefused } = readUsable(start, files);
   const writer = new LogWriter(options, recovered.tail);
   const promised = beginRun(start, deps, writer, recovered, mayBeRefused);
   const loop = new LogLoop({
@@ -155,7 +165,7 @@ export function startLog(start: LogStart, deps: LogDeps): StartedLog {
   });
   const { batchBytesMax } = writer;
   return {
-    report: reportOf({ ...promised, mode: writer.status().mode, batchBytesMax }),
+    report: reportOf({ ...promised, mode: writer.status().mode, batchBytesMax, repairs }),
     loop,
     writer,
   };
@@ -169,7 +179,7 @@ export function examineLog(start: LogStart, deps: LogFiles): LogReport {
 }
 
 /** The fields that differ between a writable log and one that is only examined. */
-type RunReport = Pick<LogReport, keyof Promises | 'mode' | 'batchBytesMax'>;
+type RunReport = Pick<LogReport, keyof Promises | 'mode' | 'batchBytesMax' | 'repairs'>;
 
 /** Where a log is cut if its loss is accepted; see RecoverLogDeps. */
 type LogCut = { readonly keptDamages: number } | { readonly dropsAll: true };
@@ -242,6 +252,7 @@ function readLog(start: LogStart, deps: LogFiles, cut: LogCut) {
     },
   };
   const recovered = recoverLog(options);
+  reportRepairs(recovered, deps);
   const stream = recovered.streams.get(commandStream);
   const journals = groups?.finish(recovered.damages, before.ballotCeiling) ?? [];
   const reportOf = (run: RunReport): LogReport => ({
@@ -267,6 +278,21 @@ function readLog(start: LogStart, deps: LogFiles, cut: LogCut) {
   const isNewBesideState = recovered.tail.batchNumber === 1 && start.appliedIndex > 0;
   const mayBeRefused = isNewBesideState || lacksStart(start, stream?.firstIndex ?? 0, journals);
   return { before, options, recovered, reportOf, replayFrom, mayBeRefused };
+}
+
+function reportRepairs(
+  { repaired: blocks, torn, cut }: RecoveredLog,
+  { repaired }: LogFiles,
+): void {
+  for (const { file, offset } of blocks) {
+    // Other blocks than the header are idle marks, whose write a power cut can tear.
+    const kind = offset === 0 ? 'log' : 'crash';
+    repaired?.({ kind, path: file, what: `the block at offset ${offset} was rewritten` });
+  }
+  const removed = torn ?? cut;
+  if (removed === null) return;
+  const what = `${removed.bytes} bytes from offset ${removed.offset} on were moved to aside/`;
+  repaired?.({ kind: torn === null ? 'log' : 'crash', path: removed.file, what });
 }
 
 /** The sizes of the log's ballast, reserve and history; see wal/space-plan.ts. */
@@ -405,7 +431,7 @@ function superblockOf(start: LogStart, deps: LogFiles) {
   const path = superblockPath(directory);
   let isDamaged = false;
   try {
-    const read = readSuperblock(fileSystem, path, kernel, start.identity);
+    const read = readSuperblock(fileSystem, path, kernel, start.identity, deps.repaired);
     if (read.kind === 'valid') return { ...read, isLost: false };
   } catch (error) {
     isDamaged = isThemisError(error, 'THEMIS_SUPERBLOCK_CORRUPT');
@@ -425,6 +451,7 @@ function superblockOf(start: LogStart, deps: LogFiles) {
   if (isDamaged) fileSystem.rename(path, `${path}.broken`);
   const superblock = firstSuperblock(start.identity);
   writeSuperblock(fileSystem, path, kernel, superblock);
+  if (isLost) deps.repaired?.({ kind: 'superblock', path, what: 'it was lost, and was replaced' });
   return { superblock, isLost };
 }
 

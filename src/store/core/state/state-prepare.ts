@@ -97,6 +97,8 @@ export interface PreparedState {
   readonly rebuilt: { readonly why: string; readonly from: string } | null;
   /** The damage that it was rebuilt for; none if it was only missing, unfinished or old. */
   readonly damage?: StateDamage | undefined;
+  /** The folder had no state: it is new, or has lost it. */
+  readonly wasMissing?: boolean;
   /** Snapshots that were moved aside because they failed their checks. */
   readonly setAside: readonly string[];
   /** See CheckedState. */

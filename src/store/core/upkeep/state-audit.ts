@@ -34,6 +34,8 @@ export class StateAudit {
   #position: AuditPosition | null = null;
   #protectTimer: TimerHandle | null = null;
   #repairs: number;
+  /** The repairs by reads that have an event. */
+  #recordedByReads = 0;
   #progress: Omit<AuditProgress, 'repairedTables'>;
   /** The newest damage in a snapshot or in the log. */
   #damage: string | null = null;
@@ -70,8 +72,23 @@ export class StateAudit {
     ];
   }
 
+  /** Reads and compactions repair tables inside the addon, which only counts. Call it regularly. */
+  recordReadRepairs(): void {
+    if (this.#loop.isClosed) return;
+    const { backend, state } = this.#deps;
+    const count = state.store.tables?.repairs ?? 0;
+    // The count of a rebuilt state begins at 0.
+    const added = count < this.#recordedByReads ? count : count - this.#recordedByReads;
+    this.#recordedByReads = count;
+    const what = 'a read found damaged pages in a table, and restored them';
+    for (let left = added; left > 0; left--) {
+      backend.events.repaired({ kind: 'table', path: state.path, what });
+    }
+  }
+
   /** Does not wait for a running step; closing the checkpoint does. */
   close(): void {
+    this.recordReadRepairs();
     this.#loop.close();
     this.#order.close();
     this.#protectTimer?.cancel();
@@ -110,8 +127,13 @@ export class StateAudit {
     this.#repairs += findings.filter(({ kind }) => kind === 'repaired').length;
     this.#damage = sources || this.#damage;
     for (const finding of findings) {
-      if (finding.kind === 'source')
-        this.#deps.checkpoint.conditions.sourceIs(finding.part, 'damaged');
+      if (finding.kind !== 'source') continue;
+      this.#deps.checkpoint.conditions.sourceIs(finding.part, 'damaged');
+      this.#deps.backend.events.repaired({
+        kind: finding.part === 'log' ? 'log' : 'snapshot',
+        path: this.#deps.state.setting.directory,
+        what: `${finding.why} A new snapshot replaces it.`,
+      });
     }
     const tables = findings.filter((one) => one.kind === 'state');
     // A snapshot of a damaged state would replace the one that can rebuild it.

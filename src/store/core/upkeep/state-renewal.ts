@@ -34,7 +34,10 @@ const retryMsMax = 1_000;
 const restFactor = 4;
 
 export interface StateRenewalDeps {
-  readonly backend: Pick<Backend, 'clock' | 'compute' | 'kernel' | 'openReadHandle' | 'timers'>;
+  readonly backend: Pick<
+    Backend,
+    'events' | 'clock' | 'compute' | 'kernel' | 'openReadHandle' | 'timers'
+  >;
   readonly setting: ComputeTarget;
   readonly handle: SwitchedStore;
   readonly liveSnapshots: LiveSnapshots;
@@ -173,6 +176,8 @@ export class StateRenewal {
       this.#lastCause = { code: why.code, hints: why.hints, appliedIndex };
       repair.stateSound();
       metrics.stateRebuilds.inc();
+      const what = `it was rebuilt from ${from}: ${why.message}`;
+      backend.events.repaired({ kind: 'state', path: state.from, what });
       return renewed;
     } catch (error) {
       repair.rebuildFailed(why, error);

@@ -109,7 +109,8 @@ test('a task that fails closes what it opened, and crosses with its code', async
 test('in a thread the tasks stand on real files, with the kernel that was asked for', async () => {
   const real = { ...setting, directory: temporaryFolder(), kernel: 'portable' };
   const audited = await runComputeTask({ task: 'audit-state', argument: real });
-  assert.equal(audited, { kind: 'ok', value: { kind: 'absent' } });
+  const outcome = { kind: 'ok', value: { kind: 'absent' } };
+  assert.equal(audited, { kind: 'ok', value: { outcome, repairs: [] } });
   const unknown = await runComputeTask({
     task: 'audit-state',
     argument: { ...real, kernel: 'abacus' },

@@ -1,0 +1,36 @@
+/** Samples the conditions of a node's replicas that no callback reports. */
+import type { NodeReport } from '../../../store/contract/index.js';
+import { WriteStall } from '../../../store/health/index.js';
+import type { NodeEngine } from '../../replica/index.js';
+
+type WriteSigns = Pick<NodeReport['groups'][number], 'isStalled' | 'dropsEntries'>;
+
+export class ReplicaWatch {
+  readonly #stalls = new Map<number, WriteStall>();
+  readonly #signs = new Map<number, WriteSigns>();
+
+  /** As of the last sample. Empty for a replica that takes writes, which keeps reports short. */
+  signsOf(group: number): WriteSigns {
+    return this.#signs.get(group) ?? {};
+  }
+
+  sample(engine: NodeEngine | null, nowMs: number): void {
+    this.#signs.clear();
+    for (const host of engine?.node.hosts ?? []) {
+      const { group, replica } = host;
+      const paxos = engine?.running?.replica(group);
+      if (host.isDormant || paxos === undefined) continue;
+      replica?.audit.recordReadRepairs();
+      const isServed = paxos.role.kind === 'leader' ? host.isServing : paxos.leader !== null;
+      const hasUncommitted = paxos.nextIndex - 1 > paxos.commitIndex;
+      const isWaiting =
+        !isServed || hasUncommitted || replica?.store.committer.awaitsCommit === true;
+      const stall = this.#stalls.get(group) ?? new WriteStall();
+      this.#stalls.set(group, stall);
+      const isStalled = stall.sample(paxos.commitIndex, isWaiting, nowMs);
+      // Under load a sound replica is busy for milliseconds at a time.
+      const dropsEntries = host.isRestoring && host.isBusy;
+      if (isStalled || dropsEntries) this.#signs.set(group, { isStalled, dropsEntries });
+    }
+  }
+}
