@@ -1,4 +1,4 @@
-/** No error vanishes: the handler of a rejection does something, or names why it need not. */
+/** No error vanishes without a reason, and none is judged by its message. */
 import { lineAt, type Tree, typeScriptBelow } from './tree.js';
 
 const constant = /undefined|null|void 0|true|false|\d+|' ?'|\[\]|\{ ?\}/.source;
@@ -28,4 +28,38 @@ function argumentsAt(code: string, start: number): string[] {
     else found[found.length - 1] += character;
   }
   return found.map((argument) => argument.trim().replace(/\s+/g, ' '));
+}
+
+/** The names that this code gives to sentences for people. */
+const sentenceNames = ['message', 'why', 'reason', 'refusal', 'finding', 'report', 'sentence'];
+const errorText = /messageOf\([^()]*\)|String\((?:error|cause)\)/.source;
+const searches = 'includes|startsWith|endsWith|indexOf|match|matchAll|search|split';
+/** Earlier releases send only sentences, and chaos checks the words that other processes print. */
+const readsSentences = /\/legacy(?:\/|\.ts$)|^src\/tools\/chaos\//;
+
+/** A sentence may contain a path or a key, and its words change with the system and the release. */
+export function checkReadMessages(tree: Tree): string[] {
+  const files = typeScriptBelow(tree, 'src/', 'workers/');
+  return files
+    .filter(({ path }) => !readsSentences.test(path))
+    .flatMap(({ path, text, code }) => {
+      return messageReads(text, code).map((index) => {
+        return `${path}:${lineAt(text, index)}: reads a message; give the error a code or a hint`;
+      });
+    });
+}
+
+/** Where a sentence is searched, matched, or compared with words. */
+function messageReads(text: string, code: string): number[] {
+  const copy = new RegExp(String.raw`(\w+) = (?:${errorText}|[\w.]+\.message\b)`, 'g');
+  const names = [...sentenceNames, ...[...code.matchAll(copy)].map(([, name]) => name)];
+  const sentence = String.raw`\b(?:${errorText}|(?:${names.join('|')})\b)`;
+  const searched = String.raw`${sentence}(?:\??\.\w+\(\))*\??\.(?:${searches})\(`;
+  const matched = String.raw`\.(?:test|exec)\([^()]*${sentence}(?!\.\w+\))`;
+  const compared = String.raw`${sentence}(?: [!=]== |\.replace\()'[A-Z]\w* `;
+  const reads = [
+    ...code.matchAll(new RegExp(`${searched}|${matched}`, 'g')),
+    ...text.matchAll(new RegExp(compared, 'g')),
+  ];
+  return reads.map(({ index }) => index);
 }

@@ -9,7 +9,7 @@ import {
   checkPackageFiles,
   checkPackedLinks,
 } from './check-docs.js';
-import { checkDroppedErrors } from './check-errors.js';
+import { checkDroppedErrors, checkReadMessages } from './check-errors.js';
 import { checkContracts, checkSizes, checkWorkers } from './check-files.js';
 import {
   checkCycles,
@@ -42,6 +42,20 @@ function accepts(run: Check['run'], name: string, files: Files): void {
   test(`${name} is accepted`, () => assert.equal(run(treeOf(files)), []));
 }
 
+for (const read of [
+  '/corruption/i.test(messageOf(error))',
+  "error.message.toLowerCase().includes('lock')",
+  'const said = messageOf(error); pattern.exec(said)',
+  'found.why.matchAll(tables)',
+  "String(error).startsWith('EIO')",
+  "error.message === 'No locks'",
+]) {
+  const problem = 'src/a.ts:1: reads a message; give the error a code or a hint';
+  rejects(checkReadMessages, read, { 'src/a.ts': read, 'src/legacy.ts': read }, problem);
+}
+accepts(checkReadMessages, 'a decision by a code', {
+  'src/a.ts': "if (codes.test(refusal.code) || reason === 'abandoned') log(messageOf(error));",
+});
 rejects(
   checkFallbacks,
   'a fallback outside legacy',

@@ -7,7 +7,7 @@ import {
   checkPackageFiles,
   checkPackedLinks,
 } from './check-docs.js';
-import { checkDroppedErrors } from './check-errors.js';
+import { checkDroppedErrors, checkReadMessages } from './check-errors.js';
 import { checkContracts, checkSizes, checkWorkers } from './check-files.js';
 import {
   checkCycles,
@@ -48,6 +48,7 @@ export const checks: readonly Check[] = [
   { says: 'files, functions and lines keep their size', run: checkSizes, rule: 'size' },
   { says: 'no banned words', run: checkBanned, rule: 'banned' },
   { says: 'no rejection is dropped without a reason', run: checkDroppedErrors, rule: 'dropped' },
+  { says: 'no code decides by a message', run: checkReadMessages, rule: 'message' },
   { says: 'only legacy catches THEMIS_CALL_UNKNOWN', run: checkFallbacks },
   { says: 'no two types in src have one name', run: checkTypeNames },
   { says: 'no comment begins with What, Who or Whoever', run: checkCommentOpenings },

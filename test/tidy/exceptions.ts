@@ -2,7 +2,14 @@
  * The one table of exceptions to the rules of this folder. Every line has a reason; a line that
  * no longer excuses anything fails the tidy test.
  */
-export type Rule = 'size' | 'banned' | 'dead' | 'dropped' | 'unused-export' | 'export-star';
+export type Rule =
+  | 'size'
+  | 'banned'
+  | 'dead'
+  | 'dropped'
+  | 'message'
+  | 'unused-export'
+  | 'export-star';
 
 export interface Exception {
   readonly rule: Rule;
@@ -43,5 +50,35 @@ export const exceptions: readonly Exception[] = [
     rule: 'dropped',
     subject: 'src/protocols/saga/coordinator.ts',
     reason: `the function of the step, or the step, gets the error; ${applicationErrors}`,
+  },
+  {
+    rule: 'message',
+    subject: 'src/storage/tables/classic-errors.ts',
+    reason: 'the edge to classic-level, whose errors have no fields',
+  },
+  {
+    rule: 'message',
+    subject: 'src/network/rpc/client/grpc-connection.ts',
+    reason: 'grpc-js marks a refused stream only by one fixed text, which is compared whole',
+  },
+  {
+    rule: 'message',
+    subject: 'src/runtime/io/objects/object-bucket.ts',
+    reason: "wording only: the advice that is added to a server's own words",
+  },
+  {
+    rule: 'message',
+    subject: 'src/runtime/pool/outcome.ts',
+    reason: 'wording only: a code is not printed twice',
+  },
+  {
+    rule: 'message',
+    subject: 'src/tools/cli/failure.ts',
+    reason: 'wording only: a code or a cause is not printed twice',
+  },
+  {
+    rule: 'message',
+    subject: 'src/tools/cli/usage.ts',
+    reason: 'wording only: commander names an unknown command only in its message',
   },
 ];

@@ -178,7 +178,7 @@ export class IndexBuilds {
       return entriesOf(this.#layout, [index], { key, record: recordIn(value, key) });
     } catch (error) {
       if (!isThemisError(error, 'THEMIS_RECORD_INVALID')) throw error;
-      const message = error.message.replace('The record', () => `The record ${quotedKey(key)}`);
+      const message = `${error.message} Its key is ${quotedKey(key)}.`;
       throw new ThemisError(error.code, message, undefined, error.hints);
     }
   }

@@ -2,7 +2,7 @@
  * etcd's API over its JSON gateway (`/v3/...`, since etcd 3.4). Keys and values are in base64, and
  * 64-bit numbers are strings. Several hosts are members of one etcd cluster: any of them answers.
  */
-import { isThemisError, messageOf, must, ThemisError } from '../../runtime/base/index.js';
+import { codeOf, isThemisError, messageOf, must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { BackgroundFiles, JsonCalls, TimerHandle, Timers } from '../../runtime/io/index.js';
 import { type EtcdAddress, type EtcdSecrets, readEtcdSecrets } from './etcd-address.js';
@@ -133,9 +133,12 @@ async function tokenOf({ first, rest }: EtcdAnswer): Promise<string> {
   return String(member(first, 'token'));
 }
 
+/** gRPC's FAILED_PRECONDITION. A wrong user or password is INVALID_ARGUMENT. */
+const authenticationDisabled = '9';
+
 /** Continues without a token if authentication is still disabled, as etcd's own client does. */
 function withoutAuthentication(error: unknown): undefined {
-  if (!messageOf(error).includes('authentication is not enabled')) throw error;
+  if (!isThemisError(error) || codeOf(error.cause) !== authenticationDisabled) throw error;
   return undefined;
 }
 

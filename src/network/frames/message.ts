@@ -13,7 +13,13 @@
  *   beat      heartbeat
  *   farewell  why the sender ends the connection, as in a failure
  */
-import { isErrorCode, isThemisError, messageOf, ThemisError } from '../../runtime/base/index.js';
+import {
+  faultHints,
+  isErrorCode,
+  isThemisError,
+  messageOf,
+  ThemisError,
+} from '../../runtime/base/index.js';
 import type { BodyReader, BodyWriter } from '../../runtime/codec/index.js';
 
 export const headBytes = 9;
@@ -39,7 +45,7 @@ export function writeError(out: BodyWriter, error: unknown): void {
   const isOurs = isThemisError(error);
   out.text(isOurs ? error.code : 'THEMIS_ASSERTION');
   out.text(messageOf(error));
-  out.rest(Buffer.from(JSON.stringify(isOurs ? error.hints : {})));
+  out.rest(Buffer.from(JSON.stringify(isOurs ? error.hints : faultHints(error))));
 }
 
 /** An unknown error code comes from a newer release, and reads as THEMIS_FORMAT_NEWER. */

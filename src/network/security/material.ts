@@ -19,7 +19,7 @@ import { renewalAdvice } from './expiry-findings.js';
 import type { CertificateIdentity } from './identity.js';
 import { IdentityMap } from './identity-map.js';
 import { certificatesIn, invalidFile, privateKeyIn, type TextFile } from './pem-file.js';
-import { isSignatureRefusal, trialHandshake } from './trial-handshake.js';
+import { trialHandshake } from './trial-handshake.js';
 
 export interface OwnFiles {
   readonly certificate: TextFile;
@@ -107,14 +107,14 @@ export async function readMaterial(
   };
   const refusal = await trialHandshake(tlsContextOf(material), identity.kind);
   if (refusal === null) return material;
-  if (refusal.includes('no protocols available')) {
+  if (refusal.kind === 'version') {
     const why = 'cannot be used, since TLS 1.3 is turned off; start Node without --tls-max-v1.2';
     throw invalidFile(certificate, why);
   }
-  if (material.ambiguity !== null && isSignatureRefusal(refusal)) {
+  if (material.ambiguity !== null && refusal.kind === 'signature') {
     throw invalidFile(trust.authorities.file, material.ambiguity);
   }
-  throw invalidFile(certificate, `is refused by TLS: ${refusal}; issue another`);
+  throw invalidFile(certificate, `is refused by TLS: ${refusal.why}; issue another`);
 }
 
 /** Recomputes the chain for other CAs or another time. Keeps the old chain if none is valid. */

@@ -5,7 +5,7 @@
  */
 import { Duplex } from 'node:stream';
 import { connect, createServer, type SecureContextOptions, type TLSSocket } from 'node:tls';
-import { messageOf } from '../../runtime/base/index.js';
+import { codeOf, messageOf } from '../../runtime/base/index.js';
 import { queueMicrotask } from '../../runtime/io/index.js';
 import type { CertificateIdentity } from './identity.js';
 
@@ -21,11 +21,17 @@ const reasons: Readonly<Record<string, string>> = {
     'critical extension ("openssl verify -auth_level 1" says which)',
 };
 
+export interface TlsRefusal {
+  /** `version`: this process has TLS 1.3 turned off. */
+  readonly kind: 'version' | 'signature' | 'other';
+  readonly why: string;
+}
+
 /** Why peers would refuse the certificate; null if they accept it. */
 export async function trialHandshake(
   context: SecureContextOptions,
   kind: CertificateIdentity['kind'],
-): Promise<string | null> {
+): Promise<TlsRefusal | null> {
   const near: Duplex = streamTo(() => far);
   const far: Duplex = streamTo(() => near);
   const options = { ...context, rejectUnauthorized: false };
@@ -41,16 +47,20 @@ export async function trialHandshake(
     // Nodes call each other, so they are clients, too.
     return refusalAt(server, kind) ?? (kind === 'node' ? refusalAt(client, kind) : null);
   } catch (error) {
-    return messageOf(error).trim();
+    return { kind: refusalKind(error), why: messageOf(error).trim() };
   } finally {
     near.destroy();
     far.destroy();
   }
 }
 
-/** OpenSSL reports a wrong signature by a code, or by an error of the connection. */
-export function isSignatureRefusal(refusal: string): boolean {
-  return /CERT_SIGNATURE_FAILURE|:error:[0-9A-F]{8}:(?:asn1|rsa|elliptic)/.test(refusal);
+/** The parts of OpenSSL that may report a wrong signature as an error of the connection. */
+const signatureLibraries = /^(?:asn1|rsa|elliptic)/;
+
+function refusalKind(error: unknown): TlsRefusal['kind'] {
+  if (codeOf(error) === 'ERR_SSL_NO_PROTOCOLS_AVAILABLE') return 'version';
+  const { library = '' } = error as { library?: string };
+  return signatureLibraries.test(library) ? 'signature' : 'other';
 }
 
 function streamTo(other: () => Duplex): Duplex {
@@ -64,10 +74,12 @@ function streamTo(other: () => Duplex): Duplex {
   });
 }
 
-function refusalAt(socket: TLSSocket, kind: CertificateIdentity['kind']): string | null {
+function refusalAt(socket: TLSSocket, kind: CertificateIdentity['kind']): TlsRefusal | null {
   const code = String(socket.authorizationError);
   if (socket.authorized || dateCodes.has(code)) return null;
-  if (code !== 'INVALID_PURPOSE') return reasons[code] ?? code;
+  if (code === 'CERT_SIGNATURE_FAILURE') return { kind: 'signature', why: code };
+  if (code !== 'INVALID_PURPOSE') return { kind: 'other', why: reasons[code] ?? code };
   const purposes = kind === 'node' ? 'serverAuth and clientAuth' : 'clientAuth';
-  return `its key usages, and those of its issuers, must allow digitalSignature, ${purposes}`;
+  const why = `its key usages, and those of its issuers, must allow digitalSignature, ${purposes}`;
+  return { kind: 'other', why };
 }

@@ -40,6 +40,8 @@ class PiscinaPool implements ThreadPool {
   /** Created by the first task: many stores never use some of their pools. */
   #piscina: Piscina | null = null;
   #closed = false;
+  /** Tasks that run or wait. */
+  #unfinished = 0;
   readonly #loading = new LoadingThreads();
 
   constructor(options: ThreadPoolOptions) {
@@ -52,14 +54,22 @@ class PiscinaPool implements ThreadPool {
 
   async run<T>(task: string, argument: unknown): Promise<T> {
     if (this.#closed) throw this.#closedError(task);
+    const { name, threads, queueMax } = this.#options;
+    if (this.#unfinished >= threads + queueMax) {
+      const message = `Pool ${name} has ${queueMax} tasks waiting; retry ${task} later.`;
+      throw new ThemisError('THEMIS_OVERLOADED', message);
+    }
     let outcome: Outcome<T>;
     this.#piscina ??= this.#start();
+    this.#unfinished++;
     try {
       const running = this.#piscina.run({ task, argument });
       this.#loading.watch(this.#piscina.threads);
       outcome = await running;
     } catch (error) {
       throw this.#translate(task, error);
+    } finally {
+      this.#unfinished--;
     }
     return outcomeValue(outcome, task);
   }
@@ -72,14 +82,13 @@ class PiscinaPool implements ThreadPool {
   }
 
   #start(): Piscina {
-    const { url, threads, queueMax } = this.#options;
+    const { url, threads } = this.#options;
     const piscina = new Piscina({
       filename: url.href,
       name: 'run',
       minThreads: 0,
       maxThreads: threads,
       idleTimeout: 10_000,
-      maxQueue: queueMax,
       // Otherwise a task that finds no free thread is requeued after later tasks.
       stricterFIFO: true,
       // A task may await file and LevelDB calls; 'sync' would stop its event loop between tasks.
@@ -105,13 +114,9 @@ class PiscinaPool implements ThreadPool {
 
   #translate(task: string, error: unknown): ThemisError {
     if (this.#closed) return this.#closedError(task);
-    const { name, queueMax } = this.#options;
-    const text = messageOf(error);
-    if (/queue is at limit/i.test(text)) {
-      const message = `Pool ${name} has ${queueMax} tasks waiting; retry ${task} later.`;
-      return new ThemisError('THEMIS_OVERLOADED', message, error);
-    }
-    const message = `The thread of task ${task} of pool ${name} died: ${whyNoThreads() ?? text}`;
+    const { name } = this.#options;
+    const why = whyNoThreads() ?? messageOf(error);
+    const message = `The thread of task ${task} of pool ${name} died: ${why}`;
     return new ThemisError('THEMIS_TASK_FAILED', message, error);
   }
 

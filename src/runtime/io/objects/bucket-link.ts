@@ -5,7 +5,16 @@ import * as http from 'node:http';
 import * as https from 'node:https';
 import { isIPv6, type Socket } from 'node:net';
 import { connect, createSecureContext, type SecureContext } from 'node:tls';
-import { codeOf, GiB, isBytes, KiB, MiB, messageOf, ThemisError } from '../../base/index.js';
+import {
+  codeOf,
+  GiB,
+  isBytes,
+  isThemisError,
+  KiB,
+  MiB,
+  messageOf,
+  ThemisError,
+} from '../../base/index.js';
 import type { BucketLocation } from '../../config/index.js';
 import { nodeBackgroundFiles } from '../files/background-files-node.js';
 import { type Timers, within } from '../time/clock.js';
@@ -132,7 +141,11 @@ export class BucketLink {
       throw new ThemisError('THEMIS_IO', `it answers ${answer.statusCode}`);
     } catch (error) {
       request.on('error', () => undefined).destroy();
-      throw new ThemisError('THEMIS_IO', `the proxy ${proxy.host} fails: ${reasonOf(error)}`);
+      throw new ThemisError(
+        'THEMIS_IO',
+        `the proxy ${proxy.host} fails: ${reasonOf(error)}`,
+        error,
+      );
     }
   }
 }
@@ -202,4 +215,14 @@ function stall(): never {
 /** When all addresses of a host fail, Node's error has only a code. */
 export function reasonOf(error: unknown): string {
   return messageOf(error) || (codeOf(error) ?? 'the connection failed');
+}
+
+/** Node's codes for a certificate that fails its verification. */
+const certificateCodes = /CERT|^UNABLE_TO_|^INVALID_(CA|PURPOSE)$|^PATH_LENGTH_EXCEEDED$/;
+
+/** Whether a certificate, or the file of authorities, was refused. No retry changes that. */
+export function isTrustFailure(error: unknown): boolean {
+  const code = codeOf(error) ?? '';
+  if (code === 'THEMIS_CONFIG_INVALID' || certificateCodes.test(code)) return true;
+  return isThemisError(error) && isTrustFailure(error.cause);
 }

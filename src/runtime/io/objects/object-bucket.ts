@@ -6,7 +6,7 @@ import { pause, type Timers } from '../time/clock.js';
 import type { RandomStream } from '../time/random.js';
 import { retryDelayMs } from '../time/retry.js';
 import { BucketCredentials } from './bucket-credentials.js';
-import { BucketLink, type LinkAnswer, reasonOf } from './bucket-link.js';
+import { BucketLink, isTrustFailure, type LinkAnswer, reasonOf } from './bucket-link.js';
 import type { ObjectStore } from './object-store.js';
 
 interface BucketDeps {
@@ -136,17 +136,19 @@ export class BucketObjects implements ObjectStore {
       signal.throwIfAborted();
       const keys = await this.#credentials.get();
       const terms = { keys, region: this.#region, sendsMd5: this.#sendsMd5 };
-      let answer = await this.#send(request, terms, attempt).catch(reasonOf);
+      let answer = await this.#send(request, terms, attempt).catch((error: unknown) => {
+        if (isTrustFailure(error)) throw failure(request, reasonOf(error));
+        return reasonOf(error);
+      });
       if (typeof answer !== 'string' && isAnswer(answer, request)) {
         const doubt = doubtOf(answer, request);
         if (doubt === null) return answer;
         answer = `${refusalOf(answer)} ${doubt}; check the endpoint and any gateway before it`;
       }
       if (attempt === attemptsMax || signal.aborted) throw failure(request, answer);
-      if (typeof answer === 'string' ? !/certificate/.test(answer) : isTransient(answer)) {
+      if (typeof answer === 'string' || isTransient(answer)) {
         await pause(timers, retryDelayMs(random, attempt - 1, retryMs, retryMsMax));
-      } else if (typeof answer === 'string') throw failure(request, answer);
-      else if (!this.#adopts(answer, terms)) {
+      } else if (!this.#adopts(answer, terms)) {
         // A role gives other keys each time, so a request asks for them only once.
         const isRenewed = mayRenew && refusesKeys(answer) && (await this.#credentials.renew(keys));
         if (!isRenewed) throw failure(request, answer);

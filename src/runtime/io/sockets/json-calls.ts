@@ -16,7 +16,8 @@ export interface JsonCalls {
   /**
    * Yields the values of the response as they arrive. Throws THEMIS_CONFIG_INVALID if the server
    * refuses the caller, THEMIS_UNAVAILABLE for no response or another error status, and
-   * THEMIS_MESSAGE_INVALID for a line that is too long or not JSON.
+   * THEMIS_MESSAGE_INVALID for a line that is too long or not JSON. The cause of a refusal has
+   * the `code` of the response's body, as a string.
    */
   post(
     url: URL,
@@ -79,7 +80,8 @@ async function statusError(url: URL, answer: IncomingMessage): Promise<ThemisErr
     return unanswered(url, reason === '' ? status : `${status}, ${quoted}`);
   }
   const message = `${url.host}: ${status}, ${quoted}. Check the user, its rights and the certificate.`;
-  return new ThemisError('THEMIS_CONFIG_INVALID', message);
+  const [, code] = /"code":\s*(\d+)/.exec(line) ?? [];
+  return new ThemisError('THEMIS_CONFIG_INVALID', message, { code });
 }
 
 async function* linesOf(answer: IncomingMessage): AsyncGenerator<string, undefined> {
