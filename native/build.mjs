@@ -6,7 +6,7 @@
  * that does not match always fails it.
  */
 import { spawnSync } from 'node:child_process';
-import { cpSync, existsSync, readdirSync, rmSync, statSync } from 'node:fs';
+import { cpSync, existsSync, readdirSync, statSync, unlinkSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -103,7 +103,7 @@ function build() {
     }
   }
   // An addon older than its sources must not survive a build that fails.
-  for (const old of [addon, packed]) rmSync(old, { force: true });
+  for (const old of [addon, packed].filter(existsSync)) unlinkSync(old);
   prepareLeveldb();
   if (!isCmake) return buildWithGyp();
   const { addon: built, output } = buildWithCmake('cmake');

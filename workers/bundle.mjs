@@ -13,9 +13,9 @@ import {
   readdirSync,
   readFileSync,
   renameSync,
-  rmSync,
   writeFileSync,
 } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { build, transform } from 'esbuild';
@@ -306,7 +306,7 @@ function namesForTracers() {
 }
 
 // Names of shared parts change with their contents.
-for (const path of [folder, 'dist/cache']) rmSync(path, { recursive: true, force: true });
+for (const path of [folder, 'dist/cache']) await rm(path, { recursive: true, force: true });
 copyTypes(['dist/src/index.d.ts', ...modules.map((name) => `dist/src/modules/${name}/index.d.ts`)]);
 writeFileSync(join(folder, 'types', 'package.json'), '{ "type": "commonjs" }\n');
 const forThreads = { ...shared, outbase: 'dist', plugins: [plainLimits, usedImportsOnly] };

@@ -145,7 +145,11 @@ function save() {
 function deleteOldFolders() {
   const paths = fs.readdirSync(dirname(folder)).map((name) => join(dirname(folder), name));
   const newestFirst = paths.sort((a, b) => fs.statSync(b).mtimeMs - fs.statSync(a).mtimeMs);
-  for (const path of newestFirst.slice(foldersMax)) fs.rmSync(path, { recursive: true });
+  for (const path of newestFirst.slice(foldersMax)) {
+    // Not by rmSync, which some versions of Node.js ignore on Windows under a non-ASCII path.
+    for (const name of fs.readdirSync(path)) fs.unlinkSync(join(path, name));
+    fs.rmdirSync(path);
+  }
 }
 
 module.exports = { isUsable, load, save };

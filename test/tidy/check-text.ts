@@ -44,6 +44,11 @@ const bans: readonly Ban[] = [
     say: '`instanceof Uint8Array`, which fails across realms; use isBytes',
     holds: inProduct,
   },
+  {
+    pattern: /\brmSync\b/g,
+    say: '`rmSync`, which may delete nothing on Windows; use removeTree',
+    holds: inProduct,
+  },
   { pattern: /\bexport default\b/g, say: 'a default export; name it' },
   {
     pattern: /\bnew Error\(/g,

@@ -1,10 +1,10 @@
 /** Stores where Windows differs: paths, locks, held files and the pipe. It runs on Windows only. */
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { connect, createServer } from 'node:net';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Themis, ThemisOptions } from '../../src/index.js';
@@ -14,6 +14,7 @@ import { nodeFileSystem } from '../../src/runtime/io/index.js';
 import { answerOnPipe, callOnPipe } from '../../src/runtime/io/sockets/windows-pipe.js';
 import { open, restore } from '../fixtures/shipped.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
+import type { Visit } from './visit-child.js';
 
 const large = randomBytes(400_000).toString('hex');
 const entries = [
@@ -200,6 +201,25 @@ test('a caller trusts neither the next holder of the name, nor a copied folder',
   assert.is(await callOnPipe(lock), null);
   assert.is(calls, 1);
   successor.close();
+});
+
+test('a host that is not named node.exe uses the addon, with Node.js on its PATH', () => {
+  const folder = temporaryFolder();
+  const host = join(folder, 'host.exe');
+  fs.copyFileSync(process.execPath, host);
+  const job: Visit = { store: join(folder, 'data'), number: 0, options: { kernel: 'addon' } };
+  const words = [join(import.meta.dirname, 'visit-child.js'), JSON.stringify(job)];
+  const env = { ...process.env, PATH: dirname(process.execPath) };
+  const { stdout, stderr } = spawnSync(host, words, { env, encoding: 'utf8' });
+  assert.is(stdout, 'written\n', stderr);
+});
+
+test('a tree under a path that is not ASCII is removed', () => {
+  const tree = join(temporaryFolder(), 'größe 日本');
+  fs.mkdirSync(join(tree, 'ü'), { recursive: true });
+  fs.writeFileSync(join(tree, 'ü', 'é'), '');
+  nodeFileSystem().removeTree(tree);
+  assert.equal(fs.readdirSync(dirname(tree)), []);
 });
 
 test.run();

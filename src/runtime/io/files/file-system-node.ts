@@ -6,6 +6,7 @@
  */
 
 import * as fs from 'node:fs';
+import { sep, toNamespacedPath } from 'node:path';
 import { SystemError } from '../system-error.js';
 import { unlessRefused } from '../system-failure.js';
 import type { FileHandle, FileStat, FileSystem, OpenOptions, Space } from './file-system.js';
@@ -38,7 +39,7 @@ export function nodeFileSystem(
     },
     rename: (from, to) => fs.renameSync(from, to),
     unlink: (path) => fs.unlinkSync(path),
-    removeTree,
+    removeTree: (path) => removeTree(Buffer.from(toNamespacedPath(path))),
     syncDirectory,
     space: quotas === null ? space : (path) => withinQuotas(space(path), path, quotas),
   };
@@ -60,10 +61,23 @@ function openFlags(path: string, { access, create, sync = 'none' }: OpenOptions)
   return flags | direct | durable;
 }
 
-function removeTree(path: string): void {
-  // Throws ENOTDIR for a path that leads through a file, which rmSync overlooks since Node 24.
-  if (unlessRefused(() => fs.lstatSync(path), 'ENOENT') === null) return;
-  fs.rmSync(path, { recursive: true, force: true });
+/**
+ * Not by rmSync: in Node.js 23 to 24.13.0 on Windows, it silently deletes nothing under a path that
+ * is not ASCII. Paths are bytes, because a name need not be UTF-8. Links are not followed.
+ */
+function removeTree(path: Buffer): void {
+  const remove = (): void => {
+    if (!fs.lstatSync(path).isDirectory()) {
+      fs.unlinkSync(path);
+      return;
+    }
+    for (const name of fs.readdirSync(path, 'buffer')) {
+      removeTree(Buffer.concat([path, Buffer.from(sep), name]));
+    }
+    fs.rmdirSync(path);
+  };
+  // Another thread may be deleting there, too.
+  unlessRefused(remove, 'ENOENT');
 }
 
 function stat(path: string): FileStat | null {

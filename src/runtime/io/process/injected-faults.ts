@@ -10,6 +10,7 @@ import { dirname, join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { isMainThread } from 'node:worker_threads';
 import { reachedProbes } from '../../base/index.js';
+import { nodeFileSystem } from '../files/file-system-node.js';
 import { block } from '../files/windows-files.js';
 import { SystemError } from '../system-error.js';
 
@@ -71,7 +72,7 @@ function injectIntoLog(disk: () => InjectedDisk): void {
     const state = disk();
     if (state.kind === 'cached') {
       block(state.ms);
-      fs.rmSync(state.mark, { recursive: true, force: true });
+      nodeFileSystem().removeTree(state.mark);
     }
     for (const write of writes) write();
   };

@@ -31,6 +31,18 @@ fileSystemContract(test, 'node', () => ({
   afterPowerCut: () => null,
 }));
 
+test('node: removeTree follows no link, and takes any name', () => {
+  const root = temporaryFolder();
+  for (const path of ['größe/日本', 'kept/inner'])
+    fs.mkdirSync(`${root}/${path}`, { recursive: true });
+  fs.symlinkSync(`${root}/kept`, `${root}/größe/link`);
+  fs.symlinkSync(`${root}/nowhere`, `${root}/größe/dangling`);
+  const notUtf8 = Buffer.concat([Buffer.from(`${root}/größe/`), Buffer.of(0xff)]);
+  if (process.platform === 'linux') fs.writeFileSync(notUtf8, '');
+  nodeFileSystem().removeTree(`${root}/größe`);
+  assert.equal(fs.readdirSync(root, { recursive: true }), ['kept', 'kept/inner']);
+});
+
 test('node: new files and folders are the owner’s alone', () => {
   const root = temporaryFolder();
   const files = nodeFileSystem();
