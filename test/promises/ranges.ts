@@ -1,4 +1,5 @@
 /** "Ranges" of docs/reference/OPTIONS.md: prefixes, absent bounds, counts and tuples. */
+import { randomBytes } from 'node:crypto';
 import fc from 'fast-check';
 import * as assert from 'uvu/assert';
 import type { Themis, Tuple } from '../../src/index.js';
@@ -28,6 +29,19 @@ export const ranges: Topic = {
         ['a', 'b', 'b;', 'c'].map((name) => start + name),
       );
     }
+  },
+
+  'compactRange and approximateSize without an argument mean all keys': async ({ db, prefix }) => {
+    const filled = db.sublevel(`${prefix}filled`);
+    const empty = db.sublevel(`${prefix}empty`);
+    const noiseBytes = 20_000;
+    for (const name of names) await filled.put(name, randomBytes(noiseBytes).toString('base64'));
+    await filled.compactRange();
+    await db.compactRange();
+    const leastBytes = (names.length * noiseBytes) / 2;
+    assert.ok((await filled.approximateSize()) > leastBytes);
+    assert.ok((await db.approximateSize()) > leastBytes);
+    assert.ok((await empty.approximateSize()) < leastBytes);
   },
 
   'bounds narrow a prefix, and never widen it': async ({ db, prefix }) => {

@@ -57,16 +57,20 @@ export async function countKeys(
   }
 }
 
-/** The arguments of `approximateSize` and `compactRange`: two keys, or a range. */
+/** The arguments of `approximateSize` and `compactRange`: two keys, a range, or none. */
 export type SpanArguments<K> = [
-  first: K | Uint8Array | RangeOptions<K>,
+  first?: K | Uint8Array | RangeOptions<K> | undefined,
   end?: K | Uint8Array,
   options?: KeyOptions | undefined,
 ];
 
-/** Whether `approximateSize` or `compactRange` got a range in place of two keys. */
-export function isRangeCall<K>(first: unknown, second: unknown): first is RangeOptions<K> {
-  return second === undefined && isOptions(first);
+/** Whether the arguments are a range in place of two keys. No argument is the range of all keys. */
+export function isRangeCall<K>(
+  first: unknown,
+  second: unknown,
+  third: unknown,
+): first is RangeOptions<K> | undefined {
+  return second === undefined && (first === undefined ? third === undefined : isOptions(first));
 }
 
 /** The stored keys [start, end) of a range. */

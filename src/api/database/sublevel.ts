@@ -109,9 +109,9 @@ interface ByteMethods<K> {
     end: K | Uint8Array,
     options?: KeyOptions,
   ): Promise<number>;
-  approximateSize(range: RangeOptions<K>): Promise<number>;
+  approximateSize(range?: RangeOptions<K>): Promise<number>;
   compactRange(start: K | Uint8Array, end: K | Uint8Array, options?: KeyOptions): Promise<void>;
-  compactRange(range: CompactOptions<K>): Promise<void>;
+  compactRange(range?: CompactOptions<K>): Promise<void>;
 }
 
 /** The database that contains a sublevel; the option `sublevel` gives its methods these types. */
@@ -269,7 +269,7 @@ export class ThemisSublevel<Parent, K, V>
   }
 
   async approximateSize(...[first, end, options]: SpanArguments<K>): Promise<number> {
-    if (isRangeCall<K>(first, end)) return this.#root.approximateSize(this.#here(first));
+    if (isRangeCall<K>(first, end, options)) return this.#root.approximateSize(this.#here(first));
     return this.#root.approximateSize(
       first,
       end as K,
@@ -278,7 +278,7 @@ export class ThemisSublevel<Parent, K, V>
   }
 
   async compactRange(...[first, end, options]: SpanArguments<K>): Promise<void> {
-    if (isRangeCall<K>(first, end)) return this.#root.compactRange(this.#here(first));
+    if (isRangeCall<K>(first, end, options)) return this.#root.compactRange(this.#here(first));
     return this.#root.compactRange(first, end as K, this.#here(callOptions.newest.check(options)));
   }
 

@@ -240,8 +240,8 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
     end: K | Uint8Array,
     options?: KeyOptions,
   ): Promise<number>;
-  /** The same for a prefix or bounds. */
-  approximateSize(range: RangeOptions<K>): Promise<number>;
+  /** The same for a prefix or bounds; without them, for all keys. */
+  approximateSize(range?: RangeOptions<K>): Promise<number>;
   async approximateSize(...args: SpanArguments<K>): Promise<number> {
     const [options, from, to] = this.#span(callOptions.space, args);
     const size = ({ space }: PublicStore) => space.approximateSize(from, to);
@@ -252,8 +252,8 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
    * Frees the disk space of deleted and replaced values in [start, end). Also runs automatically.
    */
   compactRange(start: K | Uint8Array, end: K | Uint8Array, options?: KeyOptions): Promise<void>;
-  /** The same for a prefix or bounds. */
-  compactRange(range: CompactOptions<K>): Promise<void>;
+  /** The same for a prefix or bounds; without them, for all keys. */
+  compactRange(range?: CompactOptions<K>): Promise<void>;
   async compactRange(...args: SpanArguments<K>): Promise<void> {
     const [options, from, to] = this.#span(callOptions.compact, args);
     const compact = async (store: PublicStore): Promise<void> => {
@@ -573,7 +573,7 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
     call: OptionsCheck,
     [first, end, given]: SpanArguments<K>,
   ): [CompactOptions<K>, Buffer, Buffer] {
-    if (isRangeCall<K>(first, end)) {
+    if (isRangeCall<K>(first, end, given)) {
       const range = call.check(first);
       return [range, ...storedSpan(levelIn(this, range), range)];
     }
