@@ -8,7 +8,13 @@ import {
   refuseInlineCommit,
   type ValidatedOptions,
 } from '../../runtime/config/index.js';
-import { nodeClock, nodeFileSystem, nodeTimers, systemFailure } from '../../runtime/io/index.js';
+import {
+  nodeClock,
+  nodeFileSystem,
+  nodeTimers,
+  requireSyncs,
+  systemFailure,
+} from '../../runtime/io/index.js';
 import type { BackupPorts } from '../../store/backup/index.js';
 import type { OpenStore, StoreUse } from '../../store/contract/index.js';
 import {
@@ -38,6 +44,7 @@ function sharedWithReplicas(): ThemisError {
 }
 
 export const openAnyStore: OpenStore = async (given, use = {}) => {
+  if (!given.readOnly) requireSyncs();
   const options = pinnedOptions(given);
   checkOpen(options);
   const isArchived = archiveOptionNames.some((name) => options[name] !== undefined);

@@ -1,6 +1,6 @@
 /** The public way to make this process a node. */
 import type { NodeOptions, RunningNode } from '../../cluster/member/index.js';
-import { type HttpApi, workingFolder } from '../../runtime/io/index.js';
+import { type HttpApi, requireSyncs, workingFolder } from '../../runtime/io/index.js';
 import { absolute, warmNodeThreads, wholePaths } from '../../store/core/index.js';
 
 /** By running node: creates its admin API for an HTTP server on `httpHost`. Not public. */
@@ -17,6 +17,7 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
   const own = withWholePaths(options);
   const folder = workingFolder();
   if (typeof own?.directory === 'string') warmNodeThreads(own.directory);
+  requireSyncs();
   // Loaded lazily: embedded stores need no gRPC.
   const { startWithSockets } = await import('./start-with-sockets.js');
   const { running, adminApi } = await startWithSockets(own, folder);

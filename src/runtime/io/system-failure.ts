@@ -38,6 +38,10 @@ export function isTransient(error: unknown): error is TransientFailure {
 /** A typed error for one with a system's code; any other error is returned as it is. */
 export function systemFailure(what: string, error: unknown): unknown {
   const code = codeOf(error);
+  if (code === 'ERR_ACCESS_DENIED') {
+    const message = `${what} failed, since --permission of Node.js forbids it (${messageOf(error)}); allow that, or start without --permission.`;
+    return new ThemisError('THEMIS_CONFIG_INVALID', message, error);
+  }
   if (isThemisError(error) || code === undefined || code.startsWith('ERR_')) return error;
   const typed = transientCodes[code] ?? 'THEMIS_IO';
   const next = code === 'EACCES' ? 'check the owner and permissions of that path' : advice[typed];

@@ -29,7 +29,7 @@ function attempt(path: string): AddonLoad {
   } catch (error) {
     const code = codeOf(error);
     if (code === 'MODULE_NOT_FOUND') return { kind: 'absent', why: `${path} does not exist` };
-    if (code === 'ERR_DLOPEN_FAILED') {
+    if (code === 'ERR_DLOPEN_FAILED' || code === 'ERR_DLOPEN_DISABLED') {
       return { kind: 'broken', why: `${path} does not load (${messageOf(error)})` };
     }
     throw unavailable(`${path} failed while it was loaded: ${messageOf(error)}.`, error);

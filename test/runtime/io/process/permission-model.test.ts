@@ -1,0 +1,50 @@
+/** Under Node's permission model, a form of the store works, or its refusal names the cause. */
+import { execFileSync } from 'node:child_process';
+import { readdirSync } from 'node:fs';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { open } from '../../../fixtures/shipped.js';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
+import { repository } from '../../../runner/execute.js';
+
+const isStable = process.allowedNodeEnvironmentFlags.has('--permission');
+const model = [isStable ? '--permission' : '--experimental-permission', '--no-warnings'];
+const everything = ['--allow-fs-write=*', '--allow-worker', '--allow-addons'];
+
+/** `works`, or the code and message of the failure. The call has `themis` and `folder` in scope. */
+function resultOf(call: string, folder: string, allowed = everything): string {
+  const program = `
+    const themis = require(process.argv[1]);
+    const folder = process.argv[2];
+    (async () => (await ${call})?.close())().then(
+      () => console.log('works'),
+      (error) => console.log(error.code, error.message),
+    );`;
+  const words = [...model, '--allow-fs-read=*', ...allowed, '-e', program, repository, folder];
+  return execFileSync(process.execPath, words, { encoding: 'utf8' }).trim();
+}
+
+const trial = "fs.fdatasyncSync(fs.openSync(folder + '/file', 'w'))";
+const testRefusal = resultOf(trial, temporaryFolder()) === 'works' ? test.skip : test;
+
+for (const call of [
+  'themis.open(folder)',
+  'themis.open(folder, { replicas: 3 })',
+  'themis.open(folder, { shared: true })',
+  "themis.startNode({ directory: folder, listen: '127.0.0.1:0', insecure: true })",
+]) {
+  testRefusal(`${call} names the cause, and creates nothing`, () => {
+    const folder = temporaryFolder();
+    assert.match(resultOf(call, folder), /^THEMIS_CONFIG_INVALID .*fdatasync under --permission/);
+    assert.equal(readdirSync(folder), []);
+  });
+}
+
+test('a store in memory and a read-only store work', async () => {
+  const folder = temporaryFolder();
+  await (await open(folder)).close();
+  assert.is(resultOf('themis.openMemory()', folder, []), 'works');
+  assert.is(resultOf('themis.open(folder, { readOnly: true })', folder), 'works');
+});
+
+test.run();
