@@ -9,9 +9,10 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Themis, ThemisOptions } from '../../src/index.js';
 import { codeOf } from '../../src/runtime/base/index.js';
-import { exclusiveFlag } from '../../src/runtime/io/files/windows-files.js';
-import { nodeFileSystem } from '../../src/runtime/io/index.js';
+import { exclusiveFlag, heldRetries } from '../../src/runtime/io/files/windows-files.js';
+import { nodeFileSystem, withSlashes } from '../../src/runtime/io/index.js';
 import { answerOnPipe, callOnPipe } from '../../src/runtime/io/sockets/windows-pipe.js';
+import { openLevelStore } from '../../src/storage/state/kv/key-value-store-leveldb.js';
 import { open, restore } from '../fixtures/shipped.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import type { Visit } from './visit-child.js';
@@ -212,6 +213,17 @@ test('a host that is not named node.exe uses the addon, with Node.js on its PATH
   const env = { ...process.env, PATH: dirname(process.execPath) };
   const { stdout, stderr } = spawnSync(host, words, { env, encoding: 'utf8' });
   assert.is(stdout, 'written\n', stderr);
+});
+
+test('without the addon, an open waits for a reader of CURRENT', async () => {
+  const folder = withSlashes(join(temporaryFolder(), 'state'));
+  const openState = () => openLevelStore(folder, nodeFileSystem(), 'portable');
+  await (await openState()).close();
+  const reader = fs.openSync(`${folder}/CURRENT`, 'r');
+  assert.is(await openState().catch(codeOf), 'THEMIS_IO');
+  const opening = openState();
+  setTimeout(() => fs.closeSync(reader), 10 * heldRetries.retryDelay);
+  await (await opening).close();
 });
 
 test('a tree under a path that is not ASCII is removed', () => {

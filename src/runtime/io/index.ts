@@ -67,7 +67,7 @@ export {
   whyNoThreads,
   workingFolder,
 } from './files/whole-path.js';
-export { deletedPathIn, isWindows, withSlashes } from './files/windows-files.js';
+export { deletedPathIn, isWindows, whenReleased, withSlashes } from './files/windows-files.js';
 export { BucketObjects } from './objects/object-bucket.js';
 export { objectFolder, partialFolder } from './objects/object-folder.js';
 export { spooledObjects } from './objects/object-spool.js';

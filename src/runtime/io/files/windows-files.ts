@@ -33,17 +33,17 @@ export function deletedPathIn(folder: string): string {
   return `${folder}/${deletedPrefix}${randomUUID()}`;
 }
 
-function isRetried(error: unknown, retry: number): boolean {
-  return retry <= heldRetries.maxRetries && /^(EBUSY|EPERM|ENOTEMPTY)$/.test(codeOf(error) ?? '');
+function hasHeldCode(error: unknown): boolean {
+  return /^(EBUSY|EPERM|ENOTEMPTY)$/.test(codeOf(error) ?? '');
 }
 
 /** On Windows, repeats a call while a virus scanner or an indexer may be holding its file. */
-export async function whenReleased<T>(call: () => Promise<T>): Promise<T> {
+export async function whenReleased<T>(call: () => Promise<T>, mayBeHeld = hasHeldCode): Promise<T> {
   for (let retry = 1; ; retry++) {
     try {
       return await call();
     } catch (error) {
-      if (!isWindows || !isRetried(error, retry)) throw error;
+      if (!isWindows || retry > heldRetries.maxRetries || !mayBeHeld(error)) throw error;
       await setTimeout(retry * heldRetries.retryDelay);
     }
   }
@@ -63,7 +63,7 @@ export function windowsFiles(files: FileSystem, sparse?: SparseCall, sleep = blo
       try {
         return call();
       } catch (error) {
-        if (!isRetried(error, retry)) throw error;
+        if (retry > heldRetries.maxRetries || !hasHeldCode(error)) throw error;
         sleep(retry * heldRetries.retryDelay);
       }
     }

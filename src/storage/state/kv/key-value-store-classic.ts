@@ -18,8 +18,13 @@ import { createRequire } from 'node:module';
 import type { ClassicLevel } from 'classic-level';
 import { assert, bufferOf, type KeyRange, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import { nodeTimers } from '../../../runtime/io/index.js';
-import { type FolderFiles, type TableBorders, watchBorders } from '../../tables/index.js';
+import { nodeTimers, whenReleased } from '../../../runtime/io/index.js';
+import {
+  type FolderFiles,
+  openError,
+  type TableBorders,
+  watchBorders,
+} from '../../tables/index.js';
 import { ClassicSnapshot, withSnapshot } from './classic-snapshot.js';
 import { clearKeys, countKeys } from './key-pages.js';
 import type {
@@ -70,13 +75,17 @@ export async function openClassic(
   files: FolderFiles,
 ): Promise<KeyValueStore> {
   const level = new (classicLevel())<Buffer, Buffer>(path, encodings);
-  await level.open({
+  const options = {
     multithreading: true,
     compression: settings.compression,
     cacheSize: settings.cacheBytes,
     writeBufferSize: settings.writeBufferBytes,
     maxFileSize: settings.fileBytes,
-  });
+  };
+  // An open replaces CURRENT, which Windows refuses while anybody reads that file. This LevelDB
+  // repeats no call, and gives the reason in the language of the system.
+  const mayBeHeld = (error: unknown) => openError(path, error).code === 'THEMIS_IO';
+  await whenReleased(() => level.open(options), mayBeHeld);
   try {
     return new ClassicStore(level, rawLevel(level), watchBorders(path, files));
   } catch (error) {
