@@ -42,6 +42,7 @@
         "native/kernel/tiers.cc",
         "native/kernel/trial.cc",
         "native/kernel/tuning.cc",
+        "native/leveldb/deletions.cc",
         "native/leveldb/environment.cc",
         "native/leveldb/index_tree.cc",
         "native/leveldb/levels.cc",

@@ -18,9 +18,19 @@ using leveldb::DBImpl;
 using leveldb::MemTable;
 using leveldb::VersionSet;
 
-// All but the first need the lock.
+// All but the first two need the lock.
 struct Internals {
   static leveldb::port::Mutex& lock(DBImpl& db) { return db.mutex_; }
+  // All versions and tombstones, with internal keys.
+  static leveldb::Iterator* entries(DBImpl& db, const leveldb::ReadOptions& options) {
+    leveldb::SequenceNumber sequence;
+    uint32_t seed;
+    return db.NewInternalIterator(options, &sequence, &seed);
+  }
+  static leveldb::SequenceNumber oldest_reader(DBImpl& db) {
+    return db.snapshots_.empty() ? db.versions_->LastSequence() : db.snapshots_.oldest()->number_;
+  }
+  static leveldb::Status background_error(DBImpl& db) { return db.bg_error_; }
   static MemTable* memtable(DBImpl& db) { return db.mem_; }
   // Null unless one waits to be written to a table.
   static MemTable* full_memtable(DBImpl& db) { return db.imm_; }

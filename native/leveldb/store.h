@@ -28,6 +28,7 @@ struct Settings {
   int open_files;      // LevelDB's max_open_files
 };
 
+struct DeletionStep;
 struct Folder;
 struct View;
 
@@ -54,6 +55,8 @@ class Store {
   bool has_room() const;
   // Compacts the key range, dropping versions that no snapshot sees.
   void compact(const leveldb::Slice& from, const leveldb::Slice& to) const;
+  // Takes the next step of deletions.h.
+  leveldb::Status compact_deletions(DeletionStep& step) const;
   // Defers the destruction to the next thread that reads or writes here: it may take LevelDB's
   // lock.
   void leave(std::shared_ptr<const void> what) const;

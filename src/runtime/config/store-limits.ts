@@ -125,6 +125,15 @@ export const linkedSnapshotsPerStateMax = 64;
 export const groupTablesMax = 16;
 /** Delay of the first step of the audit after an open. A short-lived process takes none. */
 export const auditDelayMs = 2_000;
+
+/** Least pause between two searches for ranges that are dense with deletions. */
+export const deletionPauseMs = 10_000;
+
+/** The pause grows so that searches which free nothing read no more than this on average. */
+export const deletionProbeBytesPerSecond = 1 * MiB;
+
+/** Longest wait of a close for its share of the deletion of expired values. */
+export const closeSweepMs = 1_000;
 /** Files that one step of the audit looks at, however short they are. Snapshots wait for a step. */
 export const auditStepFilesMax = 64;
 /** Delay before a failed rebuild of a state is tried again; it doubles up to the maximum. */

@@ -38,11 +38,11 @@ export function createExpiringCommitter(deps: ExpiringCommitterDeps): {
   const expiries: ExpirySweeper = new ExpirySweeper({
     clock: backend.expiryClock,
     timers: (backend.callTiming ?? backend).timers,
-    earliest: async (count, after) => {
+    whenApplied: async () => {
       await committer.whenCommitted(log.proposedIndex);
       await state.client.whenApplied(log.committedIndex);
-      return earliestExpiries(state.store, count, after);
     },
+    earliest: (count, after) => earliestExpiries(state.store, count, after),
     expire: async (due) => {
       if (!(await expire(deps, committer, due))) expiries.schedule(0);
     },

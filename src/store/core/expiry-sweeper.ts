@@ -5,13 +5,25 @@
  * One round at a time proposes the deletion of the earliest entries of the expiry list, bounded in
  * keys and bytes. A timer waits for the next expiry; without one there is no timer. A failed round
  * (on a full disk, for example) is retried.
+ *
+ * A short program ends before the first timer. So until a sweep has caught up, the first write with
+ * a TTL and the close each run a bounded *share*. It grows with the values that the program writes.
  */
 
-import type { Clock, TimerHandle, Timing } from '../../runtime/io/index.js';
+import { limits } from '../../runtime/config/index.js';
+import {
+  type Clock,
+  type TimerHandle,
+  type Timers,
+  type Timing,
+  within,
+} from '../../runtime/io/index.js';
 import type { Expiry } from '../../storage/state/index.js';
 
 export interface ExpirySweeperDeps extends Timing {
-  /** Reads the expiry list after an entry, once everything proposed so far is applied. */
+  /** Resolves when everything proposed so far is applied. */
+  readonly whenApplied: () => Promise<void>;
+  /** Reads the expiry list of the applied state after an entry. */
   readonly earliest: (count: number, after: Expiry | null) => Promise<readonly Expiry[]>;
   /** Writes the deletion of these values. */
   readonly expire: (due: readonly Expiry[]) => Promise<void>;
@@ -29,6 +41,8 @@ const retryMs = 10_000;
 /** Longest timer, because the wall clock may be adjusted while it waits. */
 const timerMsMax = 60_000;
 
+type SweepExtent = 'share' | 'all';
+
 /** Invariants: one sweep runs at a time; there is one timer at most, and none after `stop`. */
 export class ExpirySweeper {
   readonly #deps: ExpirySweeperDeps;
@@ -36,7 +50,10 @@ export class ExpirySweeper {
   #timer: TimerHandle | null = null;
   /** Monotonic time at which the timer fires. */
   #firesAtMs = 0;
-  #isSweeping = false;
+  #sweeping: Promise<void> | null = null;
+  /** The values that shares may still delete; null once a sweep has caught up. */
+  #share: number | null = sweepKeysMax;
+  #hasWritten = false;
   #isRunning = false;
 
   constructor(deps: ExpirySweeperDeps) {
@@ -53,6 +70,19 @@ export class ExpirySweeper {
   /** Called with the expiry time of a written value. */
   schedule(expiresMs: number): void {
     this.#wakeAfter(expiresMs - this.#deps.clock.wallMs());
+    if (this.#share === null) return;
+    // Twice the written values, so that a backlog shrinks.
+    this.#share += 2;
+    if (!this.#hasWritten) void this.#sweep('share');
+    this.#hasWritten = true;
+  }
+
+  /** Runs the rest of the share before a close. `timers` bound the wait. Never rejects. */
+  async finish(timers: Timers): Promise<void> {
+    if (this.#share === null || !this.#isRunning) return;
+    const swept = Promise.resolve(this.#sweeping).then(() => this.#sweep('share'));
+    await within(timers, limits.closeSweepMs, swept);
+    this.stop();
   }
 
   /** A running round writes nothing after this. */
@@ -72,43 +102,45 @@ export class ExpirySweeper {
     this.#firesAtMs = atMs;
     this.#timer = timers.after(boundedMs, () => {
       this.#timer = null;
-      this.#sweep();
+      if (this.#sweeping === null) void this.#sweep('all');
+      else this.#wakeAfter(sweepPauseMs);
     });
   }
 
-  #sweep(): void {
-    if (this.#isSweeping) {
-      this.#wakeAfter(sweepPauseMs);
-      return;
-    }
-    this.#isSweeping = true;
-    this.#rounds()
+  /** Joins the running sweep, if there is one. */
+  #sweep(extent: SweepExtent): Promise<void> {
+    this.#sweeping ??= this.#rounds(extent)
       .catch((error: unknown) => {
-        this.#deps.failed(error);
+        if (this.#isRunning) this.#deps.failed(error);
         this.#wakeAfter(retryMs);
       })
       .finally(() => {
-        this.#isSweeping = false;
+        this.#sweeping = null;
       });
+    return this.#sweeping;
   }
 
-  async #rounds(): Promise<void> {
+  async #rounds(extent: SweepExtent): Promise<void> {
     // LevelDB is slow to skip fresh tombstones. A timer covers entries that are added before `last`
     // meanwhile.
     let last: Expiry | null = null;
     let count = sweepKeysMax;
-    while (this.#isRunning) {
+    while (this.#isRunning && (extent === 'all' || (this.#share ?? 0) > 0)) {
+      // A share looks for the values of earlier programs, and need not wait for the state.
+      if (extent === 'all') await this.#deps.whenApplied();
       const earliest: readonly Expiry[] = await this.#deps.earliest(count, last);
       const nowMs = this.#wall.nowMs();
       const due = firstRound(earliest.filter(({ expiresMs }) => expiresMs <= nowMs));
       if (due.length > 0 && this.#isRunning) await this.#deps.expire(due);
+      if (this.#share !== null) this.#share -= due.length;
       last = due.at(-1) ?? last;
       // With long keys a round takes few entries, and the next one would read the rest again.
       count = Math.min(sweepKeysMax, 2 * due.length);
       const next = earliest[due.length];
       if (next !== undefined && next.expiresMs > nowMs) this.#wakeAfter(next.expiresMs - nowMs);
-      if (due.length === 0 || (next !== undefined && next.expiresMs > nowMs)) return;
+      if (due.length === 0 || (next !== undefined && next.expiresMs > nowMs)) break;
     }
+    if (extent === 'all') this.#share = null;
   }
 }
 

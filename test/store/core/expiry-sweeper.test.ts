@@ -18,6 +18,7 @@ class World {
   readonly sweeper = new ExpirySweeper({
     clock: this.clock,
     timers: memoryTimers(this.clock),
+    whenApplied: async () => undefined,
     earliest: async (count) => {
       this.looks++;
       this.entriesRead += Math.min(count, this.list.length);
@@ -117,5 +118,22 @@ test('a round that fails is reported and tried again, and none comes after the s
   await world.pass(60);
   assert.equal(world.rounds, [1]);
 });
+
+for (const { written, closes, deleted } of [
+  { written: 0, closes: true, deleted: sweepKeysMax },
+  { written: 500, closes: false, deleted: 2 * sweepKeysMax },
+  { written: 1_500, closes: true, deleted: 4 * sweepKeysMax },
+]) {
+  test(`a short program that writes ${written} values deletes ${deleted}`, async () => {
+    const world = new World();
+    const expired = { key: new Uint8Array(4), expiresMs: world.clock.wallMs() - 1 };
+    world.list = Array.from({ length: 6 * sweepKeysMax }, () => ({ ...expired }));
+    world.sweeper.start();
+    for (let i = 0; i < written; i++) world.sweeper.schedule(world.clock.wallMs() + 5_000);
+    if (closes) await world.sweeper.finish(memoryTimers(world.clock));
+    await new Promise((resolve) => setImmediate(resolve));
+    assert.is(6 * sweepKeysMax - world.list.length, deleted);
+  });
+}
 
 test.run();

@@ -148,7 +148,10 @@ export class ClusterStore extends RoutedStore {
   }
 
   override async close(): Promise<void> {
+    const { timers } = this.#deps.backend;
+    const hosts = this.cluster.nodes.flatMap((node) => node?.hosts ?? []);
     try {
+      await Promise.all(hosts.map(({ replica }) => replica?.store.expiries.finish(timers)));
       const unshipped = this.archive.running && (await this.archive.running.close());
       await super.close();
       if (unshipped !== null) throw unshipped;

@@ -31,8 +31,15 @@ export interface AuditLoopDeps {
   readonly pace: AuditPace | null;
 }
 
+export interface AuditLoopStep {
+  readonly bytes: number;
+  readonly endsPass: boolean;
+  /** The pause after a pass. Default limits.scrubPauseMs. */
+  readonly pauseMs?: number;
+}
+
 /** Reads about one table's size. */
-type AuditWork = () => Promise<{ readonly bytes: number; readonly endsPass: boolean }>;
+type AuditWork = () => Promise<AuditLoopStep>;
 
 /** Delay after a failed step, for example on an unmounted disk. */
 const retryMs = 60_000;
@@ -80,10 +87,10 @@ export class AuditLoop {
     // Reserve the bytes before the read, so that the other audits of a store or node wait.
     pace.spend(limits.stateFileBytes);
     try {
-      const { bytes, endsPass } = await this.#step();
+      const { bytes, endsPass, pauseMs = limits.scrubPauseMs } = await this.#step();
       pace.spend(bytes - limits.stateFileBytes);
       this.#failure = null;
-      return endsPass ? limits.scrubPauseMs : pace.waitMs;
+      return endsPass ? pauseMs : pace.waitMs;
     } catch (error) {
       this.#failure = messageOf(error);
       return retryMs;

@@ -151,6 +151,23 @@ export class Checkpoint {
   /** Called after each commit. */
   committed(): void {
     this.#commits++;
+    this.#beginIfDue();
+  }
+
+  /** Whether the state is sound, and the disk has room for a compaction that no write needs. */
+  get mayCompact(): boolean {
+    return this.conditions.plan.mayTrim && this.#spaceLeft > 0;
+  }
+
+  /** A linked snapshot keeps the tables that a compaction has freed, so they count as log. */
+  async tablesFreed(bytes: number): Promise<void> {
+    while (this.#running !== null) await this.#running;
+    if (this.#closed || this.newest?.kind !== 'links') return;
+    this.#takenAtBytes -= bytes;
+    this.#beginIfDue();
+  }
+
+  #beginIfDue(): void {
     if (!this.isDue()) return;
     if (this.#options.due === undefined) this.begin();
     else this.#options.due();

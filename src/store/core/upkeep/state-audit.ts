@@ -11,6 +11,7 @@ import type { AuditProgress } from '../../contract/index.js';
 import type { AuditFinding, AuditPosition, TableFault } from '../state/audit-step.js';
 import { AuditLoop } from './audit-loop.js';
 import type { Checkpoint } from './checkpoint.js';
+import { DeletionCompactor } from './deletion-compactor.js';
 import { OrderAudit, type OrderAuditDeps } from './order-audit.js';
 
 /** Longest delay between two attempts of a snapshot that restores lost redundancy. */
@@ -31,6 +32,7 @@ export class StateAudit {
   readonly #deps: StateAuditDeps;
   readonly #loop: AuditLoop;
   readonly #order: OrderAudit;
+  readonly #deletions: DeletionCompactor;
   #position: AuditPosition | null = null;
   #protectTimer: TimerHandle | null = null;
   #repairs: number;
@@ -49,6 +51,7 @@ export class StateAudit {
     const delayMs = isRunning ? limits.auditDelayMs : limits.scrubPauseMs;
     this.#loop = new AuditLoop(deps, delayMs, () => this.#step());
     this.#order = new OrderAudit(deps);
+    this.#deletions = new DeletionCompactor(deps);
     deps.checkpoint.conditions.onChange = () => this.#protectLater(limits.repairRetryMsMin);
     this.#protectLater(limits.repairRetryMsMin);
   }
@@ -91,6 +94,7 @@ export class StateAudit {
     this.recordReadRepairs();
     this.#loop.close();
     this.#order.close();
+    this.#deletions.close();
     this.#protectTimer?.cancel();
   }
 
