@@ -29,4 +29,12 @@ export const moveBugs: readonly PlantedBug[] = [
     test,
     expects: 'a moved snapshot keeps TTLs, large values',
   },
+  {
+    name: 'a new leader deletes the large values of a snapshot at a silent node',
+    file: 'src/cluster/replica/values/shard-values.js',
+    find: 'values.reachesAllNodes ? 0 : this.#highestInherited',
+    replace: '0',
+    test,
+    expects: 'a snapshot keeps large values that are deleted',
+  },
 ];

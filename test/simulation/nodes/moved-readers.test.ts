@@ -204,6 +204,24 @@ test('a moved snapshot keeps TTLs, large values, and its start for a watch', () 
     assert.deepEqual(cluster.wait(db.keys({ snapshot }).all()), ['large']);
   }));
 
+test('a snapshot keeps large values that are deleted while its node stands still', () =>
+  DirectedCluster.with(1, (cluster) => {
+    const { db } = cluster;
+    const stallMs = 8_000;
+    // Several values, so that some have no fragment on the stalled node.
+    const entries = keys
+      .slice(0, 8)
+      .map((key): Entries[0] => [key, key.padEnd(limits.clusterInlineBytesMax + 1)]);
+    for (const [key, value] of entries) cluster.wait(db.put(key, value));
+    const snapshot = db.snapshot();
+    cluster.wait(db.keys({ snapshot }).all());
+    cluster.pause(cluster.leaderOf(1), stallMs);
+    cluster.pass(stallMs / 2);
+    cluster.wait(Promise.all(entries.map(([key]) => db.del(key))));
+    cluster.pass(stallMs);
+    assert.ok(`${cluster.wait(db.iterator({ snapshot }).all())}` === `${within(entries, {})}`);
+  }));
+
 test('a snapshot that begins during a drain does not depend on that node', () =>
   DirectedCluster.with(1, (cluster) => {
     const { db } = cluster;

@@ -207,6 +207,10 @@ export class ClusterValues implements ValueService {
     return counts.reduce((sum, count) => sum + count, 0);
   }
 
+  get reachesAllNodes(): boolean {
+    return this.#deps.nodes().every(({ isReachable }) => isReachable);
+  }
+
   /** See FragmentSearch. */
   hasSnapshots(group: number): Promise<boolean> {
     return this.#search.hasSnapshots(group);

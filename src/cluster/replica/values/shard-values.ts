@@ -25,6 +25,8 @@ interface ShardValuesDeps extends ValueRepairDeps {
 export class ShardValues implements StoreBlobs {
   readonly #deps: ShardValuesDeps;
   #inUse = false;
+  /** The highest value that the shard named when this replica began to lead. */
+  #highestInherited = 0;
 
   /** Runs while this replica serves. */
   readonly upkeep: ValueRepair;
@@ -43,6 +45,7 @@ export class ShardValues implements StoreBlobs {
     const { catalog, values } = this.#deps;
     const highest = Math.max(highestUnapplied, await catalog.highest());
     values.beginLeading(highest);
+    this.#highestInherited = highest;
     this.#inUse ||= highest > 0;
   }
 
@@ -140,10 +143,13 @@ export class ShardValues implements StoreBlobs {
 
   /**
    * An earlier leader may still serve a snapshot with the values; upkeep then deletes them later.
+   * A silent node may be that leader, but has no snapshot with a value of this leadership.
    */
   async #remove(blobs: readonly BlobReference[]): Promise<void> {
+    const { values } = this.#deps;
+    const highestKept = values.reachesAllNodes ? 0 : this.#highestInherited;
     if (await this.#hasSnapshotsElsewhere()) return;
-    this.#deps.values.remove(blobs.map(({ manifest }) => manifest));
+    values.remove(blobs.filter(({ blob }) => blob > highestKept).map(({ manifest }) => manifest));
   }
 
   #hasSnapshotsElsewhere(): Promise<boolean> {
