@@ -225,6 +225,151 @@ const expiry: readonly ChaosBug[] = [
   },
 ];
 
+const replicas: readonly ChaosBug[] = [
+  {
+    name: 'chaos: a follower skips long commands',
+    file: 'src/cluster/replica/shards/shard-log.js',
+    find: 'const isCommand = kind === entryKinds.command;',
+    replace: 'const isCommand = kind === entryKinds.command && payload.length < 65536;',
+    words: 'no-faults',
+    checks: ['replicas'],
+  },
+];
+
+const shapes: readonly ChaosBug[] = [
+  {
+    name: 'chaos: a long TTL is cut to 31 bits',
+    file: 'src/store/writes/time-to-live.js',
+    find: 'clock.wallMs() + ttlMs',
+    replace: 'clock.wallMs() + Math.min(ttlMs, 2 ** 31)',
+    words: 'no-faults',
+    checks: ['keys'],
+  },
+  {
+    name: 'chaos: a long batch loses its later expiries on the wire',
+    file: 'src/network/session/calls/codecs.js',
+    find: "{ type: 'put', key, value, expiresMs }",
+    replace: "{ type: 'put', key, value, expiresMs: all.length < 8 ? expiresMs : undefined }",
+    words: 'no-faults',
+    checks: ['keys'],
+  },
+];
+
+const collections: readonly ChaosBug[] = [
+  {
+    name: 'chaos: a replaced record keeps its old index entries',
+    file: 'src/modules/collection/writes.js',
+    find: 'if (isOwn && !kept.has(nameOfKey(key)))',
+    replace: 'if (isOwn && index.unique && !kept.has(nameOfKey(key)))',
+    words: 'no-faults',
+    checks: ['collections'],
+  },
+  {
+    name: 'chaos: a unique index overlooks the stored holder',
+    file: 'src/modules/collection/writes.js',
+    find: 'const stored = holders.get(name);',
+    replace: 'const stored = undefined;',
+    words: 'no-faults',
+    checks: ['collections'],
+  },
+  {
+    name: 'chaos: an update of a record drops its expiry',
+    file: 'src/modules/collection/record-calls.js',
+    find: '{ ...terms, expiresMs: old.expiresMs }',
+    replace: 'terms',
+    words: 'no-faults',
+    checks: ['collections'],
+  },
+  {
+    name: 'chaos: the build of an index drops the expiries',
+    file: 'src/modules/collection/index-builds.js',
+    find: 'key: one.key, value, expiresMs }',
+    replace: 'key: one.key, value }',
+    words: 'no-faults',
+    checks: ['collections'],
+  },
+];
+
+const queue: readonly ChaosBug[] = [
+  {
+    name: 'chaos: a worker claims a job that another has claimed',
+    file: 'src/modules/queue/job-step.js',
+    find: 'claimed.push({ id, state: old });\n            if (old === undefined || !isSameSlot(slot, old.slot))',
+    replace: 'claimed.push({ id, state: old });\n            if (old === undefined)',
+    words: 'no-faults',
+    checks: ['queue'],
+  },
+  {
+    name: 'chaos: a job that has failed once is dropped',
+    file: 'src/modules/queue/job-step.js',
+    find: 'await wait(id, old, slotAt(nowMs + delayMs, id));',
+    replace:
+      'await (old.priority > 0 ? store.delete(tx, id, old) : wait(id, old, slotAt(nowMs + delayMs, id)));',
+    words: 'no-faults',
+    checks: ['queue'],
+  },
+  {
+    name: 'chaos: an ended job leaves its data behind',
+    file: 'src/modules/queue/job-store.js',
+    find: 'tx.in(this.data).del([id]),',
+    replace: '',
+    words: 'no-faults',
+    checks: ['queue'],
+  },
+];
+
+const windows: readonly ChaosBug[] = [
+  {
+    name: 'chaos: a resumed split keeps the keys that were deleted meanwhile',
+    file: 'src/cluster/member/directory/slot-mover.js',
+    find: 'for (const [key] of former.values())',
+    replace: 'for (const [key] of [])',
+    words: 'split-held',
+    checks: ['keys'],
+  },
+  {
+    name: 'chaos: a resumed split overlooks a changed expiry',
+    file: 'src/cluster/member/directory/slot-mover.js',
+    find: 'blobA !== blobB || aMs !== bMs',
+    replace: 'blobA !== blobB',
+    words: 'split-held',
+    checks: ['keys'],
+  },
+  {
+    name: 'chaos: a split does not wait for open commits',
+    file: 'src/cluster/replica/shards/shard-territory.js',
+    find: 'while (!this.#isQuiet)',
+    replace: 'while (false)',
+    words: 'split-in-commit',
+    checks: ['commits', 'keys'],
+  },
+  {
+    name: 'chaos: two of four voters are a quorum',
+    file: 'src/protocols/consensus/membership.js',
+    find: 'Math.floor(voters / 2) + 1',
+    replace: 'Math.ceil(voters / 2)',
+    words: 'member-change-held',
+    checks: ['keys', 'writes', 'registers', 'processes'],
+  },
+  {
+    name: 'chaos: a learner counts for a commit',
+    file: 'src/protocols/consensus/leadership.js',
+    find: 'index = reachedBy(quorumOf(membership), membership,',
+    replace:
+      "index = reachedBy(quorumOf(membership), { members: membership.members.map((one) => ({ ...one, role: 'voter' })) },",
+    words: 'member-change-held',
+    checks: ['keys', 'writes', 'registers', 'processes'],
+  },
+  {
+    name: 'chaos: a new leader restores prepared parts without their locks',
+    file: 'src/protocols/transaction/participant/participant.js',
+    find: 'locks.restore({ writes, reads })',
+    replace: 'locks.restore({ writes: [], reads: { keys: [], spans: [] } })',
+    words: 'commit-held --protocol two-phase',
+    checks: ['commits', 'keys'],
+  },
+];
+
 /** By the page of the docs whose promise each one breaks. */
 export const chaosBugs: readonly ChaosBug[] = [
   ...durability,
@@ -232,6 +377,11 @@ export const chaosBugs: readonly ChaosBug[] = [
   ...leases,
   ...watch,
   ...expiry,
+  ...replicas,
+  ...shapes,
+  ...collections,
+  ...queue,
+  ...windows,
 ];
 
 /** A seed does not repeat the timing of a run, so a bug gets several. */

@@ -33,6 +33,7 @@ export const probeTable: Readonly<Record<Probe, string>> = {
   'repair ended': 'chaos',
   themis_rpc_retries_total: nodes,
   themis_state_rebuilds_total: nodes,
+  themis_state_divergences_total: 'cluster/replica/shards/replica-snapshots',
   themis_3pc_timeouts_total: 'simulation/nodes/planned-restart',
 };
 

@@ -10,7 +10,14 @@ import {
   type MembershipChange,
   memberOf,
 } from '../../protocols/consensus/index.js';
-import { assert, Deferred, isThemisError, probe, Waiters } from '../../runtime/base/index.js';
+import {
+  assert,
+  Deferred,
+  holdAt,
+  isThemisError,
+  probe,
+  Waiters,
+} from '../../runtime/base/index.js';
 import { type TimerHandle, type Timers, within } from '../../runtime/io/index.js';
 import type { ReplicaNode } from './shards/replica-node.js';
 
@@ -80,9 +87,13 @@ export class MembershipReconciler {
   async #change(leader: ReplicaNode, group: number, change: MembershipChange): Promise<void> {
     const { self } = leader;
     let isDone = true;
+    const held = change.type === 'addLearner' ? null : holdAt(`members: before ${change.type}`);
     try {
-      // Another leader removes this one, so that no call waits for an election.
-      if (change.type === 'remove' && change.node === self.node) {
+      if (held !== null) {
+        // The next change is chosen anew after the hold.
+        await held;
+      } else if (change.type === 'remove' && change.node === self.node) {
+        // Another leader removes this one, so that no call waits for an election.
         isDone = await this.#leave(leader, group);
       } else {
         await leader.changeMembership(group, change);

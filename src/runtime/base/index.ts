@@ -56,6 +56,7 @@ export {
 export { decodeFileSlices, decodeFileText } from './file-text.js';
 export { groupBy } from './group-by.js';
 export { harmless, reportIfDefect } from './harmless.js';
+export { type HoldPoint, type HoldRequest, holdAt, reachedHolds } from './hold-points.js';
 export { isoTimeOf } from './iso-time.js';
 export {
   boundsOf,

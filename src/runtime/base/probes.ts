@@ -37,6 +37,7 @@ export const probes = [
   // Counters, which are probes by their names
   'themis_rpc_retries_total',
   'themis_state_rebuilds_total',
+  'themis_state_divergences_total',
   'themis_3pc_timeouts_total',
 ] as const;
 

@@ -1,7 +1,7 @@
 /**
  * chaos: runs workloads and faults on a cluster of processes, and checks the histories. Invariants:
- * it uses only the public API and the command line, like a client or an operator; nodes have no
- * special mode for it; a run ends its processes and removes its folder.
+ * it uses only the public API and the command line, like a client or an operator; faults and holds
+ * come from a preloaded module; a run ends its processes and removes its folder.
  */
 export { type ChaosResult, chaosPage } from './report/page.js';
 export {

@@ -1,5 +1,6 @@
 /** The end of a run: every checker judges its history, and the records become a report. */
-import { messageOf, untilAborted } from '../../runtime/base/index.js';
+import { errorCodes, isThemisError, messageOf, untilAborted } from '../../runtime/base/index.js';
+import { compareKeysWithHistory } from './compare-keys.js';
 import { evidenceOf } from './evidence.js';
 import type { ChaosResult } from './report/page.js';
 import {
@@ -41,6 +42,8 @@ export interface EndedRun {
   readonly isSmooth?: boolean;
   /** The check of the run itself: the scenario's steps, or whether the cluster settled. */
   readonly course: ChaosCheck;
+  /** Null if the run has no replicas that it can compare. */
+  readonly replicas: ChaosCheck | null;
 }
 
 /** A failed step is a violation; the histories are still checked. */
@@ -56,9 +59,9 @@ export async function attempt(site: Site, violations: string[], step: () => Prom
 /** Throws THEMIS_ABORTED. */
 export async function judgeRun(run: EndedRun): Promise<ChaosResult> {
   const { site, clients, place, startMs, spans = [] } = run;
-  const { seed, seconds, isKept, workloads } = run.settings;
+  const { seed, seconds, isKept } = run.settings;
   site.deps.note('judging the histories');
-  const judging = Promise.all(workloads.map((name) => judgeWorkload(run, name)));
+  const judging = judgeHistories(run);
   const judged = await untilAborted(site.deps.signal, judging);
   site.throwIfEnded();
   const since = (ms: number): number => Math.round(10 * (ms - startMs)) / 10;
@@ -74,6 +77,7 @@ export async function judgeRun(run: EndedRun): Promise<ChaosResult> {
   });
   const checks = [
     ...judged,
+    ...(run.replicas === null ? [] : [run.replicas]),
     ...[checkOf('errors', errors), checkOf('processes', site.crashes), run.course],
   ];
   const report: ChaosReport = {
@@ -91,16 +95,21 @@ export async function judgeRun(run: EndedRun): Promise<ChaosResult> {
   return { report, timeline: timelineOf(report, calls, events) };
 }
 
-async function judgeWorkload({ site, clients, place }: EndedRun, name: WorkloadName) {
+function judgeHistories({ site, clients, place, settings }: EndedRun): Promise<ChaosCheck[]> {
   const ending: WorkloadEnding = {
     ...place,
     records: (source) => clients.records(source),
     comesTrue: (holds) => site.comesTrue(holds),
   };
-  try {
-    const violations = await allWorkloads[name].judge(clients.records(name), ending);
-    return checkOf(name, violations, evidenceOf(name, clients));
-  } catch (error) {
-    return inconclusive(name, messageOf(error));
-  }
+  const judge = async (name: WorkloadName | 'keys'): Promise<ChaosCheck> => {
+    try {
+      if (name === 'keys') return await compareKeysWithHistory(ending);
+      const violations = await allWorkloads[name].judge(clients.records(name), ending);
+      return checkOf(name, violations, evidenceOf(name, clients));
+    } catch (error) {
+      const isLoss = isThemisError(error) && errorCodes[error.code].status === 'DATA_LOSS';
+      return isLoss ? checkOf(name, [error.message]) : inconclusive(name, messageOf(error));
+    }
+  };
+  return Promise.all([...settings.workloads, 'keys' as const].map(judge));
 }

@@ -1,8 +1,11 @@
 /** Runs workloads and checkers against the user's own cluster; the user injects the faults. */
 
 import { connectWithin } from '../../api/client/index.js';
+import type { Themis } from '../../api/database/index.js';
 import { isThemisError, messageOf, must, untilAborted } from '../../runtime/base/index.js';
 import { machineMs, within } from '../../runtime/io/index.js';
+import { type NodesClock, rangeOf } from '../checker/index.js';
+import { compareAllReplicas } from './compare-replicas.js';
 import { evidenceOf, prolong, showViolation } from './evidence.js';
 import { judgeRun } from './judge-run.js';
 import type { ChaosResult } from './report/page.js';
@@ -10,8 +13,9 @@ import { type ChaosCheck, checkOf, inconclusive } from './report/run-report.js';
 import { Clients } from './rig/clients.js';
 import { type ChaosDeps, chaosWaitMsMax, type Site } from './rig/site.js';
 import { beginRun, type ChaosSettings } from './run-settings.js';
-import { placeIn } from './workloads/all-workloads.js';
-import type { NodesClock, WorkloadContext } from './workloads/workload.js';
+import { placeIn, prefixesOfRun } from './workloads/all-workloads.js';
+import type { WorkloadKeys } from './workloads/reads.js';
+import type { WorkloadContext } from './workloads/workload.js';
 
 export interface UserCluster {
   readonly endpoints: string;
@@ -34,17 +38,21 @@ export async function runAgainst(
   const { seed, seconds, workloads } = settings;
   const { site, shared } = beginRun(settings, deps, '');
   let clients: Clients | null = null;
-  let place: WorkloadContext | null = null;
+  let db: Themis | null = null;
   try {
     const access = certificates === null ? { insecure: true } : { certificates };
     const options = { ...access, timeoutMs: chaosWaitMsMax };
     const connectMs = machineMs();
     const connecting = connectWithin<string, string>(endpoints, options, 0);
-    place = placeIn(await untilAborted(deps.signal, connecting), shared);
+    db = await untilAborted(deps.signal, connecting);
     // Fails at once for a certificate that may not write.
-    const nodesClock = await untilAborted(deps.signal, sampleClock(place, connectMs));
+    const nodesClock = await untilAborted(
+      deps.signal,
+      sampleClock(db.sublevel(shared.name), connectMs),
+    );
     const job = { ...shared, endpoints, certificates, workloads, seed, nodesClock };
     clients = new Clients(site, job);
+    const place = placeIn(db, job, clients.operatorHistory);
     await clients.startAll();
     const startMs = machineMs();
     await clients.work();
@@ -54,22 +62,24 @@ export async function runAgainst(
     await gather(site, clients, settings);
     const endMs = machineMs();
     const course = await settle(site, clients, place);
-    const about = { name: null, summary: endpoints, settings };
+    const replicas = await compareIfPossible(site, { endpoints, certificates });
+    const about = { name: null, summary: endpoints, settings, replicas };
     return await judgeRun({ ...about, site, clients, place, startMs, endMs, course });
   } finally {
     // After Ctrl-C, no call may outlast the removal of the keys, and no saga stay unfinished.
     await clients?.dismiss(dismissalMsMax);
     await site.close();
-    if (place !== null) await removeKeys(place, deps).finally(() => place?.db.close());
+    if (db !== null) await removeKeys(db, shared.name, deps).finally(() => db?.close());
   }
 }
 
 /** A TTL counts from the nodes' clock, which the client has asked for since `connectMs`. */
-async function sampleClock({ keys }: WorkloadContext, connectMs: number): Promise<NodesClock> {
+async function sampleClock(keys: WorkloadKeys, connectMs: number): Promise<NodesClock> {
   const putMs = machineMs();
   await keys.put('clock', '', { ttlMs: sampleTtlMs });
   const doneMs = machineMs();
   const expiresMs = must((await keys.getEntry('clock'))?.expiresMs, 'the value has a time');
+  await keys.del('clock');
   const errorMs = doneMs - connectMs + (doneMs - putMs) + skewMsMax;
   return { offsetMs: expiresMs - sampleTtlMs - putMs, errorMs };
 }
@@ -100,14 +110,18 @@ async function settle(
   }
 }
 
-async function removeKeys(
-  { db, name }: WorkloadContext,
-  { timers, note }: ChaosDeps,
-): Promise<void> {
-  const removed = db
-    .sublevel(name)
-    .clear()
-    .then(() => null, messageOf);
+/** The certificate may lack the role `admin`, a node may still be down, or the data be too large. */
+async function compareIfPossible(site: Site, { endpoints, certificates }: UserCluster) {
+  const access = certificates === null ? ['--insecure'] : ['--certs', certificates];
+  const check = await compareAllReplicas(site, ['--endpoints', endpoints, ...access], 1);
+  if (check.verdict !== 'inconclusive') return check;
+  site.deps.note(`the replicas were not compared: ${check.texts.join(' ')}`);
+  return null;
+}
+
+async function removeKeys(db: Themis, name: string, { timers, note }: ChaosDeps): Promise<void> {
+  const clears = prefixesOfRun(name).map((prefix) => db.clear(rangeOf(prefix)));
+  const removed = Promise.all(clears).then(() => null, messageOf);
   const problem = await within(timers, removalMsMax, removed, () => 'the cluster does not answer');
-  if (problem !== null) note(`keys that begin with !${name}! may be left: ${problem}`);
+  if (problem !== null) note(`keys that contain ${name} may be left: ${problem}`);
 }

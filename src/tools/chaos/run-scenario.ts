@@ -1,6 +1,7 @@
 /** Plays a scenario on a cluster of its own: start, rounds of faults, recovery, verdict. */
 
 import { machineMs } from '../../runtime/io/index.js';
+import { compareAllReplicas } from './compare-replicas.js';
 import { evidenceOf, prolong, showViolation } from './evidence.js';
 import { attempt, judgeRun } from './judge-run.js';
 import type { ChaosResult } from './report/page.js';
@@ -9,7 +10,7 @@ import type { ThemisProgram } from './rig/child-program.js';
 import { Clients, clientHosts } from './rig/clients.js';
 import { founders, OwnCluster } from './rig/own-cluster.js';
 import type { ChaosDeps } from './rig/site.js';
-import { beginRun, type ChaosSettings, localClock } from './run-settings.js';
+import { beginRun, type ChaosSettings } from './run-settings.js';
 import { runShared } from './run-shared.js';
 import {
   type ChaosScenario,
@@ -17,7 +18,7 @@ import {
   Stage,
   type StageDeps,
 } from './scenarios/stage.js';
-import { placeIn } from './workloads/all-workloads.js';
+import { placeIn, prefixesOfRun } from './workloads/all-workloads.js';
 import { workloadNames } from './workloads/workload-names.js';
 
 const roundSeconds = 5;
@@ -48,11 +49,11 @@ export async function runScenario(
     await cluster.start(first, { program, flags: scenario.flags?.(site) ?? [] });
     await cluster.healthy();
     const { addresses: endpoints, certificates, events } = cluster;
-    const job = { ...shared, endpoints, certificates, workloads, seed, nodesClock: localClock() };
+    const job = { ...shared, endpoints, certificates, workloads, seed };
     const clients = new Clients(site, job);
     for (const host of clientHosts) await cluster.route(host);
     await clients.startAll();
-    const place = placeIn(await cluster.operator(), shared);
+    const place = placeIn(await cluster.operator(), shared, clients.operatorHistory);
     const roundMs = 1000 * Math.min(seconds / roundsOf(scenario, seconds), 2 * roundSeconds);
     const records = { spans: [], shots: [], violations: [], earlyHits: site.hits.length };
     const stage: StageDeps = { site, cluster, clients, place, seed, roundMs, ...records };
@@ -63,7 +64,7 @@ export async function runScenario(
     await attempt(site, stage.violations, () => settle(stage));
     const course = checkOf('scenario', stage.violations, evidenceOfFaults(scenario, stage));
     const run = { ...scenario, ...stage, settings: played, startMs, endMs, events, course };
-    return await judgeRun(run);
+    return await judgeRun({ ...run, replicas: await compareAllReplicas(site, cluster.reach()) });
   } finally {
     await cluster?.close();
     await site.close();
@@ -71,10 +72,10 @@ export async function runScenario(
 }
 
 function roundsOf(
-  { roundsMax = Number.POSITIVE_INFINITY }: ChaosScenario,
+  { roundsMin = 1, roundsMax = Number.POSITIVE_INFINITY }: ChaosScenario,
   seconds: number,
 ): number {
-  return Math.min(roundsMax, Math.max(1, Math.floor(seconds / roundSeconds)));
+  return Math.min(roundsMax, Math.max(roundsMin, Math.floor(seconds / roundSeconds)));
 }
 
 /** Plays the planned rounds, and further ones while evidence is missing. A violation ends both. */
@@ -118,9 +119,13 @@ function evidenceOfFaults({ aim, probes = [] }: ChaosScenario, deps: StageDeps):
   ];
 }
 
-async function settle({ site, cluster, clients, place }: StageDeps): Promise<void> {
+async function settle({ site, cluster, clients, place, violations }: StageDeps): Promise<void> {
   cluster.links.heal();
   await clients.rest();
   const isIdle = async () => (await place.db.transactions.list()).length === 0;
   await site.until('every transaction has ended', isIdle);
+  const prefixes = prefixesOfRun(place.name);
+  const keys = await site.retried('all keys are listed', () => place.db.keys().all());
+  const strays = keys.filter((key) => !prefixes.some((prefix) => key.startsWith(prefix)));
+  violations.push(...strays.map((key) => `No client has written ${JSON.stringify(key)}.`));
 }

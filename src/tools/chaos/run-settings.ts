@@ -2,9 +2,9 @@
 import { join } from 'node:path';
 import type { ProtocolName } from '../../protocols/transaction/index.js';
 import { machineMs, nodeClock, seededRandom, systemRandom } from '../../runtime/io/index.js';
+import type { NodesClock } from '../checker/index.js';
 import { type ChaosDeps, Site } from './rig/site.js';
 import type { WorkloadSettings } from './workloads/all-workloads.js';
-import type { NodesClock } from './workloads/workload.js';
 import type { WorkloadName } from './workloads/workload-names.js';
 
 export interface ChaosSettings {
@@ -31,11 +31,16 @@ export function beginRun(settings: ChaosSettings, deps: ChaosDeps, scenario: str
   const name = `themis-chaos-${bytes.toString('hex')}`;
   const choice = seededRandom(settings.seed).stream(`protocol ${scenario}`).below(protocols.length);
   const protocol = settings.protocol ?? protocols[choice] ?? 'two-phase';
-  const shared: WorkloadSettings = { name, protocol, originMs: machineMs() };
+  const shared: WorkloadSettings = {
+    name,
+    protocol,
+    originMs: machineMs(),
+    nodesClock: localClock(),
+  };
   return { site: new Site(deps, join(settings.parentFolder, name), settings.isKept), shared };
 }
 
 /** For nodes or an owner that read this machine's wall clock, which has whole milliseconds. */
-export function localClock(): NodesClock {
+function localClock(): NodesClock {
   return { offsetMs: nodeClock().wallMs() - machineMs(), errorMs: 20 };
 }

@@ -9,7 +9,7 @@ import type { ChaosResult } from './report/page.js';
 import { checkOf, type Evidence } from './report/run-report.js';
 import { Clients, clientHosts } from './rig/clients.js';
 import type { ChaosDeps, Site } from './rig/site.js';
-import { beginRun, type ChaosSettings, localClock } from './run-settings.js';
+import { beginRun, type ChaosSettings } from './run-settings.js';
 import { type ChaosScenario, type FaultSpan, planText } from './scenarios/stage.js';
 import { placeIn } from './workloads/all-workloads.js';
 import type { CallTiming } from './workloads/workload.js';
@@ -33,7 +33,6 @@ export async function runShared(
     endpoints: [],
     certificates: null,
     sharedFolder: store,
-    nodesClock: localClock(),
   };
   const clients = new Clients(site, { ...shared, ...reach, workloads, seed });
   const owners = new Owners(site, clients, seed);
@@ -59,7 +58,8 @@ export async function runShared(
     return await judgeRun({
       ...run,
       settings: { ...settings, workloads },
-      place: placeIn(db, shared),
+      place: placeIn(db, shared, clients.operatorHistory),
+      replicas: null,
     });
   } finally {
     await db?.close();

@@ -1,5 +1,5 @@
 /**
- * checker: checks histories: linearizability of registers, isolation of transactions, watches.
+ * checker: checks histories: linearizability, isolation of transactions, watches, states of keys.
  * Invariants: a verdict depends only on the history; a search that hits a limit never passes.
  */
 export { isAbort } from './isolation/abort.js';
@@ -23,6 +23,16 @@ export {
 } from './isolation/stored-lists.js';
 export type { ListStep, ListSteps, RecordedTransaction } from './isolation/transactions.js';
 export { findWatchAnomalies, type WatchedChange } from './isolation/watch-anomalies.js';
+export {
+  findWrongKeys,
+  type KeyChange,
+  type KeyEvent,
+  type KeyExpiry,
+  type KeySighting,
+  type KeysRead,
+  type NodesClock,
+  writtenKeys,
+} from './keys/key-reads.js';
 export { checkLinearizability } from './linearizability/check.js';
 export { type HistoryEvent, mergedOperationsOf } from './linearizability/history.js';
 export { HistoryRecorder } from './linearizability/history-recorder.js';

@@ -2,13 +2,10 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Themis } from '../../../src/api/database/index.js';
 import { foundingMembers } from '../../../src/protocols/metadata/index.js';
 import { Deferred } from '../../../src/runtime/base/index.js';
-import { nodeTimers, seededRandom } from '../../../src/runtime/io/index.js';
 import { evidenceOf, prolong, showViolation } from '../../../src/tools/chaos/evidence.js';
 import { checkOf, type Evidence } from '../../../src/tools/chaos/report/run-report.js';
-import { placeIn } from '../../../src/tools/chaos/workloads/all-workloads.js';
 import {
   type CommitEntry,
   commits,
@@ -19,10 +16,10 @@ import { firstShards } from '../../../src/tools/chaos/workloads/first-shards.js'
 import { overwrites } from '../../../src/tools/chaos/workloads/overwrites.js';
 import { everyRead, everyWrite } from '../../../src/tools/chaos/workloads/register-calls.js';
 import { snapshots } from '../../../src/tools/chaos/workloads/snapshots.js';
-import type { WorkloadLane } from '../../../src/tools/chaos/workloads/workload.js';
 import { workloadNames } from '../../../src/tools/chaos/workloads/workload-names.js';
 import { step } from '../../../src/tools/checker/linearizability/key-value-model.js';
 import { Machine } from '../cli/in-process.js';
+import { laneOf, placeOf } from './places.js';
 
 const recordsOf = (entries: readonly unknown[]) => ({ records: <T>() => entries as T[] });
 
@@ -113,7 +110,7 @@ test('no node of four has a replica of every shard, so commits run between nodes
 
 test('a commit takes effect once in all shards or in none, and overwrites no put', () =>
   new Machine().use(async (db) => {
-    const place = placeIn(db, { name: 'run', protocol: 'two-phase', originMs: 0 });
+    const place = placeOf(db);
     const ending = { ...place, records: () => [], comesTrue: async () => true };
     const cases = [
       ['done', 'done', 'P T T', ''],
@@ -169,17 +166,6 @@ test('a snapshot and its watch show each write once; a watch that lags is no evi
     assert.is(evidenceOf('snapshots', recordsOf(entries))[0]?.found, found, a);
   }
 });
-
-function laneOf<Entry>(db: Themis, record: (entry: Entry) => void): WorkloadLane<Entry> {
-  return {
-    ...placeIn(db, { name: 'run', protocol: 'two-phase', originMs: 0 }),
-    ...{ number: 0, seat: 0, random: seededRandom(1).stream('lane'), timers: nodeTimers() },
-    nodesClock: { offsetMs: 0, errorMs: 0 },
-    sleep: async () => undefined,
-    record,
-    finished: () => undefined,
-  };
-}
 
 test('every kind of read and write of a register does what its operation says', () =>
   new Machine().use(async (db) => {

@@ -57,6 +57,32 @@ test('the hit of a code probe survives a broken disk and a kill', () => {
   assert.is(readFileSync(join(cwd, 'probes'), 'utf8'), 'copy installed\n');
 });
 
+const heldStep = `
+  import * as fs from 'node:fs';
+  import { holdAt } from '${new URL('../../../src/runtime/base/index.js', import.meta.url)}';
+  const held = holdAt('split: closed');
+  console.log(holdAt('split: copied'), await Promise.race([held, 'waits']));
+  fs.renameSync('released', 'node-1.faults');
+  await held;`;
+
+test('a step waits at a held point until its release, and names its host', () => {
+  const cwd = temporaryFolder();
+  const faults = { clockMs: 0, disk: { kind: 'working' }, detours: {} };
+  writeFileSync(join(cwd, 'node.mjs'), heldStep);
+  writeFileSync(
+    join(cwd, 'node-1.faults'),
+    JSON.stringify({ ...faults, holds: ['split: closed'] }),
+  );
+  writeFileSync(join(cwd, 'released'), JSON.stringify({ ...faults, holds: [] }));
+  const words = ['--import', workerUrls.faults.href, 'node.mjs'];
+  const out = execFileSync(process.execPath, words, {
+    cwd,
+    env: { CHAOS_FAULTS: 'node-1.faults' },
+  });
+  assert.is(`${out}`, 'null waits\n');
+  assert.is(readFileSync(join(cwd, 'probes'), 'utf8'), 'split: closed at node-1\n');
+});
+
 const killedWriter = `
   import * as fs from 'node:fs';
   const { O_DSYNC, O_RDWR } = fs.constants;

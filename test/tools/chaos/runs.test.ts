@@ -43,7 +43,12 @@ test('a client and a leader are killed in a commit, and every checker passes', a
       ['hits of "transaction part restored"', true],
     ],
   );
-  assert.ok(checks.some(({ name }) => name === 'watch'));
+  for (const wanted of ['watch', 'keys', 'replicas']) {
+    assert.ok(
+      checks.some(({ name }) => name === wanted),
+      wanted,
+    );
+  }
   assert.ok(availability > 0 && availability <= 1);
   assert.match(readFileSync(join(cwd, 'themis-chaos.html'), 'utf8'), /<svg class="timeline"/);
   assert.equal(readdirSync(cwd), ['themis-chaos.html']);
@@ -77,6 +82,7 @@ test('in a cluster of the user it touches only its own keys, and deletes them', 
     assert.is(exit, 0, out + err);
     assert.match(out, /^your cluster: passed\n {2}availability .*\n {2}longest gap /);
     assert.match(out, /^sagas +passed +[1-9]/m);
+    assert.match(out, /^replicas +passed/m);
     const short = await runCli([...words, '--extra-seconds', '0', '--workloads', 'expiry'], {
       cwd,
     });

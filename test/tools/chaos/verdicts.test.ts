@@ -10,13 +10,13 @@ import {
   worstOf,
 } from '../../../src/tools/chaos/report/run-report.js';
 import { timelineOf } from '../../../src/tools/chaos/report/timeline.js';
-import { placeIn } from '../../../src/tools/chaos/workloads/all-workloads.js';
 import { findLeaseViolations } from '../../../src/tools/chaos/workloads/leases.js';
 import { watch } from '../../../src/tools/chaos/workloads/lists-and-bank.js';
 import { sagas } from '../../../src/tools/chaos/workloads/sagas.js';
 import { type CallTiming, isDefect } from '../../../src/tools/chaos/workloads/workload.js';
 import { findInCopy, writes } from '../../../src/tools/chaos/workloads/writes.js';
 import { Machine } from '../cli/in-process.js';
+import { placeOf } from './places.js';
 
 type LeaseEntries = Parameters<typeof findLeaseViolations>[0];
 
@@ -51,7 +51,7 @@ test('leases: tokens rise, signals do not overlap, and old holders do not write'
 
 test('writes, copies and sagas are judged by the keys of the store', () =>
   new Machine().use(async (db) => {
-    const place = placeIn(db, { name: 'run', protocol: 'two-phase', originMs: 0 });
+    const place = placeOf(db);
     const ending = { ...place, records: () => [], comesTrue: async () => true };
     for (const key of ['write/1', 'write/3']) await place.keys.put(key, key.padEnd(100, '.'));
     const entry = (n: number, outcome: 'done' | 'refused' = 'done') => {
@@ -154,7 +154,7 @@ test('a wrong command line is refused before anything starts', async () => {
 test('watch: records that cannot be judged are no pass', async () => {
   await new Machine().use(async (db) => {
     const judged = watch.judge([], {
-      ...placeIn(db, { name: 'run', protocol: 'two-phase', originMs: 0 }),
+      ...placeOf(db),
       generation: () => 0,
       records: (source) => (source === 'watch' ? JSON.parse('[torn') : []),
       // In a run, a failure is a reason to wait.

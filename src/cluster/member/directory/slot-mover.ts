@@ -22,7 +22,14 @@ import {
   slotOf,
 } from '../../../protocols/metadata/index.js';
 import { nameOf, readCommand } from '../../../protocols/transaction/index.js';
-import { harmless, isThemisError, must, probe, ThemisError } from '../../../runtime/base/index.js';
+import {
+  harmless,
+  holdAt,
+  isThemisError,
+  must,
+  probe,
+  ThemisError,
+} from '../../../runtime/base/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
 import {
   BlobReference,
@@ -79,6 +86,7 @@ export class SlotMover {
     const taken = await this.#take();
     if (taken === null) return;
     if (taken.move.phase === 'copying') await this.#copy(taken);
+    await holdAt('split: published');
     await this.#clear(taken.move.from);
     await this.#update(({ move }) => {
       return move?.phase === 'clearing' ? { move: { ...move, phase: 'done' } } : {};
@@ -128,12 +136,14 @@ export class SlotMover {
       isNear = await catchUp();
       await to.written;
     }
+    await holdAt('split: copied');
     const generation = generationOf(source) + 1;
     const last = await movesOf(from, (moves) => moves.end(generation, slots));
     await this.#copyRest(from, to, slots, { upTo, last });
     await this.#copyFloor(shardNumber(move.from, generation), to);
     await to.written;
     await movesOf(to.leader, (moves) => moves.end(move.attempt + 1, []));
+    await holdAt('split: closed');
     const [kept, moved] = [
       shardNumber(move.from, generation),
       shardNumber(move.to, move.attempt + 1),

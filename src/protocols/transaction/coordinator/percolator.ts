@@ -9,6 +9,8 @@
  * No shard logs its part before all have locked their keys. So a shard that has neither lock nor
  * record of a transaction never will log a part, and needs no abort record.
  */
+
+import { holdAt } from '../../../runtime/base/index.js';
 import {
   abortAll,
   type CrossShardCommit,
@@ -32,6 +34,8 @@ export async function commitInOneRound(commit: CrossShardCommit<StagingShard>): 
     abortAll(commit);
     throw nothingWritten(error);
   }
+  const beforeDecision = holdAt('commit: prepared');
+  if (beforeDecision !== null) await beforeDecision;
   const numbers = others.map(({ number }) => number);
   const staged = await Promise.allSettled(
     shards.map((shard) => shard.stage(name, home.number, shard === home ? numbers : [])),
@@ -46,6 +50,8 @@ export async function commitInOneRound(commit: CrossShardCommit<StagingShard>): 
   }
   // The outcome is unknown, because a part may be logged. Orphan recovery resolves it.
   if (failures.length > 0) throw failures[0];
+  const afterDecision = holdAt('commit: decided');
+  if (afterDecision !== null) await afterDecision;
   finishAll(shards, name, () => {
     for (const shard of shards) shard.forget(name).catch(leftToRecovery);
   });

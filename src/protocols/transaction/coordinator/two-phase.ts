@@ -10,6 +10,8 @@
  *
  * A failure before step 2 aborts the attempt, and the shards release their locks.
  */
+
+import { holdAt } from '../../../runtime/base/index.js';
 import {
   abortAll,
   allEnded,
@@ -28,6 +30,8 @@ export async function commitOverShards(commit: CrossShardCommit): Promise<void> 
     if (locked !== null) await locked;
     // A prepare in flight can be aborted only after it has settled.
     await allEnded(others.map((shard) => shard.prepare(name, home.number)));
+    const beforeDecision = holdAt('commit: prepared');
+    if (beforeDecision !== null) await beforeDecision;
     if (commit.outlast !== undefined) await commit.outlast();
   } catch (error) {
     abortAll(commit);
@@ -43,5 +47,7 @@ export async function commitOverShards(commit: CrossShardCommit): Promise<void> 
     if (isNeverLogged(error)) abortAll(commit);
     throw error;
   }
+  const afterDecision = holdAt('commit: decided');
+  if (afterDecision !== null) await afterDecision;
   finishAll([home, ...others], name, () => home.forget(name).catch(leftToRecovery));
 }

@@ -2,7 +2,7 @@
  * Resolves abandoned transactions, in batches. A shard with a prepared part asks the home shard for
  * the outcome, and a home shard with a commit record sends the commit to the other shards.
  */
-import { must, probe } from '../../../runtime/base/index.js';
+import { holdAt, must, probe } from '../../../runtime/base/index.js';
 import { OrphanQueue } from './orphan-queue.js';
 import { isStagedAtHome, type Part, type PartEnd } from './part-state.js';
 import type { TransactionPeer } from './shard-commits.js';
@@ -81,6 +81,8 @@ export class Orphans {
         else known.push(transaction);
       }
     }
+    const held = holdAt('commit: recovery');
+    if (held !== null) await held;
     const missing = new Set<string>();
     const questions = Array.from(asked, async ([shard, wanted]) => {
       const answers = await reach?.(shard).areStaged(wanted);
@@ -118,9 +120,13 @@ export class Orphans {
       }
       await this.#deps.finishAll(ends);
       if (operations.length > 0) return;
+      const held = holdAt('commit: recovery');
+      if (held !== null) await held;
       probe('home finished an abandoned commit');
       await Promise.all(state.others.map((shard) => reach(shard).finishAll(ends)));
     } else {
+      const held = holdAt('commit: recovery');
+      if (held !== null) await held;
       probe('home asked for an outcome');
       const answers = await reach(state.home).areCommitted(transactions);
       const ends = transactions.map((transaction, at) => {

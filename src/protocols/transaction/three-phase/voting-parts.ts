@@ -6,7 +6,14 @@
  * shards take over in the order of their positions, so that elections rarely collide.
  */
 
-import { assert, evictOldest, inLanes, isThemisError, must } from '../../../runtime/base/index.js';
+import {
+  assert,
+  evictOldest,
+  holdAt,
+  inLanes,
+  isThemisError,
+  must,
+} from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { pause, type Timers } from '../../../runtime/io/index.js';
 import type { CommandOperation } from '../common/command-operations.js';
@@ -412,6 +419,8 @@ export class VotingParts {
     part.sweepsLeft = sweepsRestored + position.place;
     const voters = this.#votersOf(transaction, part);
     const number = Math.max(vote.elected, part.elected) + 1;
+    const held = holdAt('commit: recovery');
+    if (held !== null) await held;
     const ending = await elect(voters, number);
     const verdict = verdictOf(ending);
     if (ending.kind === 'open') part.elected = Math.max(number, ending.elected);

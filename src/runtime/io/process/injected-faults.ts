@@ -6,10 +6,10 @@
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { Socket } from 'node:net';
-import { dirname, join } from 'node:path';
+import { dirname, join, parse } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { isMainThread } from 'node:worker_threads';
-import { reachedProbes } from '../../base/index.js';
+import { type HoldPoint, type HoldRequest, reachedHolds, reachedProbes } from '../../base/index.js';
 import { nodeFileSystem } from '../files/file-system-node.js';
 import { block } from '../files/windows-files.js';
 import { SystemError } from '../system-error.js';
@@ -30,6 +30,8 @@ export interface InjectedFaults {
   readonly disk: InjectedDisk;
   /** Connections to each of these ports go to another one, where a proxy listens. */
   readonly detours: Readonly<Record<string, number>>;
+  /** Steps wait at these points. */
+  readonly holds: readonly HoldPoint[];
 }
 
 const rereadMs = 10;
@@ -46,6 +48,7 @@ export function injectFaults(file: string): void {
     return faults;
   };
   recordProbes(join(dirname(file), 'probes'));
+  holdSteps(parse(file).name, () => current().holds);
   const { now } = Date;
   Date.now = () => now() + current().clockMs;
   injectIntoLog(() => current().disk);
@@ -61,6 +64,19 @@ export function injectFaults(file: string): void {
 function recordProbes(path: string): void {
   const [{ writeSync }, descriptor] = [fs, fs.openSync(path, 'a')];
   reachedProbes.subscribe((name) => writeSync(descriptor, `${name}\n`));
+}
+
+/** Reports each step that waits like the hit of a probe, as `<point> at <host>`. */
+function holdSteps(host: string, holds: () => readonly HoldPoint[]): void {
+  const released = async (point: HoldPoint): Promise<void> => {
+    while (holds().includes(point)) await new Promise((resolve) => setTimeout(resolve, rereadMs));
+  };
+  reachedHolds.subscribe((message) => {
+    const request = message as HoldRequest;
+    if (!holds().includes(request.point)) return;
+    reachedProbes.publish(`${request.point} at ${host}`);
+    request.released = released(request.point);
+  });
 }
 
 function injectIntoLog(disk: () => InjectedDisk): void {

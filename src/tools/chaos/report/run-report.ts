@@ -19,7 +19,7 @@ export interface Evidence {
 }
 
 export interface ChaosCheck {
-  /** A workload, or `errors`, `processes`, `scenario`. */
+  /** A workload, or `keys`, `replicas`, `errors`, `processes`, `scenario`. */
   readonly name: string;
   readonly verdict: ChaosVerdict;
   readonly violations: number;

@@ -2,8 +2,9 @@
 
 import { must } from '../../../runtime/base/index.js';
 import { readWhole, withFile, within } from '../../../runtime/io/index.js';
-import type { AimName } from '../workloads/all-workloads.js';
+import { type AimName, allAims } from '../workloads/all-workloads.js';
 import type { ClientJob, ClientOrder, ClientReply } from '../workloads/client.js';
+import { KeyRecorder } from '../workloads/key-recorder.js';
 import type { RecordSource } from '../workloads/workload.js';
 import type { ChildProgram } from './child-program.js';
 import type { Site } from './site.js';
@@ -22,6 +23,8 @@ interface ClientLife {
 }
 
 export class Clients {
+  /** Adds the operator's writes to the history of the keys. */
+  readonly operatorHistory = new KeyRecorder('operator', (event) => this.#add('keys', event));
   readonly #site: Site;
   readonly #job: SharedJob;
   readonly #lives = new Map<string, ClientLife>();
@@ -29,7 +32,8 @@ export class Clients {
   readonly #files = new Map<string, number>();
   readonly #records = new Map<RecordSource, unknown[]>();
   #probes = 0;
-  #aims = 0;
+  /** By workload, whose aimed calls get consecutive lanes. */
+  readonly #nextAimLanes = new Map<RecordSource, number>();
 
   constructor(site: Site, job: SharedJob) {
     this.#site = site;
@@ -71,7 +75,10 @@ export class Clients {
 
   /** Resolves as soon as the client's calls are ready for the fault. They go on until `cease`. */
   aim(host: string, name: AimName): Promise<void> {
-    return this.#order(host, `aim ${name} ${firstAimLane + this.#aims++}`, 'aiming');
+    const { workload } = allAims[name];
+    const lane = this.#nextAimLanes.get(workload) ?? firstAimLane;
+    this.#nextAimLanes.set(workload, lane + 1);
+    return this.#order(host, `aim ${name} ${lane}`, 'aiming');
   }
 
   cease(host: string): void {
@@ -103,6 +110,12 @@ export class Clients {
   records<T>(source: RecordSource): readonly T[] {
     for (const [path, offset] of this.#files) this.#readOn(path, offset);
     return (this.#records.get(source) ?? []) as T[];
+  }
+
+  #add(source: RecordSource, record: unknown): void {
+    const own = this.#records.get(source) ?? [];
+    this.#records.set(source, own);
+    own.push(record);
   }
 
   /** Resolves when one of the clients has written to every shard since this call. */
@@ -140,9 +153,7 @@ export class Clients {
       this.#files.set(path, offset + length);
       for (const line of read.toString('utf8', 0, length).split('\n').slice(0, -1)) {
         const [source, record] = JSON.parse(line) as [RecordSource, unknown];
-        const own = this.#records.get(source) ?? [];
-        this.#records.set(source, own);
-        own.push(record);
+        this.#add(source, record);
       }
     });
   }

@@ -1,7 +1,7 @@
 /** The folder, the child processes and the waits of one run. Closing it ends them all. */
 
 import { join } from 'node:path';
-import { messageOf, ThemisError } from '../../../runtime/base/index.js';
+import { type HoldPoint, messageOf, ThemisError } from '../../../runtime/base/index.js';
 import {
   type FileSystem,
   type InjectedFaults,
@@ -39,6 +39,7 @@ export class Site {
   readonly #isKept: boolean;
   readonly #processes = new Set<ChildProgram>();
   readonly #faults = new Map<string, InjectedFaults>();
+  readonly #holds = new Set<HoldPoint>();
   #isClosed = false;
 
   /** Makes `folder`. Throws THEMIS_FOLDER_INVALID. */
@@ -61,11 +62,18 @@ export class Site {
   }
 
   /** Changes the faults of a host; its process applies them within 10 ms. */
-  inject(host: string, change: Partial<InjectedFaults>): void {
-    const none: InjectedFaults = { clockMs: 0, disk: { kind: 'working' }, detours: {} };
-    const faults = { ...none, ...this.#faults.get(host), ...change };
+  inject(host: string, change: Partial<Omit<InjectedFaults, 'holds'>>): void {
+    const none: InjectedFaults = { clockMs: 0, disk: { kind: 'working' }, detours: {}, holds: [] };
+    const faults = { ...none, ...this.#faults.get(host), ...change, holds: [...this.#holds] };
     this.#faults.set(host, faults);
     replaceFile(this.deps.fileSystem, this.path(`${host}.faults`), JSON.stringify(faults));
+  }
+
+  /** Has the steps of all processes wait at the point, or go on. */
+  hold(point: HoldPoint, isHeld: boolean): void {
+    if (isHeld) this.#holds.add(point);
+    else this.#holds.delete(point);
+    for (const host of this.#faults.keys()) this.inject(host, {});
   }
 
   /** The hits of code probes in all processes so far, in order; see injected-faults.ts. */
@@ -94,12 +102,24 @@ export class Site {
   }
 
   /** Runs a command to its end, and returns its output. Throws THEMIS_TASK_FAILED. */
-  async command(...words: readonly string[]): Promise<string> {
+  command(...words: readonly string[]): Promise<string> {
+    return this.#run(words, (end) => end === 0);
+  }
+
+  /** Returns the result of a command whose exit code is a verdict. Throws THEMIS_TASK_FAILED. */
+  async answer<T>(...words: readonly string[]): Promise<T> {
+    return JSON.parse(await this.#run([...words, '--json'], (_, lines) => lines.length > 0));
+  }
+
+  async #run(
+    words: readonly string[],
+    hasResult: (end: number | string, lines: readonly string[]) => boolean,
+  ): Promise<string> {
     const lines: string[] = [];
     const child = this.start(words, (line) => lines.push(line));
     const name = `themis ${words.slice(0, 2).join(' ')}`;
     const end = await this.within(`${name} ends`, child.closed);
-    if (end === 0) return lines.join('\n');
+    if (hasResult(end, lines)) return lines.join('\n');
     throw new ThemisError('THEMIS_TASK_FAILED', `${name} failed (${end}): ${child.errors.trim()}`);
   }
 

@@ -8,17 +8,15 @@ import { machineMs } from '../../../runtime/io/index.js';
 import { clientHosts } from '../rig/clients.js';
 import { founders } from '../rig/own-cluster.js';
 import { committingAt } from '../workloads/commits.js';
-import { firstShardOf, firstShards } from '../workloads/first-shards.js';
+import { firstShardOf } from '../workloads/first-shards.js';
 import type { LeaseEntry } from '../workloads/leases.js';
 import { findInStore } from '../workloads/writes.js';
-import { makeEveryCall, splitShard, splitsMax } from './operations.js';
+import { makeEveryCall } from './operations.js';
 import { killed, killedClient, stoppedClient } from './process-faults.js';
 import type { ChaosScenario, Stage } from './stage.js';
 
 /** Stretches a commit over several shards to some tens of milliseconds, so that a kill lands in it. */
 const commitDelayMs = 15;
-/** Keeps a transaction prepared for longer than the last steps of a split take. */
-const decisionDelayMs = 400;
 /** Long enough for acknowledgements to overtake the sync, and shorter than a stalled log. */
 const syncMs = 300;
 /** With `patientNodes`, a leader outlasts a late link, and takes this long to notice a cut. */
@@ -81,19 +79,6 @@ async function killInHalfLoggedCommit(stage: Stage): Promise<void> {
     cluster.links.heal();
     await clients.writesGoOn().finally(restart);
   });
-}
-
-/** The first shard decides the commits. Its messages are late, so the others stay prepared. */
-async function splitInCommit(stage: Stage): Promise<void> {
-  const { events, links, nodes } = stage.cluster;
-  const [first, ...others] = firstShards;
-  const [client, shard, seen] = [stage.client(), stage.pick(others), events.length];
-  const { host } = await stage.leader(first);
-  links.disturb([host], nodes, { delayMs: decisionDelayMs });
-  const ending = () => events.slice(seen).find(({ event }) => event === 'split ended');
-  const cease = await committing(stage, client);
-  await splitShard(stage, () => stage.soon(() => ending() !== undefined).then(cease), shard);
-  shootAtCommit(stage, client, ending()?.atMs ?? 0);
 }
 
 /** The holder commits after the stop, with a token that was checked before it. */
@@ -234,16 +219,6 @@ export const aimedScenarios: readonly ChaosScenario[] = [
     flags: patientNodes,
     ...inCommit,
     probes: ['half-logged commit aborted'],
-  },
-  {
-    name: 'split-in-commit',
-    summary: 'a shard is split while transactions are prepared there',
-    round: splitInCommit,
-    flags: patientNodes,
-    roundsMax: splitsMax,
-    needs: 'commits',
-    aim: { what: 'splits during a commit', needed: 1 },
-    isSpread: true,
   },
   {
     name: 'lease-holder-stop',

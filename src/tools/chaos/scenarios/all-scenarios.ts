@@ -12,6 +12,8 @@ import {
 import { operationScenarios, restartNode, splitShard, splitsMax } from './operations.js';
 import { killClient, killNode, processScenarios, stopClient, stopNode } from './process-faults.js';
 import type { ListedScenario, Stage } from './stage.js';
+import { tableDamage } from './table-damage.js';
+import { windowScenarios } from './windows.js';
 
 const nodeFaults: readonly ((stage: Stage) => Promise<void>)[] = [
   async (stage) => killNode(stage, await stage.leader()),
@@ -41,8 +43,10 @@ export const chaosScenarios: readonly ListedScenario[] = [
   },
   ...processScenarios,
   ...aimedScenarios,
+  ...windowScenarios,
   ...networkScenarios,
   ...machineScenarios,
+  tableDamage,
   ...operationScenarios,
   ...disasterScenarios,
   {

@@ -1,7 +1,6 @@
 /** Scenarios in which a majority is unreachable or lost, or a store is restored. */
 import { machineMs, nodeClock } from '../../../runtime/io/index.js';
 import { clientHosts } from '../rig/clients.js';
-import { placeIn } from '../workloads/all-workloads.js';
 import { findInCopy, type WriteEntry } from '../workloads/writes.js';
 import { killed, killNode } from './process-faults.js';
 import type { ChaosScenario, Stage } from './stage.js';
@@ -75,11 +74,11 @@ async function restoreIntoNew(stage: Stage, words: string[], earliestMs: number,
       .then(() => target.end([victim], 'SIGKILL'));
     await Promise.all([restored, killing]);
   });
-  const copy = placeIn(await target.operator(), { ...deps.place, originMs: 0 });
+  const copy = (await target.operator()).sublevel(deps.place.name);
   const writes = clients.records<WriteEntry>('writes');
-  const wrong = await findInCopy(copy.keys, writes, earliestMs, latestMs);
+  const wrong = await findInCopy(copy, writes, earliestMs, latestMs);
   deps.violations.push(...wrong.map((text) => `in the restored cluster: ${text}`));
-  const { length } = await copy.keys.iterator({ gte: 'ballast/', lt: 'ballast0' }).all();
+  const { length } = await copy.iterator({ gte: 'ballast/', lt: 'ballast0' }).all();
   const expected = ballast.batches * ballast.keys;
   stage.expect(length === expected, `The restored cluster has ${length} of ${expected} old keys.`);
   await target.end(target.nodes, 'SIGKILL');
@@ -125,7 +124,7 @@ export const disasterScenarios: readonly ChaosScenario[] = [
     summary: 'two of three nodes are lost with their folders; themis cluster recover goes on',
     round: loseMajority,
     // Watches have to start over after a recovery, and one node has too few fragments.
-    without: ['watch', 'overwrites'],
+    without: ['watch', 'overwrites', 'shapes'],
     roundsMax: 1,
   },
   {

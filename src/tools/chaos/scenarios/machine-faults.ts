@@ -94,13 +94,15 @@ export const machineScenarios: readonly ChaosScenario[] = [
     summary: 'the clocks of two nodes step apart by up to eight minutes, and back',
     round: (stage) => stepClocks(stage, founders),
     // Values expire by the clocks of the nodes, which have to agree.
-    without: ['expiry'],
+    without: ['expiry', 'shapes', 'collections'],
     isSmooth: true,
   },
   {
     name: 'client-clock-steps',
     summary: 'the same for two clients',
     round: (stage) => stepClocks(stage, clientHosts),
+    // Jobs are due by the clocks of the clients.
+    without: ['queue'],
   },
   {
     name: 'disk-slow',

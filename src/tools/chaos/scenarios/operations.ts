@@ -37,9 +37,12 @@ export async function splitShard(
   const before = await filled();
   await stage.act(`split shard ${shard}`, [], async () => {
     // Faults may delay the reply; the wait below checks whether the split has begun.
-    await stage.operate('shard', 'split', shard).catch((error: unknown) => {
-      if (!messageOf(error).includes('THEMIS_OUTCOME_UNKNOWN')) throw error;
-    });
+    const begin = () =>
+      stage.operate('shard', 'split', shard).catch((error: unknown) => {
+        if (!messageOf(error).includes('THEMIS_OUTCOME_UNKNOWN')) throw error;
+      });
+    // It is refused while the split before still deletes its copies.
+    await stage.site.retried('the split begins', begin);
     await meanwhile?.(shard);
     await stage.site.until(`shard ${shard} is split`, async () => (await filled()) > before);
   });
@@ -63,7 +66,7 @@ async function killWhileSplitting(stage: Stage, shard: number): Promise<void> {
   }
 }
 
-function holders(groups: readonly GroupStatus[], shard: number): number[] {
+export function holders(groups: readonly GroupStatus[], shard: number): number[] {
   return groups.find(({ group }) => group === shard)?.replicas.map(({ node }) => node) ?? [];
 }
 
@@ -152,7 +155,16 @@ export const operationScenarios: readonly ChaosScenario[] = [
     roundsMax: 1,
     isUpgrade: true,
     // Earlier releases lack leases, and promise less about expiries, commits and watches.
-    without: ['leases', 'commits', 'expiry', 'snapshots', 'overwrites'],
+    without: [
+      'leases',
+      'commits',
+      'expiry',
+      'snapshots',
+      'overwrites',
+      'shapes',
+      'collections',
+      'queue',
+    ],
   },
   {
     name: 'shard-split',

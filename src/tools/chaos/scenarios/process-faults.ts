@@ -47,7 +47,7 @@ export function stoppedClient({ clients }: Stage, host: string) {
   return () => clients.signal(host, 'SIGCONT');
 }
 
-function stopped({ cluster }: Stage, hosts: readonly string[]) {
+export function stopped({ cluster }: Stage, hosts: readonly string[]) {
   for (const host of hosts) cluster.signal(host, 'SIGSTOP');
   return () => {
     for (const host of hosts) cluster.signal(host, 'SIGCONT');

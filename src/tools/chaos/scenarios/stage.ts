@@ -20,6 +20,8 @@ export interface ChaosScenario {
   readonly round: (stage: Stage) => Promise<void>;
   /** Default: one round every five seconds. */
   readonly roundsMax?: number;
+  /** Rounds that are played however short the run is. Default: 1. */
+  readonly roundsMin?: number;
   /** No put may fail. Transactions and scans may fail, but only with a retryable error. */
   readonly isSmooth?: boolean;
   /** The run needs so many rounds whose fault hit its aim; each round calls `Stage.shot`. */

@@ -2,14 +2,20 @@
 import type { Themis } from '../../../api/database/index.js';
 import type { ProtocolName } from '../../../protocols/transaction/index.js';
 import { machineMs } from '../../../runtime/io/index.js';
-import { commitBehindPuts, commits, keepCommitting } from './commits.js';
+import type { NodesClock } from '../../checker/index.js';
+import { collectionPrefixes, collections } from './collections.js';
+import { commitBeforeRivals, commitBehindPuts, commits, keepCommitting } from './commits.js';
 import { expiry } from './expiry.js';
+import type { KeyRecorder } from './key-recorder.js';
 import { holdBeforeCommit, leases } from './leases.js';
 import { bank, lists, watch } from './lists-and-bank.js';
 import { overwrites } from './overwrites.js';
+import { queue, queuePrefix } from './queue.js';
+import { recordedKeys } from './recorded-keys.js';
 import { everyRead, everyWrite } from './register-calls.js';
 import { keepCalling, registers, writeRegisters } from './registers.js';
 import { sagas } from './sagas.js';
+import { fireVolley, shapes } from './shapes.js';
 import { snapshots } from './snapshots.js';
 import type { AimedCalls, Workload, WorkloadContext } from './workload.js';
 import type { WorkloadName } from './workload-names.js';
@@ -27,12 +33,17 @@ export const allWorkloads: Readonly<Record<WorkloadName, Workload<unknown>>> = {
   expiry,
   snapshots,
   overwrites,
+  shapes,
+  collections,
+  queue,
 };
 
 /** The calls at which a fault aims, and the workload that judges them. */
 export const allAims = {
   commits: { workload: 'commits', calls: keepCommitting },
   'held-commit': { workload: 'commits', calls: commitBehindPuts },
+  'open-commits': { workload: 'commits', calls: commitBeforeRivals },
+  volley: { workload: 'shapes', calls: fireVolley },
   'every-read': { workload: 'registers', calls: keepCalling(everyRead) },
   'every-write': { workload: 'registers', calls: keepCalling(everyWrite) },
   writes: { workload: 'registers', calls: writeRegisters },
@@ -49,14 +60,22 @@ export interface WorkloadSettings {
   readonly protocol: ProtocolName;
   /** On the machine's monotonic clock. */
   readonly originMs: number;
+  readonly nodesClock: NodesClock;
 }
 
 const generationMs = 2_000;
 
 export function placeIn(
   db: Themis,
-  { name, protocol, originMs }: WorkloadSettings,
+  { name, protocol, originMs, nodesClock }: WorkloadSettings,
+  history: KeyRecorder,
 ): WorkloadContext {
   const generation = () => Math.floor((machineMs() - originMs) / generationMs);
-  return { db, keys: db.sublevel(name), name, protocol, generation };
+  const keys = recordedKeys(db.sublevel(name), history);
+  return { db, keys, name, protocol, nodesClock, history, generation };
+}
+
+/** Every key of a run begins with one of these. */
+export function prefixesOfRun(name: string): string[] {
+  return [`!${name}!`, ...collectionPrefixes(name), queuePrefix(name)];
 }

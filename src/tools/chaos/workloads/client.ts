@@ -1,6 +1,6 @@
 /** A client process of a run: it follows orders, makes calls, and writes each record at once. */
 import { connect } from '../../../api/client/index.js';
-import { open } from '../../../api/database/index.js';
+import { open, type Themis } from '../../../api/database/index.js';
 import {
   appender,
   type FileSystem,
@@ -16,11 +16,11 @@ import {
   placeIn,
   type WorkloadSettings,
 } from './all-workloads.js';
+import { KeyRecorder } from './key-recorder.js';
 import { watchLists } from './lists-and-bank.js';
 import { registerCounterSaga } from './sagas.js';
 import {
   type CallTiming,
-  type NodesClock,
   outcomeOfCall,
   type RecordSource,
   type WorkloadContext,
@@ -35,7 +35,6 @@ export interface ClientJob extends WorkloadSettings {
   readonly sharedFolder?: string;
   readonly workloads: readonly WorkloadName[];
   readonly seed: number;
-  readonly nodesClock: NodesClock;
   readonly seat: number;
   /** Counts the client processes of the run. */
   readonly life: number;
@@ -79,7 +78,7 @@ export async function runChaosClient(job: ClientJob, deps: ChaosClientDeps): Pro
     ? connect<string, string>(endpoints, options)
     : open<string, string>(sharedFolder, { shared: true }));
   try {
-    const client = new ChaosClient(job, deps, placeIn(db, job));
+    const client = new ChaosClient(job, deps, db);
     if (workloads.includes('sagas')) registerCounterSaga(client.place);
     const watch =
       workloads.includes('watch') && job.seat === 0
@@ -101,10 +100,11 @@ class ChaosClient {
   /** The lane of the aimed calls that are to go on. */
   #aimLane: number | null = null;
 
-  constructor(job: ClientJob, deps: ChaosClientDeps, place: WorkloadContext) {
+  constructor(job: ClientJob, deps: ChaosClientDeps, db: Themis) {
     this.#job = job;
     this.#deps = deps;
-    this.place = place;
+    const history = new KeyRecorder(`${job.life}`, (event) => this.record('keys', event));
+    this.place = placeIn(db, job, history);
     this.#append = appender(deps.fileSystem.open(job.file, { access: 'read-write' }));
   }
 
@@ -181,13 +181,12 @@ class ChaosClient {
   }
 
   #laneOf(workload: WorkloadName, number: number): WorkloadLane<unknown> {
-    const { seed, seat, nodesClock } = this.#job;
+    const { seed, seat } = this.#job;
     return {
       ...this.place,
       number,
       seat,
       random: seededRandom(seed).stream(`${workload} ${number}`),
-      nodesClock,
       timers: this.#deps.timers,
       sleep: (ms) => pause(this.#deps.timers, ms),
       record: (entry) => this.record(workload, entry),

@@ -1,14 +1,16 @@
 /**
- * Transactions that append `T` to a new key in every shard. While one commits, a plain put writes
- * `P` to one of its keys, and so meets its lock. In the end each transaction must have taken effect
- * once in all shards or in none, and no put may be overwritten by a transaction that missed it.
+ * Transactions that append `T` to a new key in several shards. While one commits, a plain put
+ * writes `P` to one of its keys, and so meets its lock. In the end each transaction must have
+ * taken effect once in all its shards or in none, and no put may be overwritten by a transaction
+ * that missed it.
  */
-import { must } from '../../../runtime/base/index.js';
+import { Deferred, must } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { machineMs } from '../../../runtime/io/index.js';
 import { rangeOf } from '../../checker/index.js';
-import { firstShardOf, firstShards } from './first-shards.js';
-import { shuffled } from './reads.js';
+import { drawFillers, drawShards } from './draws.js';
+import { firstShards, keyInShard } from './first-shards.js';
+import { shuffled, type WorkloadWrite } from './reads.js';
 import {
   type AimedCalls,
   type TimedCall,
@@ -34,6 +36,7 @@ export interface CommitEntry {
 
 /** Enough that a fault finds a commit in each of its phases. */
 const commitsAtOnce = 8;
+const openCommits = 12;
 const staggerMs = 20;
 const putDelayMsMax = 100;
 const windowPauseMs = 8;
@@ -42,7 +45,7 @@ export const commits: Workload<CommitEntry> = {
   lanes: 1,
   pauseMsMax: 200,
   needs: [
-    { what: 'commits over all shards', needed: 20, counts: ({ commit }) => commit === 'done' },
+    { what: 'commits over several shards', needed: 20, counts: ({ commit }) => commit === 'done' },
     { what: 'puts that met a commit of their key', needed: 5, counts: (one) => one.isPutBehind },
   ],
   open: (lane) => stepOf(lane, `${lane.number}`),
@@ -78,16 +81,52 @@ export const keepCommitting: AimedCalls<CommitEntry> = async (lane, aim) => {
  * shard, and then commits in one round, so that the followers get every part but that shard's.
  */
 export const commitBehindPuts: AimedCalls<CommitEntry> = async (lane, aim) => {
-  const key = keyIn(lane, 'window/', Math.max(...firstShards));
+  const key = keyInShard(lane.name, 'window/', Math.max(...firstShards));
   const calls: Promise<unknown>[] = [];
   // Puts that reach the leader in one tick share an accept.
   while (calls.push(timed(lane, () => lane.keys.put(key, ''))) < 2 * limits.windowBlocksMax) {
     await lane.sleep(windowPauseMs);
   }
-  calls.push(stepOf({ ...lane, protocol: 'two-phase' }, `${lane.number}`)());
+  const keys = keysIn(lane, `commit/${lane.number}/`, shuffled(firstShards, lane.random));
+  calls.push(commitBesidePut({ ...lane, protocol: 'two-phase' }, keys, [], () => lane.sleep(1)));
   aim.ready();
   await Promise.all(calls);
 };
+
+/**
+ * For a window that keeps commits open: their puts, and a read of their other keys, are called only
+ * when the aim is over. Ready when all have begun to commit.
+ */
+export const commitBeforeRivals: AimedCalls<CommitEntry> = async (lane, aim) => {
+  const over = async (): Promise<void> => {
+    while (!aim.isOver()) await lane.sleep(staggerMs);
+  };
+  const commitsOfAim = Array.from({ length: openCommits }, (_, at) => {
+    const prefix = `commit/${lane.number}/${at}/`;
+    // The puts go to each shard in turn.
+    const turn = at % firstShards.length;
+    const keys = keysIn(lane, prefix, [...firstShards.slice(turn), ...firstShards.slice(0, turn)]);
+    const begun = new Deferred<void>();
+    const commit = commitBesidePut(lane, keys, drawFillers(lane, prefix), () => {
+      begun.resolve();
+      return over();
+    });
+    const read = over().then(() => readAtOnce(lane, keys.slice(1)));
+    return { begun: Promise.race([begun.promise, commit]), ended: Promise.all([commit, read]) };
+  });
+  await Promise.all(commitsOfAim.map(({ begun }) => begun));
+  aim.ready();
+  await Promise.all(commitsOfAim.map(({ ended }) => ended));
+};
+
+function readAtOnce(lane: WorkloadLane<CommitEntry>, keys: string[]): Promise<unknown> {
+  return timed(lane, () =>
+    lane.history.read('getMany', async () => {
+      const values = await lane.keys.getMany(keys);
+      return keys.map((key, at) => [key, values[at] ?? null]);
+    }),
+  );
+}
 
 /** The transactions that had begun to commit at that time, and had no answer. */
 export function committingAt(entries: readonly CommitEntry[], atMs: number): CommitEntry[] {
@@ -104,24 +143,30 @@ function stepOf(lane: WorkloadLane<CommitEntry>, name: string): () => Promise<vo
   let [count, lastMs] = [0, 0];
   return async () => {
     const prefix = `commit/${name}/${count++}/`;
-    const keys = shuffled(firstShards, lane.random).map((shard) => keyIn(lane, prefix, shard));
+    const shards = drawShards(lane.random, 2);
+    const keys = keysIn(lane, prefix, shards);
+    const fillers = drawFillers(lane, prefix, shards);
     // Keys are locked in the first half of a commit.
     const delayMs = 1 + lane.random.below(Math.min(putDelayMsMax, 1 + Math.floor(lastMs / 2)));
-    lastMs = await commitBesidePut(lane, keys, delayMs);
+    lastMs = await commitBesidePut(lane, keys, fillers, () => lane.sleep(delayMs));
   };
 }
 
-function keyIn({ name }: WorkloadLane<CommitEntry>, prefix: string, shard: number): string {
-  for (let at = 0; ; at++)
-    if (firstShardOf(`!${name}!${prefix}${at}`) === shard) return prefix + at;
+function keysIn({ name }: WorkloadLane<CommitEntry>, prefix: string, shards: readonly number[]) {
+  return shards.map((shard) => keyInShard(name, prefix, shard));
 }
 
 /** Resolves with the duration of the commit, in milliseconds. */
-async function commitBesidePut(lane: WorkloadLane<CommitEntry>, keys: string[], delayMs: number) {
+async function commitBesidePut(
+  lane: WorkloadLane<CommitEntry>,
+  keys: string[],
+  fillers: readonly WorkloadWrite[],
+  untilPut: () => Promise<void>,
+) {
   const { seat, protocol, record } = lane;
   const open = { seat, keys, commit: 'unknown', put: 'unknown', isPutBehind: false } as const;
   const putLater = async () => {
-    await lane.sleep(delayMs);
+    await untilPut();
     const calledMs = machineMs();
     const { kind } = await timed(lane, () => lane.keys.put(must(keys[0], 'it has keys'), 'P'));
     return { calledMs, kind };
@@ -131,6 +176,7 @@ async function commitBesidePut(lane: WorkloadLane<CommitEntry>, keys: string[], 
     lane.keys.transaction(
       async (tx) => {
         const values = await tx.getMany(keys);
+        await tx.batch(fillers);
         await tx.batch(
           keys.map((key, at) => ({ type: 'put', key, value: `${values[at] ?? ''}T` })),
         );

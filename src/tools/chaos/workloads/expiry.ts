@@ -5,6 +5,8 @@
 import { must } from '../../../runtime/base/index.js';
 import { machineMs } from '../../../runtime/io/index.js';
 import { rangeOf } from '../../checker/index.js';
+import { drawBetween, drawnBytesMax, drawValue } from './draws.js';
+import { shortened } from './key-recorder.js';
 import { timed, type Workload, type WorkloadLane } from './workload.js';
 
 interface ExpiryEntry {
@@ -61,7 +63,10 @@ const stories = {
 const storyNames = Object.keys(stories) as ExpiryEntry['story'][];
 
 /** A value lives for a few calls, so its TTL follows their duration. */
-const [ttlMsMin, ttlMsMax, callsOfTtl] = [300, 5_000, 5];
+const callsOfTtl = 5;
+const ttlMsMin = 100;
+const drawnTtlMsMax = 2_000;
+const ttlMsMax = 5_000;
 
 export const expiry: Workload<ExpiryEntry> = {
   lanes: 1,
@@ -76,9 +81,13 @@ export const expiry: Workload<ExpiryEntry> = {
     return async () => {
       const story = must(storyNames[(lane.seat + count) % storyNames.length], 'it is in range');
       const [key, startMs] = [`expiry/${lane.number}/${count++}/`, machineMs()];
-      const ttlMs = Math.min(ttlMsMax, ttlMsMin + callsOfTtl * putMs);
+      const ttlMs = Math.min(
+        ttlMsMax,
+        drawBetween(lane.random, ttlMsMin, drawnTtlMsMax) + callsOfTtl * putMs,
+      );
+      const value = `put ${drawValue(lane.random, drawnBytesMax)}`;
       const expiresMs = Math.ceil(startMs + lane.nodesClock.offsetMs + ttlMs);
-      const put = await timed(lane, () => lane.keys.put(key, 'put', { expiresMs }));
+      const put = await timed(lane, () => lane.keys.put(key, value, { expiresMs }));
       putMs = machineMs() - startMs;
       if (put.kind === 'done') await tell(lane, story, key, expiresMs);
     };
@@ -87,7 +96,7 @@ export const expiry: Workload<ExpiryEntry> = {
   async judge(entries, { keys }) {
     const found = new Map(await keys.iterator(rangeOf('expiry/')).all());
     return entries.flatMap((entry) => {
-      const after = { ...entry.after, 'the last scan': found.get(entry.key) ?? null };
+      const after = { ...entry.after, 'the last scan': shortened(found.get(entry.key)) };
       return findInExpiry({ ...entry, after });
     });
   },
@@ -117,8 +126,12 @@ async function tell(
     ]),
   );
   if (reads.kind !== 'done') return;
-  const [got = null, scanned, inTransaction = null] = reads.value;
-  const after = { get: got, 'a scan': scanned[0]?.[1] ?? null, 'a transaction': inTransaction };
+  const [got, scanned, inTransaction] = reads.value;
+  const after = {
+    get: shortened(got),
+    'a scan': shortened(scanned[0]?.[1]),
+    'a transaction': shortened(inTransaction),
+  };
   lane.record({ story, key, before: met.value ? 'there' : missed, after });
 }
 

@@ -10,3 +10,10 @@ const firstMap = SlotMap.initial(firstShards);
 export function firstShardOf(key: string): number {
   return firstMap.ownerOf(slotOf(Buffer.from(key), portableKernel));
 }
+
+/** A key with that prefix which lies in the shard, within the sublevel `name`. */
+export function keyInShard(name: string, prefix: string, shard: number): string {
+  for (let at = 0; ; at++) {
+    if (firstShardOf(`!${name}!${prefix}${at}`) === shard) return prefix + at;
+  }
+}

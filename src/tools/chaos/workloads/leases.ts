@@ -4,7 +4,7 @@
  */
 import type { Fence, Lease } from '../../../protocols/leases/index.js';
 import { machineMs } from '../../../runtime/io/index.js';
-import type { WorkloadKeys } from './reads.js';
+import { drawBetween, drawFillers, drawnBytesMax, drawValue } from './draws.js';
 import { type AimedCalls, timed, type Workload, type WorkloadLane } from './workload.js';
 
 export type LeaseEntry = { readonly token: number } & (
@@ -19,8 +19,9 @@ export type LeaseEntry = { readonly token: number } & (
   | { readonly kind: 'late' | 'fenced'; readonly call: string }
 );
 
-/** Shorter than most stops and partitions, so that holders lose the lease. */
-const usualTtlMs = 1_000;
+/** Mostly shorter than stops and partitions, so that holders lose the lease. */
+const ttlMsMin = 1_000;
+const ttlMsMax = 4_000;
 const waitMs = 5_000;
 const writesOfHolder = 2;
 const holdPauseMs = 100;
@@ -28,11 +29,14 @@ const holdPauseMs = 100;
 const holdMsMax = 60_000;
 const [lastHolder, key] = ['lease/last', 'lease/late'];
 
-const lateCalls: Record<string, (keys: WorkloadKeys, lease: Fence) => Promise<unknown>> = {
-  put: (keys, lease) => keys.put(key, 'late', { lease }),
-  del: (keys, lease) => keys.del(key, { lease }),
-  batch: (keys, lease) => keys.batch([{ type: 'put', key, value: 'late' }], { lease }),
-  update: (keys, lease) => keys.update(key, () => 'late', { lease }),
+const lateCalls: Record<string, (lane: WorkloadLane<never>, lease: Fence) => Promise<unknown>> = {
+  put: ({ keys, random }, lease) => keys.put(key, drawValue(random, drawnBytesMax), { lease }),
+  del: ({ keys }, lease) => keys.del(key, { lease }),
+  batch(lane, lease) {
+    const fillers = drawFillers(lane, `lease/${lease.token}/`);
+    return lane.keys.batch([...fillers, { type: 'put', key, value: 'late' }], { lease });
+  },
+  update: ({ keys }, lease) => keys.update(key, () => 'late', { lease }),
 };
 
 export const leases: Workload<LeaseEntry> = {
@@ -48,7 +52,7 @@ export const leases: Workload<LeaseEntry> = {
     })),
   ],
   open: (lane) => async () => {
-    const lease = await take(lane, usualTtlMs);
+    const lease = await take(lane, drawBetween(lane.random, ttlMsMin, ttlMsMax));
     if (lease === null) return;
     for (let count = 0; count < writesOfHolder; count++) await replaceHolder(lane, lease);
     await writeAfterRelease(lane, lease);
@@ -129,7 +133,7 @@ async function writeAfterRelease(lane: WorkloadLane<LeaseEntry>, lease: Lease): 
   const release = await timed(lane, () => lease.release());
   if (isLost || release.kind !== 'done') return;
   const writes = Object.entries(lateCalls).map(async ([call, write]) => {
-    const late = await timed(lane, () => write(lane.keys, fenceOf(lease)));
+    const late = await timed(lane, () => write(lane, fenceOf(lease)));
     if (late.kind === 'done') lane.record({ kind: 'late', token, call });
     else if (late.code === 'THEMIS_FENCED') lane.record({ kind: 'fenced', token, call });
   });

@@ -4,7 +4,10 @@ import type { AbstractIteratorOptions, AbstractSnapshot } from 'abstract-level';
 import type { Themis, Transaction, Watch, WatchOptions } from '../../../api/database/index.js';
 import type { Fence } from '../../../protocols/leases/index.js';
 import type { RandomStream } from '../../../runtime/io/index.js';
+import type { Lifetime } from '../../../store/writes/index.js';
 import type { FoundEntries, ListWrite, PrefixRange } from '../../checker/index.js';
+
+export type WorkloadWrite = ListWrite & Lifetime;
 
 /** A store, or a sublevel of one. */
 export interface WorkloadKeys
@@ -12,11 +15,11 @@ export interface WorkloadKeys
     Pick<Themis, 'put' | 'putVersioned' | 'putStream' | 'del' | 'update' | 'transaction'> {
   snapshot(): AbstractSnapshot;
   watch(options: WatchOptions<string>): Watch<string, string>;
-  batch(writes: ListWrite[]): Promise<void>;
-  batch(writes: ListWrite[], options: { readonly lease: Fence }): Promise<void>;
+  batch(writes: WorkloadWrite[]): Promise<void>;
+  batch(writes: WorkloadWrite[], options: { readonly lease: Fence }): Promise<void>;
   iterator(
     options: AbstractIteratorOptions<string, string>,
-  ): EntryPages & { all(): Promise<[string, string][]> };
+  ): EntryPages & AsyncIterable<[string, string]> & { all(): Promise<[string, string][]> };
 }
 
 /** `range` holds the `keys`, and no others. */

@@ -19,6 +19,7 @@ interface SagaEntry {
 /** The input says whether the saga is to fail. */
 type CounterContext = SagaContext<boolean, unknown, Transaction<string, string>>;
 
+export const sagaPrefix = 'saga/';
 const stepNames = ['reserve', 'charge'];
 const doomedEvery = 3;
 
@@ -64,18 +65,23 @@ export const sagas: Workload<SagaEntry> = {
     if (!(await comesTrue(async () => (await unfinished()).length === 0))) {
       return (await unfinished()).map(({ id, state, error }) => `${id} stays ${state}: ${error}`);
     }
-    const found = new Map(await keys.iterator(rangeOf('saga/')).all());
+    const found = new Map(await keys.iterator(rangeOf(sagaPrefix)).all());
     const last = new Map(entries.map((entry) => [entry.id, entry]));
-    return [...last.values()].flatMap(({ id, state, isDoomed }) => {
+    const known = new Set(
+      [...last.keys()].flatMap((id) => stepNames.map((one) => counterOf(id, one))),
+    );
+    const strays = [...found.keys()].filter((key) => !known.has(key));
+    const wrong = [...last.values()].flatMap(({ id, state, isDoomed }) => {
       const counters = stepNames.map((step) => found.get(counterOf(id, step)) ?? '0');
       const isDone = counters.every((count) => count === '1') && !isDoomed;
       const isUndone = counters.every((count) => count === '0');
       const isRight = { begun: isDone || isUndone, completed: isDone, compensated: isUndone };
       return isRight[state] ? [] : [`${id} was ${state}, and its steps count ${counters}`];
     });
+    return [...wrong, ...strays.map((key) => `${key} belongs to no saga`)];
   },
 };
 
 function counterOf(id: string, step: string): string {
-  return `saga/${id}/${step}`;
+  return `${sagaPrefix}${id}/${step}`;
 }

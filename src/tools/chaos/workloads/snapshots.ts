@@ -6,6 +6,7 @@
 import { harmless } from '../../../runtime/base/index.js';
 import { within } from '../../../runtime/io/index.js';
 import { type ListWrite, rangeOf } from '../../checker/index.js';
+import { drawFillers } from './draws.js';
 import { timed, type Workload, type WorkloadLane } from './workload.js';
 
 interface WatchSinceEntry {
@@ -41,23 +42,25 @@ export const snapshots: Workload<WatchSinceEntry> = {
 };
 
 async function watchSinceSnapshot(
-  { keys, random, sleep, timers }: WorkloadLane<WatchSinceEntry>,
+  lane: WorkloadLane<WatchSinceEntry>,
   prefix: string,
 ): Promise<WatchSinceEntry['seen']> {
+  const { keys, random, sleep, timers } = lane;
+  const write = (at: number) => keys.batch([...drawFillers(lane, prefix), ...batchOf(prefix, at)]);
   const seen = Object.fromEntries(Object.keys(plans).map((name) => [name, [] as string[]]));
   const see = (key: string, value: string) => seen[key.slice(prefix.length)]?.push(value);
-  const racing = keys.batch(batchOf(prefix, 0));
+  const racing = write(0);
   racing.catch(harmless('it is awaited below'));
   await sleep(random.below(snapshotDelayMsMax));
   const [snapshot, range] = [keys.snapshot(), rangeOf(prefix)];
   try {
     for (const [key, value] of await keys.iterator({ ...range, snapshot }).all()) see(key, value);
     await racing;
-    await keys.batch(batchOf(prefix, 1));
+    await write(1);
     const watch = keys.watch({ ...range, since: snapshot });
     const follow = async (): Promise<void> => {
       await watch.started();
-      await keys.batch(batchOf(prefix, 2));
+      await write(2);
       for await (const { changes } of watch) {
         for (const one of changes) see(`${one.key}`, one.type === 'put' ? `${one.value}` : 'del');
         if (isComplete(seen)) return;

@@ -11,6 +11,9 @@ export const workloadNames = [
   'expiry',
   'snapshots',
   'overwrites',
+  'shapes',
+  'collections',
+  'queue',
 ] as const;
 
 export type WorkloadName = (typeof workloadNames)[number];

@@ -4,12 +4,13 @@ import type { Themis } from '../../../api/database/index.js';
 import type { ProtocolName } from '../../../protocols/transaction/index.js';
 import { codeOf, errorCodes, isErrorCode, messageOf } from '../../../runtime/base/index.js';
 import { machineMs, type RandomStream, type Timers } from '../../../runtime/io/index.js';
-import { isAbort } from '../../checker/index.js';
+import { isAbort, type NodesClock } from '../../checker/index.js';
+import type { KeyRecorder } from './key-recorder.js';
 import type { WorkloadKeys } from './reads.js';
 import type { WorkloadName } from './workload-names.js';
 
-/** `calls` holds a CallTiming for each call of every workload. */
-export type RecordSource = WorkloadName | 'calls';
+/** `calls` holds a CallTiming for each call of every workload, and `keys` their KeyEvents. */
+export type RecordSource = WorkloadName | 'calls' | 'keys';
 
 export interface CallFault {
   readonly code: string | null;
@@ -34,14 +35,11 @@ export interface WorkloadContext {
   /** The sublevel's name; also the prefix of saga and lease names. */
   readonly name: string;
   readonly protocol: ProtocolName;
+  readonly nodesClock: NodesClock;
+  /** Has every write of `keys`, and the reads that a workload adds. */
+  readonly history: KeyRecorder;
   /** Increments every two seconds, in all processes at once. */
   readonly generation: () => number;
-}
-
-/** The wall clock of the nodes is the machine's monotonic clock plus `offsetMs`, within `errorMs`. */
-export interface NodesClock {
-  readonly offsetMs: number;
-  readonly errorMs: number;
 }
 
 /** A lane makes one call at a time. */
@@ -51,7 +49,6 @@ export interface WorkloadLane<Entry> extends WorkloadContext {
   /** The client process, from 0; a restart keeps it. */
   readonly seat: number;
   readonly random: RandomStream;
-  readonly nodesClock: NodesClock;
   readonly timers: Timers;
   readonly sleep: (ms: number) => Promise<void>;
   /** Keeps the entry even if the process is killed next. */
@@ -121,6 +118,7 @@ const answers: ReadonlySet<string | null> = new Set([
   'THEMIS_LEASE_HELD',
   'THEMIS_SAGA_COMPENSATED',
   'THEMIS_TRANSACTION_CONFLICT',
+  'THEMIS_UNIQUE_CONFLICT',
   'THEMIS_VERSION_CONFLICT',
 ]);
 

@@ -11,6 +11,7 @@ import { toStoredKey } from '../../../../src/storage/state/records/state-key.js'
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../api/database/cluster-world.js';
 import { MemoryFileSystem, MemoryStores } from '../../../doubles/index.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
+import { testProbes } from '../../../simulation/probe-table.js';
 
 const release = holdProcess();
 test.after(release);
@@ -128,4 +129,5 @@ async function lose(state: string, key: string): Promise<boolean> {
   return found !== undefined;
 }
 
+testProbes(test, import.meta.url);
 test.run();

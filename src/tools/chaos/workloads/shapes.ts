@@ -1,0 +1,158 @@
+/**
+ * Writes of every shape on shared keys: the call, its operations, their shards, the sizes of their
+ * values and their TTLs are random. A read follows each write. The check `keys` judges both.
+ */
+import { Readable } from 'node:stream';
+import { KiB } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import { within } from '../../../runtime/io/index.js';
+import { rangeOf } from '../../checker/index.js';
+import {
+  drawBetween,
+  drawExpiresMs,
+  drawLifetime,
+  drawnBytesMax,
+  drawOne,
+  drawShards,
+  drawValue,
+  noiseText,
+} from './draws.js';
+import { firstShardOf } from './first-shards.js';
+import { sightings } from './key-recorder.js';
+import { storeReads, type WantedKeys, type WorkloadWrite } from './reads.js';
+import { type AimedCalls, timed, type Workload, type WorkloadLane } from './workload.js';
+
+/** An acknowledged write. */
+export interface WriteShape {
+  readonly operations: number;
+  readonly shards: number;
+  readonly longestBytes: number;
+  readonly expiries: number;
+}
+
+const sharedKeys = 128;
+/** Keys are replaced periodically, so that later writes do not hide a loss. */
+const generationsOfKeys = 2;
+const operationsMax = 300;
+/** Every so many writes of a lane has one long value. It may be too long for the log. */
+const longEvery = 6;
+const longBytesMin = 64 * KiB;
+const longBytesMax = 2 * limits.clusterInlineBytesMax;
+
+export const shapes: Workload<WriteShape> = {
+  lanes: 1,
+  pauseMsMax: 300,
+  needs: [
+    { what: 'writes over several shards', needed: 4, counts: ({ shards }) => shards > 1 },
+    { what: 'writes of over 16 operations', needed: 3, counts: (one) => one.operations > 16 },
+    { what: 'writes with a TTL', needed: 5, counts: ({ expiries }) => expiries > 0 },
+    { what: 'long values', needed: 2, counts: (one) => one.longestBytes >= longBytesMin },
+  ],
+  open(lane) {
+    let count = lane.seat;
+    return async () => {
+      const prefix = `shape/${Math.floor(lane.generation() / generationsOfKeys)}/`;
+      const keys = Array.from({ length: sharedKeys }, (_, at) => prefix + at);
+      const isLong = count++ % longEvery === 2;
+      await write(lane, isLong ? [longPut(lane, keys)] : drawWrites(lane, keys));
+      await read(lane, { keys, range: rangeOf(prefix) });
+    };
+  },
+  judge: async () => [],
+};
+
+const volleyKeys = 256;
+const volleyValueBytesMax = 2 * KiB;
+const volleyOperationsMax = 128;
+/** A window may block the calls, which have met it by then. */
+const volleyMsMax = 2_000;
+
+/**
+ * Concurrent writes that meet a window. They create keys, and delete, replace or renew those of the
+ * volley before. No later write hides the loss of such a change. Ready when all are answered.
+ */
+export const fireVolley: AimedCalls<WriteShape> = async (lane, aim) => {
+  const { random, number } = lane;
+  const keysOf = (volley: number) =>
+    Array.from({ length: volleyKeys }, (_, at) => `volley/${volley}/${at}`);
+  const created = keysOf(number).map((key): WorkloadWrite => ({ type: 'put', key, value: key }));
+  const changed = keysOf(number - 1).flatMap((key) => {
+    const value = drawValue(random, volleyValueBytesMax);
+    return drawOne<WorkloadWrite[]>(random, [
+      [],
+      [{ type: 'del', key }],
+      [{ type: 'put', key, value, ...drawLifetime(lane) }],
+      [{ type: 'put', key, value: key, expiresMs: drawExpiresMs(lane) }],
+    ]);
+  });
+  const left = [...changed, ...created];
+  const calls: Promise<void>[] = [];
+  while (left.length > 0) {
+    calls.push(write(lane, left.splice(0, drawBetween(random, 1, volleyOperationsMax))));
+  }
+  calls.push(read(lane, { keys: keysOf(number - 1), range: rangeOf(`volley/${number - 1}/`) }));
+  await within(lane.timers, volleyMsMax, Promise.all(calls));
+  aim.ready();
+  await Promise.all(calls);
+};
+
+/** A key may occur twice. */
+function drawWrites(lane: WorkloadLane<WriteShape>, keys: readonly string[]): WorkloadWrite[] {
+  const { random } = lane;
+  const shards = drawShards(random);
+  const own = keys.filter((key) => shards.includes(shardOf(lane, key)));
+  const length = drawBetween(random, 1, operationsMax);
+  return Array.from({ length }, () => {
+    const key = drawOne(random, own);
+    if (random.chance(0.25)) return { type: 'del', key };
+    const value = drawValue(random, drawnBytesMax / length);
+    return { type: 'put', key, value, ...drawLifetime(lane) };
+  });
+}
+
+function longPut(lane: WorkloadLane<WriteShape>, keys: readonly string[]): WorkloadWrite {
+  const { random } = lane;
+  const value = noiseText(random, drawBetween(random, longBytesMin, longBytesMax));
+  return { type: 'put', key: drawOne(random, keys), value, ...drawLifetime(lane) };
+}
+
+async function write(lane: WorkloadLane<WriteShape>, writes: WorkloadWrite[]): Promise<void> {
+  const { kind } = await timed(lane, drawOne(lane.random, callsFor(lane, writes)));
+  if (kind !== 'done') return;
+  const puts = writes.filter((one) => one.type === 'put');
+  lane.record({
+    operations: writes.length,
+    shards: new Set(writes.map(({ key }) => shardOf(lane, key))).size,
+    longestBytes: Math.max(0, ...puts.map(({ value }) => value.length)),
+    expiries: puts.filter(({ ttlMs, expiresMs }) => ttlMs ?? expiresMs).length,
+  });
+}
+
+function callsFor(
+  { keys, protocol }: WorkloadLane<WriteShape>,
+  writes: WorkloadWrite[],
+): (() => Promise<unknown>)[] {
+  const [first, second] = writes;
+  const batch = () => keys.batch(writes);
+  if (first === undefined || second !== undefined) {
+    return [batch, () => keys.transaction((tx) => tx.batch(writes), { protocol })];
+  }
+  if (first.type === 'del') return [batch, () => keys.del(first.key)];
+  const { type: _, key, value, ...lifetime } = first;
+  return [
+    batch,
+    () => keys.put(key, value, lifetime),
+    () => keys.putStream(key, Readable.from([value]), lifetime),
+  ];
+}
+
+async function read(lane: WorkloadLane<WriteShape>, wanted: WantedKeys): Promise<void> {
+  const { keys, random, history } = lane;
+  const call = drawOne(random, ['getMany', 'scan'] as const);
+  const entries = () => storeReads[call](keys, wanted, { random, pause: async () => undefined });
+  await timed(lane, () => history.read(call, async () => sightings(wanted.keys, await entries())));
+}
+
+function shardOf({ name }: WorkloadLane<WriteShape>, key: string): number {
+  return firstShardOf(`!${name}!${key}`);
+}
