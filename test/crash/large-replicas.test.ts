@@ -12,6 +12,7 @@ import { open, type Themis } from '../../src/index.js';
 import { codeOf, MiB } from '../../src/runtime/base/index.js';
 import { loadLevelCalls } from '../../src/runtime/kernel/index.js';
 import { openLevelStore } from '../../src/storage/state/index.js';
+import { hasRepairedState } from '../fixtures/state-repairs.js';
 import { rotTable, tablesOf, wreckTable } from '../fixtures/table-damage.js';
 import { copyOf, keyAt, largeStore, load, readers, records, valueAt } from './large-state.js';
 
@@ -70,7 +71,7 @@ for (const [name, read] of Object.entries(readers)) {
       assert.ok(name !== 'get' && codeOf(error) === 'THEMIS_UNAVAILABLE', String(error));
       return read(db, records);
     });
-    while (!/was rebuilt/.test((await db.health()).findings.join())) await setTimeout(20);
+    while (!(await hasRepairedState(db))) await setTimeout(20);
     await db.close();
   });
 }
@@ -123,8 +124,8 @@ testAddon('a record that one replica lost is found by the hashes, and comes back
     assert.ok(rounds < 3_000, 'a comparison finds the difference');
     await Promise.all([load(db, 0, rounds < 30 ? number : 100), setTimeout(100)]);
   }
-  while (!/was rebuilt/.test((await db.health()).findings.join())) await setTimeout(20);
-  await whenAllCount(db);
+  while (!(await hasRepairedState(db))) await setTimeout(20);
+  while ((await db.health()).verdict !== 'healthy') await setTimeout(20);
   await db.close();
   const repaired = await openLevelStore(stateOf(folder, 2));
   assert.ok((await repaired.get(lost))?.includes(valueAt(number)));

@@ -10,6 +10,7 @@ import { bytes, clusterOptions, newDisk, openOnDisk } from '../api/database/clus
 import { transferLeader } from '../cluster/member/embedded/transfer-leader.js';
 import { FaultyFileSystem, type MemoryFileSystem } from '../doubles/index.js';
 import { codeOfFailure } from '../fixtures/failures.js';
+import { stateRepairs } from '../fixtures/state-repairs.js';
 import { copyOf, type Machine, newMachine, openOn, powerCut, statePath } from './memory-machine.js';
 
 test.after(holdProcess());
@@ -159,7 +160,7 @@ test('a replica whose state is then damaged comes from a peer with room', async 
   next.isFull = false;
   await until(async () => {
     await isRefused(store);
-    return /Node 2, shard 1: the state was rebuilt/.test(store.health().findings.join());
+    return (await stateRepairs(store)).join().includes('node-2/shards/group-1/state');
   });
   await until(
     async () => store.cluster.groups()[1]?.leader === 2 || transferLeader(store.cluster, 1, 2),

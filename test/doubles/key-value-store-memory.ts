@@ -40,6 +40,13 @@ interface LoggedBatch {
   readonly batch: Batch;
 }
 
+interface LostBlock {
+  readonly first: Uint8Array;
+  readonly last: Uint8Array;
+}
+
+const blockLost = () => new ThemisError('THEMIS_STATE_CORRUPT', 'A block is lost, as simulated.');
+
 const batchesPerLog = 4;
 
 export class MemoryStores implements KeyValueStores {
@@ -52,6 +59,7 @@ export class MemoryStores implements KeyValueStores {
       this.#folders.set(path, folder);
     }
     if (folder.refusal !== null) throw folder.refusal;
+    if (folder.lostBlock !== null) throw blockLost();
     folder.opened();
     return new MemoryStore(folder);
   }
@@ -137,6 +145,15 @@ export class MemoryStores implements KeyValueStores {
     return this.#folder(path).damage(key, damage);
   }
 
+  /** Writes and opens fail from now on, as after a compaction has met a bad block of these keys. */
+  loseBlock(path: string, first: Uint8Array, last: Uint8Array): void {
+    this.#folder(path).lostBlock = { first, last };
+  }
+
+  lostBlock(path: string): LostBlock | null {
+    return this.#folders.get(path)?.lostBlock ?? null;
+  }
+
   /** Makes every write fail with this error, as a full or broken disk would; null ends it. */
   failWrites(path: string, error: ThemisError | null): void {
     this.#folder(path).writeFailure = error;
@@ -160,6 +177,7 @@ export class MemoryStores implements KeyValueStores {
 
 class MemoryFolder {
   refusal: ThemisError | null = null;
+  lostBlock: LostBlock | null = null;
   writeFailure: ThemisError | null = null;
   /** Counts crashes; handles from before a crash are invalid. */
   life = 0;
@@ -200,6 +218,7 @@ class MemoryFolder {
   crashed(kept: (unsynced: number) => number): MemoryFolder {
     const result = new MemoryFolder();
     result.refusal = this.refusal;
+    result.lostBlock = this.lostBlock;
     result.#durable = this.#durable;
     result.#durableNumber = this.#durableNumber;
     result.#restart(this.#logs.flatMap((log) => log.slice(0, kept(log.length))));
@@ -369,7 +388,7 @@ class MemoryStore implements KeyValueStore {
   }
 
   #write(batch: Batch, sync: boolean): void {
-    this.#failure ??= this.#folder.writeFailure;
+    this.#failure ??= this.#folder.lostBlock === null ? this.#folder.writeFailure : blockLost();
     if (this.#failure !== null) throw this.#failure;
     this.#folder.write(batch, sync);
   }

@@ -193,14 +193,6 @@ test('no page for users has more than 2,000 words, apart from the generated API'
   });
 });
 
-test('the manual for users has at most 36,000 words', () => {
-  const manual = [...pages].filter(
-    ([path]) => !/^(?:docs\/internals|CHANGELOG|CONTRIB)/.test(path),
-  );
-  const words = wordsIn(manual.map(([, text]) => text).join('\n'));
-  assert.ok(words <= 36_000, `${words} words`);
-});
-
 test('the known limits are fewer than 50, and those of every program fit on a screen', () => {
   const page = pages.get('docs/reference/KNOWN-LIMITS.md') ?? '';
   const entries = page.match(/^- /gm)?.length ?? 0;

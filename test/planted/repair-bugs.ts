@@ -2,8 +2,45 @@
 import type { PlantedBug } from './run-planted.js';
 
 const damage = 'test/crash/large-state-damage.test.js';
+const ranges = 'test/crash/replica-ranges.test.js';
+const simulated = 'test/simulation/nodes/range-repair.test.js';
 
 export const repairBugs: readonly PlantedBug[] = [
+  {
+    name: 'a replica serves its ranges in doubt',
+    file: 'src/cluster/replica/shards/replica-state.js',
+    find: 'damaged.length === 0',
+    replace: 'true',
+    test: ranges,
+    filter: 'a range that none of 1 has',
+    expects: 'a range that none of 1 has',
+  },
+  {
+    name: 'a fetched range keeps the deleted keys that have reappeared',
+    file: 'src/storage/state/doubts/doubted-state.js',
+    find: 'recordsIn(this.#store, chunk)',
+    replace: '[]',
+    test: ranges,
+    filter: 'the upper table of one node',
+    expects: 'the upper table of one node',
+  },
+  {
+    name: 'the first write ends the doubts of a state',
+    file: 'src/storage/state/apply/applier.js',
+    find: 'this.#appendedIndex < this.#wholeFrom',
+    replace: 'false',
+    test: ranges,
+    filter: 'a range that none of 1 has',
+    expects: 'a range that none of 1 has',
+  },
+  {
+    name: 'a replica without a state drops entries',
+    file: 'src/cluster/replica/shards/replica-host.js',
+    find: '(isActive && !lacksSpace)',
+    replace: 'false',
+    test: simulated,
+    expects: 'two replicas without a state keep voting',
+  },
   {
     name: 'the log is not held for a copy',
     file: 'src/storage/wal/segment-store.js',

@@ -18,6 +18,8 @@ export const probeTable: Readonly<Record<Probe, string>> = {
   'entries read from disk': nodes,
   'copy resumed': 'simulation/nodes/catch-up',
   'copy installed': nodes,
+  'replica salvaged': 'simulation/nodes/range-repair',
+  'range taken from a peer': 'simulation/nodes/range-repair',
   'members: promote': nodes,
   'members: remove': nodes,
   'split resumed': nodes,

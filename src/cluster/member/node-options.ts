@@ -125,6 +125,9 @@ function checkShape(options: NodeOptions): void {
   const { certificates, engine = {}, zone } = options;
   checkNames('engine', engine, nodeOptionNames);
   validateOptions('node', engine);
+  if (engine.recovery === 'unsafe-recover') {
+    throw invalid('A node takes no unsafe-recover: stop it, and run themis cluster recover.');
+  }
   if (certificates !== null && (typeof certificates !== 'string' || certificates === '')) {
     throw invalid('certificates is missing: give their folder, or null for plaintext on loopback.');
   }

@@ -26,6 +26,7 @@ export type NodeStoreOptions = Pick<
   | 'archiveKeyFile'
   | 'archiveRetentionSeconds'
   | 'restore'
+  | 'recovery'
   | 'slo'
 >;
 

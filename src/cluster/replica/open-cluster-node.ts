@@ -47,7 +47,12 @@ import { portsOf } from './sealed-file.js';
 import type { LogOnDisk } from './shards/lagging-members.js';
 import { NodeMemory } from './shards/node-memory.js';
 import { hasEntries, ReplicaHost, type ReplicaHostOptions } from './shards/replica-host.js';
-import { lacksTable, type PreparedReplica, prepareReplicaState } from './shards/replica-state.js';
+import {
+  lacksTable,
+  type PreparedReplica,
+  prepareOrSalvage,
+  prepareReplicaState,
+} from './shards/replica-state.js';
 import { isSameMember } from './unsafe-recover.js';
 import { ClusterValues, type LargeValues } from './values/cluster-values.js';
 import { LocalFragments, type LocalFragmentsDeps } from './values/local-fragments.js';
@@ -115,8 +120,13 @@ async function openNode(options: ClusterNodeOptions, undo: Undo): Promise<Cluste
     const whole =
       found === null || isWhole || awaitsPeer || journal === undefined || !hasEntries(journal)
         ? found
-        : await prepareReplicaState(backend, setting, journal.baseIndex);
-    const rebuilt = whole?.prepared.rebuilt ?? found?.prepared.rebuilt ?? null;
+        : await prepareOrSalvage(backend, setting, journal.baseIndex);
+    // A state that ends before the log has only taken the place of the damaged one.
+    const first = found?.prepared.rebuilt ?? null;
+    const salvaged = first && { ...first, from: 'its sound blocks or from other replicas' };
+    const rebuilt = awaitsPeer
+      ? salvaged
+      : (whole?.prepared.rebuilt ?? (isWhole ? first : salvaged));
     const state = { wasMissing: true, ...found?.prepared, rebuilt };
     const hasWrites = journal !== undefined && journal.commitIndex > 0;
     stateRepairs(setting.directory, state, hasWrites).forEach(backend.events.repaired);
@@ -255,27 +265,6 @@ function settingOf(
   };
 }
 
-/** Reads a group's journal from the log of a running node, from the newest snapshot on. */
-async function readJournal(
-  { backend, options, directory }: ClusterNodeOptions,
-  { identity }: ComputeTarget,
-  group: number,
-): Promise<RecoveredGroup> {
-  const known = { group, appliedIndex: 0, snapshot: null };
-  const [journal] = await backend.compute('read-journals', {
-    directory,
-    identity,
-    kernel: options.kernel,
-    syncMode: 'direct',
-    acceptLoss: false,
-    appliedIndex: 0,
-    journals: { groups: [known], skipsOthers: true, keptBytesMax: Number.POSITIVE_INFINITY },
-  });
-  const { recovered = null, lost = null } = journal ?? {};
-  if (recovered !== null) return reviveGroup(recovered);
-  throw new ThemisError('THEMIS_LOG_CORRUPT', lost ?? `Group ${group} has no journal.`);
-}
-
 function startLog(
   { backend, options, directory, arena, reserveBytes, membership }: ClusterNodeOptions,
   identity: Identity,
@@ -340,13 +329,14 @@ function createHost(
       backend,
       group,
       setting,
-      readJournal: () => readJournal(node, setting, group),
       readJournalChanges: async (query) => {
         const argument = { ...(await journal()), ...query };
         return unpackPage(await backend.compute('read-journal-changes', argument));
       },
       logOnDisk,
       copiesTables: () => node.disks?.copiesTables !== false,
+      peersGiveRanges: () => node.disks?.givesRanges !== false,
+      acceptsLoss: options.recovery === 'accept-loss',
       shortening: {
         isAllowed: () => options.compression && node.disks?.readsCompressed !== false,
         loggedBytes: () => log.appendedBytes,

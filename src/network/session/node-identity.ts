@@ -18,7 +18,7 @@ import { packageVersion } from '../../runtime/io/index.js';
 import { greetingOf, type PeerRelease } from '../frames/index.js';
 
 /** Rises with each release that adds a call, or a format that all nodes must read. */
-export const featureLevel = 4;
+export const featureLevel = 5;
 
 /** The version of the releases whose greeting has none. */
 const firstVersion = '0.1.0';

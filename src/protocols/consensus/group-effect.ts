@@ -5,7 +5,7 @@
 import type { Ballot } from './ballot.js';
 import type { JournalRecord } from './journal-record.js';
 import type { MemberName, Membership } from './membership.js';
-import type { GroupMessage, SnapshotPart, SnapshotProgress } from './message.js';
+import type { GroupMessage, RangeMessage, SnapshotPart, SnapshotProgress } from './message.js';
 
 export type GroupEffect =
   | { readonly type: 'send'; readonly to: number; readonly message: GroupMessage }
@@ -37,6 +37,7 @@ export type GroupEffect =
       readonly from: MemberName;
       readonly message: SnapshotProgress;
     }
+  | { readonly type: 'range'; readonly from: MemberName; readonly message: RangeMessage }
   /** The log must not be used: a defect, or files that contradict each other. */
   | { readonly type: 'diverged'; readonly index: number; readonly why: string };
 

@@ -37,7 +37,13 @@ export type { BaseRecord, JournalRecord } from './journal-record.js';
 export { JournalReplay, type LostSequences } from './journal-replay.js';
 export { type Member, type MemberName, type Membership, memberOf, votersOf } from './membership.js';
 export { decodeMembership, encodeMembership } from './membership-codec.js';
-export type { Envelope, GroupMessage, SnapshotPart, SnapshotProgress } from './message.js';
+export type {
+  Envelope,
+  GroupMessage,
+  RangeMessage,
+  SnapshotPart,
+  SnapshotProgress,
+} from './message.js';
 export { decodePacket, encodePacket } from './message-codec.js';
 export type { NodeEffect, NodeEvent, NodeGroupEffect } from './node-event.js';
 export { PaxosGroup } from './paxos-group.js';

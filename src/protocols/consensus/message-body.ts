@@ -34,6 +34,8 @@ export const typeNumbers = {
   snapshot: 11,
   snapshotProgress: 12,
   stateHash: 13,
+  rangeQuery: 14,
+  rangeAnswer: 15,
 } as const satisfies Record<Message['type'], number>;
 
 const typeNames = new Map(
@@ -69,6 +71,9 @@ export function bodyBytes(message: Message): number {
       return 17;
     case 'stateHash':
       return 16;
+    case 'rangeQuery':
+    case 'rangeAnswer':
+      return 12 + message.body.length;
     default:
       return unreachable(message);
   }
@@ -125,6 +130,12 @@ export function putBody(writer: FieldWriter, message: Message, kernel: Kernel): 
       writer.u64(message.receivedBytes);
       writer.flag(message.installed);
       break;
+    case 'rangeQuery':
+    case 'rangeAnswer':
+      writer.u64(message.id);
+      writer.u32(message.body.length);
+      writer.put(message.body);
+      break;
     default:
       unreachable(message);
   }
@@ -179,6 +190,9 @@ export function takeBody(
         receivedBytes: next(),
         installed: reader.flag(),
       };
+    case 'rangeQuery':
+    case 'rangeAnswer':
+      return { type, group, ballot, id: next(), body: reader.take(reader.u32()) };
     default:
       return reader.refuse('its type is unknown');
   }

@@ -7,6 +7,7 @@
  *   accept -> accepted | refused | nack   phase two; an accept without a block is a keepalive
  *   transfer                           the leader asks the receiver to take over
  *   snapshot -> snapshotProgress       state for a member whose entries are gone
+ *   rangeQuery -> rangeAnswer          between any two members, for a damaged state; no ballot
  *   stateHash                          the state's hash at an index: members compare
  *
  * A ballot that is lower than the receiver's promise is answered with a nack that names it.
@@ -70,6 +71,7 @@ export type GroupMessage = OfGroup<
   | Transfer
   | SnapshotPart
   | SnapshotProgress
+  | RangeMessage
 >;
 
 export interface Prepare {
@@ -171,4 +173,11 @@ export interface SnapshotProgress {
   /** Bytes that the receiver has stored durably. `installed` is set once it uses the snapshot. */
   readonly receivedBytes: number;
   readonly installed: boolean;
+}
+
+/** The driver encodes the body. An answer has the id of its query. */
+export interface RangeMessage {
+  readonly type: 'rangeQuery' | 'rangeAnswer';
+  readonly id: number;
+  readonly body: Uint8Array;
 }

@@ -182,7 +182,9 @@ export class PaxosGroup implements GroupReplica {
     const state = this.#state;
     switch (event.type) {
       case 'message':
-        this.#message(event.from, event.message, nowMs);
+        if ('body' in event.message) {
+          state.effects.push({ type: 'range', from: event.from, message: event.message });
+        } else this.#message(event.from, event.message, nowMs);
         break;
       case 'tick':
         this.#tick(nowMs);

@@ -18,6 +18,8 @@ export const probes = [
   'entries read from disk',
   'copy resumed',
   'copy installed',
+  'replica salvaged',
+  'range taken from a peer',
   'members: promote',
   'members: remove',
   'split resumed',

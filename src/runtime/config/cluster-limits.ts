@@ -181,6 +181,27 @@ export const copyKeptMs = nodeLostMs;
 /** A node sends tables at this rate at most while its log is being written. */
 export const copyBytesPerSecond = 64 * MiB;
 
+/** A salvaged state joins neighbouring ranges in doubt beyond this number. */
+export const doubtedRangesMax = 4_096;
+/** Replicas compare a damaged range in chunks, each of which ends at the first of these limits. */
+export const rangeChunkRecords = 8;
+export const rangeChunkBytes = 4 * KiB;
+/** The records that one query for a range covers, and that its answer carries. */
+export const repairPageBytes = 1 * MiB;
+export const rangePageWaitMs = 10_000;
+/** How often a busy peer is asked for a page, and the pause before the next attempt. */
+export const rangePageAttemptsMax = 5;
+export const rangeRetryMs = 100;
+/** A damaged replica waits this long for its peers, before it leads with ranges in doubt. */
+export const rangePatienceMs = 5_000;
+/** After that, the longest pause between two surveys of the peers. Also the wait for an answer. */
+export const rangeSurveyMsMax = 2_000;
+/** A replica's linked snapshot has a second copy of this many bytes of the shard's own records. */
+export const shardRecordsBytesMax = 256 * KiB;
+/** A replica keeps the damaged files that it has set aside for this long after it is whole. */
+export const asideKeptMs = 24 * 3_600_000;
+export const asideCheckMs = 60_000;
+
 assert(commandBytesMax + batchBytesMax <= messageBytesMax, 'a message holds a command');
 assert(messageBytesMax <= transportBytesMax, 'a queue holds a message');
 assert(snapshotChunkBytes * 2 <= messageBytesMax, 'a message holds a part of a snapshot');

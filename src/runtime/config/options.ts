@@ -94,7 +94,8 @@ export interface ThemisOptions {
   readonly coder?: string | undefined;
   /**
    * For damaged log records that have no other copy: `refuse` (default) to open, or `accept-loss`:
-   * truncate the log there and move the rest to the folder `aside`. With replicas,
+   * truncate the log there and move the rest to the folder `aside`. It also discards damaged keys
+   * that no replica has. With replicas,
    * `unsafe-recover`: after the permanent loss of a majority of the nodes, continue from the
    * remaining ones. Writes that only the lost nodes had are gone, and `health` reports that.
    */
@@ -332,5 +333,6 @@ export const nodeOptionNames = [
   'archiveKeyFile',
   'archiveRetentionSeconds',
   'restore',
+  'recovery',
   'slo',
 ] as const satisfies readonly (keyof ThemisOptions)[];

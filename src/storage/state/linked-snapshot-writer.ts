@@ -33,6 +33,8 @@ export interface LinkedWriterDeps extends TableDeps {
   readonly identity: Identity;
   /** Writes parity across the tables. */
   readonly hasParity: boolean;
+  /** See LinkedDescription. It is called after the tables are linked. */
+  readonly shardRecords?: (() => Promise<string>) | undefined;
   /** Called between reads; throwing aborts the snapshot. */
   readonly check: () => void;
 }
@@ -56,7 +58,8 @@ export async function writeLinkedSnapshot(
     const { appliedIndex: index, appliedBallot: ballot } = decodeMeta(deps.kernel, meta);
     const tables = linkedTables(partial, deps);
     const groups = deps.hasParity ? writeGroups(partial, tables, deps) : [];
-    writeDescription(partial, { ...deps.identity, index, ballot, groups }, deps);
+    const shardRecords = await deps.shardRecords?.();
+    writeDescription(partial, { ...deps.identity, index, ballot, groups, shardRecords }, deps);
     fileSystem.syncDirectory(partial);
     fileSystem.rename(partial, nextLinkedPath(fileSystem, directory, index));
     fileSystem.syncDirectory(`${directory}/snapshots`);

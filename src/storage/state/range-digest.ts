@@ -5,9 +5,10 @@
  */
 import { limits } from '../../runtime/config/index.js';
 import { StateHash } from '../wal/index.js';
+import { readMeta } from './kv/state-meta.js';
 import { toStoredKey, toUserKey, userKeysEnd } from './records/state-key.js';
 import { checkCurrent, recordVersion, valueBytes } from './records/state-record.js';
-import { readMeta, type SnapshotTaskDeps } from './snapshot-task.js';
+import type { SnapshotTaskDeps } from './snapshot-task.js';
 
 export interface DigestQuery {
   readonly from: string;

@@ -1,19 +1,12 @@
-/**
- * Copies all entries of the applied state: in a compute thread, from a handle of its own,
- * so that neither the main loop nor the state thread waits. The applied index is read from the same
- * snapshot of the store as the records (one iterator serves both), so they always agree.
- */
-import { ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { FileSystem } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import { type Identity, SnapshotWriter, snapshotPath } from '../wal/index.js';
-import { firstEntry } from './kv/key-pages.js';
 import type { KeyValueSnapshot, KeyValueStore } from './kv/key-value-store.js';
-import { metaKey, toUserKey, userKeysEnd } from './records/state-key.js';
+import { readMeta } from './kv/state-meta.js';
+import { toUserKey, userKeysEnd } from './records/state-key.js';
 import {
   checkCurrent,
-  decodeMeta,
   expiringStateFormat,
   kindOfRecord,
   recordVersion,
@@ -76,13 +69,6 @@ export async function writeStateSnapshot(deps: SnapshotTaskDeps): Promise<Writte
     writer?.abort();
     await state.close();
   }
-}
-
-export async function readMeta(state: KeyValueSnapshot, kernel: Kernel) {
-  const entry = await firstEntry(state.iterate({ gte: metaKey, lte: metaKey }));
-  if (entry !== undefined) return decodeMeta(kernel, entry[1]);
-  const message = 'The state has no applied index; close and reopen to rebuild it.';
-  throw new ThemisError('THEMIS_STATE_CORRUPT', message);
 }
 
 async function readRecords(

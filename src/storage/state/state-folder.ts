@@ -21,7 +21,6 @@
  * unfinished.
  */
 import {
-  bufferOf,
   compareBytes,
   faultHints,
   harmless,
@@ -34,22 +33,20 @@ import type { Kernel } from '../../runtime/kernel/index.js';
 import { isDeviceError, type StateDamage, stateDamage } from '../tables/index.js';
 import type { SnapshotEntry } from '../wal/index.js';
 import { clearHistory } from './apply/applier-history.js';
+import { addToLists } from './apply/derived-lists.js';
 import type { KeyValueStore, KeyValueStores } from './kv/key-value-store.js';
-import { blobKey, expiryKey, groupKey, metaKey, toStoredKey } from './records/state-key.js';
+import { groupKey, metaKey, toStoredKey } from './records/state-key.js';
 import {
   currentHeaderBytes,
   decodeMeta,
-  encodeBlobEntry,
+  doubtedStateFormat,
   encodeCurrent,
   encodeMeta,
   expiringStateFormat,
   expiryAt,
   type StateMeta,
   stateFormat,
-  storedValue,
-  valueKinds,
 } from './records/state-record.js';
-import { BlobReference } from './records/stored-value.js';
 
 /** The source from which a state is built: a snapshot, or no entries (index 0). */
 export type RebuildSource = CopiedSource | LinkedSource;
@@ -153,11 +150,11 @@ export async function readStateMeta(
 }
 
 function objectionTo(meta: StateMeta, deps: StateFolderDeps): string | null {
-  if (meta.format > expiringStateFormat) {
+  if (meta.format > doubtedStateFormat) {
     throw new ThemisError(
       'THEMIS_FORMAT_NEWER',
       `The state in ${deps.path} has format ${meta.format}, this Themis knows ` +
-        `${expiringStateFormat}; upgrade Themis to open it.`,
+        `${doubtedStateFormat}; upgrade Themis to open it.`,
     );
   }
   if (meta.format < stateFormat) return `its format ${meta.format} is older than ${stateFormat}`;
@@ -257,16 +254,8 @@ async function fill(
   };
   for await (const { key, value, version, kind } of source.entries()) {
     filling.put(toStoredKey(key), encodeCurrent(kernel, key, version, value, kind));
-    const stored = kind === valueKinds.inline ? null : storedValue(kind, bufferOf(value));
-    if (stored instanceof BlobReference) {
-      const { blob, manifest } = stored;
-      filling.put(blobKey(blob), encodeBlobEntry(kernel, blob, key, manifest));
-    }
-    const expiresMs = expiryAt(kind, value, 0);
-    if (expiresMs !== 0) {
-      filling.put(expiryKey(expiresMs, key), new Uint8Array(0));
-      format = expiringStateFormat;
-    }
+    addToLists(filling, kernel, { key, value, kind });
+    if (expiryAt(kind, value, 0) !== 0) format = expiringStateFormat;
     operations++;
     bytes += key.length + value.length + currentHeaderBytes;
     if (operations >= limits.applyOperationsMax || bytes >= limits.applyBytesMax) await send();

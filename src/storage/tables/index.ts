@@ -35,6 +35,7 @@ export {
   allSound,
   decideRepair,
   type FileCondition,
+  type PeerCondition,
   type RepairInputs,
   type RepairPlan,
   type StorePart,

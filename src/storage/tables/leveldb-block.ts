@@ -32,6 +32,8 @@ export function entriesOfBlock(
 ): BlockEntry[] | null {
   if (block.length < 4) return null;
   const restarts = viewOf(block).getUint32(block.length - 4, true);
+  // As LevelDB reads the zeros with which a salvage replaces a block.
+  if (restarts === 0) return [];
   const entriesEnd = block.length - 4 - restarts * 4;
   if (entriesEnd < 0) return null;
   return tryRead(block.subarray(0, entriesEnd), (reader) => readEntries(reader, most)) ?? null;

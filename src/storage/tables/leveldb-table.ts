@@ -15,6 +15,7 @@
  * compared with its expected value.
  */
 import { type ByteReader, isZero, tryRead, viewOf } from '../../runtime/base/index.js';
+import { bodyOf } from '../../runtime/codec/index.js';
 import { type FileHandle, readDamaged, readWhole } from '../../runtime/io/index.js';
 import { type Kernel, snappyDecompress } from '../../runtime/kernel/index.js';
 import { entriesOfBlock, type KeyVersion, parseInternalKey } from './leveldb-block.js';
@@ -113,22 +114,48 @@ export function emptyBlock(size: number, kernel: Kernel): Uint8Array {
   return block;
 }
 
-/** Empties the metaindex, so that reads use neither filter nor index tree, which may be damaged. */
-export function hideMetaBlocks(table: Uint8Array, file: TableFile, kernel: Kernel): void {
+/**
+ * Replaces all between the data and the index by an empty metaindex, so that reads use neither
+ * filter nor index tree, which may be damaged. The table still passes `checkTable`.
+ */
+export function hideMetaBlocks(
+  table: Uint8Array,
+  file: TableFile,
+  blocks: readonly DataBlock[],
+  kernel: Kernel,
+): void {
   const roots = readFooter(file, table.length);
-  if ('why' in roots) return;
-  table.set(emptyBlock(roots.metaindex.size, kernel), roots.metaindex.offset);
+  const last = blocks.at(-1);
+  const dataEnd = last === undefined ? 0 : last.offset + last.size + trailerBytes;
+  if ('index' in roots) writeEmptyMetaindex(table, dataEnd, roots.index, kernel);
 }
 
-/** A table of this length without entries: one empty block is its index and its metaindex. */
+/** A table of this length without entries. */
 export function emptyTable(bytes: number, kernel: Kernel): Uint8Array {
   const table = new Uint8Array(bytes);
-  const [offset, size] = [0, 4];
-  table.set(emptyBlock(size, kernel), offset);
-  table.set([offset, size, offset, size], bytes - footerBytes);
-  viewOf(table).setUint32(bytes - 8, magicLow, true);
-  viewOf(table).setUint32(bytes - 4, magicHigh, true);
+  const size = 4;
+  const index = { offset: bytes - footerBytes - trailerBytes - size, size };
+  table.set(emptyBlock(size, kernel), index.offset);
+  writeEmptyMetaindex(table, 0, index, kernel);
   return table;
+}
+
+/** Fills the table from `offset` up to its index, and writes the footer. */
+function writeEmptyMetaindex(
+  table: Uint8Array,
+  offset: number,
+  index: BlockHandle,
+  kernel: Kernel,
+) {
+  const size = index.offset - offset - trailerBytes;
+  table.set(emptyBlock(size, kernel), offset);
+  const handles = bodyOf((writer) => {
+    for (const number of [offset, size, index.offset, index.size]) writer.varint(number);
+  });
+  const footer = table.subarray(-footerBytes).fill(0);
+  footer.set(handles);
+  viewOf(footer).setUint32(40, magicLow, true);
+  viewOf(footer).setUint32(44, magicHigh, true);
 }
 
 /** Whether a table of this length ends with a valid footer. Reads 48 bytes. */

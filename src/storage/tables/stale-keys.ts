@@ -35,9 +35,11 @@ export function* staleKeys(
       }
       if (key === undefined) return;
       const versions = versionsOf(key, runs);
+      from = keyAfter(key);
+      // A salvage has emptied the blocks of a split key.
+      if (versions.length === 0) continue;
       const newest = versions.reduce((a, b) => (b.sequence > a.sequence ? b : a));
       if (key === split || newest !== versions[0]) yield newest;
-      from = keyAfter(key);
     }
   } finally {
     for (const run of runs) run.close();

@@ -71,8 +71,9 @@ function repairFile(path: string, table: NamedTable, deps: TableDeps): TableFind
 
 /** By its length, its footer, and the stamp of its first block. */
 function isOwnFile(file: FileHandle, table: NamedTable, { kernel }: TableDeps): boolean {
-  const [first] = dataBlocks(file, kernel, table, 1) ?? [];
-  return first !== undefined && blockEntries(file, kernel, first) !== null;
+  // A table that a salvage has emptied has no block.
+  const firstBlocks = dataBlocks(file, kernel, table, 1);
+  return firstBlocks?.every((block) => blockEntries(file, kernel, block) !== null) === true;
 }
 
 function passes(path: string, deps: TableDeps, check: (file: FileHandle) => boolean): boolean {

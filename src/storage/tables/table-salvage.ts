@@ -156,7 +156,7 @@ function readSoundBlocks(
   const copy = { read: readerOf(bytes) };
   const blocks = dataBlocks(copy, kernel, table);
   if (blocks === null) return { bytes: emptyTable(table.bytes, kernel), spans: [table] };
-  hideMetaBlocks(bytes, copy, kernel);
+  hideMetaBlocks(bytes, copy, blocks, kernel);
   const spans: BlockKeys[] = [];
   let isAfterDamage = false;
   for (const [at, block] of blocks.entries()) {

@@ -76,7 +76,7 @@ function judgeCluster(cluster: ClusterReport): Health {
   const having = (...conditions: NodeHealth['condition'][]) =>
     nodes.filter(({ condition }) => conditions.includes(condition));
   const numbers = having('silent').map(({ node }) => node);
-  const outages = outagesOf(used);
+  const outages = [...outagesOf(used), ...lostKeys(cluster)];
   const reported = cluster.nodes.flatMap(
     ({ report: one }) => one?.problems ?? one?.findings.map(legacyFinding) ?? [],
   );
@@ -154,6 +154,15 @@ function outagesOf(groups: readonly GroupHealth[]): string[] {
     ...cannot('read or written', ({ isReadable }) => !isReadable),
     ...cannot('written', ({ isReadable, isWritable }) => isReadable && !isWritable),
   ];
+}
+
+/** Only a leader's loss fails calls: a follower may merely be cut off from its sound peers. */
+function lostKeys({ nodes }: ClusterReport): string[] {
+  const replicas = nodes.flatMap(({ report }) => report?.groups ?? []);
+  const leaders = replicas.filter(({ role, hasLostKeys }) => role === 'leader' && hasLostKeys);
+  const numbers = [...new Set(leaders.map(({ group }) => group))].sort((a, b) => a - b);
+  if (numbers.length === 0) return [];
+  return [`No replica can give some damaged keys of ${groupsName(numbers)}. ${keysInEvents}`];
 }
 
 /** Groups whose replicas are still being created, as while nodes join. */

@@ -128,6 +128,9 @@ function randomMessage(random: RandomStream, type: Message['type']): Message {
       return { ...common, ...randomPart(random) };
     case 'snapshotProgress':
       return { ...common, type, index: next(), receivedBytes: next(), installed: true };
+    case 'rangeQuery':
+    case 'rangeAnswer':
+      return { ...common, type, id: next(), body: randomBytes(random, random.below(60)) };
     case 'stateHash':
       return { type, group: common.group, index: next(), hash: randomHash(random) };
   }

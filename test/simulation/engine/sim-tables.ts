@@ -2,10 +2,11 @@
  * Lets states in memory be copied as tables. They are written in LevelDB's format to the simulated
  * disk, so that the copy verifies real checksums, and a power cut tears real files.
  */
-import { bufferOf } from '../../../src/runtime/base/index.js';
+import { bufferOf, keyAfter } from '../../../src/runtime/base/index.js';
 import { type FileSystem, withFile, writeSmallFile } from '../../../src/runtime/io/index.js';
 import type { Kernel } from '../../../src/runtime/kernel/index.js';
-import { metaKey } from '../../../src/storage/state/index.js';
+import { holdsKey, metaKey } from '../../../src/storage/state/index.js';
+import { encodeCurrent } from '../../../src/storage/state/records/state-record.js';
 import { linkedCorrupt, repairTable, tableName } from '../../../src/storage/tables/index.js';
 import { blockEntries, dataBlocks } from '../../../src/storage/tables/leveldb-table.js';
 import type { RepairableStores } from '../../../src/store/core/backend/backend-memory.js';
@@ -46,7 +47,22 @@ export function withTables(
         entries.map(({ key, value }) => ({ key: decoded(key), value: decoded(value) })),
       );
     },
-    salvage: noLoss,
+    salvage: (from, to) => {
+      const block = stores.lostBlock(from);
+      if (block === null) return noLoss();
+      const range = { ...block, hidesOlder: true, newestVersion: Number.POSITIVE_INFINITY };
+      const older = (key: Uint8Array) => {
+        return { key, value: encodeCurrent(kernel, key, 1, Buffer.from('older'), 0) };
+      };
+      // In turn: the block did not have the key, had its only value, or hid older values.
+      const left = stores.entries(from).flatMap(([key, value], at) => {
+        if (!holdsKey(range, key) || at % 3 === 0) return [{ key, value }];
+        const hidden = [key, keyAfter(key)].filter((one) => holdsKey(range, one));
+        return at % 3 === 1 ? [] : hidden.map(older);
+      });
+      stores.fill(to, left);
+      return { tables: ['000002.ldb'], ranges: [range] };
+    },
     verify: noLoss,
   };
   return Object.assign(stores, { tables });

@@ -6,6 +6,7 @@ import {
   decideRepair,
   fileConditions,
   matchesRepairRow,
+  peerConditions,
   type RepairInputs,
   repairRows,
 } from '../../../src/storage/tables/repair-table.js';
@@ -13,13 +14,15 @@ import {
 const all: RepairInputs[] = fileConditions.flatMap((state) =>
   fileConditions.flatMap((snapshot) =>
     fileConditions.flatMap((parity) =>
-      fileConditions.map((log) => ({ state, snapshot, parity, log })),
+      fileConditions.flatMap((log) =>
+        peerConditions.map((peers) => ({ state, snapshot, parity, log, peers })),
+      ),
     ),
   ),
 );
 
 test('every combination matches exactly one row, and every row matches one', () => {
-  assert.is(all.length, 256);
+  assert.is(all.length, 1280);
   for (const inputs of all) {
     assert.is(
       repairRows.filter((row) => matchesRepairRow(row, inputs)).length,
@@ -33,8 +36,8 @@ test('every combination matches exactly one row, and every row matches one', () 
 test('the invariants hold for every combination', () => {
   for (const inputs of all) {
     const { action, verdict, mayTrim, mayDiscard } = decideRepair(inputs);
-    const { state, snapshot, parity, log } = inputs;
-    const faults = Object.values(inputs).filter((condition) => condition !== 'sound');
+    const { state, snapshot, parity, log, peers } = inputs;
+    const faults = [state, snapshot, parity, log].filter((condition) => condition !== 'sound');
     const holds = (isTrue: boolean, rule: string) =>
       assert.ok(isTrue, `${rule}: ${JSON.stringify(inputs)}`);
     holds((verdict === 'healthy') === (faults.length === 0), 'only sound files are healthy');
@@ -46,7 +49,11 @@ test('the invariants hold for every combination', () => {
     const hasTables = snapshot === 'sound' || (snapshot !== 'missing' && parity === 'sound');
     const hasSource = hasTables && log === 'sound';
     holds(state === 'sound' || hasSource === (action === 'rebuild'), 'a rebuild has every write');
-    holds(state === 'sound' || hasSource === (verdict !== 'failed'), 'health reports a loss');
+    const needsPeer = state !== 'sound' && !hasSource;
+    const hasPeer = peers === 'sound' || peers === 'busy';
+    holds((needsPeer && !hasPeer) === (verdict === 'failed'), 'health reports a loss');
+    holds((needsPeer && peers === 'sound') === (action === 'fetch'), 'local sources come first');
+    holds(!mayDiscard || peers === 'damaged' || peers === 'none', 'no peer has a discarded key');
   }
 });
 
@@ -54,7 +61,7 @@ test('one more fault never improves the verdict', () => {
   const rank = (inputs: RepairInputs) =>
     ['healthy', 'degraded', 'failed'].indexOf(decideRepair(inputs).verdict);
   for (const inputs of all) {
-    for (const part of Object.keys(allSound))
+    for (const part of [...Object.keys(allSound), 'peers'])
       assert.ok(rank({ ...inputs, [part]: 'sound' }) <= rank(inputs));
   }
 });

@@ -10,6 +10,7 @@ import type { NodeLinks } from '../node-links.js';
 
 const levelOfTableCopies = 3;
 const levelOfCompression = 4;
+const levelOfRangeRepair = 5;
 
 export interface GossipDeps {
   readonly clock: Clock;
@@ -61,8 +62,16 @@ export class Gossip {
 
   /** Whether every node that answers can receive a replica as its tables. */
   get copiesTables(): boolean {
-    const answers = [...this.#answers.values()];
-    return answers.every(({ featureLevel = 0 }) => featureLevel >= levelOfTableCopies);
+    return this.#allAnswerWith(levelOfTableCopies);
+  }
+
+  /** Whether every node that answers can give a range of its state. */
+  get givesRanges(): boolean {
+    return this.#allAnswerWith(levelOfRangeRepair);
+  }
+
+  #allAnswerWith(level: number): boolean {
+    return [...this.#answers.values()].every(({ featureLevel = 0 }) => featureLevel >= level);
   }
 
   /** Whether every node, also one that is away, is known to read compressed values and logs. */

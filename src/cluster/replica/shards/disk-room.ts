@@ -17,6 +17,8 @@ import type { DiskWatch } from '../../../store/core/index.js';
 export interface PeerDisks {
   /** False while one of them runs a release that cannot receive tables. */
   readonly copiesTables?: boolean;
+  /** False while one of them runs a release that cannot give a range of its state. */
+  readonly givesRanges?: boolean;
   /** False while one of them may run a release without compressed values and short commands. */
   readonly readsCompressed?: boolean;
   /** Nodes at `deletesOnly` or above. */

@@ -7,6 +7,7 @@ import type {
   Membership,
   NodeGroupEffect,
   PaxosGroup,
+  RangeMessage,
   SnapshotPart,
   SnapshotProgress,
 } from '../../../protocols/consensus/index.js';
@@ -36,6 +37,7 @@ export interface GroupListener {
   /** A part of a snapshot from the leader, and a member's progress in receiving one. */
   snapshotPart(from: MemberName, message: SnapshotPart): void;
   snapshotProgress(from: MemberName, message: SnapshotProgress): void;
+  range?(from: MemberName, message: RangeMessage): void;
   /** The driver asks for no snapshot while the journal pins fewer bytes of the log. Default 0. */
   readonly pinnableBytes?: number;
   /** The driver needs a snapshot of the state in order to truncate the log. */
@@ -151,6 +153,9 @@ export class HostedReplica {
         break;
       case 'snapshotProgress':
         listener.snapshotProgress(effect.from, effect.message);
+        break;
+      case 'range':
+        listener.range?.(effect.from, effect.message);
         break;
       case 'stateDiverged':
         listener.stateDiverged(effect.index);

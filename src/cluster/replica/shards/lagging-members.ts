@@ -74,7 +74,7 @@ export class LaggingMembers {
   async read(to: number, first: number): Promise<EntryBlock | null> {
     const member = this.track(to);
     const { next } = member;
-    const read = await this.#readFrom(first, next?.first === first ? next.position : null);
+    const read = await this.readFrom(first, next?.first === first ? next.position : null);
     if (read === null) return null;
     if (next === null && member.attempts === 0 && this.#isCopyCheaper(read)) return null;
     probe('entries read from disk');
@@ -86,7 +86,7 @@ export class LaggingMembers {
   async nameAt(index: number): Promise<EntryName | null> {
     const replica = this.#replica;
     if (index >= (replica?.firstIndex ?? 0) - 1) return replica?.nameAt(index) ?? null;
-    return (await this.#readFrom(index + 1, null))?.block.previous ?? null;
+    return (await this.readFrom(index + 1, null))?.block.previous ?? null;
   }
 
   copyBegins(to: number): void {
@@ -146,7 +146,7 @@ export class LaggingMembers {
   }
 
   /** Null if the log no longer has the entry. Other failures are retried: a copy costs far more. */
-  async #readFrom(first: number, position: number | null): Promise<ReadEntries | null> {
+  async readFrom(first: number, position: number | null): Promise<ReadEntries | null> {
     const { logOnDisk, backend, group: shard } = this.#deps;
     for (let tries = 1; ; tries++) {
       const last = this.#replica?.nameAt(this.#replica.firstIndex - 1) ?? null;

@@ -4,17 +4,23 @@
  *
  * Where the group has no replica, the host is *dormant*: it has the journal and its promises, and
  * no open state. The first entries or snapshot from a leader open one.
+ *
+ * The replica keeps voting while a failed state is restored, from the first source that has it:
+ *
+ *   1  a local snapshot and the log
+ *   2  the sound blocks of the local files, and ranges from peers (range-repair.ts)
+ *   3  a whole copy from the leader
  */
 
 import {
   type EntryBlock,
-  GroupLog,
   type GroupRole,
   type JournalRecord,
   type MemberName,
   type Membership,
   memberOf,
   type PaxosGroup,
+  type RangeMessage,
   type RecoveredGroup,
   type SnapshotPart,
   type SnapshotProgress,
@@ -32,7 +38,7 @@ import {
 } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
-import { stateDamage } from '../../../storage/tables/index.js';
+import { isStateBroken, stateDamage } from '../../../storage/tables/index.js';
 import {
   type Backend,
   firstRecord,
@@ -41,26 +47,33 @@ import {
 } from '../../../store/core/index.js';
 import { groupName } from '../../../store/health/index.js';
 import type { ClusterValues } from '../values/cluster-values.js';
+import { AsideExpiry } from './aside-expiry.js';
 import type { GroupListener } from './hosted-replica.js';
 import { LaggingMembers, type LogOnDisk } from './lagging-members.js';
+import { earliestStart, LogFeed } from './log-feed.js';
 import type { RangeDigests } from './range-digests.js';
+import { RangeExchange } from './range-exchange.js';
+import { RangeRepair } from './range-repair.js';
 import type { ReplicaNode } from './replica-node.js';
 import {
   lacksTable,
   openReplicaState,
   type PreparedReplica,
+  prepareOrSalvage,
   prepareReplicaState,
 } from './replica-state.js';
 import { type HostedDeps, ShardReplica } from './shard-replica.js';
 import { type InstalledSnapshot, SnapshotReceiver } from './snapshot-receiver.js';
 import { SnapshotSender, type SnapshotSenderOptions } from './snapshot-sender.js';
-import { entryTruncated, StateFailure } from './state-failure.js';
+import { lostKeys, StateFailure } from './state-failure.js';
 
 export interface ReplicaHostOptions
   extends HostedDeps,
     Pick<SnapshotSenderOptions, 'copyRate' | 'copiesTables'> {
-  /** Reads the group's entries from the log on disk, including those evicted from memory. */
-  readonly readJournal: () => Promise<RecoveredGroup>;
+  /** False while a node runs a release that cannot give a range of its state. */
+  readonly peersGiveRanges: () => boolean;
+  /** Whether to discard the ranges that the first open finds in doubt, if no peer has them. */
+  readonly acceptsLoss: boolean;
   readonly logOnDisk: LogOnDisk;
   /** The most log that a group may pin, however large its state is. */
   readonly pinnableBytesMax: number;
@@ -77,13 +90,23 @@ const scarceChecksMin = 2;
 
 /**
  * Invariants: at most one replica is open; `#changes` serializes every opening and replacement of
- * it; a failed state does not lead, unless it is only stalled.
+ * it; a failed state does not lead, unless it is only stalled; nor does a state that `#feed` serves.
  */
 export class ReplicaHost implements GroupListener {
   readonly #options: ReplicaHostOptions;
   readonly #sender: SnapshotSender;
   readonly #receiver: SnapshotReceiver;
   readonly lagging: LaggingMembers;
+  readonly #exchange: RangeExchange;
+  readonly #aside: AsideExpiry;
+  /** Set while the replica reads entries from the disk; new commits then pass it by. */
+  #feed: LogFeed | null = null;
+  /** Set from the first survey for a state's ranges in doubt, until the next state is open. */
+  #repair: RangeRepair | null = null;
+  /** No state has been without ranges in doubt since the node started. */
+  #hasOldDoubts = true;
+  /** The applied index of the replica that was closed last. */
+  #closedIndex = 0;
   /** Null until the group has a folder here. */
   #prepared: PreparedReplica | null;
   #dormancy: 'dormant' | 'waking' | null = null;
@@ -103,6 +126,7 @@ export class ReplicaHost implements GroupListener {
     this.#options = options;
     this.#prepared = prepared;
     this.#failure = new StateFailure(options.backend.timers);
+    this.#aside = new AsideExpiry(options, () => this.#wholeReplica);
     this.#noteDamage();
     const deps = { ...options, node: () => this.node };
     this.lagging = new LaggingMembers({
@@ -119,9 +143,15 @@ export class ReplicaHost implements GroupListener {
       ...deps,
       failed,
       lagging: this.lagging,
-      replica: () => (this.#failure.damage === null ? this.#replica : null),
+      replica: () =>
+        this.#failure.damage === null && this.#replica?.isWhole ? this.#replica : null,
       newest: (from) => this.#newestSnapshot(from),
       sessions: (index) => this.#encodedSessions(index),
+    });
+    this.#exchange = new RangeExchange({
+      ...deps,
+      replica: () => (this.#failure.isActive || this.#feed !== null ? null : this.#replica),
+      awaitsCopy: () => this.#failure.awaitsCopy,
     });
     this.#receiver = new SnapshotReceiver({
       ...deps,
@@ -154,7 +184,16 @@ export class ReplicaHost implements GroupListener {
 
   /** Null while the state cannot be read. */
   get digests(): RangeDigests | null {
-    return this.isRestoring ? null : (this.#replica?.digests ?? null);
+    return this.#wholeReplica?.digests ?? null;
+  }
+
+  get #wholeReplica(): ShardReplica | null {
+    return this.isRestoring ? null : this.#replica;
+  }
+
+  /** Whether the state has ranges in doubt that no peer can give. */
+  get hasLostKeys(): boolean {
+    return this.#replica?.checkpoint.conditions.plan.action === 'salvage';
   }
 
   get isDormant(): boolean {
@@ -175,7 +214,8 @@ export class ReplicaHost implements GroupListener {
    * is ahead of the log. A failed state can use any snapshot that the log continues.
    */
   get #heldIndex(): number {
-    if (this.#failure.isActive) return Math.max(0, (this.#paxos?.firstIndex ?? 0) - 2);
+    const { firstIndex = 0, journalBase = 0 } = this.#paxos ?? {};
+    if (this.#failure.isActive) return Math.max(0, Math.min(firstIndex - 1, journalBase) - 1);
     return Math.min(this.appliedIndex, this.node.replica(this.group)?.wholeCommit ?? 0);
   }
 
@@ -190,15 +230,18 @@ export class ReplicaHost implements GroupListener {
   }
 
   get isRestoring(): boolean {
-    return this.#failure.isActive || this.#replica === null;
+    return this.#failure.isActive || this.#feed !== null || this.#replica?.isWhole !== true;
   }
 
   get isBusy(): boolean {
+    const { isActive, lacksSpace } = this.#failure;
+    // The state gets its entries from the log once it is restored.
+    if ((isActive && !lacksSpace) || this.#feed !== null) return false;
     if (this.#replica !== null) return this.#replica.log.isFlooded;
-    // Without a state, entries are dropped. The exception is a state that lacks space in a group
-    // without a quorum with room: a new leader serves no read until a quorum accepts its first
-    // entry.
-    return !(this.#failure.lacksSpace && this.node.room?.needsFullDisks(this.group) === true);
+    // In a group without a quorum with room, a new leader serves no read until a quorum accepts
+    // its first entry.
+    if (lacksSpace) return this.node.room?.needsFullDisks(this.group) !== true;
+    return this.#repair === null;
   }
 
   /** Problems of this replica, in sentences. */
@@ -206,10 +249,12 @@ export class ReplicaHost implements GroupListener {
     const { node } = this.node.self;
     const where = `Node ${node}, ${groupName(this.group)}`;
     const findings = this.#failure.findings(node, where);
+    const isRepairing = this.#feed !== null || (this.#repair !== null && this.#replica === null);
+    if (isRepairing) findings.push(`${where}: the state cannot serve and is being restored.`);
     findings.push(...this.lagging.findings);
     const snapshot = this.#replica?.checkpoint.failure ?? null;
     if (snapshot !== null) findings.push(`${where}: the last snapshot failed. ${snapshot.message}`);
-    return [...findings, ...(this.#replica?.audit.findings ?? []).map((one) => `${where}: ${one}`)];
+    return [...findings, ...(this.#replica?.audit.problems ?? []).map((one) => `${where}: ${one}`)];
   }
 
   /**
@@ -230,7 +275,7 @@ export class ReplicaHost implements GroupListener {
       if (this.#isClosed || this.isDormant) return;
       const prepared = this.#prepared ?? (await this.#prepare(recovered.baseIndex));
       if (lacksTable(this.backend, prepared, recovered.baseIndex)) {
-        this.#failure.restoreFailed(entryTruncated(prepared.prepared.meta.appliedIndex + 1));
+        this.#failure.restoreFailed(new ThemisError('THEMIS_STATE_CORRUPT', 'It lacks a table.'));
       } else this.#replica = await this.#open(prepared);
     });
     const requireRunning = (): void => {
@@ -242,13 +287,16 @@ export class ReplicaHost implements GroupListener {
       node.addGroup({ group: this.group, recovered, listener: this, records });
       this.#sender.resume();
       if (this.#failure.isActive) this.#stopServing();
+      else if (this.#replica?.doubts.ranges.length) this.#resumeRepair(this.#replica);
+      else this.#hasOldDoubts = false;
     };
   }
 
   committed(blocks: readonly EntryBlock[], index: number): void {
     this.#committedIndex = index;
     this.#sessions.committed(blocks);
-    this.#replica?.committed(blocks, index);
+    if (this.#feed === null && this.#failure.damage === null)
+      this.#replica?.committed(blocks, index);
   }
 
   stateDiverged(index: number): void {
@@ -293,6 +341,10 @@ export class ReplicaHost implements GroupListener {
     this.#sender.progress(from, message);
   }
 
+  range({ node }: MemberName, message: RangeMessage): void {
+    void this.#exchange.received(node, message);
+  }
+
   /** A snapshot links every table, so a large state takes one less often, as in a plain store. */
   get pinnableBytes(): number {
     const worthBytes = this.#replica?.checkpoint.linkedIntervalMin ?? 0;
@@ -335,6 +387,9 @@ export class ReplicaHost implements GroupListener {
     this.#sender.close();
     this.#receiver.close();
     this.lagging.close();
+    this.#repair?.close();
+    this.#exchange.close();
+    this.#aside.close();
     await this.#changes.ended();
     await this.#replica?.close();
     this.#replica = null;
@@ -370,6 +425,7 @@ export class ReplicaHost implements GroupListener {
     // The group may have added this node again during the awaits above.
     if (this.#paxos?.nextIndex !== 1) return this.#serve(await this.#open(prepared));
     this.#dormancy = 'dormant';
+    this.#repair = null;
     this.#failure.end();
     this.#options.changed(this.group);
   }
@@ -512,7 +568,8 @@ export class ReplicaHost implements GroupListener {
       else this.#stopServing();
     };
     const isNeeded = node.room?.needsFullDisks(group) === true;
-    node.stateUsable(group, replica.isStalled && !log.isBusy && isNeeded);
+    const hasAllEntries = !log.isBusy && this.#feed === null && replica.isWhole;
+    node.stateUsable(group, replica.isStalled && hasAllEntries && isNeeded);
     this.#failure.retryLater(() => {
       if (isWaiting()) void check();
     }, limits.fullDiskCheckMs);
@@ -549,17 +606,77 @@ export class ReplicaHost implements GroupListener {
     // First, because the replica may be writing a snapshot.
     await this.#closeReplica();
     await this.#markDamage();
-    try {
-      this.#failure.requireSoundSnapshot(![null, this.node.self.node].includes(group.leader));
-      await this.#serve(await this.#reopen(group.firstIndex - 1));
-    } catch (error) {
-      const isAlone = group.membership.members.length === 1;
-      if (!isAlone || !isThemisError(error, 'THEMIS_SNAPSHOT_CORRUPT')) throw error;
-      // No other member can send a snapshot, so replay the journal on disk.
-      const { baseIndex: index, baseBallot: ballot, ...rest } = await this.#options.readJournal();
-      const log = new GroupLog({ index, ballot, chain: rest.baseChain }, rest.blocks);
-      await this.#serve(await this.#reopen(index), log);
+    this.#failure.requireSoundSnapshot(![null, this.node.self.node].includes(group.leader));
+    // A salvage reads every table, so it is not repeated while the copy is on its way.
+    const isAlone = group.membership.members.length === 1;
+    const maySalvage = isAlone || (this.#options.peersGiveRanges() && !this.#receiver.isReceiving);
+    const prepared = await this.#prepare(await this.#logStart(group), { maySalvage });
+    await this.#serve(await this.#open(prepared));
+  }
+
+  /** The index from which the log continues the local sources of a state. */
+  async #logStart(group: PaxosGroup): Promise<number> {
+    const { backend, setting } = this.#options;
+    if (group.firstIndex === 1) return 0;
+    const snapshots = await backend.compute('snapshot-indexes', setting);
+    const indexes = [0, group.journalBase, this.#closedIndex, ...snapshots];
+    return earliestStart(this.lagging, group, indexes);
+  }
+
+  /** At a start, the local files get another try: the error of a device may have passed. */
+  #resumeRepair(replica: ShardReplica): void {
+    const { backend, setting } = this.#options;
+    this.node.stateUsable(this.group, false);
+    const resume = async (): Promise<void> => {
+      const group = this.#paxos;
+      if (group === undefined || replica !== this.#replica) return;
+      const logStart = await this.#logStart(group);
+      const sources = { ...setting, logStart };
+      if (logStart === 0 || (await backend.compute('has-sound-snapshot', sources))) {
+        replica.stateFailed(lostKeys());
+      } else this.#caughtUp(replica);
+    };
+    this.#change(resume).catch(harmless('a restore follows'));
+  }
+
+  /** The replica has received every commit. */
+  #caughtUp(replica: ShardReplica): void {
+    const { peersGiveRanges, acceptsLoss, changed } = this.#options;
+    if (this.#isClosed || this.#failure.isActive) return;
+    if (replica.doubts.ranges.length === 0) {
+      this.#hasOldDoubts = false;
+      this.node.stateUsable(this.group, true);
+    } else {
+      this.#repair = new RangeRepair({
+        ...this.#options,
+        replica,
+        exchange: this.#exchange,
+        acceptsLoss: acceptsLoss && this.#hasOldDoubts,
+        mayAsk: peersGiveRanges,
+        surveyed: () => {
+          if (!this.#failure.isActive) this.node.stateUsable(this.group, this.hasLostKeys);
+        },
+        whileClosed: (work) => this.#whileClosed(replica, work),
+      });
     }
+    changed(this.group);
+  }
+
+  /** See RangeRepairDeps. */
+  #whileClosed(replica: ShardReplica, work: () => Promise<void>): void {
+    const change = async (): Promise<void> => {
+      if (replica !== this.#replica || this.#isClosed || this.#failure.isActive) return;
+      this.node.stateUsable(this.group, false);
+      this.#options.changed(this.group);
+      await this.#closeReplica();
+      await work().catch((error: unknown) => {
+        if (isStateBroken(error)) this.#failure.begin(error);
+        throw error;
+      });
+      this.#aside.repaired();
+      await this.#serve(await this.#reopen(this.#closedIndex));
+    };
+    this.#change(change).catch(harmless('a restore follows'));
   }
 
   /** Makes the next open of the state rebuild it, if it is damaged. */
@@ -576,9 +693,13 @@ export class ReplicaHost implements GroupListener {
     return this.#open(await this.#prepare(logStart));
   }
 
-  async #prepare(logStart: number, { isEmptied = false } = {}): Promise<PreparedReplica> {
+  async #prepare(
+    logStart: number,
+    { isEmptied = false, maySalvage = false } = {},
+  ): Promise<PreparedReplica> {
     const { backend, setting } = this.#options;
-    this.#prepared = await prepareReplicaState(backend, setting, logStart);
+    const prepare = maySalvage ? prepareOrSalvage : prepareReplicaState;
+    this.#prepared = await prepare(backend, setting, logStart);
     if (!isEmptied) this.#noteDamage();
     return this.#prepared;
   }
@@ -588,12 +709,16 @@ export class ReplicaHost implements GroupListener {
     const { rebuilt, damage = this.#failure.damage } = this.#prepared?.prepared ?? {};
     if (!rebuilt || damage === null) return;
     this.#options.metrics.stateRebuilds.inc();
+    this.#aside.repaired();
     this.#failure.foundDamaged(damage);
   }
 
   async #closeReplica(): Promise<void> {
     const before = this.#replica;
     this.#replica = null;
+    this.#feed = null;
+    this.#repair?.close();
+    this.#closedIndex = before?.appliedIndex ?? this.#closedIndex;
     await before?.close().catch(harmless('`findings` reports the failed state'));
   }
 
@@ -601,29 +726,46 @@ export class ReplicaHost implements GroupListener {
    * Applies the entries that were committed meanwhile, and serves again. Throws if the log lacks
    * some.
    */
-  async #serve(replica: ShardReplica, log?: Pick<GroupLog, 'blocksBetween'>): Promise<void> {
-    const group = this.#paxos;
-    const next = replica.appliedIndex + 1;
-    const committed = this.#committedIndex;
-    const blocks = next > committed ? [] : ((log ?? group)?.blocksBetween(next, committed) ?? []);
-    const isWhole = blocks[0]?.firstIndex === next && blocks.at(-1)?.lastIndex === committed;
-    if (next <= committed && !isWhole && group !== undefined) {
+  async #serve(replica: ShardReplica): Promise<void> {
+    const group = this.#isClosed ? undefined : this.#paxos;
+    const feed = group && new LogFeed(this.lagging, group, replica);
+    try {
+      if (feed?.needsDisk) await feed.fromDisk();
+      if (feed?.needsDisk === false) feed.fromMemory(this.#committedIndex);
+      if (!replica.isReadable) throw new ThemisError('THEMIS_UNAVAILABLE', 'It has failed again.');
+    } catch (error) {
       await replica.close();
-      throw entryTruncated(next);
+      throw error;
     }
     assert(this.#replica === null, 'the previous replica is closed before the next one serves');
     this.#replica = replica;
     this.#dormancy = null;
-    if (group === undefined || this.#isClosed) return;
-    if (blocks.length > 0) replica.log.groupCommitted(blocks, committed);
+    this.#repair = null;
+    if (feed === undefined) return;
     if (this.#failure.damage !== null) {
       const path = stateDirectory(this.#options.setting.directory);
-      const what = `it was replaced: ${this.#failure.damage}`;
+      const how = replica.isWhole ? 'it was replaced' : 'its sound blocks were kept';
+      const what = `${how}: ${this.#failure.damage.why}`;
       this.backend.events.repaired({ kind: 'state', path, what });
     }
     this.#failure.end();
-    this.node.stateUsable(this.group, true);
-    this.#options.changed(this.group);
+    if (feed.needsDisk) void this.#catchUp(replica, feed);
+    else this.#caughtUp(replica);
+  }
+
+  /** Runs outside `#changes`, so that a close or a copy need not wait for it. Never rejects. */
+  async #catchUp(replica: ShardReplica, feed: LogFeed): Promise<void> {
+    this.#feed = feed;
+    const isCurrent = () => this.#feed === feed && !this.#isClosed && !this.#failure.isActive;
+    try {
+      while (isCurrent() && feed.needsDisk) await feed.fromDisk();
+      if (!isCurrent()) return;
+      feed.fromMemory(this.#committedIndex);
+      this.#feed = null;
+      this.#caughtUp(replica);
+    } catch (error) {
+      if (isCurrent()) this.#restoreLater(error);
+    }
   }
 }
 

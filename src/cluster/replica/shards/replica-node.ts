@@ -165,6 +165,10 @@ export class ReplicaNode {
     return this.#options.self;
   }
 
+  get boot(): number {
+    return this.#options.boot;
+  }
+
   get room(): DiskRoom | undefined {
     return this.#options.room;
   }
@@ -359,7 +363,7 @@ export class ReplicaNode {
     }
   }
 
-  /** Sends a message outside the protocol's steps: a part of a snapshot, or its answer. */
+  /** Sends a message outside the protocol's steps: about a snapshot, or a range of a state. */
   send(to: number, message: GroupMessage): void {
     const { replica } = this.#hostedOf(message.group);
     const toIncarnation = this.#node.incarnationOf(to, replica);

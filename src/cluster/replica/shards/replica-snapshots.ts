@@ -47,7 +47,7 @@ export interface ReplicaSnapshotsDeps {
   readonly memory: Pick<NodeMemory, 'snapshotTurns'>;
   /** The encoded session table. */
   readonly encodedSessions: () => Uint8Array;
-  readonly lagging: Pick<LaggingMembers, 'nameAt'>;
+  readonly lagging: Pick<LaggingMembers, 'nameAt' | 'readFrom'>;
   /** Called when a snapshot, which reads the whole state, finds a damaged record. */
   readonly stateFailed: (error: ThemisError) => void;
 }

@@ -3,8 +3,17 @@
  * applies the shard's ring; the main loop reads through a handle of its own.
  */
 
+import { isThemisError } from '../../../runtime/base/index.js';
 import { makeSyncedFolder } from '../../../runtime/io/index.js';
-import { LiveSnapshots, StateControl } from '../../../storage/state/index.js';
+import {
+  asDamaged,
+  guardedStore,
+  LiveSnapshots,
+  rangeInDoubt,
+  readDoubts,
+  StateControl,
+  type StateDoubts,
+} from '../../../storage/state/index.js';
 import { hasLinkedAside } from '../../../storage/tables/index.js';
 import {
   type Backend,
@@ -35,9 +44,24 @@ export async function prepareReplicaState(
   return { setting, survey, prepared };
 }
 
+/** `prepareReplicaState`, with a salvage as the last resort. Throws THEMIS_SNAPSHOT_CORRUPT. */
+export async function prepareOrSalvage(
+  backend: Backend,
+  setting: ComputeTarget,
+  logStart: number,
+): Promise<PreparedReplica> {
+  try {
+    return await prepareReplicaState(backend, setting, logStart);
+  } catch (error) {
+    if (!isThemisError(error, 'THEMIS_SNAPSHOT_CORRUPT')) throw error;
+    if (!(await backend.compute('salvage-replica', { ...setting, logStart }))) throw error;
+    return prepareReplicaState(backend, setting, logStart);
+  }
+}
+
 /**
  * Whether the state ends before its journal begins, after a table of it was destroyed. A replica
- * keeps no parity across tables, so only another member can restore it.
+ * keeps no parity across tables, so its host must salvage it, or get a copy.
  */
 export function lacksTable(
   { fileSystem }: Backend,
@@ -52,6 +76,8 @@ export interface ReplicaState extends OpenState {
   readonly ring: Uint8Array;
   /** The applied index at the open. */
   readonly openedIndex: number;
+  /** At the open. `store` refuses reads of their ranges. */
+  readonly doubts: StateDoubts;
   close(): Promise<void>;
 }
 
@@ -63,23 +89,37 @@ export async function openReplicaState(
   listener: StateListener,
 ): Promise<ReplicaState> {
   const statePath = stateDirectory(setting.directory);
-  const store = await backend.openReadHandle(statePath);
+  const handle = await backend.openReadHandle(statePath);
   const ring = new Uint8Array(new SharedArrayBuffer(ringBytes));
   const liveSnapshots = new LiveSnapshots();
   const stateControl = new StateControl();
   const { meta } = prepared;
   stateControl.reset(0, meta.appliedIndex);
   const serve = { statePath, meta, stream: group, lastIndex: meta.appliedIndex };
+  const closeAndThrow = async (error: unknown): Promise<never> => {
+    await handle.close();
+    throw error;
+  };
+  const doubts = await readDoubts(handle, backend.kernel.kernel, meta).catch(closeAndThrow);
   const client = await backend
     .startState({ kind: 'replica', ...serve }, { ring, stateControl, liveSnapshots }, listener)
-    .catch(async (error: unknown) => {
-      await store.close();
-      throw error;
-    });
+    .catch(closeAndThrow);
   const close = async (): Promise<void> => {
     await client.close();
-    await store.close();
+    await handle.close();
   };
+  const damaged = doubts.ranges.map(asDamaged);
+  const store = damaged.length === 0 ? handle : guardedStore(handle, damaged, rangeInDoubt);
   const openedIndex = meta.appliedIndex;
-  return { setting, path: statePath, client, store, liveSnapshots, ring, openedIndex, close };
+  return {
+    setting,
+    path: statePath,
+    client,
+    store,
+    liveSnapshots,
+    ring,
+    openedIndex,
+    doubts,
+    close,
+  };
 }

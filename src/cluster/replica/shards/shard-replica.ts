@@ -32,7 +32,10 @@ import {
   type PendingIndex,
   pagesOf,
   ReadCache,
+  recordIn,
+  type StateDoubts,
   type StoreCursor,
+  wholeFrom,
 } from '../../../storage/state/index.js';
 import { isStateBroken } from '../../../storage/tables/index.js';
 import {
@@ -125,11 +128,14 @@ export class ShardReplica implements StoreReplica {
   #hasStateFailed = false;
   /** Present once the state has stopped for lack of disk space; it can still be read. */
   #unapplied: UnappliedEntries | null = null;
+  /** The applied index at which the doubts end; 0 once they have. */
+  #wholeFrom: number;
   #isClosed = false;
 
   constructor(deps: ShardReplicaDeps) {
     const { backend, node, group, metrics, state, opened, blockBytesMax } = deps;
     this.#deps = deps;
+    this.#wholeFrom = wholeFrom(state.doubts);
     this.#prepared = this.#createPrepared();
     this.log = new ShardLog({
       node,
@@ -153,6 +159,7 @@ export class ShardReplica implements StoreReplica {
     const snapshotDeps = { ...deps, log: this.log, state: state.client, stateFailed };
     this.snapshots = new ReplicaSnapshots(snapshotDeps);
     this.checkpoint = this.snapshots.checkpoint;
+    if (!this.isWhole) this.#noteDoubts();
     this.digests = new RangeDigests(snapshotDeps, this.checkpoint);
     this.audit = new StateAudit({
       backend,
@@ -167,6 +174,14 @@ export class ShardReplica implements StoreReplica {
     store.committer.locks.expectStalls = (graceMs) => node.expectStalls(graceMs);
     this.territory = new ShardTerritory({ ...deps, log, store, confirm: () => this.confirm() });
     this.barriers = new ReadBarriers(log, store, backend.timers);
+  }
+
+  /** While the state counts as damaged, no snapshot is taken of it, and the log is kept. */
+  #noteDoubts(): void {
+    const { conditions } = this.checkpoint;
+    conditions.stateIs('damaged', 'the state has lost keys, and asks the other replicas for them.');
+    conditions.sourceIs('snapshot', 'missing');
+    conditions.peersAre('busy');
   }
 
   #createStore(): Store {
@@ -200,6 +215,9 @@ export class ShardReplica implements StoreReplica {
     this.#deps.metrics.appliedBatches.inc();
     this.#memory.applied(takenBytes - this.#reportedBytes);
     this.#reportedBytes = takenBytes;
+    if (this.#wholeFrom === 0 || !this.isWhole) return;
+    this.#wholeFrom = 0;
+    this.checkpoint.conditions.stateIs('sound');
   }
 
   get group(): number {
@@ -220,6 +238,23 @@ export class ShardReplica implements StoreReplica {
 
   get appliedIndex(): number {
     return this.#deps.state.client.appliedIndex;
+  }
+
+  whenApplied(index: number): Promise<void> {
+    return this.#deps.state.client.whenApplied(index);
+  }
+
+  get doubts(): StateDoubts {
+    return this.#deps.state.doubts;
+  }
+
+  /** Whether the keys outside the ranges in doubt are all as of the applied index. */
+  get isExact(): boolean {
+    return this.appliedIndex >= this.doubts.aheadUntil;
+  }
+
+  get isWhole(): boolean {
+    return this.appliedIndex >= this.#wholeFrom;
   }
 
   /** The number of pinned versions, also at a follower. */
@@ -249,7 +284,7 @@ export class ShardReplica implements StoreReplica {
   /** Whether reads here see all writes up to this version, also at a follower. */
   has(version: number): boolean {
     const seen = this.isServing ? this.log.committedIndex : this.appliedIndex;
-    return this.isReadable && seen >= version;
+    return this.isReadable && seen >= version && (this.isWhole || this.isServing);
   }
 
   /**
@@ -280,6 +315,8 @@ export class ShardReplica implements StoreReplica {
 
   /** See ShardService. */
   async unnamedValues(values: readonly number[]): Promise<number[]> {
+    // A lost record may name any of them.
+    if (!this.isWhole) return [];
     const candidates = values.filter((value) => !this.#deps.values.isNeeded(value));
     await this.#deps.state.client.whenApplied(await this.confirm());
     return this.#values.unnamed(candidates);
@@ -454,8 +491,14 @@ export class ShardReplica implements StoreReplica {
 
   /** See PreparedWritesDeps.readRecord. It pauses after a failure, because the log asks again. */
   async #readPrepared(key: Uint8Array, index: number): Promise<Uint8Array | null> {
-    const { backend, group, node, state } = this.#deps;
+    const { backend, group, node, state, lagging } = this.#deps;
     try {
+      if (!this.isWhole) {
+        // The state may have lost the record, or have a later one.
+        const [entry] = (await lagging.readFrom(index, null))?.block.entries() ?? [];
+        const logged = entry && recordIn(entry.payload, key);
+        if (logged !== undefined) return logged;
+      }
       // A stalled state has the record in the pending index.
       if ((await state.client.tryToApply(index)) || this.isStalled) {
         const [version] = await this.store.reader.newestVersions([key]);

@@ -67,6 +67,12 @@ export class SnapshotReceiver {
     this.#options = options;
   }
 
+  /** Whether the parts of a copy keep arriving. */
+  get isReceiving(): boolean {
+    const { heardMs = Number.NEGATIVE_INFINITY } = this.#receiving ?? {};
+    return this.#options.backend.clock.monotonicMs() - heardMs < 4 * probeMs;
+  }
+
   part({ node: from }: MemberName, part: ReceivedPart): void {
     const { kernel, timers } = this.#options.backend;
     if (kernel.kernel.crc32c(part.bytes, 0, part.bytes.length, 0) !== part.checksum) return;

@@ -22,7 +22,6 @@ export class StateFailure {
   #areSnapshotsWrong = false;
   #divergences = 0;
   #retryMs = retryMsMin;
-  #rebuilds = 0;
   #lastDamage: StateDamage | null = null;
   #retry: TimerHandle | null = null;
   readonly #timers: Timers;
@@ -37,6 +36,11 @@ export class StateFailure {
 
   get lacksSpace(): boolean {
     return this.#error?.code === 'THEMIS_DISK_FULL';
+  }
+
+  /** Whether no file of this node can restore the state. */
+  get awaitsCopy(): boolean {
+    return this.#error?.code === 'THEMIS_SNAPSHOT_CORRUPT';
   }
 
   /** Why the state must be rebuilt, or null. */
@@ -100,21 +104,14 @@ export class StateFailure {
     this.#retryMs = Math.min(2 * this.#retryMs, retryMsMax);
   }
 
-  /**
-   * Counts a rebuild during an open. Damage that `begin` has recorded is counted by `end` instead.
-   */
+  /** Notes the damage for which an open has rebuilt the state. */
   foundDamaged(damage: StateDamage): void {
-    if (this.#damage !== null) return;
-    this.#rebuilds++;
-    this.#lastDamage = damage;
+    if (this.#damage === null) this.#lastDamage = damage;
   }
 
-  /** The state serves again. */
+  /** The state is open again. */
   end(): void {
-    if (this.#damage !== null) {
-      this.#rebuilds++;
-      this.#lastDamage = this.#damage;
-    }
+    this.#lastDamage = this.#damage ?? this.#lastDamage;
     this.#error = null;
     this.#damage = null;
     this.#retryMs = retryMsMin;
@@ -123,20 +120,13 @@ export class StateFailure {
   /** Sentences for health(); `where` names the replica of `node`. */
   findings(node: number, where: string): string[] {
     const findings: string[] = [];
-    if (this.#lastDamage !== null) {
-      const times = `${this.#rebuilds}x since the start`;
-      findings.push(
-        `${where}: the state was rebuilt (${times}). ${this.#lastDamage.why.replace(/\.?$/, '.')}`,
-      );
-    }
     if (this.lacksSpace) {
       // No group in this sentence, so that the node lists it once for all replicas.
       findings.push(
         `Node ${node}: its drive has no space for the state. Free some; it then goes on.`,
       );
     } else if (this.#error !== null) {
-      const isPeerAsked = this.#error.code === 'THEMIS_SNAPSHOT_CORRUPT';
-      const why = isPeerAsked
+      const why = this.awaitsCopy
         ? 'It needs a snapshot from another replica, or a backup.'
         : this.#error.message;
       findings.push(`${where}: the state cannot serve and is being restored. ${why}`);
@@ -148,4 +138,9 @@ export class StateFailure {
 export function entryTruncated(index: number): ThemisError {
   const message = `The state lacks entry ${index}, which the log has truncated; a snapshot is needed.`;
   return new ThemisError('THEMIS_SNAPSHOT_CORRUPT', message);
+}
+
+/** Ends a state with ranges in doubt, so that a whole one replaces it. */
+export function lostKeys(): ThemisError {
+  return new ThemisError('THEMIS_STATE_CORRUPT', 'The state has lost keys.');
 }

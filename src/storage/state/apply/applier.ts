@@ -41,9 +41,11 @@ import {
 } from '../records/command.js';
 import type { LiveSnapshots } from '../records/live-snapshots.js';
 import { isWriteReceipt } from '../records/reserved-keys.js';
+import { readDoubts, wholeFrom } from '../records/state-doubts.js';
 import { expiryKey, metaKey, toStoredKey } from '../records/state-key.js';
 import {
   currentHeaderBytes,
+  doubtedStateFormat,
   encodeMeta,
   expiringStateFormat,
   kindOf,
@@ -93,6 +95,8 @@ export class Applier {
   readonly #store: KeyValueStore;
   readonly #kernel: Kernel;
   #format: number;
+  /** See `wholeFrom`; 0 for a state without doubts. */
+  #wholeFrom = 0;
   readonly #stream: number;
   readonly #batchBytesMax: number;
   readonly #history: HistoryWriter;
@@ -114,7 +118,7 @@ export class Applier {
     this.#deps = options;
     this.#store = options.store;
     this.#kernel = options.kernel;
-    this.#format = options.meta.format;
+    this.#format = Math.min(options.meta.format, expiringStateFormat);
     this.#stream = options.stream;
     this.#batchBytesMax = options.batchBytesMax ?? limits.applyBytesMax;
     this.#registry = new BlobRegistry(options.store, options.kernel);
@@ -127,9 +131,10 @@ export class Applier {
     this.#syncedIndex = options.meta.appliedIndex;
   }
 
-  /** Loads the blob registry; call it before the first record. */
-  load(): Promise<void> {
-    return this.#registry.load();
+  /** Loads the blob registry and the doubts; call it before the first record. */
+  async load(): Promise<void> {
+    this.#wholeFrom = wholeFrom(await readDoubts(this.#store, this.#kernel, this.#deps.meta));
+    await this.#registry.load();
   }
 
   /** Everything up to this index is in the store and seen by reads. */
@@ -282,6 +287,8 @@ export class Applier {
 
   #reportUnreferenced(): void {
     const unreferenced = this.#registry.takeUnreferenced();
+    // A replaced record may be a peer's later one, whose blob is live. The upkeep finds the rest.
+    if (this.#appliedIndex < this.#wholeFrom) return;
     if (unreferenced.length > 0) this.#deps.unreferenced?.(unreferenced);
   }
 
@@ -353,7 +360,7 @@ export class Applier {
 
   #encodeMeta(): Uint8Array {
     return encodeMeta(this.#kernel, {
-      format: this.#format,
+      format: this.#appendedIndex < this.#wholeFrom ? doubtedStateFormat : this.#format,
       clusterId: this.#deps.meta.clusterId,
       appliedIndex: this.#appendedIndex,
       appliedBallot: this.#appendedBallot,

@@ -99,12 +99,26 @@ export function rangeDamaged(ranges: readonly DamagedKeyRange[]): ThemisError {
   );
 }
 
+/** `rangeDamaged` for a replica. */
+export function rangeInDoubt(ranges: readonly DamagedKeyRange[]): ThemisError {
+  return new ThemisError(
+    'THEMIS_RANGE_DAMAGED',
+    `The ${rangesText(ranges)} are damaged in one shard, and no other replica can give them now. ` +
+      'Start any node that is down, or check the disks and restart. Otherwise restore a backup, ' +
+      "or start once with recovery: 'accept-loss', which discards them.",
+  );
+}
+
 /** Makes the reads of a salvaged state fail where they could miss a key or give an older value. */
-export function guardedStore(store: KeyValueStore, all: readonly DamagedKeyRange[]): KeyValueStore {
+export function guardedStore(
+  store: KeyValueStore,
+  all: readonly DamagedKeyRange[],
+  refusal = rangeDamaged,
+): KeyValueStore {
   const ranges = all.filter(hasKeys);
   const checked = (key: Uint8Array, record: Buffer | undefined): Buffer | undefined => {
     const range = doubtAbout(ranges, key, record);
-    if (range !== undefined) throw rangeDamaged([range]);
+    if (range !== undefined) throw refusal([range]);
     return record;
   };
   const getMany = async (keys: Uint8Array[]) => {
@@ -117,10 +131,14 @@ export function guardedStore(store: KeyValueStore, all: readonly DamagedKeyRange
     get: async (key) => (await getMany([key]))[0],
     getSync: (key) => checked(key, store.getSync(key)),
     getMany,
-    iterate: (range) => iterateUpToDamage(store, range, ranges),
+    checkHistory: (key) => void checked(key, undefined),
+    get tables() {
+      return store.tables;
+    },
+    iterate: (range) => iterateUpToDamage(store, range, ranges, refusal),
     snapshot: () => {
       const snapshot = store.snapshot();
-      const iterate = (range: KeyRange) => iterateUpToDamage(snapshot, range, ranges);
+      const iterate = (range: KeyRange) => iterateUpToDamage(snapshot, range, ranges, refusal);
       return { iterate, close: () => snapshot.close() };
     },
     batch: () => store.batch(),
@@ -138,6 +156,7 @@ function iterateUpToDamage(
   source: Pick<KeyValueStore, 'iterate'>,
   range: KeyRange,
   ranges: readonly DamagedKeyRange[],
+  refusal: typeof rangeDamaged,
 ): KeyValueIterator {
   const bounds = boundsOf(range);
   if (bounds === null || compareKeys(bounds.from, userKeysEnd) >= 0) return source.iterate(range);
@@ -157,7 +176,7 @@ function iterateUpToDamage(
   return {
     nextv: async (count) => {
       const entries = await iterator.nextv(count);
-      if (entries.length === 0) throw rangeDamaged([met]);
+      if (entries.length === 0) throw refusal([met]);
       return entries;
     },
     close: () => iterator.close(),

@@ -9,6 +9,7 @@
  *   reserved               stored key
  *   meta record            FF 'm'
  *   group of a replica     FF 'g'
+ *   doubts of a replica    FF 'd'
  *   versions of a key      FF 'i' + escaped user key
  *   history record         FF 'h' + escaped user key + version (u64, big-endian)
  *   registry of a blob     FF 'b' + number of the blob (u64, big-endian)
@@ -30,6 +31,7 @@ const versionBytes = 8;
 export const metaKey: Uint8Array = Uint8Array.of(reservedByte, 0x6d);
 /** Stores the replica's group number in decimal. */
 export const groupKey: Uint8Array = Uint8Array.of(reservedByte, 0x67);
+export const doubtsKey: Uint8Array = Uint8Array.of(reservedByte, 0x64);
 const historyTag = 0x68;
 const versionsTag = 0x69;
 const blobTag = 0x62;

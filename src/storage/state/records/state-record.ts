@@ -48,6 +48,8 @@ export const historyHeaderBytes = 20;
 export const stateFormat = 2;
 /** The format of a state that has ever held an expiring value. */
 export const expiringStateFormat = 3;
+/** The format of a replica's state while it has doubts: see state-doubts.ts. */
+export const doubtedStateFormat = 4;
 export const clusterIdBytes = 16;
 export const crcBytes = 4;
 const blobEntryHeaderBytes = 8;
@@ -234,7 +236,7 @@ export function decodeMeta(kernel: Kernel, record: Uint8Array): StateMeta {
   if (record.length < 8 || !hasValidCrc(kernel, record, 0)) throw wrongRecord('its meta record');
   const view = viewOf(record);
   const format = view.getUint32(4, true);
-  const isKnown = format === stateFormat || format === expiringStateFormat;
+  const isKnown = format >= stateFormat && format <= doubtedStateFormat;
   if (isKnown && record.length !== metaBytes) throw wrongRecord('its meta record');
   if (!isKnown) {
     return { format, clusterId: new Uint8Array(clusterIdBytes), appliedIndex: 0, appliedBallot: 0 };
@@ -307,7 +309,7 @@ function isValid(kernel: Kernel, key: Uint8Array, record: Uint8Array, least: num
   );
 }
 
-function hasValidCrc(kernel: Kernel, record: Uint8Array, seed: number): boolean {
+export function hasValidCrc(kernel: Kernel, record: Uint8Array, seed: number): boolean {
   return kernel.crc32c(record, crcBytes, record.length - crcBytes, seed) === u32(record, 0);
 }
 

@@ -5,11 +5,11 @@
  */
 
 import type { FileRepair, FileRepairListener } from '../../../runtime/base/index.js';
-import { alignedBytes, systemFailure, unchangedFiles } from '../../../runtime/io/index.js';
+import { alignedBytes, systemFailure } from '../../../runtime/io/index.js';
 import { loadFileSystem } from '../../../runtime/kernel/index.js';
 import { type Outcome, outcomeOf } from '../../../runtime/pool/index.js';
 import { type BlobMessage, isBlobMessage, runBlobTask } from '../../../storage/blob/index.js';
-import { type KeyValueStores, levelStores } from '../../../storage/state/index.js';
+import { asidePath, type KeyValueStores, levelStores } from '../../../storage/state/index.js';
 import {
   type CheckedState,
   checkState,
@@ -29,7 +29,6 @@ import {
   readJournalEntries,
 } from '../log/journal-changes.js';
 import { type ChangeQuery, readChanges } from '../log/log-changes.js';
-import { examineLog, type LogStart } from '../log/log-service.js';
 import { stagingBytes } from '../log/log-terms.js';
 import { auditStep } from '../state/audit-step.js';
 import { findInLog, type LogQuery } from '../state/backlog-reader.js';
@@ -38,6 +37,7 @@ import {
   removeCorruptionMarker,
   writeCorruptionMarker,
 } from '../state/corruption-marker.js';
+import { replicaRepairTasks } from '../state/replica-repair-tasks.js';
 import {
   checkStop,
   linkedSnapshots,
@@ -93,6 +93,7 @@ export interface ComputeTaskDeps extends TableDeps {
 
 const tasks = {
   ...tableCopyTasks,
+  ...replicaRepairTasks,
   'audit-state': auditState,
   'audit-step': auditStep,
   'mark-corrupt': (argument: MarkCorruptArgument, deps) => {
@@ -102,6 +103,7 @@ const tasks = {
     if (argument.areSnapshotsWrong !== true) return;
     // Also those that were set aside, because a rebuild tries them again.
     for (const path of asideSnapshotPaths(deps, directory)) deps.fileSystem.removeTree(path);
+    deps.stores.remove(asidePath(stateDirectory(directory)));
     deps.fileSystem.removeTree(copyPath(argument));
     pruneAll({ ...argument, kind: 'copy', kept: 0 }, deps);
   },
@@ -145,11 +147,6 @@ const tasks = {
     packPage(readJournalChanges(query, { fileSystem, kernel, staging: changesStaging() })),
   'read-journal-entries': (query: EntriesQuery, { fileSystem, kernel }) =>
     readJournalEntries(query, { fileSystem, kernel, staging: changesStaging() }),
-  // Reads without repairing, because the log may be in use.
-  'read-journals': (start: LogStart, { fileSystem, kernel }) => {
-    const staging = alignedBytes(stagingBytes);
-    return examineLog(start, { fileSystem: unchangedFiles(fileSystem), kernel, staging }).journals;
-  },
 } satisfies Record<string, (argument: never, deps: ComputeTaskDeps) => unknown>;
 
 /** Never rejects. */

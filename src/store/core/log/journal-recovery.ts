@@ -26,8 +26,6 @@ export interface KnownGroup {
 
 export interface JournalOptions {
   readonly groups: readonly KnownGroup[];
-  /** Skips the records of groups that are not among `groups`. */
-  readonly skipsOthers?: boolean;
   readonly keptBytesMax: number;
 }
 
@@ -114,7 +112,6 @@ export class JournalRecovery {
   add(record: LogRecord): void {
     const { stream, index } = record;
     if (this.#broken.has(stream)) return;
-    if (this.#options.skipsOthers === true && !this.#known.has(stream)) return;
     const replay = this.#replayOf(stream);
     const pieces = this.#pieces.get(stream) ?? new RecordPieces(replay);
     this.#pieces.set(stream, pieces);

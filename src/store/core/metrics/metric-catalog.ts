@@ -95,6 +95,10 @@ export function defineMetrics(arena: MetricsArena, failed?: (error: unknown) => 
       'themis_state_rebuilds_total',
       'Times the applied state was rebuilt from snapshot and log.',
     ),
+    rangeRepairBytes: counter(
+      'themis_state_fetched_bytes_total',
+      'Bytes of records that damaged replicas took from other replicas.',
+    ),
     stateDivergences: counter(
       'themis_state_divergences_total',
       'States of replicas that differed from those of a quorum and were replaced.',

@@ -6,6 +6,7 @@
  *   links   the state's own tables (linked-snapshot.ts): of a large state
  */
 import { codeOf, messageOf, ThemisError } from '../../../runtime/base/index.js';
+import { bodyOf } from '../../../runtime/codec/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { hardLinks, unlessRefused } from '../../../runtime/io/index.js';
 import {
@@ -13,6 +14,8 @@ import {
   digestRange,
   type KeyValueStore,
   type KeyValueStores,
+  rangePageCodec,
+  readShardRecords,
   type WrittenSnapshot,
   writeLinkedSnapshot,
   writeStateSnapshot,
@@ -156,6 +159,7 @@ export function takeSnapshot(order: SnapshotOrder, deps: StateReadDeps): Promise
         tables,
         links: hardLinks,
         hasParity,
+        shardRecords: hasParity ? undefined : () => encodeShardRecords(store, deps),
         check: hooks.check,
       };
       const linked = await writeLinkedSnapshot(linking);
@@ -163,6 +167,11 @@ export function takeSnapshot(order: SnapshotOrder, deps: StateReadDeps): Promise
     }
     return { kind: 'copy', ...(await writeStateSnapshot({ ...order, ...deps, store, ...hooks })) };
   });
+}
+
+async function encodeShardRecords(store: KeyValueStore, { kernel }: StateReadDeps) {
+  const page = await readShardRecords(store, kernel);
+  return bodyOf((writer) => rangePageCodec.write(writer, page)).toString('base64');
 }
 
 export function takeDigest(read: StateRead & DigestQuery, deps: StateReadDeps) {
@@ -179,8 +188,8 @@ function kindFor(statePath: string, { fileSystem, kernel }: SnapshotFolderDeps):
     : 'links';
 }
 
-async function readingState<T>(
-  { statePath, begun, stop }: StateRead,
+export async function readingState<T>(
+  { statePath, begun, stop }: Omit<StateRead, keyof SnapshotOwner>,
   { stores }: StateReadDeps,
   read: (store: KeyValueStore, hooks: { begun(): void; check(): void }) => Promise<T>,
 ): Promise<T> {

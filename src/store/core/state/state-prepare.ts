@@ -343,8 +343,11 @@ class StateReplacement {
     // A replica's outdated state is replaced by tables that were verified as they arrived.
     const isOutdated = identity.group !== undefined && this.#old?.cause === 'unfit';
     const replaced = serving ?? (this.#hasData && !isOutdated ? statePath : null);
-    const restore = (path: string, numbers: readonly number[]) =>
-      stores.tables?.restore(linked, path, { numbers, replaced });
+    // A snapshot was set aside for damage that nothing else remembers.
+    const all =
+      snapshot.asideBallot === undefined ? null : linked.tables.map(({ number }) => number);
+    const restore = (path: string, suspects: readonly number[]) =>
+      stores.tables?.restore(linked, path, { numbers: all ?? suspects, replaced });
     return { index, restore };
   }
 

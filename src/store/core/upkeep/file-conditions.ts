@@ -3,6 +3,7 @@ import {
   allSound,
   decideRepair,
   type FileCondition,
+  type PeerCondition,
   type RepairInputs,
   type RepairPlan,
   type StorePart,
@@ -38,6 +39,10 @@ export class FileConditions {
 
   sourceIs(part: Exclude<StorePart, 'state'>, condition: FileCondition): void {
     this.#change({ [part]: condition });
+  }
+
+  peersAre(peers: PeerCondition): void {
+    this.#change({ peers });
   }
 
   /** A new snapshot has its own parity, and needs no earlier record of the log. */

@@ -61,15 +61,22 @@ export class StateAudit {
     return { ...this.#progress, repairedTables: this.#repairs + byReads };
   }
 
-  /** Sentences for health(). */
+  /** Sentences for health(), also about damage that has been repaired since the open. */
   get findings(): string[] {
     const { repairedTables: count } = this.progress;
-    const { failure } = this.#loop;
     const tables = count === 1 ? 'A damaged table was' : `${count} damaged tables were`;
     return [
-      ...this.#deps.checkpoint.conditions.findings,
+      ...this.problems,
       ...(count === 0 ? [] : [`${tables} repaired by parity; check the disk.`]),
       ...(this.#damage === null ? [] : [`${this.#damage} A new snapshot replaces it.`]),
+    ];
+  }
+
+  /** The findings that no repair has ended. */
+  get problems(): string[] {
+    const { failure } = this.#loop;
+    return [
+      ...this.#deps.checkpoint.conditions.findings,
       ...(failure === null ? [] : [`The audit of the files has failed: ${failure}`]),
       ...this.#order.findings,
     ];

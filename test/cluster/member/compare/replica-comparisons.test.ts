@@ -10,6 +10,7 @@ import type { ShardComparison } from '../../../../src/store/contract/index.js';
 import { differenceText } from '../../../../src/store/health/index.js';
 import { bytes, clusterOptions } from '../../../api/database/cluster-world.js';
 import { MemoryFileSystem, MemoryStores } from '../../../doubles/index.js';
+import { stateRepairs } from '../../../fixtures/state-repairs.js';
 import { whyNotWhole } from '../../../simulation/engine/whole-cluster.js';
 import { HurriedWorld } from '../embedded/hurried-world.js';
 import { type Planted, plant, recordOf } from './planted-records.js';
@@ -293,7 +294,7 @@ test('an idle store is compared once a day, also if its clock was ahead', async 
   await trial.plant(2, { k00007: 'w' });
   await passesAfter(-365 * dayMs);
   assert.is(await trial.passes('different'), 1);
-  assert.match(trial.store.health().findings.join(), /^Node 2, shard 1: the state was rebuilt/);
+  assert.match((await stateRepairs(trial.store)).join(), 'node-2/shards/group-1/state');
   await trial.store.close();
 });
 

@@ -12,6 +12,7 @@ import { toStoredKey } from '../../../../src/storage/state/records/state-key.js'
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../api/database/cluster-world.js';
 import { FaultyFileSystem } from '../../../doubles/index.js';
 import { codeOfFailure } from '../../../fixtures/failures.js';
+import { stateRepairs } from '../../../fixtures/state-repairs.js';
 
 const release = holdProcess();
 test.after(release);
@@ -126,7 +127,7 @@ test('a record that a snapshot finds damaged is rebuilt from the log', async () 
   assert.is(await codeOfFailure(async () => replica?.checkpoint.take()), 'THEMIS_STATE_CORRUPT');
   await until('the state is rebuilt', () => host?.replica !== null && host?.replica !== replica);
   await host?.replica?.checkpoint.take();
-  assert.match(store.health().findings.join(), `Node ${node}, shard 1: the state was rebuilt`);
+  assert.match((await stateRepairs(store)).join(), stateOf(node, 1));
   await store.close();
 });
 

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { holdProcess } from '../../../../src/runtime/io/index.js';
+import { hasRepairedState } from '../../../fixtures/state-repairs.js';
 import { NodeWorld } from '../node-world.js';
 
 async function afterStop(check: (world: NodeWorld) => Promise<void>): Promise<void> {
@@ -31,15 +32,14 @@ test('a node without a majority, or with an empty folder, shows `failed` and its
     }
   }));
 
-test('a state that is rebuilt at the start is a finding', () =>
+test('a state that is rebuilt at the start is counted', () =>
   afterStop(async (world) => {
     const state = join(world.folder(3), 'shards/group-1/state');
     for (const name of readdirSync(state).filter((one) => one.startsWith('MANIFEST'))) {
       writeFileSync(join(state, name), Buffer.alloc(64, 7));
     }
     const [node] = await world.startAll([3, 1, 2]);
-    const { findings } = await node.health();
-    assert.match(findings.join(), /Node 3, shard 1: the state was rebuilt \(1x/);
+    assert.ok(await hasRepairedState(node));
     assert.match(await node.metrics(), /^themis_state_rebuilds_total 1$/m);
   }));
 

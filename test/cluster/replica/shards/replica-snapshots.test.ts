@@ -10,6 +10,7 @@ import type { KeyValueStore } from '../../../../src/storage/state/index.js';
 import { toStoredKey } from '../../../../src/storage/state/records/state-key.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../api/database/cluster-world.js';
 import { MemoryFileSystem, MemoryStores } from '../../../doubles/index.js';
+import { hasRepairedState } from '../../../fixtures/state-repairs.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
 import { testProbes } from '../../../simulation/probe-table.js';
 
@@ -99,17 +100,10 @@ test('a record that LevelDB lost is back on real stores, and one node was rebuil
   await db.close();
   assert.ok(await lose(state, 'k7'), 'it was there');
   db = await open(folder, options);
-  let last = '';
   const fill = () => db.put('filler', 'x'.repeat(4 * KiB));
   await growUntil(fill, async () => {
-    const { findings } = await db.health();
-    last = findings.join(' ');
-    return last.includes('was rebuilt');
+    return (await hasRepairedState(db)) && (await db.health()).verdict === 'healthy';
   });
-  assert.match(
-    last,
-    /^Node 2, shard 1: the state was rebuilt \(1x since the start\)\. Most members/,
-  );
   assert.is(must(divergences.exec(await db.metrics()), 'there is a metric')[1], '1');
   assert.is(await db.get('k7'), 'v7');
   await db.close();

@@ -18,6 +18,7 @@ import { type KeyValueStore, pagesOf } from '../../../../src/storage/state/index
 import { corrupt } from '../../../../src/storage/state/records/state-record.js';
 import { bytes, clusterOptions, openOnDisk } from '../../../api/database/cluster-world.js';
 import { MemoryFileSystem, MemoryStores } from '../../../doubles/index.js';
+import { stateRepairs } from '../../../fixtures/state-repairs.js';
 import { transferLeader } from '../../member/embedded/transfer-leader.js';
 
 const release = holdProcess();
@@ -86,8 +87,12 @@ async function write(store: ClusterStore, name: string, count = 50): Promise<voi
   await Promise.all(keys.map((key) => store.put(key, key)));
 }
 
-async function until(holds: () => boolean): Promise<void> {
-  while (!holds()) await new Promise((resolve) => setTimeout(resolve, 1));
+async function until(holds: () => boolean | Promise<boolean>): Promise<void> {
+  while (!(await holds())) await new Promise((resolve) => setTimeout(resolve, 1));
+}
+
+function whenRepaired(store: ClusterStore, times = 1): Promise<void> {
+  return until(async () => (await stateRepairs(store)).length >= times);
 }
 
 /** Every node has applied everything that the leader has committed. */
@@ -101,11 +106,12 @@ test('a leader whose state fails hands over, and its state is made anew', async 
   await write(store, 'before');
   stores.fail(leader, 'write', 'THEMIS_IO', 1);
   await write(store, 'while');
-  await until(() => store.health().findings.some((finding) => finding.includes('was rebuilt')));
+  await whenRepaired(store);
   await write(store, 'after');
   await until(isEven(store));
-  const finding = `Node ${leader}, shard 1: the state was rebuilt (1x since the start). planted: write.`;
-  assert.equal(store.health().findings, [finding]);
+  const event = `node-${leader}/shards/group-1/state: it was replaced: planted: write.`;
+  assert.match((await stateRepairs(store)).join(), event);
+  assert.equal(store.health().findings, []);
   assert.ok(
     (await transferLeader(store.cluster, 1, leader)) ||
       store.cluster.groups()[1]?.leader === leader,
@@ -210,7 +216,7 @@ test('a read that meets damage is answered by another replica', async () => {
   await until(isEven(store));
   stores.fail(leader, 'get', 'THEMIS_STATE_CORRUPT', 1);
   assert.is(String(await store.get(bytes('k7'))), 'k7');
-  await until(() => store.health().findings.some((finding) => finding.includes('was rebuilt')));
+  await whenRepaired(store);
   await store.close();
 });
 
@@ -223,7 +229,7 @@ test('a state that neither snapshots here nor the log can restore comes from a p
   for (const name of fileSystem.list(folder)) fileSystem.unlink(`${folder}/${name}`);
   stores.fail(leader, 'write', 'THEMIS_IO', 1);
   await write(store, 'after');
-  await until(() => store.health().findings.some((finding) => finding.includes('was rebuilt')));
+  await whenRepaired(store);
   await until(isEven(store));
   await store.close();
 });
@@ -251,7 +257,7 @@ test('a record that is wrong again after a rebuild makes the replica ask for a c
     }
     await damageRecord(stores, leader, `k${round}`);
     assert.is(String(await store.get(bytes(`k${round}`))), `k${round}`);
-    await until(() => store.health().findings.some((one) => one.includes(`rebuilt (${round}x`)));
+    await whenRepaired(store, round);
     const copies = (await store.events({})).filter(({ event }) => event === 'copy started');
     assert.is(copies.length, round - 1);
   }
@@ -292,7 +298,7 @@ test('the state of an only replica is made anew from entries that have left memo
   assert.ok(must(replica, 'it leads').firstIndex > 100);
   stores.fail(1, 'get', 'THEMIS_STATE_CORRUPT', 1);
   await store.get(bytes('k90')).catch(() => undefined); // It may be answered by the new state.
-  await until(() => store.health().findings.some((finding) => finding.includes('was rebuilt')));
+  await whenRepaired(store);
   const values = await store.getMany(Array.from({ length: 96 }, (_, i) => bytes(`k${i}`)));
   assert.equal(
     values.map((value) => value?.[100]),

@@ -9,6 +9,7 @@ import { unknownCall } from '../../../../src/network/frames/caller.js';
 import { openLevelStore } from '../../../../src/storage/state/kv/key-value-store-leveldb.js';
 import { freeAddresses } from '../../../api/server/free-ports.js';
 import { plant } from '../../../cluster/member/compare/planted-records.js';
+import { hasRepairedState } from '../../../fixtures/state-repairs.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
 import { until } from '../../../promises/trial.js';
 import { runCli } from '../spawn-cli.js';
@@ -100,9 +101,7 @@ test('on nodes it names the keys, and a node that is down', async () => {
     ];
     const rest = { unlistedKeys: 0, uncompared: [], rebuilt: [1] };
     assert.equal(JSON.parse(text), [{ shard: 1, result: 'different', differences, ...rest }]);
-    await until('it is rebuilt', async () =>
-      /was rebuilt/.test((await nodes[1].health()).findings.join()),
-    );
+    await until('it is rebuilt', async () => hasRepairedState(nodes[0]));
     assert.match(await nodes[0].metrics(), /^themis_state_divergences_total 1$/m);
     assert.is((await compare(...flags)).exit, 0);
   } finally {

@@ -1,0 +1,44 @@
+/** The bodies of the messages `rangeQuery` and `rangeAnswer`, as runtime/codec encodes them. */
+
+import { invalidMessage } from '../../../runtime/base/index.js';
+import { bytes, fields, kindsOf, listOf, varint } from '../../../runtime/codec/index.js';
+import {
+  type RangePage,
+  type RangeSummary,
+  rangePageCodec,
+  rangeSummaryCodec,
+  type StoredRange,
+} from '../../../storage/state/index.js';
+
+export type RangeQuery =
+  | { readonly kind: 'doubts' }
+  /** Asks for a page of `index` or a later one. */
+  | { readonly kind: 'page'; readonly index: number; readonly summary: RangeSummary };
+
+export type RangeAnswer =
+  /** The state is closed for a repair, or cannot give this page yet. */
+  | { readonly kind: 'busy' }
+  /** The replica waits for a whole copy. */
+  | { readonly kind: 'stateless' }
+  /** It can give all keys outside `ranges` at `index`, which is 0 while it can give none. */
+  | { readonly kind: 'doubts'; readonly index: number; readonly ranges: readonly StoredRange[] }
+  | { readonly kind: 'page'; readonly page: RangePage };
+
+const unknownKind = (kind: number) => invalidMessage('A message', `its kind ${kind} is unknown`);
+
+export const rangeQueryCodec = kindsOf<RangeQuery>(
+  { doubts: {}, page: { index: varint, summary: rangeSummaryCodec } },
+  1,
+  unknownKind,
+);
+
+export const rangeAnswerCodec = kindsOf<RangeAnswer>(
+  {
+    busy: {},
+    stateless: {},
+    doubts: { index: varint, ranges: listOf(fields<StoredRange>({ from: bytes, to: bytes })) },
+    page: { page: rangePageCodec },
+  },
+  1,
+  unknownKind,
+);

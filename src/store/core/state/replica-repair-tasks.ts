@@ -1,0 +1,91 @@
+/** The compute tasks with which replicas repair each other's states. */
+import { limits } from '../../../runtime/config/index.js';
+import { writeSmallFile } from '../../../runtime/io/index.js';
+import {
+  asidePath,
+  DoubtedState,
+  type KeyValueStore,
+  type RangePage,
+  type RangeSummary,
+  readRangePage,
+  type StoredRange,
+  summarizeRange,
+} from '../../../storage/state/index.js';
+import { hasSoundSnapshot, salvageReplica } from './replica-salvage.js';
+import {
+  findSnapshots,
+  readingState,
+  type SnapshotOwner,
+  type StateReadDeps,
+} from './snapshot-tasks.js';
+import { stateDirectory } from './state-copy.js';
+import { asideSnapshots } from './state-sources.js';
+
+export const replicaRepairTasks = {
+  'salvage-replica': salvageReplica,
+  'has-sound-snapshot': hasSoundSnapshot,
+  'expire-aside': expireAside,
+
+  /** Includes the snapshots that were set aside. */
+  'snapshot-indexes': (owner: SnapshotOwner, deps: StateReadDeps): number[] => {
+    const all = [...findSnapshots(owner, deps).snapshots, ...asideSnapshots(owner, deps).snapshots];
+    return all.map(({ index }) => index);
+  },
+
+  'summarize-range': (query: SnapshotOwner & { range: StoredRange }, deps: StateReadDeps) =>
+    withState(query, deps, (store) => summarizeRange(store, deps.kernel, query.range)),
+
+  'read-range-page': (query: SnapshotOwner & { summary: RangeSummary }, deps: StateReadDeps) =>
+    withState(query, deps, (store) => readRangePage(store, deps.kernel, query.summary)),
+
+  'apply-range-page': (order: SnapshotOwner & { page: RangePage }, deps: StateReadDeps) =>
+    withState(order, deps, async (store) => {
+      const state = await DoubtedState.read(store, deps.kernel);
+      await state.apply(order.page);
+    }),
+
+  'discard-ranges': (owner: SnapshotOwner, deps: StateReadDeps) =>
+    withState(owner, deps, async (store) => {
+      const state = await DoubtedState.read(store, deps.kernel);
+      await state.discard();
+    }),
+};
+
+function withState<T>(
+  { directory }: SnapshotOwner,
+  deps: StateReadDeps,
+  work: (store: KeyValueStore) => Promise<T>,
+): Promise<T> {
+  return readingState({ statePath: stateDirectory(directory) }, deps, work);
+}
+
+/** An empty file in `aside/`. Its name has the wall time since which the replica is whole. */
+const wholeSinceName = /^whole-since-(\d+)$/;
+
+export interface AsideCheck extends SnapshotOwner {
+  readonly wallMs: number;
+  /** The replica was repaired since the last call, so the time begins anew. */
+  readonly wasRepaired: boolean;
+}
+
+/** For a replica that is whole. Returns true if it has removed the files that were set aside. */
+function expireAside(check: AsideCheck, deps: StateReadDeps): boolean {
+  const { directory, wallMs, wasRepaired } = check;
+  const { fileSystem, stores } = deps;
+  const folder = `${directory}/aside`;
+  if (fileSystem.stat(folder) === null) {
+    if (!stores.exists(asidePath(stateDirectory(directory)))) return false;
+    fileSystem.makeDirectory(folder);
+  }
+  const [note] = fileSystem.list(folder).filter((name) => wholeSinceName.test(name));
+  const sinceMs = note === undefined ? null : Number(wholeSinceName.exec(note)?.[1]);
+  if (sinceMs === null || sinceMs > wallMs || wasRepaired) {
+    if (note !== undefined) fileSystem.unlink(`${folder}/${note}`);
+    writeSmallFile(fileSystem, `${folder}/whole-since-${Math.floor(wallMs)}`, new Uint8Array(0));
+    return false;
+  }
+  if (wallMs - sinceMs < limits.asideKeptMs) return false;
+  stores.remove(asidePath(stateDirectory(directory)));
+  fileSystem.removeTree(folder);
+  return true;
+}

@@ -1,0 +1,262 @@
+/** The repair table's rows for peers, over real files: each harm to a table, at each set of nodes. */
+// long: it damages and repairs a store for each row
+// real-time: elections, and the audit that finds the damage
+import assert from 'node:assert/strict';
+import { readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
+import { test } from 'uvu';
+import { open, type Themis, type ThemisOptions } from '../../src/index.js';
+import { codeOf, compareKeys, KiB, MiB, must } from '../../src/runtime/base/index.js';
+import { nodeFileSystem } from '../../src/runtime/io/index.js';
+import { loadKernel, loadLevelCalls } from '../../src/runtime/kernel/index.js';
+import { metaKey, openLevelStore, pagesOf } from '../../src/storage/state/index.js';
+import { blobRange, expiryRange } from '../../src/storage/state/records/state-key.js';
+import { linkedPaths, linkedTables, tableName } from '../../src/storage/tables/index.js';
+import { changeFile } from '../fixtures/table-damage.js';
+import { temporaryFolder } from '../fixtures/temporary-folder.js';
+import { useTinyTables } from '../fixtures/tiny-tables.js';
+import { copyOf, keyAt, load, valueAt } from './large-state.js';
+
+useTinyTables({ writeBufferBytes: MiB, fileBytes: 512 * KiB });
+const hasAddon = loadLevelCalls(undefined) !== null;
+const files = { fileSystem: nodeFileSystem(), kernel: loadKernel().kernel };
+const options = { segmentBytes: 2 * MiB, snapshotLogBytes: MiB } as const;
+const records = 4_000;
+const dayMs = 86_400_000;
+
+type Contents = Map<string, string | undefined>;
+
+/** Its snapshot has sorted tables, and one above them whose few keys span them all. */
+async function soundStore(replicas: 1 | 3) {
+  const folder = join(temporaryFolder(), 'store');
+  const db = await open(folder, { ...options, replicas });
+  const contents: Contents = new Map();
+  for (let number = 0; number < records; number++) contents.set(keyAt(number), valueAt(number));
+  const write = (number: number, value?: string, ttlMs?: number) => {
+    contents.set(keyAt(number), value);
+    return value === undefined ? db.del(keyAt(number)) : db.put(keyAt(number), value, { ttlMs });
+  };
+  await load(db, 0, records);
+  await write(1_001, valueAt(1).repeat(600));
+  await whenHealthy(db);
+  await db.compactRange('', '~');
+  await db.takeSnapshot();
+  for (let number = 0; number < records; number += 100) {
+    await write(number, valueAt(number + 1), dayMs);
+    await write(number + 50);
+  }
+  await write(2_001, valueAt(2).repeat(600));
+  await whenHealthy(db);
+  await db.takeSnapshot();
+  await write(1_002, 'only the log has it');
+  await db.close();
+  return { folder, contents };
+}
+
+const sound = hasAddon ? { 1: await soundStore(1), 3: await soundStore(3) } : null;
+
+async function until(what: string, holds: () => Promise<boolean>): Promise<void> {
+  for (let tries = 0; !(await holds()); tries++) {
+    assert.ok(tries < 3_000, what);
+    await setTimeout(20);
+  }
+}
+
+function whenHealthy(db: Themis): Promise<void> {
+  return until('it is healthy', async () => {
+    const { verdict, audit, groups } = await db.health();
+    return verdict === 'healthy' && !audit?.isRunning && groups.every(({ behind }) => behind === 0);
+  });
+}
+
+/** The number of a record for the sorted table that has it, or the table above those. */
+type Target = number | 'upper';
+
+/** Each gets the table's links, in the snapshot and in the state. */
+const harms = {
+  'a third is overwritten': ([path = '']: string[]) =>
+    changeFile(path, (bytes) =>
+      bytes.fill(0x55, bytes.length >>> 2, ((bytes.length * 7) / 12) | 0),
+    ),
+  'it is emptied': ([path = '']: string[]) => truncateSync(path),
+  'it is deleted': (paths: string[]) => paths.map((path) => rmSync(path)),
+};
+
+class Trial {
+  readonly folder: string;
+  readonly contents: Contents;
+  readonly events: string[] = [];
+
+  constructor(replicas: 1 | 3) {
+    const { folder, contents } = must(sound, 'there is the addon')[replicas];
+    this.folder = copyOf(folder);
+    this.contents = new Map(contents);
+  }
+
+  shard(node: number): string {
+    return join(this.folder, `node-${node}/shards/group-1`);
+  }
+
+  linksOf(node: number, target: Target): string[] {
+    const [snapshot = ''] = linkedPaths(files.fileSystem, this.shard(node));
+    const key = Buffer.from(keyAt(target === 'upper' ? records / 2 : target));
+    const tables = linkedTables(snapshot, files)
+      .filter(({ first, last }) => compareKeys(first, key) <= 0 && compareKeys(key, last) <= 0)
+      .sort((a, b) => a.level - b.level);
+    const table = must(tables.at(target === 'upper' ? 0 : -1), 'a table has the key');
+    assert.equal(compareKeys(table.last, metaKey) >= 0, target === 'upper');
+    return [snapshot, join(this.shard(node), 'state')].map((path) => join(path, tableName(table)));
+  }
+
+  async opened(work: (db: Themis) => Promise<void>, more: ThemisOptions = {}): Promise<void> {
+    const onEvent = ({ event }: { event: string }) => void this.events.push(event);
+    const db = await open(this.folder, { ...options, onEvent, ...more });
+    await work(db).finally(() => db.close());
+  }
+
+  /** The keys that fail as damaged. Throws at a wrong value, and at any other error. */
+  async damagedKeys(db: Themis): Promise<string[]> {
+    const damaged: string[] = [];
+    const read = ([key, value]: [string, string | undefined]) =>
+      db.get(key).then(
+        (found) => assert.ok(found === value, `${key} is right`),
+        (error: unknown) => {
+          if (codeOf(error) !== 'THEMIS_RANGE_DAMAGED') throw error;
+          assert.match(String(error), /keys from "key-/);
+          damaged.push(key);
+        },
+      );
+    const left = [...this.contents];
+    while (left.length > 0) await Promise.all(left.splice(0, 200).map(read));
+    return damaged.sort();
+  }
+
+  /** Records with their versions, and the lists of blobs and expiries. */
+  async assertEqualStates(): Promise<void> {
+    const states = new Set<string>();
+    for (const node of [1, 2, 3]) {
+      const store = await openLevelStore(join(this.shard(node), 'state'));
+      const parts: Buffer[] = [];
+      for (const range of [{ lt: Buffer.from('~') }, blobRange, expiryRange]) {
+        for await (const page of pagesOf(store.iterate(range), 100)) parts.push(...page.flat());
+      }
+      await store.close();
+      states.add(Buffer.concat(parts).toString('latin1'));
+    }
+    assert.equal(states.size, 1, 'the states are equal');
+  }
+}
+
+function testAddon(title: string, run: () => Promise<void>): void {
+  if (!title.includes(process.argv[2] ?? '')) return;
+  test(title, async () => (hasAddon ? run() : console.log(`skip: ${title}: needs the addon`)));
+}
+
+/** The damaged table of each node. */
+const repairable: Record<string, readonly Target[]> = {
+  'the upper table of one node': ['upper'],
+  'another table at each node': [1_001, 2_001, 3_001],
+  'one sound copy of a range': [1_001, 1_001, 3_001],
+};
+
+for (const [how, harm] of Object.entries(harms)) {
+  for (const [where, targets] of Object.entries(repairable)) {
+    testAddon(`replicas repair each other: ${where}, ${how}`, async () => {
+      const trial = new Trial(3);
+      for (const [at, target] of targets.entries()) harm(trial.linksOf(at + 1, target));
+      await trial.opened(async (db) => {
+        let writes = 0;
+        await until('the ranges arrive beside writes', async () => {
+          const key = keyAt(905 + 10 * (writes++ % 20));
+          trial.contents.set(key, writes % 3 === 0 ? undefined : `${writes}`);
+          await (writes % 3 === 0 ? db.del(key) : db.put(key, `${writes}`));
+          return trial.events.filter((one) => one === 'ranges fetched').length >= targets.length;
+        });
+        await whenHealthy(db);
+        assert.deepEqual(await trial.damagedKeys(db), []);
+        const [, bytes] = /^themis_state_fetched_bytes_total (\d+)/m.exec(await db.metrics()) ?? [];
+        assert.ok(Number(bytes) < targets.length * 600 * KiB, `${bytes} bytes of 8 MB were sent`);
+      });
+      assert.ok(!trial.events.includes('copy started'));
+      await trial.assertEqualStates();
+      // Without the addon, an open verifies every byte of the salvaged tables.
+      trial.events.length = 0;
+      await trial.opened(whenHealthy, { kernel: 'portable' });
+      assert.ok(!trial.events.includes('ranges fetched'));
+    });
+  }
+
+  for (const replicas of [1, 3] as const) {
+    testAddon(`a range that none of ${replicas} has fails alone: ${how}`, async () => {
+      const trial = new Trial(replicas);
+      for (let node = 1; node <= replicas; node++) harm(trial.linksOf(node, 3_001));
+      let lost: string[] = [];
+      await trial.opened(async (db) => {
+        await until('the loss is known', async () => trial.events.includes('ranges lost'));
+        await until('health fails', async () => /damaged keys/.test((await db.health()).sentence));
+        const [key = '', ...others] = await trial.damagedKeys(db);
+        assert.ok(others.length > 0 && others.length < 300, `${others.length} keys fail`);
+        await assert.rejects(db.keys().all(), { code: 'THEMIS_RANGE_DAMAGED' });
+        await db.put(key, 'anew');
+        trial.contents.set(key, 'anew');
+      });
+      await trial.opened(async (db) => {
+        lost = await trial.damagedKeys(db);
+        assert.ok(lost.length > 0, 'the doubts outlast a restart');
+      });
+      await trial.opened(whenHealthy, { recovery: 'accept-loss' });
+      await trial.opened(async (db) => {
+        for (const key of lost) if (!(await db.has(key))) trial.contents.set(key, undefined);
+        assert.deepEqual(await trial.damagedKeys(db), []);
+      });
+      if (replicas > 1) await trial.assertEqualStates();
+    });
+  }
+}
+
+testAddon('a snapshot does not take a lost key for an absent one', async () => {
+  const trial = new Trial(1);
+  harms['it is emptied'](trial.linksOf(1, 3_001));
+  await trial.opened(async (db) => {
+    const [key = ''] = await trial.damagedKeys(db);
+    const snapshot = db.snapshot();
+    await db.put(key, 'anew');
+    // A scan waits until the put is applied.
+    await db.keys({ limit: 1 }).all();
+    await assert.rejects(db.get(key, { snapshot }), { code: 'THEMIS_RANGE_DAMAGED' });
+    assert.throws(() => db.getSync(key, { snapshot }), { code: 'THEMIS_RANGE_DAMAGED' });
+  });
+});
+
+for (const readOnly of [false, true]) {
+  testAddon(`a lone replica serves without its last table, readOnly: ${readOnly}`, async () => {
+    const trial = new Trial(1);
+    harms['it is emptied'](trial.linksOf(1, 'upper'));
+    const read = async (db: Themis) => {
+      const damaged = await trial.damagedKeys(db);
+      assert.deepEqual(
+        [keyAt(50), keyAt(1_002)].filter((key) => damaged.includes(key)),
+        [keyAt(50)],
+      );
+    };
+    await trial.opened(read, { readOnly });
+  });
+}
+
+testAddon('a table that can be read again gives a lone replica all keys back', async () => {
+  const trial = new Trial(1);
+  const links = trial.linksOf(1, 3_001);
+  const bytes = readFileSync(must(links[0], 'a link'));
+  harms['it is emptied'](links);
+  await trial.opened(async (db) => {
+    assert.ok((await trial.damagedKeys(db)).length > 0);
+    await load(db, 1_500, 2_000);
+    for (let at = 1_500; at < 2_000; at++) trial.contents.set(keyAt(at), valueAt(at));
+  });
+  const aside = join(trial.shard(1), 'aside');
+  writeFileSync(join(aside, ...readdirSync(aside), basename(must(links[0], 'a link'))), bytes);
+  await trial.opened(async (db) => assert.deepEqual(await trial.damagedKeys(db), []));
+});
+
+test.run();

@@ -1,0 +1,173 @@
+/** Replicas that have lost blocks repair each other, beside writes and under further faults. */
+// long: a simulated cluster for each seed
+// The diffs of uvu read the clock, which a simulation refuses.
+
+import assert from 'node:assert/strict';
+import { test } from 'uvu';
+import { codeOf, must, ThemisError } from '../../../src/runtime/base/index.js';
+import { limits } from '../../../src/runtime/config/index.js';
+import type { RandomStream } from '../../../src/runtime/io/index.js';
+import { location } from '../engine/engine-disk.js';
+import { testProbes } from '../probe-table.js';
+import { DirectedCluster } from './directed-cluster.js';
+import type { SimMachine } from './sim-machine.js';
+import { whyNotWhole } from './whole-nodes.js';
+
+const keys = 240;
+/** Only every third key is written after the damage, so the others must come from a peer. */
+const writtenEvery = 3;
+const folder = `${location}/shards/group-1`;
+const keyAt = (number: number): string => `key-${String(number).padStart(3, '0')}`;
+
+class DamagedShard {
+  readonly cluster: DirectedCluster;
+  readonly draw: RandomStream;
+  /** The values that each key may have; several after a write without an answer. */
+  readonly #possible = new Map<string, (string | undefined)[]>();
+  #writes = 0;
+
+  /** Writes so much that the log no longer has its first entries. */
+  constructor(cluster: DirectedCluster) {
+    this.cluster = cluster;
+    this.draw = cluster.run.random.stream('damage');
+    for (let batch = 0; batch < 60; batch++) {
+      const puts = Array.from({ length: 17 }, () => {
+        const key = keyAt(this.#writes % keys);
+        const value = `${this.#writes++}`.padEnd(3_000);
+        this.#possible.set(key, [value]);
+        return { type: 'put', key, value } as const;
+      });
+      cluster.wait(cluster.db.batch(puts));
+    }
+    cluster.pass(1_000);
+  }
+
+  /** The snapshots go too, since a linked one would share the block. */
+  lose({ disk, healing }: SimMachine, first: number, last: number): void {
+    healing.suffered('state');
+    for (const name of disk.files.list(`${folder}/snapshots`)) {
+      disk.remove(`${folder}/snapshots/${name}`);
+    }
+    disk.stores.loseBlock(`${folder}/state`, Buffer.from(keyAt(first)), Buffer.from(keyAt(last)));
+  }
+
+  async writeAndRead(): Promise<void> {
+    const { db } = this.cluster;
+    const key = keyAt(writtenEvery * this.draw.below(keys / writtenEvery));
+    const value = this.draw.chance(0.3) ? undefined : `${this.#writes++}`;
+    this.#possible.get(key)?.push(value);
+    await (value === undefined ? db.del(key) : db.put(key, value)).then(
+      () => this.#possible.set(key, [value]),
+      (error: unknown) => assert.match(String(codeOf(error)), /UNAVAILABLE|OUTCOME_UNKNOWN/),
+    );
+    await this.read(this.draw.below(keys));
+  }
+
+  /** Returns the code of the error, if any. Throws at a wrong value. */
+  read(number: number): Promise<unknown> {
+    const key = keyAt(number);
+    const check = (value?: string) =>
+      assert.ok(this.#possible.get(key)?.includes(value), `${key} is right`);
+    return this.cluster.db.get(key).then(check, codeOf);
+  }
+
+  get unreadable(): number[] {
+    const numbers = Array.from({ length: keys }, (_, number) => number);
+    const codes = this.cluster.wait(Promise.all(numbers.map((number) => this.read(number))));
+    return numbers.filter((number) => codes[number] !== undefined);
+  }
+
+  assertWhole(): void {
+    const { cluster } = this;
+    cluster.pass(2 * limits.rangePatienceMs);
+    cluster.run.until(60_000, 'all have everything', () => whyNotWhole(cluster.machines));
+    assert.deepEqual(this.unreadable, []);
+    const [first, ...others] = cluster.machines.map(({ disk }) => {
+      const entries = disk.stores.entries(`${folder}/state`).filter(([key]) => key[0] !== 0xff);
+      return entries.map((entry) => Buffer.concat(entry).toString('latin1'));
+    });
+    for (const state of others) assert.deepEqual(state, first);
+  }
+}
+
+/** Every fourth seed has no tables, and so nothing to salvage. */
+function withShard(seed: number, script: (shard: DamagedShard) => void): Promise<void> {
+  const run = (cluster: DirectedCluster) => script(new DamagedShard(cluster));
+  return DirectedCluster.with(4 * seed + 1, run, {}, { layout: { shards: 1 } });
+}
+
+const seeds = Number(process.argv[2]) || 6;
+
+for (let seed = 0; seed < seeds; seed++) {
+  test(`one sound copy of each key suffices, over power cuts and cut links: ${seed}`, () =>
+    withShard(seed, (shard) => {
+      const { cluster, draw } = shard;
+      const anyMachine = () => must(cluster.machines[draw.below(3)], 'there are three');
+      const stop = cluster.repeat(1, () => shard.writeAndRead());
+      // Each range overlaps the next one.
+      for (const [at, machine] of cluster.machines.entries()) {
+        shard.lose(machine, 70 * at + draw.below(10), 70 * at + 85 + draw.below(10));
+        cluster.pass(draw.below(30));
+      }
+      for (let fault = 0; fault < 4; fault++) {
+        cluster.pass(draw.below(150));
+        const victim = anyMachine();
+        const isCut = draw.chance(0.3);
+        if (isCut) cluster.land.cut(victim.address, anyMachine().address);
+        else victim.end('power');
+        cluster.pass(draw.below(500));
+        if (isCut) cluster.land.heal();
+        else victim.start();
+      }
+      cluster.pass(2_000);
+      stop();
+      shard.assertWhole();
+    }));
+}
+
+test('a range fails while its only copy is down, and returns with it', () =>
+  withShard(0, (shard) => {
+    const { cluster } = shard;
+    const [first, second, absent] = cluster.machines as [SimMachine, SimMachine, SimMachine];
+    absent.end('killed');
+    shard.lose(first, 10, 52);
+    shard.lose(second, 50, 90);
+    cluster.wait(cluster.db.put('other', 'meets the damage'));
+    cluster.pass(3 * limits.rangePatienceMs);
+    assert.deepEqual(shard.unreadable, [50, 51, 52]);
+    cluster.wait(cluster.db.put('other', 'is written meanwhile'));
+    absent.start();
+    shard.assertWhole();
+  }));
+
+test('two replicas without a state keep voting, and catch up from their own logs', () =>
+  withShard(0, (shard) => {
+    const { cluster } = shard;
+    const leader = cluster.leaderOf(1);
+    const followers = cluster.machines.filter((one) => one !== leader);
+    const noMemory = new ThemisError('THEMIS_RESOURCES_EXHAUSTED', 'as simulated');
+    for (const { disk } of followers) disk.failState(`${folder}/state`, noMemory, false);
+    // More than their memory keeps.
+    for (let put = 0; put < 100; put++) cluster.wait(cluster.db.put('other', 'x'.repeat(40_000)));
+    for (const { disk } of followers) disk.mend();
+    shard.assertWhole();
+    assert.ok(!leader.events.some(({ event }) => event === 'copy started'));
+  }));
+
+test('the damaged files go a day after the repair', () =>
+  withShard(0, (shard) => {
+    const { cluster } = shard;
+    const machine = cluster.leaderOf(1);
+    shard.lose(machine, 10, 20);
+    cluster.wait(cluster.db.put('other', 'meets the damage'));
+    const isKeptAfter = (ms: number): boolean => {
+      for (const { clock } of cluster.machines) clock?.stepWall(ms);
+      cluster.pass(limits.asideCheckMs);
+      return machine.disk.stores.exists(`${folder}/state.broken`);
+    };
+    const steps = [0, 0.9 * limits.asideKeptMs, 0.1 * limits.asideKeptMs];
+    assert.deepEqual(steps.map(isKeptAfter), [true, true, false]);
+  }));
+
+testProbes(test, import.meta.url);
+test.run();
