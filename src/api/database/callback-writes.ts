@@ -148,17 +148,18 @@ export class CallbackWrites {
   }
 
   /**
-   * The fast path of a put without options, hooks, listeners or pending updates. Returns false if
-   * the put needs `write`, which also reports any error.
+   * The fast path of a write without options, hooks, listeners or pending updates. Returns false
+   * if it needs `write`, which also reports any error.
    */
-  putAtOnce(level: AnyLevel, key: unknown, value: unknown): boolean {
+  writeAtOnce(level: AnyLevel, type: 'put' | 'del', key: unknown, value?: unknown): boolean {
     if (this.#isOver || this.#written !== null || !this.order.isIdle) return false;
     if (isObserved(level)) return false;
     try {
       const stored = storedKey(level, key);
       checkUserKey(stored);
       checkKey(stored);
-      this.#attempt.write([{ type: 'put', key: stored, value: storedValue(level, value) }]);
+      if (type === 'del') this.#attempt.write([{ type, key: stored }]);
+      else this.#attempt.write([{ type, key: stored, value: storedValue(level, value) }]);
       return true;
     } catch {
       return false;

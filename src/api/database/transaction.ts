@@ -172,12 +172,16 @@ export class Transaction<K = string, V = string> {
 
   put(key: K, value: V, options?: TransactionWriteOptions<K, V> & Lifetime): Promise<void> {
     const { writes, scope } = this.#run;
-    const isDone = options === undefined && writes.putAtOnce(this.#level as AnyLevel, key, value);
+    const isDone =
+      options === undefined && writes.writeAtOnce(this.#level as AnyLevel, 'put', key, value);
     if (isDone) return scope.resumingWith(undefined);
     return this.#write([{ type: 'put', key, value }], options);
   }
 
   del(key: K, options?: TransactionWriteOptions<K, V>): Promise<void> {
+    const { writes, scope } = this.#run;
+    const isDone = options === undefined && writes.writeAtOnce(this.#level as AnyLevel, 'del', key);
+    if (isDone) return scope.resumingWith(undefined);
     return this.#write([{ type: 'del', key }], options, callOptions.del);
   }
 
