@@ -19,6 +19,7 @@ export class KeyvThemis extends EventEmitter {
   readonly opts = { dialect: 'etcd', url: '' };
   namespace: string | undefined;
   readonly #entries: SublevelOf<unknown, EntryKey, unknown>;
+  #isKeyv6 = false;
 
   /** `name` is that of the sublevel. Default `keyv`. */
   constructor(db: AnyDatabase, options?: { readonly name?: string | undefined }) {
@@ -27,6 +28,12 @@ export class KeyvThemis extends EventEmitter {
     checkName(name, 'an adapter of Keyv');
     const encodings = { keyEncoding: 'tuple', valueEncoding: cborEncoding };
     this.#entries = db.sublevel<EntryKey, unknown>(name, encodings as object);
+  }
+
+  /** Only Keyv 6 reads this. Without `expires`, it passes TTLs as Keyv 5 does. */
+  get capabilities(): { readonly expires: false } {
+    this.#isKeyv6 = true;
+    return { expires: false };
   }
 
   get<Value>(key: string): Promise<Value | undefined> {
@@ -48,6 +55,21 @@ export class KeyvThemis extends EventEmitter {
   set(key: string, value: unknown, ttl?: number): Promise<void> {
     const ttlMs = typeof ttl === 'number' && ttl <= ttlMsMax ? Math.max(ttl, 1) : undefined;
     return this.#entries.put(this.#keyOf(key), value, { ttlMs });
+  }
+
+  /**
+   * Keyv 6 passes its namespace only to an adapter that has this and `deleteMany`. Both versions
+   * want a boolean for each entry, though Keyv 5 declares no result.
+   */
+  setMany(entries: { key: string; value: unknown; ttl?: number }[]): Promise<never> {
+    const writes = entries.map(({ key, value, ttl }) => this.set(key, value, ttl).then(() => true));
+    return Promise.all(writes) as Promise<never>;
+  }
+
+  /** Resolves with whether all keys had a value; for Keyv 6, with a boolean for each. */
+  async deleteMany(keys: string[]): Promise<boolean> {
+    const existed = await Promise.all(keys.map((key) => this.delete(key)));
+    return this.#isKeyv6 ? (existed as never) : existed.every(Boolean);
   }
 
   /** Resolves with whether the key had a value when this was called. */

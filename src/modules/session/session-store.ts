@@ -30,9 +30,18 @@ export interface SessionStore {
   touch(id: string, session: object, callback?: SessionCallback): void;
   /** For Fastify: fails with ENOENT if the session has ended or has another generation. */
   compareAndSet(id: string, generation: string, session: object, callback: SessionCallback): void;
+  /** Gives an array of all sessions, each with its `id`. */
+  all(callback: SessionCallback): void;
+  /** Gives the number of sessions. It reads them all. */
+  length(callback: SessionCallback): void;
+  /** Ends all sessions, as `destroy` does. */
+  clear(callback?: SessionCallback): void;
 }
 
 const dayMs = 86_400_000;
+/** A read renews a session once this part of its TTL has passed. */
+const renewalPart = 0.01;
+const pageSessions = 256;
 
 /**
  * The store for express-session, whose module is the first argument. Throws THEMIS_CONFIG_INVALID.
@@ -58,12 +67,74 @@ export function sessionStore(db: AnyDatabase, options?: SessionStoreOptions): Se
   const { name = 'sessions', ttlMs = dayMs } = optionsAmong(options, ['name', 'ttlMs']);
   checkName(name, 'a store of sessions');
   wholeNumber('ttlMs', ttlMs, 1, 2 ** 41);
+  const { use, write, end, each } = storedSessions(db, name, ttlMs);
+  return {
+    get: (id, callback) => answer(use(id), callback),
+    set: (id, session, callback) =>
+      answer(
+        write(id, session, (_, own) => own),
+        callback,
+      ),
+    destroy: (id, callback) => answer(end(id), callback),
+    all(callback) {
+      const all: object[] = [];
+      const listed = each((id, session) => all.push({ ...session, id })).then(() => all);
+      answer(listed, callback);
+    },
+    length: (callback) => answer(each(), callback),
+    clear: (callback) => answer(each(end), callback),
+    touch(id, session, callback) {
+      answer(write(id, session, touched), callback);
+    },
+    compareAndSet(id, generation, session, callback) {
+      const replace = (old: StoredSession | undefined, own: StoredSession): StoredSession => {
+        if (old && (old.__fastifySessionMetadata?.generation ?? id) === generation) return own;
+        // Fastify asks for this code.
+        throw Object.assign(new RangeError('The session has ended or changed.'), {
+          code: 'ENOENT',
+        });
+      };
+      answer(write(id, session, replace), callback);
+    },
+  };
+}
+
+function storedSessions(db: AnyDatabase, name: string, ttlMs: number) {
   const encodings = { keyEncoding: 'utf8', valueEncoding: 'json' };
   const sessions = db.sublevel<string, StoredSession | false>(name, encodings);
   const { clock } = globalTiming();
   /** Logouts that are not durable yet. Without a callback, the next request may come that early. */
   const ending = new Set<string>();
-  const live = async (id: string) => (!ending.has(id) && (await sessions.get(id))) || undefined;
+
+  /** Fastify without `rolling` only reads a session that is in use. */
+  async function use(id: string): Promise<StoredSession | undefined> {
+    const entry = ending.has(id) ? undefined : await sessions.getEntry(id);
+    if (!entry?.value) return undefined;
+    const leftMs = (entry.expiresMs ?? Infinity) - clock.wallMs();
+    if (withoutExpiry(entry.value) && leftMs < ttlMs * (1 - renewalPart)) {
+      // A store that refuses writes still serves its sessions.
+      await sessions.update(id, withoutExpiry, { ttlMs }).catch(warnOfFailure);
+    }
+    return entry.value;
+  }
+
+  function end(id: string): Promise<void> {
+    ending.add(id);
+    return sessions.put(id, false, { ttlMs: dayMs }).finally(() => ending.delete(id));
+  }
+
+  /** Visits the sessions that have not ended, a page at a time. Resolves with their number. */
+  async function each(visit?: (id: string, session: object) => unknown): Promise<number> {
+    await using entries = sessions.iterator();
+    for (let count = 0; ; ) {
+      const page = await entries.nextv(pageSessions);
+      if (page.length === 0) return count;
+      const visits = page.flatMap(([id, session]) => {
+        return session === false || ending.has(id) ? [] : [visit?.(id, session)];
+      });
+      count += (await Promise.all(visits)).length;
+    }
+  }
 
   /** `change` gets the live session, and returns undefined to leave it. */
   async function write(
@@ -83,32 +154,11 @@ export function sessionStore(db: AnyDatabase, options?: SessionStoreOptions): Se
     await sessions.update(id, unlessEnded, lifetime);
   }
 
-  return {
-    get: (id, callback) => answer(live(id), callback),
-    set: (id, session, callback) =>
-      answer(
-        write(id, session, (_, own) => own),
-        callback,
-      ),
-    destroy(id, callback) {
-      ending.add(id);
-      const ended = sessions.put(id, false, { ttlMs: dayMs }).finally(() => ending.delete(id));
-      answer(ended, callback);
-    },
-    touch(id, session, callback) {
-      answer(write(id, session, touched), callback);
-    },
-    compareAndSet(id, generation, session, callback) {
-      const replace = (old: StoredSession | undefined, own: StoredSession): StoredSession => {
-        if (old && (old.__fastifySessionMetadata?.generation ?? id) === generation) return own;
-        // Fastify asks for this code.
-        throw Object.assign(new RangeError('The session has ended or changed.'), {
-          code: 'ENOENT',
-        });
-      };
-      answer(write(id, session, replace), callback);
-    },
-  };
+  return { use, write, end, each };
+}
+
+function withoutExpiry(session: StoredSession | false | undefined): StoredSession | undefined {
+  return session && !session.cookie?.expires ? session : undefined;
 }
 
 /** Express touches only a session that its request has not changed, apart from the cookie. */
