@@ -1,9 +1,12 @@
-/** Writes docs/reference/API.md from what src/index.ts exports, and the types that this names. */
+/** Writes docs/reference/API.md from what the entry points export, and the types that they name. */
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { type Declaration, type Documented, readDeclarations } from './declarations.js';
 
-const entry = fileURLToPath(new URL('../../src/index.d.ts', import.meta.url));
+const modules = ['queue', 'session', 'keyv'];
+const entryOf = (folder: string) =>
+  fileURLToPath(new URL(`../../src/${folder}index.d.ts`, import.meta.url));
+const entries = ['', ...modules.map((name) => `modules/${name}/`)].map(entryOf);
 
 export const apiUrl = new URL('../../../docs/reference/API.md', import.meta.url);
 
@@ -28,6 +31,16 @@ const topics: Readonly<Record<string, readonly string[]>> = {
   Sagas: ['SagaDefinition', 'SagaStep', 'SagaContext', 'CompensationContext', 'SagaList'],
   Backups: ['BackupOptions', 'RestoreOptions'],
   Nodes: ['NodeOptions', 'RunningNode'],
+  Queues: [
+    'Queue',
+    'QueueOptions',
+    'AddOptions',
+    'WorkOptions',
+    'QueueJob',
+    'JobInfo',
+    'FailedJob',
+  ],
+  Adapters: ['SessionStoreOptions', 'KeyvThemis'],
 };
 const described = Object.values(topics).flat();
 
@@ -40,22 +53,28 @@ const likes: Readonly<Record<string, string>> = {
   RestoreOptions: 'BackupOptions',
 };
 
-/** The options that OPTIONS.md explains for all calls. A lease's `ttlMs` is another one. */
+/** The options that OPTIONS.md explains for all calls. */
 const common =
   /^(?:signal|(?:key|value)Encoding|sublevel|snapshot|[gl]te?|prefix|lease|ttlMs|expiresMs)\?:/;
+
+/** These only share the name of such an option. */
+const uncommon = ['LeaseOptions.ttlMs', 'SessionStoreOptions.ttlMs', 'WorkOptions.signal'];
 
 /** The head of the page describes these methods of a database. */
 const levelMethods = 'get getMany has hasMany put del batch clear iterator keys values'.split(' ');
 
 const columnsMax = 160;
 
-/** Plumbing of the types, and `Results`, which is a type parameter here. */
+/** Plumbing of the types, and `Results` and `Store`, which are type parameters here. */
 const plumbing = new Set([
   'Beginning',
   ...['EachOperation', 'KeyBounds', 'LevelOperation', 'TypedOperation'],
   ...['Fields', 'FieldWith', 'IndexedValue', 'IndexFields', 'PartOf', 'Parts'],
   ...['SchemaIssue', 'SchemaResult'],
+  'AnyDatabase',
   'Results',
+  'SessionCallback',
+  'Store',
   'Snapshot',
   'Sublevel',
   'TransactionLevel',
@@ -66,19 +85,20 @@ const plumbing = new Set([
 const internal = new Set([
   ...['ErrorHints.isLocked', 'ErrorHints.wasSent', 'ErrorHints.wasSilent'],
   ...['ThemisSnapshot.ref', 'ThemisSnapshot.sinceMs', 'ThemisSnapshot.versionIn'],
-  ...['ReadOptions.transaction', 'Collection.inTransaction'],
+  ...['ReadOptions.transaction', 'Collection.inTransaction', 'Transactional.inTransaction'],
   ...['Watch.[Symbol.asyncIterator]', 'Watch.return'],
 ]);
 
 /** `_Inferred` marks the overload that derives `K` and `V` from the encodings. */
 const unlisted = /^(?:[#_]|protected |private |static |constructor\(|\[(?!Symbol))|\b_Inferred\b/;
 
-export function exportedNames(): string[] {
-  const lists = [...readFileSync(entry, 'utf8').matchAll(/^export (?:type )?\{([^}]*)\}/gm)];
+export function exportedNames(files = entries): string[] {
+  const text = files.map((file) => readFileSync(file, 'utf8')).join('\n');
+  const lists = [...text.matchAll(/^export (?:type )?\{([^}]*)\}/gm)];
   return lists.flatMap(([, list = '']) => list.match(/\w+/g) ?? []).filter((one) => one !== 'type');
 }
 
-const declarations = readDeclarations(entry);
+const declarations = readDeclarations(entries);
 const byName = new Map(declarations.map((one) => [one.name, one]));
 // `db.collection` is declared with the collections, as an interface that joins the class.
 for (const one of declarations.filter(({ name, kind }) => name === 'Themis' && kind === 'class')) {
@@ -92,6 +112,8 @@ function nameOf({ code }: Documented): string {
 
 /** Own members, then those of the types that it extends, with `Pick` and `Omit` applied. */
 function membersOf({ name, code, members }: Declaration): Documented[] {
+  // Only Keyv calls its adapter.
+  if (name === 'KeyvThemis') return [];
   const own = members.filter((member) => !internal.has(`${name}.${nameOf(member)}`));
   const bases = /^(?:abstract )?\w+ \w+(?:<.*?>)? extends (.*) \{$/.exec(code)?.[1] ?? '';
   const above = [...bases.matchAll(/(Pick|Omit)<(\w+), ([^>]*)>|(\w+)(?:<[^>]*>)?/g)].flatMap(
@@ -185,6 +207,13 @@ function item({ code, comment }: Documented, owner = 'Themis'): string {
   return wrapped(`${first}: ${rest}`, '  ');
 }
 
+/** Names the entry point of a function or class, unless that is the main one. */
+function originOf({ code }: Documented): string {
+  const [, name = ''] = /^(?:function|class) (\w+)/.exec(code) ?? [];
+  const module = modules.find((one) => exportedNames([entryOf(`modules/${one}/`)]).includes(name));
+  return module === undefined ? '' : ` From \`themis-engine/${module}\`.`;
+}
+
 function section(name: string): string {
   const one = byName.get(name);
   if (one === undefined) throw new Error(`The API has no type ${name}.`);
@@ -200,13 +229,13 @@ function section(name: string): string {
     (member) =>
       !shared.includes(member) &&
       common.test(member.code) &&
-      `${name}.${nameOf(member)}` !== 'LeaseOptions.ttlMs',
+      !uncommon.includes(`${name}.${nameOf(member)}`),
   );
   const own = all.filter((member) => !shared.includes(member) && !usual.includes(member));
   const callOptions = '[options of calls](OPTIONS.md#options-of-calls)';
   return [
     `### ${name}`,
-    wrapped(one.comment),
+    wrapped(one.comment.replace(/\s*@example.*/s, '') + originOf(one)),
     own.map((member) => item(member, name)).join('\n'),
     like && wrapped(`As in ${link(like.name)}: ${spans(shared.map(nameOf))}.`),
     usual.length > 0 && wrapped(`It also has these ${callOptions}: ${spans(usual.map(nameOf))}.`),
@@ -257,7 +286,7 @@ export function apiPage(): string {
   const parts = [
     head,
     '## Functions',
-    functions.map((one) => item(one)).join('\n'),
+    functions.map((one) => item({ ...one, comment: `${originOf(one)} ${one.comment}` })).join('\n'),
     ...sections,
     '## Other types',
     'The package also exports these types. Your editor shows their fields and comments.',

@@ -20,8 +20,8 @@ const opening =
   /^(?:export )?(?:declare )?(?:abstract )?(class|interface|type|function|const) (\w+)/;
 
 /** The declarations of a file and of all that it imports. Overloads have one name. */
-export function readDeclarations(entry: string): Declaration[] {
-  const files = new Set([entry]);
+export function readDeclarations(entries: readonly string[]): Declaration[] {
+  const files = new Set(entries);
   const found: Declaration[] = [];
   for (const file of files) {
     // The protocol's messages are not public, and some have the names of public types.

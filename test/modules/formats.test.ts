@@ -71,6 +71,17 @@ test('a cron schedule follows its zone, and runs once when the clock changes', (
     runs('30 2 * * *', '2030-10-26T00:00Z').map((time) => time.slice(0, 5)),
     ['10-26', '10-27', '10-28'],
   );
+  assert.equal(runs('30 2,14 * * *', '2030-03-31T00:00Z'), [
+    '03-31T01:00',
+    '03-31T12:30',
+    '04-01T00:30',
+  ]);
+  assert.equal(runs('30 2,14 * * *', '2030-10-27T00:00Z'), [
+    '10-27T00:30',
+    '10-27T13:30',
+    '10-28T01:30',
+  ]);
+  assert.is(nextDueMs({ cron: '0 3 * * *', timeZone: '+02:30' }, 0), 30 * 60_000);
   const repeatedHour = runs('*/20 * * * *', '2030-10-27T01:10Z');
   assert.ok(repeatedHour.every((time, at) => time > (repeatedHour[at - 1] ?? '10-27T01:10')));
 });

@@ -14,6 +14,7 @@ import { nodeBugs } from './node-bugs.js';
 import { orderBugs } from './order-bugs.js';
 import { outcomeBugs } from './outcome-bugs.js';
 import { percolatorBugs } from './percolator-bugs.js';
+import { queueBugs } from './queue-bugs.js';
 import { sagaBugs } from './saga-bugs.js';
 import { valueBugs } from './value-bugs.js';
 import { votingBugs } from './voting-bugs.js';
@@ -32,6 +33,7 @@ export const testedBugs = [
   ...fiveBugs,
   ...expiryBugs,
   ...collectionBugs,
+  ...queueBugs,
 ];
 
 export const simulatedBugs = [

@@ -6,7 +6,12 @@ import Keyv from 'keyv';
 import * as assert from 'uvu/assert';
 import type { Themis } from '../../src/index.js';
 import { KeyvThemis } from '../../src/modules/keyv/index.js';
-import { openQueue, type Queue, type QueueJob } from '../../src/modules/queue/index.js';
+import {
+  openQueue,
+  type Queue,
+  type QueueJob,
+  queueMetrics,
+} from '../../src/modules/queue/index.js';
 import { expressStore, sessionStore } from '../../src/modules/session/index.js';
 import { lasting } from './forms.js';
 import { runChild } from './run-child.js';
@@ -80,7 +85,7 @@ export const queues: Topic = {
     await all([
       queue.add('g', { priority: -1 }),
       queue.add('b', { priority: 1 }),
-      queue.add('a', { priority: 2, dueMs: 1 }),
+      queue.add('a', { priority: 2, dueMs: Date.now() - hourMs }),
     ]);
     const done: string[] = [];
     const worker = startWorker(trial, queue, ({ data }) => done.push(data));
@@ -257,6 +262,58 @@ export const queues: Topic = {
     );
   },
 
+  'changes during a run give one more run, with the last data': async (trial) => {
+    const queue = openQueue<string>(trial.db, trial.prefix);
+    const done: string[] = [];
+    const handle = async ({ id, data }: QueueJob<string>) => {
+      if (data === 'a') for (const next of 'bc') await queue.add(next, { id, rerun: true });
+      done.push(data);
+    };
+    startWorker(trial, queue, handle, 4);
+    await queue.add('a');
+    await emptied(queue);
+    assert.equal(done, ['a', 'c']);
+  },
+
+  'large jobs that fail together are all listed with their data': alone(async (trial) => {
+    const queue = openQueue<string>(trial.db, trial.prefix, { attemptsMax: 1 });
+    const lengths = [300_000, 300_001, 300_002, 900_000];
+    for (const length of lengths) await queue.add('x'.repeat(length), { id: `${length}` });
+    startWorker(trial, queue, () => Promise.reject(failure('NO')), lengths.length);
+    await emptied(queue);
+    const failed = await queue.failed.values().all();
+    assert.equal(
+      failed.map(({ data }) => data.length),
+      lengths,
+    );
+    await queue.failed.clear();
+  }),
+
+  'an operator sees the jobs of each status': async (trial) => {
+    const queue = openQueue<string>(trial.db, trial.prefix);
+    const statuses = ['failed', 'running', 'waiting', 'delayed'] as const;
+    for (const id of statuses) await queue.add(id, { id, delayMs: id === 'delayed' ? hourMs : 0 });
+    const begun = gate();
+    startWorker(trial, queue, async ({ id, signal, skipRetries }) => {
+      skipRetries();
+      if (id === 'failed') throw new Error('outer', { cause: failure('NO') });
+      begun.open();
+      if (id === 'running') await until('it is removed', () => signal.aborted);
+    });
+    await begun.opened;
+    const { longestWaitMs, ...counts } = await queue.stats();
+    assert.equal(counts, { waiting: 1, delayed: 1, running: 1, failed: 1 });
+    assert.ok(longestWaitMs < hourMs);
+    const listed: string[] = [];
+    for (const status of statuses) for await (const { id } of queue.jobs(status)) listed.push(id);
+    assert.equal([listed, (await queue.get('delayed'))?.data], [statuses, 'delayed']);
+    assert.match(String((await queue.failed.get('failed'))?.causes), 'failed with NO');
+    const metrics = await queueMetrics(trial.db);
+    assert.match(metrics, `themis_queue_jobs{queue="${trial.prefix}",status="running"} 1`);
+    assert.match(metrics, `_run_seconds_count{queue="${trial.prefix}",outcome="failed"} 1`);
+    assert.is(await queue.remove('running'), true);
+  },
+
   'mistakes are refused': async ({ db, prefix }) => {
     const queue = openQueue(db, prefix);
     const mistakes: (() => unknown)[] = [
@@ -268,6 +325,8 @@ export const queues: Topic = {
         { dueMs: new Date() },
         { delayMs: 1, dueMs: 1 },
         { id: 7 },
+        { dueMs: Math.floor(Date.now() / 1_000) },
+        { rerun: true },
         { priority: 0.5 },
       ].map((options) => () => queue.add(1, wrong(options))),
       ...[
@@ -275,6 +334,7 @@ export const queues: Topic = {
         { cron: '61 * * * *' },
         { cron: '0 0 30 2 *' },
         { cron: '0 3 * * *', timeZone: 'Mars' },
+        { cron: '0 3 * * *', timeZone: '' },
         { everyMs: 0 },
         {},
       ].map((schedule) => () => queue.schedule('a', wrong(schedule), 1)),
@@ -290,11 +350,14 @@ export const queues: Topic = {
 };
 
 function sessionsOf({ db, prefix }: Trial) {
-  const { get, set, touch, destroy, compareAndSet } = sessionStore(db, {
+  const { get, set, touch, destroy, compareAndSet, ...whole } = sessionStore(db, {
     name: prefix,
     ttlMs: hourMs,
   });
   return {
+    all: promisify<unknown>(whole.all),
+    length: promisify<unknown>(whole.length),
+    clear: promisify<unknown>(whole.clear),
     get: promisify<string, unknown>(get),
     set: promisify<string, object, unknown>(set),
     touch: promisify<string, object, unknown>(touch),
@@ -320,6 +383,26 @@ export const adapters: Topic = {
     );
     await sessions.set('a', { cookie: { expires: new Date(0) } });
     await until('it has expired', async () => (await sessions.get('a')) === undefined);
+  },
+
+  'a read renews a session, unless its cookie expires': async (trial) => {
+    const stored = trial.db.sublevel<string, object>(trial.prefix, { valueEncoding: 'json' });
+    const expiresMs = Date.now() + hourMs / 2;
+    for (const expires of [null, new Date(expiresMs)]) {
+      await stored.put('a', { cookie: { expires } }, { expiresMs });
+      await sessionsOf(trial).get('a');
+      assert.is(Number((await stored.getEntry('a'))?.expiresMs) > expiresMs, expires === null);
+    }
+  },
+
+  'all and length skip ended sessions, and no request undoes a clear': async (trial) => {
+    const sessions = sessionsOf(trial);
+    for (const id of 'ab') await sessions.set(id, { user: id });
+    await sessions.destroy('b');
+    assert.equal([await sessions.all(), await sessions.length()], [[{ user: 'a', id: 'a' }], 1]);
+    await sessions.clear();
+    await sessions.set('a', { user: 'a' });
+    assert.is(await sessions.length(), 0);
   },
 
   'a session has ended as soon as its logout is called': async (trial) => {

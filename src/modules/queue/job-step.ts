@@ -1,119 +1,163 @@
-/** One commit of a worker: it settles ended jobs, renews its claims, and claims further jobs. */
-import {
-  idIn,
-  isSameSlot,
-  type JobSlot,
-  type JobState,
-  type JobStore,
-  type JobTransaction,
-  slotAt,
-} from './job-store.js';
+/** One commit of a dispatcher: it renews claims, settles runs, wakes due jobs, and claims jobs. */
+import { must } from '../../runtime/base/index.js';
+import { JobLedger } from './job-ledger.js';
+import { type JobStore, type JobTransaction, jobSlots } from './job-store.js';
+import { type JobState, jobPhase, type QueuePolicy, type RunOutcome } from './job-table.js';
+import { compareSlots, idIn, type JobSlot, originalSlot } from './slots.js';
+import type { FailedJob } from './types.js';
 
-export interface QueuePolicy {
-  readonly attemptsMax: number;
-  readonly retryMs: number;
-  readonly claimMs: number;
-}
-
-/** A job with the state that its claim gave it. */
 export interface ClaimedJob {
   readonly id: string;
+  /** As its claim has left it. */
   readonly state: JobState;
-}
-
-export interface EndedJob {
-  readonly job: ClaimedJob;
-  /** Null after a success. */
-  readonly error: string | null;
+  /** The slot in which it waited. */
+  readonly from: JobSlot;
 }
 
 /** The slots were read before the transaction, which therefore conflicts with no producer. */
 export interface WorkerStep {
+  readonly policy: QueuePolicy;
   /** Marks the claims of this step, so that it can be repeated after an unknown outcome. */
   readonly claim: string;
   readonly nowMs: number;
-  readonly ended: readonly EndedJob[];
   readonly renewed: readonly ClaimedJob[];
-  /** Slots `at` whose time has come. */
+  readonly ended: readonly { readonly job: ClaimedJob; readonly outcome: RunOutcome }[];
+  /** Slots of delays and claims whose time has come. */
   readonly due: readonly JobSlot[];
-  /** Slots `ready`, the best first. Other workers may take some of them. */
+  /** The first slots `ready`. Other processes may take some of them. */
   readonly ready: readonly JobSlot[];
   readonly wanted: number;
+  /** Whether a job may run here now. With `wait`, no job behind it starts either. */
+  readonly admit: (id: string, state: JobState) => 'run' | 'wait' | 'postpone';
+  /** The jobs that earlier attempts of this step may have claimed. Each attempt adds its own. */
+  readonly tried: Map<string, JobSlot>;
 }
 
 export interface WorkerStepResult {
-  readonly claimed: readonly ClaimedJob[];
-  /** Of the jobs to renew, those that this worker no longer has. */
-  readonly lost: readonly ClaimedJob[];
-  /** The number of ready slots that it has claimed, or found taken. */
-  readonly tried: number;
+  readonly claimed: ClaimedJob[];
+  /** For the first of `renewed`, whether the run is still wanted. The others did not fit. */
+  readonly areWanted: boolean[];
+  /** So many of `ended` are settled. The others did not fit. */
+  settled: number;
+  /** Slots that the step was given and has not used, or has written for jobs that wait. */
+  readonly slots: JobSlot[];
+  /** Another process has taken a job first. */
+  isContended: boolean;
+  /** The next job is a suspect, which waits for the running jobs. */
+  isBlocked: boolean;
+  oversized: FailedJob<unknown> | null;
 }
 
-const retryMsMax = 3_600_000;
-
-/** Once `isLate`, it stops looking for jobs that no other worker has taken. */
 export async function takeStep(
   tx: JobTransaction,
   store: JobStore,
-  { attemptsMax, retryMs, claimMs }: QueuePolicy,
-  { claim, nowMs, ended, renewed, due, ready, wanted }: WorkerStep,
-  isLate: () => boolean,
+  step: WorkerStep,
 ): Promise<WorkerStepResult> {
-  const statesOf = async <T>(items: readonly T[], idOf: (item: T) => string) => {
-    const keys = items.map((item): [string] => [idOf(item)]);
-    const states = keys.length === 0 ? [] : await tx.in(store.states).getMany(keys);
-    return items.map((item, at) => [idOf(item), states[at], item] as const);
+  const { renewed, ended, due, ready, wanted, tried } = step;
+  const ledger = new JobLedger(tx, store);
+  const result: WorkerStepResult = {
+    claimed: [],
+    areWanted: [],
+    settled: 0,
+    slots: [],
+    isContended: false,
+    isBlocked: false,
+    oversized: null,
   };
-  const wait = (id: string, old: JobState, slot: JobSlot) =>
-    store.move(tx, id, old, { ...old, claim: undefined, slot });
+  const own = [...renewed, ...ended.map(({ job }) => job)].map(({ state }) => state.slot);
+  await ledger.load([...own, ...due, ...ready.slice(0, wanted), ...tried.values()]);
+  renewClaims(ledger, step, result);
+  await settleRuns(ledger, step, result);
+  for (const slot of due) {
+    const isDone = !ledger.isFull && (await wake(ledger, step, originalSlot(slot)));
+    if (!isDone) result.slots.push(slot);
+    // A process of 0.3.0 leaves this copy behind when it moves a job.
+    else if (slot[0] === 'tier') await tx.in(store.slots).del(slot);
+  }
+  await claimJobs(ledger, step, result);
+  const { moves } = ledger;
+  await store.move(tx, moves);
+  for (const { state } of moves) {
+    if (state?.claim === undefined) result.slots.push(...jobSlots(state));
+  }
+  result.oversized = ledger.oversized;
+  return result;
+}
 
-  for (const [id, old, { job, error }] of await statesOf(ended, (one) => one.job.id)) {
-    const { state } = job;
-    if (error === null) {
-      // A success counts even if its claim has expired.
-      if (old?.token === state.token && old.dueMs === state.dueMs)
-        await store.end(tx, id, old, nowMs);
-      else await store.withdrawFailure(tx, id, state);
-    } else if (old !== undefined && old.claim === state.claim) {
-      const delayMs = Math.min(
-        retryMs * 2 ** Math.min(old.attempts - 1, 32),
-        Math.max(retryMs, retryMsMax),
-      );
-      if (old.attempts < attemptsMax) await wait(id, old, slotAt(nowMs + delayMs, id));
-      else await store.fail(tx, id, old, error, nowMs);
+function renewClaims(ledger: JobLedger, step: WorkerStep, result: WorkerStepResult): void {
+  const { renewed, nowMs, policy } = step;
+  for (const [serial, { id, state: run }] of renewed.entries()) {
+    if (ledger.isFull) return;
+    ledger.apply({ type: 'renew', id, nowMs, run, serial, policy });
+    result.areWanted.push(isRunWanted(run, ledger.state(id)));
+  }
+}
+
+export function isRunWanted(run: JobState, stored: JobState | undefined): boolean {
+  return stored !== undefined && stored.claim === run.claim && !stored.isAborted;
+}
+
+async function settleRuns(ledger: JobLedger, step: WorkerStep, result: WorkerStepResult) {
+  const { ended, nowMs, policy } = step;
+  for (const { job, outcome } of ended) {
+    if (ledger.isFull) return;
+    const { id, state: run } = job;
+    const isLate = ledger.state(id)?.claim !== run.claim;
+    if (isLate && outcome.kind === 'succeeded') await ledger.withdrawFailure(id, run);
+    await ledger.apply({ type: 'end', id, nowMs, run, outcome, policy });
+    if (ledger.oversized === null) result.settled++;
+  }
+}
+
+/** False if the event has to be repeated. */
+async function wake(ledger: JobLedger, { nowMs, policy }: WorkerStep, slot: JobSlot) {
+  const id = idIn(slot);
+  if (ledger.state(id)?.claim === undefined) await ledger.apply({ type: 'due', id, nowMs, slot });
+  else await ledger.apply({ type: 'expire', id, nowMs, slot, policy });
+  return ledger.oversized === null;
+}
+
+async function claimJobs(ledger: JobLedger, step: WorkerStep, result: WorkerStepResult) {
+  const { claim, nowMs, policy, tried } = step;
+  const { claimed } = result;
+  for (const [id, from] of tried) {
+    const state = ledger.state(id);
+    if (state?.claim === claim) claimed.push({ id, state, from });
+  }
+  // Then an earlier attempt has committed.
+  let wanted = claimed.length > 0 ? 0 : step.wanted;
+  const woken = ledger.moves.flatMap(({ state }) => {
+    return jobPhase(state) === 'waiting' ? jobSlots(state) : [];
+  });
+  const line = [...step.ready, ...woken].sort(compareSlots);
+  for (const [at, from] of line.entries()) {
+    if (wanted === 0 || ledger.isFull || result.isBlocked) {
+      result.slots.push(from);
+      continue;
+    }
+    const id = idIn(from);
+    if (ledger.state(id) === undefined) await ledger.load(line.slice(at, at + wanted));
+    const old = ledger.state(id);
+    if (old === undefined || jobPhase(old) !== 'waiting' || compareSlots(old.slot, from) !== 0) {
+      result.isContended = true;
+      continue;
+    }
+    const verdict = old.isSuspect && claimed.length > 0 ? 'wait' : step.admit(id, old);
+    if (verdict === 'wait') {
+      result.isBlocked = true;
+      result.slots.push(from);
+    } else if (verdict === 'postpone') {
+      ledger.apply({
+        type: 'postpone',
+        id,
+        nowMs,
+        untilMs: nowMs + Math.ceil(policy.claimMs / 10),
+      });
+    } else {
+      ledger.apply({ type: 'claim', id, nowMs, claim, serial: at, policy });
+      claimed.push({ id, state: must(ledger.state(id), 'a claimed job has a state'), from });
+      tried.set(id, from);
+      wanted = old.isSuspect ? 0 : wanted - 1;
     }
   }
-
-  const lost: ClaimedJob[] = [];
-  for (const [id, old, job] of await statesOf(renewed, (one) => one.id)) {
-    if (old === undefined || old.claim !== job.state.claim) lost.push(job);
-    else await store.move(tx, id, old, { ...old, slot: slotAt(nowMs + claimMs, id) });
-  }
-
-  for (const [id, old, slot] of await statesOf(due, idIn)) {
-    if (old === undefined || !isSameSlot(slot, old.slot)) continue;
-    if (old.claim === undefined || old.attempts < attemptsMax) {
-      await wait(id, old, ['ready', -old.priority, old.dueMs, ...slot.slice(2)]);
-    } else await store.fail(tx, id, old, 'Its worker has exited or stalled.', nowMs);
-  }
-
-  const claimed: ClaimedJob[] = [];
-  let tried = 0;
-  while (claimed.length < wanted && tried < ready.length && (tried === 0 || !isLate())) {
-    const some = ready.slice(tried, tried + wanted - claimed.length);
-    tried += some.length;
-    for (const [id, old, slot] of await statesOf(some, idIn)) {
-      if (old?.claim === claim) claimed.push({ id, state: old });
-      if (old === undefined || !isSameSlot(slot, old.slot)) continue;
-      const state = {
-        ...old,
-        claim,
-        attempts: old.attempts + 1,
-        slot: slotAt(nowMs + claimMs, id),
-      };
-      await store.move(tx, id, old, state);
-      claimed.push({ id, state });
-    }
-  }
-  return { claimed, lost, tried };
 }

@@ -1,46 +1,33 @@
 /**
  * The keys of a queue `q`, in the sublevel `$$queue{q}`, whose braces keep it in one shard.
  *
- *   sublevel  key                                    value
- *   states    [id]                                   JobState, as JSON
- *   data      [id]                                   CBOR: [token, data]
- *   slots     ['ready', -priority, ms, serial, id]   empty
- *   slots     ['at', ms, serial, id]                 empty: a delay, a retry or a claim ends then
- *   failed    id                                     FailedJob, as CBOR
+ *   sublevel  key            value
+ *   states    [id]           JobState, as JSON
+ *   data      [id]           CBOR: [token, data]
+ *   slots     see slots.ts   empty
+ *   failed    id             FailedJob, as CBOR
  *
- * Invariant: a job has a state, its data, and the one slot that its state names.
+ * Invariant: a state has the one slot that it names, and its data unless the job is removed.
  */
-import { randomUUID } from 'node:crypto';
 import type { SublevelOf, Transaction } from '../../api/database/index.js';
-import { shown } from '../../api/level/index.js';
-import { invalid } from '../../runtime/base/index.js';
+import { codeOf } from '../../runtime/base/index.js';
 import { type AnyDatabase, cborEncoding } from '../common/index.js';
-import { firstDueMs, nextDueMs, type Schedule } from './schedule.js';
+import { type JobState, jobPhase } from './job-table.js';
+import { type JobSlot, tierSlot } from './slots.js';
 import type { FailedJob } from './types.js';
 
-export type JobSlot = readonly (string | number)[];
 export type JobTransaction = Pick<Transaction<unknown, unknown>, 'in'>;
+export type JobPayload = readonly [token: string, data: unknown];
 
-export interface JobState {
-  /** Tells the job from others that have had its id. */
-  readonly token: string;
-  readonly slot: JobSlot;
-  readonly dueMs: number;
-  readonly priority: number;
-  readonly attempts: number;
-  /** Identifies the run of a worker; absent while the job waits. */
-  readonly claim?: string | undefined;
-  readonly schedule?: Schedule | undefined;
+export interface JobMove {
+  readonly id: string;
+  readonly old: JobState | undefined;
+  readonly state: JobState | undefined;
 }
 
-export type NewJob = Pick<JobState, 'dueMs' | 'priority' | 'schedule'>;
-
-/** The jobs of this process keep their order within a millisecond, and when its clock goes back. */
-let [lastMs, serial] = [0, 0];
-
 export class JobStore {
-  readonly states: SublevelOf<unknown, [string], JobState>;
-  readonly data: SublevelOf<unknown, [string], readonly [token: string, data: unknown]>;
+  readonly states: SublevelOf<unknown, [string], string>;
+  readonly data: SublevelOf<unknown, [string], JobPayload>;
   readonly slots: SublevelOf<unknown, JobSlot, string>;
   readonly failed: SublevelOf<unknown, string, FailedJob<unknown>>;
 
@@ -51,133 +38,57 @@ export class JobStore {
         valueEncoding,
       } as object);
     };
-    this.states = level('states', 'tuple', 'json');
+    this.states = level('states', 'tuple', 'utf8');
     this.data = level('data', 'tuple', cborEncoding);
     this.slots = level('slots', 'tuple', 'utf8');
     this.failed = level('failed', 'utf8', cborEncoding);
   }
 
-  /** Gives a job its place in the order now. The returned function writes it, in place of `old`. */
-  adding(id: string, job: NewJob, data: unknown, nowMs: number) {
-    const token = randomUUID();
-    lastMs = Math.max(lastMs, nowMs);
-    const place = job.dueMs > nowMs ? ['at', job.dueMs] : ['ready', -job.priority, lastMs];
-    const state = { ...job, token, attempts: 0, slot: [...place, serial++, id] };
-    return (tx: JobTransaction, old?: JobState): Promise<unknown> => {
-      return Promise.all([
-        tx.in(this.data).put([id], [token, data]),
-        this.move(tx, id, old, state),
-      ]);
-    };
-  }
-
-  /** Adds or changes a schedule. Throws THEMIS_CONFIG_INVALID if a single job has the id. */
-  async schedule(
-    tx: JobTransaction,
-    id: string,
-    schedule: Schedule,
-    data: unknown,
-    nowMs: number,
-  ): Promise<void> {
-    const old = await tx.in(this.states).get([id]);
-    if (old !== undefined && old.schedule === undefined) {
-      throw invalid(`A job has the id ${shown(id)}; give the schedule another, or remove it.`);
-    }
-    const isSame = JSON.stringify(old?.schedule) === JSON.stringify(schedule);
-    if (old !== undefined && (isSame || old.dueMs <= nowMs || old.attempts > 0)) {
-      // The job keeps its time, or the run that it owes.
-      await tx.in(this.data).put([id], [old.token, data]);
-      await tx.in(this.states).put([id], { ...old, schedule });
-      return;
-    }
-    // Only a new schedule runs for the current period.
-    const dueMs = Number((old === undefined ? firstDueMs : nextDueMs)(schedule, nowMs));
-    await this.adding(id, { dueMs, priority: 0, schedule }, data, nowMs)(tx, old);
-  }
-
-  move(
-    tx: JobTransaction,
-    id: string,
-    old: JobState | undefined,
-    state: JobState,
-  ): Promise<unknown> {
+  /** Writes the states and slots of different jobs, and deletes the data of those that are gone. */
+  move(tx: JobTransaction, moves: readonly JobMove[]): Promise<unknown> {
+    const states = tx.in(this.states);
     const slots = tx.in(this.slots);
-    return Promise.all([
-      old && slots.del(old.slot),
-      slots.put(state.slot, ''),
-      tx.in(this.states).put([id], state),
-    ]);
-  }
-
-  delete(tx: JobTransaction, id: string, { slot }: JobState): Promise<unknown> {
-    return Promise.all([
-      tx.in(this.slots).del(slot),
-      tx.in(this.states).del([id]),
-      tx.in(this.data).del([id]),
-    ]);
-  }
-
-  /** Deletes a job that has ended, or lets a recurring one wait for its next time. */
-  end(tx: JobTransaction, id: string, old: JobState, nowMs: number): Promise<unknown> {
-    const dueMs =
-      old.schedule === undefined ? null : nextDueMs(old.schedule, Math.max(nowMs, old.dueMs));
-    if (dueMs === null) return this.delete(tx, id, old);
-    return this.move(tx, id, old, {
-      ...old,
-      dueMs,
-      attempts: 0,
-      claim: undefined,
-      slot: slotAt(dueMs, id),
-    });
-  }
-
-  /** Ends a job after its last attempt, and lists it as failed. */
-  async fail(
-    tx: JobTransaction,
-    id: string,
-    old: JobState,
-    error: string,
-    nowMs: number,
-  ): Promise<void> {
-    const [, data] = (await tx.in(this.data).get([id])) ?? [];
-    const { token, attempts, priority } = old;
-    const [first, second] = failedIds(id, old);
-    const failed = {
-      id: (await tx.in(this.failed).has(first)) ? second : first,
-      data,
-      attempts,
-      priority,
-      error,
-      failedMs: nowMs,
-      token,
-    };
-    await tx.in(this.failed).put(failed.id, failed);
-    await this.end(tx, id, old, nowMs);
-  }
-
-  /** For a job that has ended well after its claim had expired. */
-  async withdrawFailure(tx: JobTransaction, id: string, state: JobState): Promise<void> {
-    const failed = tx.in(this.failed);
-    for (const one of await failed.getMany(failedIds(id, state))) {
-      if (one?.token === state.token) await failed.del(one.id);
+    const data = tx.in(this.data);
+    const writes: Promise<void>[] = [];
+    for (const { id, old, state } of moves) {
+      for (const slot of jobSlots(old)) writes.push(slots.del(slot));
+      for (const slot of jobSlots(state)) writes.push(slots.put(slot, ''));
+      writes.push(state === undefined ? states.del([id]) : states.put([id], JSON.stringify(state)));
+      if (state === undefined || jobPhase(state) === 'removed') writes.push(data.del([id]));
     }
+    return Promise.all(writes);
   }
+}
+
+export function jobSlots(state: JobState | undefined): JobSlot[] {
+  if (state === undefined) return [];
+  const { slot, priority } = state;
+  return slot[0] === 'at' ? [slot, tierSlot(slot, priority)] : [slot];
+}
+
+/**
+ * A state that no queue has written counts as absent. If a slot has led to it, it counts as a job
+ * in that slot whose token fits no data, which a worker lists as failed.
+ */
+export function parseState(text: string | undefined, slot?: JobSlot): JobState | undefined {
+  if (text === undefined) return undefined;
+  const unreadable = slot && { token: '', slot, dueMs: 0, priority: 0, attempts: 0 };
+  try {
+    const state: JobState = JSON.parse(text);
+    const hasNumbers = Number.isFinite(state.dueMs + state.priority + state.attempts);
+    return hasNumbers && Array.isArray(state.slot) ? state : unreadable;
+  } catch {
+    return unreadable;
+  }
+}
+
+/** Whether a read has failed because of the one value, while the store works. */
+export function isValueUnreadable(error: unknown): boolean {
+  return ['LEVEL_DECODE_ERROR', 'THEMIS_BLOB_LOST'].includes(codeOf(error) ?? '');
 }
 
 /** The id in `failed`, and the one that it gets if an earlier failure has that. */
-function failedIds(id: string, { schedule, dueMs, token }: JobState): [string, string] {
+export function failedIds(id: string, { schedule, dueMs, token }: JobState): [string, string] {
   const first = schedule === undefined ? id : `${id}@${new Date(dueMs).toISOString()}`;
   return [first, `${first}@${token}`];
-}
-
-export function slotAt(ms: number, id: string): JobSlot {
-  return ['at', ms, 0, id];
-}
-
-export function idIn(slot: JobSlot): string {
-  return String(slot.at(-1));
-}
-
-export function isSameSlot(one: JobSlot, other: JobSlot): boolean {
-  return one.every((part, at) => part === other[at]);
 }

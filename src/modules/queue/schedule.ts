@@ -1,5 +1,6 @@
 /** The times at which a recurring job is due. */
 import { Cron } from 'croner';
+import { shown } from '../../api/level/index.js';
 import { invalid, messageOf } from '../../runtime/base/index.js';
 import { optionsAmong, wholeNumber } from '../common/index.js';
 
@@ -20,6 +21,11 @@ export function checkedSchedule(given: Schedule, nowMs: number): Schedule {
     given as Extract<Schedule, { cron: string }>,
     names,
   );
+  if (typeof timeZone !== 'string' || timeZone === '') {
+    throw invalid(
+      `timeZone is ${shown(timeZone)}; give one such as 'Europe/Berlin', or none for UTC.`,
+    );
+  }
   const schedule = { cron: String(cron), timeZone };
   let why = 'it is never due';
   try {
@@ -42,7 +48,16 @@ export function firstDueMs(schedule: Schedule, nowMs: number): number {
 /** Null after the last time. */
 export function nextDueMs(schedule: Schedule, afterMs: number): number | null {
   if (!('cron' in schedule)) return firstDueMs(schedule, afterMs) + schedule.everyMs;
-  const cron = new Cron(schedule.cron, { timezone: schedule.timeZone ?? 'UTC' });
+  const timezone = schedule.timeZone ?? 'UTC';
+  // Node.js 20 knows no offset as a zone, though a later one may have stored it.
+  const [, sign, hours, minutes = 0] =
+    /^([+-])([01]\d|2[0-3])(?::?([0-5]\d))?$/.exec(timezone) ?? [];
+  if (sign !== undefined) {
+    const offsetMs = (sign === '-' ? -60_000 : 60_000) * (60 * Number(hours) + Number(minutes));
+    const localMs = nextDueMs({ cron: schedule.cron }, afterMs + offsetMs);
+    return localMs === null ? null : localMs - offsetMs;
+  }
+  const cron = new Cron(schedule.cron, { timezone, fixedTimeRule: 'no-wildcard' });
   // In the hour that a clock repeats, croner may answer with the first of the two times.
   for (let fromMs = afterMs; ; fromMs += 60_000) {
     const dueMs = cron.nextRun(new Date(fromMs))?.getTime() ?? null;

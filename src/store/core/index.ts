@@ -76,7 +76,13 @@ export {
   type OperationKind,
   unjudgedNode,
 } from './metrics/metric-catalog.js';
-export { arenaText, register, scrapeOf, scrapeText } from './metrics/metric-export.js';
+export {
+  arenaText,
+  familiesText,
+  register,
+  scrapeOf,
+  scrapeText,
+} from './metrics/metric-export.js';
 export { Metrics } from './metrics/metrics.js';
 export { loadVolatileBackends, openStore, openStoreOn } from './open-store.js';
 export { logRepair, stateRepairs } from './start-repairs.js';

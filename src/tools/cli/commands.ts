@@ -20,6 +20,7 @@ import { deviceCommands } from './device/commands.js';
 import { leaseCommands } from './lease/commands.js';
 import { nodeCommands } from './node/commands.js';
 import { objectCommands } from './object/commands.js';
+import { queueCommands } from './queue/commands.js';
 import { sagaCommands } from './saga/commands.js';
 import { sloCommands } from './slo/commands.js';
 import { transactionCommands } from './transaction/commands.js';
@@ -248,6 +249,7 @@ export const commands: readonly Command[] = [
   ...deviceCommands,
   ...backupCommands,
   ...archiveCommands,
+  ...queueCommands,
   ...sagaCommands,
   ...leaseCommands,
   ...transactionCommands,

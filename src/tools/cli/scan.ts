@@ -8,6 +8,7 @@ import { encodeBytes, type TextEncoding } from './common/encoding.js';
 import { keyEncodingOf, printedKey } from './common/key-argument.js';
 import { listEntries, rangeOf } from './common/key-range.js';
 import { asBytes, readStore, throwIfAborted } from './common/with-store.js';
+import { jobJson } from './queue/job-json.js';
 import { fit, printable } from './text/text-width.js';
 import { bytesText } from './text/units-text.js';
 
@@ -49,7 +50,7 @@ function textLine(context: CommandContext, key: Uint8Array, shown: ShownValue): 
   if (shown === null) return name;
   if (!isBytes(shown)) return `${name}\t<${bytesText(shown.bytes)} on devices>`;
   const encoding = context.settings.text('encoding') as TextEncoding;
-  const record = encoding === 'utf8' ? recordJson(key, shown) : null;
+  const record = encoding === 'utf8' ? (recordJson(key, shown) ?? jobJson(key, shown)) : null;
   return fit(`${name}\t${record ?? textOf(shown, encoding)}`, context.terminal.columns);
 }
 

@@ -9,6 +9,7 @@ import { keyNotFound, namedKey, statOf } from './common/key-argument.js';
 import { countedChunks } from './common/transfer.js';
 import { fileSource, stdinSource, type ValueInput } from './common/value-source.js';
 import { asBytes, readStore, throwIfAborted, withStore } from './common/with-store.js';
+import { isJobKey, jobJson } from './queue/job-json.js';
 import { bytesText } from './text/units-text.js';
 
 export async function put(context: CommandContext): Promise<Answer> {
@@ -73,11 +74,11 @@ export async function get(context: CommandContext): Promise<void> {
   });
 }
 
-/** Null unless the key is that of a collection's record. */
+/** Null unless the key is that of a collection's record, or of a job. */
 async function recordAt(store: Themis, key: Buffer): Promise<string | null> {
-  if (!isRecordKey(key)) return null;
+  if (!isRecordKey(key) && !isJobKey(key)) return null;
   const value = await store.get<Uint8Array, Uint8Array>(key, asBytes);
-  return value === undefined ? null : recordJson(key, value);
+  return value === undefined ? null : (recordJson(key, value) ?? jobJson(key, value));
 }
 
 async function writeRaw(context: CommandContext, store: Themis, key: Uint8Array): Promise<void> {

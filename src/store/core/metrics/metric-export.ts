@@ -81,6 +81,10 @@ export function arenaText(arena: MetricsArena): Promise<string> {
   return scrapeText(scrapeOf(arena));
 }
 
+export function familiesText(families: readonly MetricFamily[]): Promise<string> {
+  return scrapeText(new Map(families.map((family) => [family.name, () => collectedOf(family)])));
+}
+
 interface RegisteredStore {
   readonly store: string;
   readonly scrape: () => Promise<Scrape>;

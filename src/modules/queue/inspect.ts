@@ -1,0 +1,106 @@
+/** Reads of queues for operators. They change nothing. */
+import type { Themis } from '../../api/database/index.js';
+import { type JobStore, parseState } from './job-store.js';
+import { type JobState, jobPhase } from './job-table.js';
+import { compareSlots, idIn, type JobSlot, timeIn } from './slots.js';
+import type { JobInfo, JobStatus, QueueStats } from './types.js';
+
+export const jobStatuses = ['waiting', 'delayed', 'running', 'failed'] as const;
+
+const pageJobs = 100;
+
+/** The names of the queues that have a job, a schedule or a failure. */
+export async function listQueues(db: Pick<Themis, 'keys'>): Promise<string[]> {
+  const names: string[] = [];
+  await using keys = db.keys<string>({ prefix: '!$$queue{', keyEncoding: 'utf8' });
+  for (let key = await keys.next(); key !== undefined; key = await keys.next()) {
+    const [, name] = /^!\$\$queue\{([#%-~]+)\}!/.exec(key) ?? [];
+    if (name === undefined) continue;
+    names.push(name);
+    keys.seek(`!$$queue{${name}}"`);
+  }
+  return names.sort();
+}
+
+/** A delayed job whose time has come is waiting, whether or not a worker has noticed. */
+function slotRanges(nowMs: number) {
+  const later = ['at', nowMs + 1];
+  return {
+    waiting: [{ prefix: ['ready'] }, { prefix: ['at'], lt: later }],
+    delayed: [{ prefix: ['at'], gte: later }],
+    running: [{ prefix: ['run'] }, { prefix: ['stop'] }],
+  };
+}
+
+export async function readStats(store: JobStore, nowMs: number): Promise<QueueStats> {
+  const count = async (status: Exclude<JobStatus, 'failed'>): Promise<number> => {
+    const counts = slotRanges(nowMs)[status].map((range) => store.slots.count(range));
+    return (await Promise.all(counts)).reduce((sum, one) => sum + one);
+  };
+  const [waiting, delayed, running, failed, oldestMs] = await Promise.all([
+    count('waiting'),
+    count('delayed'),
+    count('running'),
+    store.failed.count(),
+    oldestSlotMs(store),
+  ]);
+  return { waiting, delayed, running, failed, longestWaitMs: Math.max(0, nowMs - oldestMs) };
+}
+
+/** Reads the first delays, and the first slots of each priority. */
+async function oldestSlotMs({ slots }: JobStore): Promise<number> {
+  let oldestMs = Infinity;
+  for (let gte: JobSlot = ['at']; ; ) {
+    const page: JobSlot[] = await slots.keys({ gte, lt: ['run'], limit: pageJobs }).all();
+    oldestMs = Math.min(oldestMs, ...page.map(timeIn));
+    const last = page[pageJobs - 1];
+    if (last === undefined) return oldestMs;
+    gte = last[0] === 'at' ? ['ready'] : ['ready', Number(last[1]) + 1];
+  }
+}
+
+export async function* readJobs(
+  store: JobStore,
+  status: JobStatus,
+  nowMs: number,
+): AsyncGenerator<JobInfo, void, undefined> {
+  if (status === 'failed') {
+    for await (const job of store.failed.values()) {
+      const { id, attempts, priority, error, failedMs } = job;
+      yield { id, status, attempts, priority, timeMs: failedMs, error };
+    }
+    return;
+  }
+  for (const range of slotRanges(nowMs)[status]) {
+    await using slots = store.slots.keys(range);
+    for (let page = await slots.nextv(pageJobs); page.length > 0; ) {
+      const texts = await store.states.getMany(page.map((slot): [string] => [idIn(slot)]));
+      for (const [at, slot] of page.entries()) {
+        const state = parseState(texts[at], slot);
+        if (state && compareSlots(state.slot, slot) === 0) yield jobInfo(state, nowMs);
+      }
+      page = await slots.nextv(pageJobs);
+    }
+  }
+}
+
+export async function readJob(store: JobStore, id: string, nowMs: number) {
+  const [text, payload] = await Promise.all([store.states.get([id]), store.data.get([id])]);
+  const state = parseState(text);
+  return state && payload && { ...jobInfo(state, nowMs), data: payload[1] };
+}
+
+function jobInfo(state: JobState, nowMs: number): JobInfo {
+  const { slot, attempts, priority, error, schedule, claim, startedMs } = state;
+  const isDelayed = jobPhase(state) === 'delayed' && timeIn(slot) > nowMs;
+  const unclaimed = isDelayed ? 'delayed' : 'waiting';
+  return {
+    id: idIn(slot),
+    status: claim === undefined ? unclaimed : 'running',
+    attempts,
+    priority,
+    timeMs: startedMs ?? timeIn(slot),
+    ...(error !== undefined && { error }),
+    ...(schedule !== undefined && { schedule }),
+  };
+}

@@ -1,0 +1,161 @@
+/** The calls that add and remove jobs, in a transaction of their own or in the caller's. */
+import { randomUUID } from 'node:crypto';
+import { shown } from '../../api/level/index.js';
+import { invalid } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import type { Clock } from '../../runtime/io/index.js';
+import { isTime } from '../../store/writes/index.js';
+import { cborEncoding, optionsAmong, wholeNumber } from '../common/index.js';
+import { type JobStore, type JobTransaction, parseState } from './job-store.js';
+import { type JobEvent, type JobState, jobChange, jobPhase } from './job-table.js';
+import { checkedSchedule } from './schedule.js';
+import type { AddOptions, QueueCalls } from './types.js';
+
+/** `prepare` checks and copies the arguments at the call, and returns the work of the transaction. */
+type JobWriter = <T>(id: unknown, prepare: () => (tx: JobTransaction) => Promise<T>) => Promise<T>;
+
+const timeMsMax = 2 ** 47;
+const priorityMax = 2 ** 31;
+
+export function queueCalls<Data>(
+  store: JobStore,
+  clock: Clock,
+  write: JobWriter,
+): QueueCalls<Data> {
+  return {
+    add(data, given) {
+      const id = given?.id ?? newId(clock);
+      return write(id, () => {
+        const options = optionsAmong(given, ['id', 'delayMs', 'dueMs', 'priority', 'rerun']);
+        const { rerun = false } = options;
+        const hasId = id === options.id;
+        if (typeof rerun !== 'boolean' || (rerun && !hasId)) {
+          throw invalid(`rerun is ${shown(rerun)}; give false, or true together with an id.`);
+        }
+        const nowMs = clock.wallMs();
+        const priority = wholeNumber('priority', options.priority ?? 0, -priorityMax, priorityMax);
+        const job = newJob(clock, checkedId(id), checkedDueMs(options, nowMs), priority);
+        const own = copyOfData(data);
+        return async (tx) => {
+          const old = hasId ? await read(store, tx, id) : undefined;
+          await apply(store, tx, old, { type: 'add', id, nowMs, job, rerun }, own);
+          return { id, isNew: old === undefined || jobPhase(old) === 'removed' };
+        };
+      });
+    },
+
+    schedule: (id, given, data) =>
+      write(id, () => {
+        const own = copyOfData(data);
+        const schedule = checkedSchedule(given, clock.wallMs());
+        return async (tx) => {
+          const nowMs = clock.wallMs();
+          const job = newJob(clock, checkedId(id), nowMs, 0);
+          await apply(
+            store,
+            tx,
+            await read(store, tx, id),
+            { type: 'schedule', id, nowMs, job, schedule },
+            own,
+          );
+        };
+      }),
+
+    remove: (id) =>
+      write(id, () => async (tx) => {
+        const old = await read(store, tx, checkedId(id));
+        return apply(store, tx, old, { type: 'remove', id, nowMs: clock.wallMs() });
+      }),
+
+    retry: (id) =>
+      write(id, () => async (tx) => {
+        const failed = await tx.in(store.failed).get(checkedId(id));
+        if (failed === undefined) return false;
+        const nowMs = clock.wallMs();
+        const job = newJob(clock, id, nowMs, failed.priority);
+        const event = { type: 'add', id, nowMs, job, rerun: false } as const;
+        const isAdded = await apply(store, tx, await read(store, tx, id), event, failed.data);
+        if (isAdded) await tx.in(store.failed).del(id);
+        return isAdded;
+      }),
+  };
+}
+
+async function read(store: JobStore, tx: JobTransaction, id: string) {
+  return parseState(await tx.in(store.states).get([id]));
+}
+
+/** False if the table ignores the event. Throws THEMIS_CONFIG_INVALID. */
+async function apply(
+  store: JobStore,
+  tx: JobTransaction,
+  old: JobState | undefined,
+  event: JobEvent,
+  data?: unknown,
+) {
+  const { id } = event;
+  const change = jobChange(old, event);
+  if (change.kind === 'ignore') return false;
+  if (change.kind === 'refuse') {
+    const owner = old?.schedule === undefined ? 'job' : 'schedule';
+    throw invalid(`A ${owner} has the id ${shown(id)}; give another, or remove the ${owner}.`);
+  }
+  const { state } = change;
+  await Promise.all([
+    state && event.type !== 'remove' && tx.in(store.data).put([id], [state.token, data]),
+    store.move(tx, [{ id, old, state }]),
+  ]);
+  return true;
+}
+
+/** A UUID of version 7. It begins with the time, so jobs that run together share their blocks. */
+function newId(clock: Clock): string {
+  const time = Math.floor(clock.wallMs()).toString(16).padStart(12, '0');
+  return `${time.slice(0, 8)}-${time.slice(8)}-7${randomUUID().slice(15)}`;
+}
+
+/** Jobs keep their order within a millisecond, and when their clock goes back. */
+const lastTimes = new WeakMap<Clock, number>();
+let serial = 0;
+
+function newJob(clock: Clock, id: string, dueMs: number, priority: number): JobState {
+  const nowMs = clock.wallMs();
+  const lastMs = Math.max(lastTimes.get(clock) ?? 0, nowMs);
+  lastTimes.set(clock, lastMs);
+  const time = dueMs > nowMs ? ['at', dueMs] : ['ready', -priority, lastMs];
+  return { token: randomUUID(), slot: [...time, serial++, id], dueMs, priority, attempts: 0 };
+}
+
+function checkedDueMs({ delayMs, dueMs }: AddOptions, nowMs: number): number {
+  if (delayMs !== undefined && dueMs !== undefined) {
+    throw invalid('delayMs is beside dueMs; give only one of them.');
+  }
+  if (dueMs === undefined || dueMs === null) {
+    return nowMs + checkedDuration('delayMs', delayMs ?? 0, 0, limits.ttlMsMax);
+  }
+  // A test's fake clock may begin in 1970.
+  const isPlausible = isTime(dueMs) || dueMs === 0 || !isTime(nowMs);
+  if (isPlausible) return wholeNumber('dueMs', dueMs, 0, timeMsMax);
+  const wanted = 'a whole number of milliseconds since 1970, such as date.getTime()';
+  throw invalid(`dueMs is ${shown(dueMs)}; give ${wanted}, and not before 1973.`);
+}
+
+/** Rounds a fraction up. Throws THEMIS_CONFIG_INVALID. */
+export function checkedDuration(name: string, value: unknown, min: number, max: number): number {
+  if (typeof value === 'number' && value >= min && value <= max) return Math.ceil(value);
+  throw invalid(`${name} is ${shown(value)}; give milliseconds from ${min} to ${max}.`);
+}
+
+export function isId(id: unknown): id is string {
+  return typeof id === 'string' && id.length > 0 && id.length <= 1_000;
+}
+
+export function checkedId(id: unknown): string {
+  if (isId(id)) return id;
+  throw invalid(`The id of a job is ${shown(id)}; give a string of 1 to 1,000 characters.`);
+}
+
+/** Throws THEMIS_RECORD_INVALID. */
+function copyOfData(data: unknown): unknown {
+  return cborEncoding.decode(cborEncoding.encode(data));
+}

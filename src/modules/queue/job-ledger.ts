@@ -1,0 +1,110 @@
+/** The jobs that one transaction of a worker reads and changes. It bounds the bytes of the commit. */
+import { MiB } from '../../runtime/base/index.js';
+import { cborEncoding } from '../common/index.js';
+import type { RunFailure } from './failure.js';
+import {
+  failedIds,
+  isValueUnreadable,
+  type JobMove,
+  type JobStore,
+  type JobTransaction,
+  parseState,
+} from './job-store.js';
+import { type JobEvent, type JobState, jobChange } from './job-table.js';
+import { idIn, type JobSlot, originalSlot } from './slots.js';
+import type { FailedJob } from './types.js';
+
+/** A step takes no further event beyond this. So it writes about twice as much at most. */
+const stepBytes = MiB / 2;
+/** A change writes a job's id this often, in keys and in its state, */
+const idCopies = 7;
+/** and about this many other bytes. */
+const moveBytes = 512;
+
+export class JobLedger {
+  readonly #tx: JobTransaction;
+  readonly #store: JobStore;
+  readonly #jobs = new Map<string, JobMove>();
+  #bytes = 0;
+  /** A failure that may not fit a transaction. The worker lists it, and then repeats its event. */
+  oversized: FailedJob<unknown> | null = null;
+
+  constructor(tx: JobTransaction, store: JobStore) {
+    this.#tx = tx;
+    this.#store = store;
+  }
+
+  get isFull(): boolean {
+    return this.#bytes >= stepBytes;
+  }
+
+  get moves(): JobMove[] {
+    return [...this.#jobs.values()].filter(({ old, state }) => old !== state);
+  }
+
+  /** Reads the jobs of these slots. */
+  async load(slots: readonly JobSlot[]): Promise<void> {
+    const unread = slots.filter((slot) => !this.#jobs.has(idIn(slot)));
+    if (unread.length === 0) return;
+    const keys = unread.map((slot): [string] => [idIn(slot)]);
+    const texts = await this.#tx.in(this.#store.states).getMany(keys);
+    for (const [at, slot] of unread.entries()) {
+      const id = idIn(slot);
+      const old = parseState(texts[at], originalSlot(slot));
+      this.#jobs.set(id, { id, old, state: old });
+    }
+  }
+
+  state(id: string): JobState | undefined {
+    return this.#jobs.get(id)?.state;
+  }
+
+  /** Applies an event to a loaded job. Only an event that lists a failure is asynchronous. */
+  apply(event: JobEvent): Promise<void> | undefined {
+    const old = this.state(event.id);
+    const change = jobChange(old, event);
+    if (change.kind !== 'write') return undefined;
+    const { state, failure } = change;
+    if (failure === undefined || old === undefined) return void this.#set(event.id, state);
+    return this.#list(event, old, failure).then(() => {
+      if (this.oversized === null) this.#set(event.id, state);
+    });
+  }
+
+  /** For a run that has ended well after its job was listed as failed. */
+  async withdrawFailure(id: string, run: JobState): Promise<void> {
+    const failed = this.#tx.in(this.#store.failed);
+    for (const key of failedIds(id, run)) {
+      if ((await readable(failed.get(key)))?.token === run.token) await failed.del(key);
+    }
+  }
+
+  #set(id: string, state: JobState | undefined): void {
+    this.#jobs.set(id, { id, old: this.#jobs.get(id)?.old, state });
+    this.#bytes += moveBytes + idCopies * Buffer.byteLength(id);
+    if (state?.error !== undefined) this.#bytes += Buffer.byteLength(state.error);
+  }
+
+  async #list({ id, nowMs }: JobEvent, old: JobState, failure: RunFailure): Promise<void> {
+    const failed = this.#tx.in(this.#store.failed);
+    const { token, attempts, priority, startedMs } = old;
+    const [first, second] = failedIds(id, old);
+    const [earlier, hasSecond, payload] = await Promise.all([
+      readable(failed.get(first)),
+      failed.has(second),
+      readable(this.#tx.in(this.#store.data).get([id])),
+    ]);
+    if (earlier?.token === token || hasSecond) return;
+    const key = earlier === undefined ? first : second;
+    const run = { attempts, priority, ...failure, startedMs, failedMs: nowMs, token };
+    const job = { id: key, data: payload?.[1], ...run };
+    const bytes = cborEncoding.encode(job).length;
+    this.#bytes += bytes;
+    if (bytes > stepBytes) this.oversized = job;
+    else await failed.put(key, job);
+  }
+}
+
+function readable<T>(read: Promise<T>): Promise<T | undefined> {
+  return read.catch((error) => (isValueUnreadable(error) ? undefined : Promise.reject(error)));
+}

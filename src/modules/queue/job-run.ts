@@ -1,0 +1,105 @@
+/** One run of a job, from its claim to its outcome: the handler, its signal and its time limit. */
+import { ThemisError } from '../../runtime/base/index.js';
+import type { TimerHandle, Timing } from '../../runtime/io/index.js';
+import { describeFailure } from './failure.js';
+import type { ClaimedJob } from './job-step.js';
+import type { QueuePolicy, RunOutcome } from './job-table.js';
+import type { RunLabel, RunMeter } from './metrics.js';
+import type { QueueJob } from './types.js';
+
+export type JobHandler = (job: QueueJob<never>) => unknown;
+
+export interface RunSetting extends Timing {
+  readonly policy: QueuePolicy;
+  readonly meter: RunMeter;
+  /** Called when a run has its outcome. */
+  readonly wake: () => void;
+}
+
+/** Invariant: the first outcome stays. */
+export class JobRun {
+  readonly job: ClaimedJob;
+  /** Monotonic. */
+  readonly claimedMs: number;
+  /** Wall time. */
+  renewedMs: number;
+  outcome: RunOutcome | null = null;
+  readonly #setting: RunSetting;
+  /** Node.js creates the signal at its first use, which costs more than the rest of a run. */
+  readonly #controller = new AbortController();
+  #timer: TimerHandle | null = null;
+  #timeout: ThemisError | null = null;
+  #isFinal = false;
+
+  constructor(job: ClaimedJob, setting: RunSetting) {
+    this.job = job;
+    this.#setting = setting;
+    this.claimedMs = setting.clock.monotonicMs();
+    this.renewedMs = job.state.startedMs ?? 0;
+  }
+
+  /** Never rejects. */
+  async start(handle: JobHandler, data: unknown): Promise<void> {
+    const { timers, policy } = this.#setting;
+    const { id, state } = this.job;
+    const controller = this.#controller;
+    if (policy.timeoutMs < Infinity) {
+      this.#timer = timers.after(policy.timeoutMs, () => this.#timeOut());
+    }
+    try {
+      await handle({
+        id,
+        data: data as never,
+        attempts: state.attempts,
+        dueMs: state.dueMs,
+        skipRetries: () => {
+          this.#isFinal = true;
+        },
+        get signal() {
+          return controller.signal;
+        },
+      });
+      // A handler may return early because of its signal.
+      if (this.#timeout === null) this.#end({ kind: 'succeeded' }, 'succeeded');
+      else this.fail(this.#timeout);
+    } catch (thrown) {
+      this.fail(this.#timeout ?? thrown);
+    }
+  }
+
+  abort(): void {
+    this.#controller.abort();
+  }
+
+  fail(thrown: unknown, isFinal = this.#isFinal): void {
+    const outcome = { kind: 'failed', failure: describeFailure(thrown), isFinal } as const;
+    this.#end(outcome, this.#timeout === null ? 'failed' : 'timed_out');
+  }
+
+  /** Gives the job back without waiting for its handler. */
+  release(): void {
+    if (this.#timeout !== null) this.fail(this.#timeout);
+    if (this.outcome !== null) return;
+    this.#end({ kind: 'released', slot: this.job.from }, 'released');
+    this.abort();
+  }
+
+  /** The handler gets time to return, so that the retry does not overlap its cleanup. */
+  #timeOut(): void {
+    const { timers, policy } = this.#setting;
+    const message = `The job has run for longer than its timeoutMs of ${policy.timeoutMs}.`;
+    this.#timeout = new ThemisError('THEMIS_DEADLINE_EXCEEDED', message);
+    const graceMs = Math.min(policy.timeoutMs, policy.claimMs);
+    this.#timer = timers.after(graceMs, () => this.fail(this.#timeout));
+    this.#controller.abort(this.#timeout);
+  }
+
+  #end(outcome: RunOutcome, label: RunLabel): void {
+    if (this.outcome !== null) return;
+    const { clock, meter, wake } = this.#setting;
+    this.outcome = outcome;
+    this.#timer?.cancel();
+    meter.count(label, clock.monotonicMs() - this.claimedMs);
+    wake();
+  }
+}

@@ -1,0 +1,76 @@
+/** The commands `themis queue ...`, as data. */
+import type { Command } from '../common/command.js';
+import { storeCommand } from '../common/define-command.js';
+import { exitCodes } from '../common/exit-codes.js';
+import { statusChoices } from './statuses.js';
+
+const name = { name: 'queue', description: 'the name of the queue (see themis queue list)' };
+const id = { name: 'id', description: 'the id of the job (see themis queue jobs)' };
+
+const list = storeCommand('queue list', async () => (await import('./run.js')).list, {
+  summary: 'list the job queues',
+  about: 'Counts the jobs of each queue by status, and shows how long the oldest has been due.',
+  examples: [
+    { line: 'themis queue list --dir ./data', what: 'for people' },
+    { line: 'themis queue list --dir ./data -o json', what: 'for programs' },
+  ],
+});
+
+const jobs = storeCommand('queue jobs', async () => (await import('./run.js')).jobs, {
+  summary: 'list the jobs of a queue',
+  about:
+    'Shows each job with its attempts and last error. TIME is when it started, failed, began to ' +
+    'wait, or will be due.',
+  arguments: [name],
+  flags: [
+    { key: 'status', kind: 'choice', choices: statusChoices, description: 'only these jobs' },
+    {
+      key: 'limit',
+      kind: 'number',
+      min: 1,
+      max: 1_000_000,
+      default: 100,
+      description: 'at most so many of each status',
+    },
+  ],
+  examples: [
+    { line: 'themis queue jobs mails --dir ./data', what: 'of every status' },
+    { line: 'themis queue jobs mails --status running --dir ./data', what: 'find one that hangs' },
+  ],
+});
+
+const show = storeCommand('queue show', async () => (await import('./run.js')).show, {
+  summary: 'show one job with its data and its failure',
+  about: 'Shows the job with this id, and the failed job with its stack and causes.',
+  arguments: [name, id],
+  examples: [
+    { line: 'themis queue show mails welcome --dir ./data', what: 'for people' },
+    { line: 'themis queue show mails welcome --dir ./data -o json', what: 'for programs' },
+  ],
+  exits: [exitCodes.notFound],
+});
+
+const retry = storeCommand('queue retry', async () => (await import('./run.js')).retry, {
+  summary: 'add a failed job again',
+  about: 'The job gets all its attempts anew, and goes to the end of its priority.',
+  arguments: [name, id],
+  examples: [
+    { line: 'themis queue retry mails welcome --dir ./data', what: 'when the cause is gone' },
+    { line: 'themis queue retry mails welcome --endpoints 10.0.0.1:7101', what: 'in a cluster' },
+  ],
+  exits: [exitCodes.notFound],
+});
+
+const remove = storeCommand('queue remove', async () => (await import('./run.js')).remove, {
+  summary: 'remove a job or a schedule',
+  about: 'If the job is running, its worker aborts the signal of the job.',
+  arguments: [name, id],
+  flags: [{ key: 'failed', kind: 'switch', description: 'remove the failed job with this id' }],
+  examples: [
+    { line: 'themis queue remove mails welcome --dir ./data', what: 'one that waits or runs' },
+    { line: 'themis queue remove mails welcome --failed --dir ./data', what: 'a failed one' },
+  ],
+  exits: [exitCodes.notFound],
+});
+
+export const queueCommands: readonly Command[] = [list, jobs, show, retry, remove];

@@ -1,0 +1,120 @@
+/** themis queue list, jobs, show, retry and remove. */
+import {
+  type FailedJob,
+  type JobInfo,
+  listQueues,
+  openQueue,
+} from '../../../modules/queue/index.js';
+import { ThemisError, toTagged, usageError } from '../../../runtime/base/index.js';
+import type { Answer, CommandContext } from '../common/command.js';
+import { readStore, throwIfAborted, withStore } from '../common/with-store.js';
+import { renderTable } from '../text/table.js';
+import { printable } from '../text/text-width.js';
+import { spanText } from '../text/units-text.js';
+import { statusChoices } from './statuses.js';
+
+const errorColumns = 80;
+
+export function list(context: CommandContext): Promise<Answer> {
+  return readStore(context, async (store) => {
+    const queues = [];
+    for (const name of await listQueues(store)) {
+      throwIfAborted(context.signal);
+      queues.push({ name, ...(await openQueue(store, name).stats()) });
+    }
+    const rows = queues.map(({ name, waiting, delayed, running, failed, longestWaitMs }) => {
+      const wait = waiting === 0 ? '' : spanText(longestWaitMs / 1_000);
+      return [name, waiting, delayed, running, failed, wait].map(String);
+    });
+    const head = ['QUEUE', 'WAITING', 'DELAYED', 'RUNNING', 'FAILED', 'LONGEST WAIT'];
+    return {
+      value: queues,
+      text: rows.length > 0 ? renderTable(head, rows) : 'No queue has a job.',
+    };
+  });
+}
+
+export function jobs(context: CommandContext): Promise<Answer> {
+  const { settings, words, signal } = context;
+  const statuses = statusChoices.filter((one) => one === (settings.text('status') ?? one));
+  return readStore(context, async (store) => {
+    const queue = openQueue(store, words[0] ?? '');
+    const found: JobInfo[] = [];
+    for (const status of statuses) {
+      const end = found.length + Number(settings.number('limit'));
+      for await (const job of queue.jobs(status)) {
+        throwIfAborted(signal);
+        if (found.push(job) === end) break;
+      }
+    }
+    return { value: found, text: found.length > 0 ? jobTable(found) : 'There is no such job.' };
+  });
+}
+
+export function show(context: CommandContext): Promise<Answer> {
+  const [name = '', id = ''] = context.words;
+  return readStore(context, async (store) => {
+    const queue = openQueue(store, name);
+    const [job = null, failed = null] = await Promise.all([queue.get(id), queue.failed.get(id)]);
+    if (job === null && failed === null) throw noJob(context, 'job');
+    const parts = [
+      job && `${jobTable([job])}\n${dataLine(job.data)}`,
+      failed && failureText(failed),
+    ];
+    const value = toTagged({ job, failed }) as object;
+    return { value, text: parts.filter((part) => part !== null).join('\n\n') };
+  });
+}
+
+export function retry(context: CommandContext): Promise<Answer> {
+  const [name = '', id = ''] = context.words;
+  return withStore(context, async (store) => {
+    const queue = openQueue(store, name);
+    if (await queue.retry(id)) return { value: { id }, text: `Added ${safeText(id)} again.` };
+    if ((await queue.failed.get(id)) === undefined) throw noJob(context, 'failed job');
+    throw usageError(`another job has the id ${JSON.stringify(id)}; let it end, or remove it`);
+  });
+}
+
+export function remove(context: CommandContext): Promise<Answer> {
+  const [name = '', id = ''] = context.words;
+  return withStore(context, async (store) => {
+    const queue = openQueue(store, name);
+    if (context.settings.isOn('failed')) {
+      if ((await queue.failed.get(id)) === undefined) throw noJob(context, 'failed job');
+      await queue.failed.del(id);
+    } else if (!(await queue.remove(id))) throw noJob(context, 'waiting, delayed or running job');
+    return { value: { id }, text: `Removed ${safeText(id)}.` };
+  });
+}
+
+function jobTable(all: readonly JobInfo[]): string {
+  const rows = all.map(({ id, status, timeMs, attempts, priority, error = '' }) => {
+    const time = new Date(timeMs).toISOString();
+    return [id, status, time, `${attempts}`, `${priority}`, error.slice(0, errorColumns)].map(
+      safeText,
+    );
+  });
+  return renderTable(['ID', 'STATUS', 'TIME', 'ATTEMPTS', 'PRIORITY', 'ERROR'], rows);
+}
+
+function failureText(job: FailedJob<unknown>): string {
+  const { data, error, stack = error, causes = [], failedMs } = job;
+  const lines = [stack, ...causes].join('\nCaused by: ').split('\n').map(safeText);
+  const table = jobTable([{ ...job, status: 'failed', timeMs: failedMs }]);
+  return [table, dataLine(data), ...lines].join('\n');
+}
+
+function dataLine(data: unknown): string {
+  return `Data: ${JSON.stringify(toTagged(data))}`;
+}
+
+/** Ids and errors may have control characters. */
+function safeText(text: string): string {
+  return printable(Buffer.from(text));
+}
+
+function noJob({ words: [name, id] }: CommandContext, what: string): ThemisError {
+  const message = `the queue ${name} has no ${what} ${JSON.stringify(id)}; see themis queue jobs`;
+  return new ThemisError('THEMIS_KEY_NOT_FOUND', message);
+}

@@ -1,0 +1,164 @@
+/** The rules of a queue's workers, in virtual time. */
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { describeFailure } from '../../src/modules/queue/failure.js';
+import { QueueWorld } from './queue-world.js';
+
+const claimMs = 6_000;
+const hang = () => new Promise(() => undefined);
+const numbers = (count: number) => Array.from({ length: count }, (_, at) => at);
+
+for (const attemptsMax of [1, 3]) {
+  test(`only the jobs that kill their process fail, with ${attemptsMax} attempts`, async () => {
+    const world = new QueueWorld();
+    for (const data of numbers(20)) await world.queue.add(data);
+    const deadly: unknown[] = [0, 3, 12];
+    const done = new Set();
+    for (let starts = 0; starts < 30 && world.parts.states.size > 0; starts++) {
+      const { faults, work } = world.spawn({ attemptsMax });
+      const handle = async ({ data }: { data: unknown }) => {
+        faults.isDead ||= deadly.includes(data);
+        await world.sleep(10);
+        if (!faults.isDead) done.add(data);
+      };
+      void work(handle, { concurrency: 8 });
+      await world.pass(2 * claimMs);
+    }
+    const failed = world.failed.map(({ data }) => Number(data)).sort((a, b) => a - b);
+    assert.equal([failed, done.size], [deadly, 17]);
+  });
+}
+
+test('a job that hangs holds up a suspect for claimMs at most', async () => {
+  const world = new QueueWorld();
+  await world.queue.add('suspect');
+  const killed = world.spawn();
+  void killed.work(hang);
+  await world.pass(0);
+  killed.faults.isDead = true;
+  await world.pass(claimMs / 2);
+  await world.queue.add('long');
+  const begun: unknown[] = [];
+  void world.spawn().work(({ data }) => begun.push(data) && hang(), { concurrency: 3 });
+  await world.pass(claimMs - 1);
+  assert.equal(begun, ['long']);
+  await world.pass(claimMs / 6);
+  assert.equal(begun, ['long', 'suspect']);
+});
+
+test('a retry goes to the end', async () => {
+  const world = new QueueWorld();
+  for (const data of 'abc') await world.queue.add(data, { delayMs: 0.5 });
+  let order = '';
+  void world.spawn().work(async ({ data }) => {
+    order += data;
+    await world.sleep(100);
+    if (order === 'a') throw new Error('once');
+  });
+  await world.pass(1_000);
+  assert.is(order, 'abca');
+});
+
+for (const [mass, priority, delayMs] of [
+  [0, 9, 0],
+  [0, 9, 2],
+  [-1, 0, 2],
+  [100, 1_000, 2],
+]) {
+  test(`priority ${priority} with delay ${delayMs} passes a due mass at once`, async () => {
+    const world = new QueueWorld();
+    for (const data of numbers(500)) await world.queue.add(data, { delayMs: 1, priority: mass });
+    await world.queue.add('urgent', { priority, delayMs });
+    await world.pass(2);
+    world.commits = 0;
+    const begun: unknown[] = [];
+    void world.spawn().work(({ data }) => begun.push(data) && hang());
+    await world.pass(0);
+    assert.equal([begun, world.commits], [['urgent'], 1]);
+  });
+}
+
+test('64 workers keep the order, share their commits and scan each slot once', async () => {
+  const world = new QueueWorld();
+  const all = numbers(64 * 20);
+  for (const data of all) await world.queue.add(data);
+  world.commits = 0;
+  const done: unknown[] = [];
+  const { work } = world.spawn();
+  for (const _ of numbers(64)) void work(({ data }) => done.push(data));
+  await world.pass(0);
+  assert.equal(done, all);
+  assert.ok(world.commits <= 2 * 20 && world.scannedSlots < 1.1 * all.length);
+});
+
+test('a time limit aborts the signal, costs an attempt, and frees the worker', async () => {
+  const world = new QueueWorld();
+  await world.queue.add('hangs');
+  const signals: AbortSignal[] = [];
+  void world.spawn({ timeoutMs: 100 }).work(({ signal }) => signals.push(signal) && hang());
+  await world.pass(99);
+  assert.is(signals[0]?.aborted, false);
+  await world.pass(1);
+  assert.is(signals[0]?.reason.code, 'THEMIS_DEADLINE_EXCEEDED');
+  await world.pass(1_000);
+  assert.equal([signals.length, world.failed[0]?.attempts], [3, 3]);
+});
+
+test('after shutdownMs a job goes to another worker, at no attempt', async () => {
+  const world = new QueueWorld();
+  await world.queue.add('hangs');
+  const runs: { attempts: number; signal: AbortSignal }[] = [];
+  const handle = (job: (typeof runs)[0]) => runs.push(job) && hang();
+  const stop = new AbortController();
+  const working = world.spawn().work(handle, { signal: stop.signal, shutdownMs: 50 });
+  await world.pass(0);
+  void world.spawn().work(handle);
+  stop.abort();
+  await world.pass(49);
+  assert.is(runs.length, 1);
+  await world.pass(1);
+  await working;
+  assert.equal(
+    runs.map(({ attempts, signal }) => `${attempts} ${signal.aborted}`),
+    ['1 true', '1 false'],
+  );
+});
+
+test('jobs of 0.3.0 run, and unreadable ones end no worker', async () => {
+  const world = new QueueWorld();
+  const nowMs = world.clock.wallMs();
+  const stored = {
+    claimed: { claim: 'of a dead worker', attempts: 1 },
+    delayed: {},
+    garbled: { slot: null },
+    martian: { schedule: { cron: '* * * * *', timeZone: 'Mars/Olympus' } },
+  };
+  for (const [id, fields] of Object.entries(stored)) {
+    const slot = ['at', nowMs + 10, 0, id];
+    const state = { token: id, slot, dueMs: nowMs, priority: 0, attempts: 0, ...fields };
+    await world.store.states.put([id], JSON.stringify(state));
+    await world.store.data.put([id], [id, id]);
+    await world.store.slots.put(slot, '');
+  }
+  const done: unknown[] = [];
+  void world.spawn().work(({ data }) => done.push(data));
+  await world.pass(200_000);
+  assert.equal(done, ['claimed', 'delayed', 'martian']);
+  assert.equal(
+    world.failed.map(({ data }) => data),
+    ['garbled', 'martian'],
+  );
+  assert.equal([...world.parts.states.keys()], ['["martian"]']);
+});
+
+test('a failure is bounded, whatever is thrown', () => {
+  const circular = new Error('x'.repeat(100_000));
+  circular.cause = new AggregateError([circular, ...numbers(100)]);
+  const { error, stack = '', causes } = describeFailure(circular);
+  assert.equal([error.length, causes?.length], [2_000, 8]);
+  assert.ok(stack.length <= 4_000 && stack.includes('queue.test'));
+  const hostile = Object.assign(new Error(), { toString: null });
+  assert.match(describeFailure(hostile).error, 'cannot be shown');
+});
+
+test.run();

@@ -1,0 +1,37 @@
+/** Bugs in the life of a job. */
+import type { PlantedBug } from './run-planted.js';
+
+const model = { test: 'test/modules/queue-model.test.js', expects: 'no change is lost' };
+const file = 'src/modules/queue/job-table.js';
+
+export const queueBugs: readonly PlantedBug[] = [
+  {
+    name: 'a change during a run is dropped',
+    file,
+    find: 'add: onRerun(behind)',
+    replace: 'add: ignore',
+    ...model,
+  },
+  {
+    name: 'a new job starts beside the removed run of its id',
+    file,
+    find: 'write(behind(old, job))',
+    replace: 'write(job)',
+    ...model,
+  },
+  {
+    name: 'a step of the clock expires the claims of living workers',
+    file: 'src/modules/queue/claim-clock.js',
+    find: 'return Math.min(this.#trustedMs, nowMs)',
+    replace: 'return nowMs',
+    ...model,
+  },
+  {
+    name: 'a crash counts against every job of the process',
+    file,
+    find: 'old.isSuspect && countedAttempts',
+    replace: 'countedAttempts',
+    test: 'test/modules/queue.test.js',
+    expects: 'only the jobs that kill their process fail',
+  },
+];

@@ -1,0 +1,39 @@
+/** themis queue. */
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { openQueue } from '../../../src/modules/queue/index.js';
+import { Machine } from './in-process.js';
+
+test('an operator finds, reads, retries and removes jobs', async () => {
+  const machine = new Machine();
+  await machine.use(async (db) => {
+    const mails = openQueue(db, 'mails', { attemptsMax: 1 });
+    for (const id of ['a', 'b']) await mails.add({ to: id }, { id });
+    await mails.add({ to: 'c' }, { id: 'c', delayMs: 3_600_000 });
+    const stop = new AbortController();
+    const handle = () => {
+      stop.abort();
+      throw new Error('not sent', { cause: new Error('no route') });
+    };
+    await mails.work(handle, { concurrency: 2, signal: stop.signal });
+  });
+  const run = (line: string) => machine.run([...line.split(' '), '--dir', 'd']);
+  const printed = async (line: string) => (await run(line)).out;
+  assert.match(await printed('queue list'), /mails +0 +1 +0 +2/);
+  assert.match(await printed('queue jobs mails --limit 1'), /\na +failed .*not sent\nc +delayed/);
+  assert.match(await printed('queue show mails a'), /{"to":"a"}.*Caused by: Error: no route/s);
+  assert.match(await printed('scan'), '"data":{"to":"a"}');
+  for (const line of ['retry mails a', 'remove mails b --failed', 'remove mails c']) {
+    assert.match(await printed(`queue ${line}`), /^(Added|Removed)/);
+    assert.match((await run(`queue ${line}`)).err, 'the queue mails has no');
+  }
+  const left: { id: string; status: string }[] = JSON.parse(
+    await printed('queue jobs mails -o json'),
+  );
+  assert.equal(
+    left.map(({ id, status }) => `${id} ${status}`),
+    ['a waiting'],
+  );
+});
+
+test.run();
