@@ -220,6 +220,17 @@ tests:
       - expr: count by (job) (ALERTS{alertname="ThemisArchiveLags",alertstate="firing"})
         eval_time: 75m
         exp_samples: [{ labels: '{job="bad"}', value: 1 }]
+  - name: 'ThemisArchiveGap: within the last hour, or before the first scrape of a process'
+    interval: 1m
+    input_series:
+      - { series: 'themis_archive_gaps_total{job="bad",instance="a"}', values: 0x50 1x40 }
+      - { series: 'themis_archive_gaps_total{job="new",instance="b"}', values: 1x90 }
+      - { series: 'process_start_time_seconds{job="new",instance="b"}', values: 0x69 4200x20 }
+      - { series: 'themis_archive_gaps_total{job="ok",instance="c"}', values: 0 1x90 }
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="ThemisArchiveGap",alertstate="firing"})
+        eval_time: 75m
+        exp_samples: [{ labels: '{job="bad"}', value: 1 }, { labels: '{job="new"}', value: 1 }]
   - name: 'ThemisArchiveFenced: at any node'
     interval: 1m
     input_series:

@@ -168,6 +168,17 @@ groups:
         annotations:
           summary: 'New writes of {{ $labels.job }} are not in its archive.'
           runbook: docs/RUNBOOKS.md#themisarchivelags
+      - alert: ThemisArchiveGap
+        expr: |
+          sum by (job, store) (
+            increase(themis_archive_gaps_total[1h]) > 0
+            or themis_archive_gaps_total > 0
+            and on (job, instance) time() - process_start_time_seconds < 3600
+          )
+        labels: { severity: warning }
+        annotations:
+          summary: 'The archive of {{ $labels.job }} cannot restore some points in time.'
+          runbook: docs/RUNBOOKS.md#themisarchivegap
       - alert: ThemisArchiveFenced
         expr: max by (job, store) (themis_archive_fenced) == 1
         for: 1m

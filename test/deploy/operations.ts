@@ -204,6 +204,14 @@ const incidents: Record<string, Incident> = {
     },
     mend: () => site.shell('rm "$ARCHIVE" && mv "$ARCHIVE-away" "$ARCHIVE"'),
   },
+  ThemisArchiveGap: {
+    cause: async () => {
+      await restartAll('--archive', archive);
+      await eventually(() => site.shell('themis archive status "$ARCHIVE"'));
+      await site.shell('rm "$ARCHIVE"/bases/*');
+      await eventually(() => site.shell('themis archive status "$ARCHIVE"'));
+    },
+  },
   ThemisArchiveFenced: {
     cause: async () => {
       await restartAll('--archive', archive);

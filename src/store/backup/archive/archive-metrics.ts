@@ -15,7 +15,7 @@ export class ArchiveMetrics {
   );
   readonly gaps = this.#arena.counter(
     'themis_archive_gaps_total',
-    'Times that the archive lost changes and continued from a new base.',
+    'Intervals without a restore point, including those that a new base has ended.',
   );
   readonly #lag = this.#arena.gauge(
     'themis_archive_lag_seconds',

@@ -7,7 +7,8 @@
  * 2. Only another store or copy fences a store (histories.ts), and an empty store opens only once
  *    it has seen its own base in the archive.
  * 3. History is deleted only after the archive's own retention, by its own age (timeline.ts).
- * 4. A time is restored as it was, or lies in a gap and is refused (timeline.ts).
+ * 4. A time is restored as it was, or lies in a gap and is refused (timeline.ts). The writer
+ *    that leaves or finds a gap counts it, and records an event.
  * 5. A state that ships nothing has a problem and an event, which name the cause.
  */
 import { codeOf } from '../../../runtime/base/index.js';

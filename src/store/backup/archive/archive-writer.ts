@@ -21,6 +21,7 @@ import {
 } from './segments.js';
 import { Shipper } from './shipper.js';
 import { type ArchivedStore, type CutVersions, HeldCut, logsOf } from './store-cuts.js';
+import { gapsSince, type TimeSpan } from './timeline.js';
 
 export interface ArchiveWriterDeps extends JobDeps {
   readonly store: ArchivedStore;
@@ -35,6 +36,10 @@ export interface ArchiveWriterDeps extends JobDeps {
   readonly open: () => Promise<ArchiveObjects>;
   /** Called, with the reason, when the archive has missed changes. */
   readonly gap: (why: string) => void;
+  /** Called when the archive has every change, but no moment in these times. */
+  readonly skipped: (times: TimeSpan) => void;
+  /** Called after each cut, which proves that no restore is filling the store. */
+  readonly cutTaken: () => void;
   /** Called when data that was shipped turns out to be missing from the archive. */
   readonly broken: (found: ChainBreak) => void;
 }
@@ -81,6 +86,8 @@ export class ArchiveWriter {
   #overdueJob: Promise<void> | null | undefined;
   /** Whether a gap was reported since this writer's last segment. */
   #isLossReported = false;
+  /** The head up to which skipped times are reported, by this writer or an earlier one. */
+  #reported: ArchiveHeader | undefined;
   /** A former owner takes no abandoned archive back, or two empty stores would take turns. */
   #hasWritten = false;
   /** A chain that the store's logs cannot continue, or that has lost an object. */
@@ -140,11 +147,13 @@ export class ArchiveWriter {
   /** Ships everything up to a new cut, and returns its monotonic time. */
   async round(kind: RoundKind): Promise<number> {
     try {
-      if (this.#link !== null && !(await this.#isCurrent(this.#link))) this.#link = null;
+      if (this.#link !== null && !(await this.#isCurrent(this.#link, kind))) this.#link = null;
       this.#link ??= await this.#attach();
-      await this.#ship(this.#link, kind);
+      this.#reportSkipped();
+      await this.#ship(this.#link, kind).finally(() => this.#reportSkipped());
       if (kind === 'close') await this.looking;
       this.#checkIfDue(this.#link, kind);
+      if (kind === 'close') await this.#finishCheck(this.#link);
       return this.#cutMs;
     } catch (error) {
       const chain = this.#link?.shipper.chain ?? null;
@@ -158,6 +167,21 @@ export class ArchiveWriter {
       );
       return this.round(kind);
     }
+  }
+
+  /** Reads the gaps from durable headers, as `themis archive status` does. */
+  #reportSkipped(): void {
+    const before = this.#reported;
+    const header = this.head?.header;
+    this.#reported = header;
+    if (before === undefined || before.chain !== header?.chain) return;
+    for (const times of gapsSince(before, header)) this.#deps.skipped(times);
+  }
+
+  /** No later round follows up on a failed check, so this one throws if the archive is gone. */
+  async #finishCheck(link: ArchiveLink): Promise<void> {
+    await this.looking;
+    if (link.isDoubted === true) await this.#deps.open();
   }
 
   /** Always at the close: afterwards, the folder that could fill a hole may be gone. */
@@ -188,11 +212,12 @@ export class ArchiveWriter {
     this.#deps.gap(found.why);
   }
 
-  async #isCurrent(link: ArchiveLink): Promise<boolean> {
+  async #isCurrent(link: ArchiveLink, kind: RoundKind): Promise<boolean> {
     if (this.isBroken || link.isDoubted === true) return false;
     const nowMs = this.#deps.clock.monotonicMs();
     const { head } = link.shipper;
-    if (head === null || nowMs - link.seenMs < limits.archiveLookMs) return true;
+    const isRecent = kind !== 'close' && nowMs - link.seenMs < limits.archiveLookMs;
+    if (head === null || isRecent) return true;
     link.seenMs = nowMs;
     const has = (number: number) => link.archive.store.has(segmentName(number));
     return (await has(head.number)) && !(await has(head.number + 1));
@@ -373,6 +398,7 @@ export class ArchiveWriter {
       try {
         const held = await HeldCut.take(this.#deps.store, this.#deps.clock);
         this.#cuts = [...thinned(this.#cuts), held.cut];
+        this.#deps.cutTaken();
         return held;
       } finally {
         this.#isCutting = false;

@@ -42,6 +42,7 @@ import { ArchiveWriter, type RoundKind } from './archive-writer.js';
 import { isBlank } from './histories.js';
 import type { ChainBreak } from './holes.js';
 import type { ArchiveSegment } from './segments.js';
+import { timeText } from './spans.js';
 import { decideStart, findingOf, inspectArchive, type StoreCondition } from './start-table.js';
 import type { ArchivedStore } from './store-cuts.js';
 
@@ -85,7 +86,7 @@ export class Archiver implements RunningArchive {
   #isLagging = false;
   /** Up to when all writes can be restored; null while that is unknown. */
   #safeMs: number | null = null;
-  /** The segment that ends with the moment of `#safeMs`. */
+  /** The segment that ends with the moment of `#safeMs`; null once the archive may have lost it. */
   #safeHead: ArchiveSegment | null = null;
   /** Null unless the disk may be gone at the next start: writes must then wait for the archive. */
   #order: WriteOrder | null = null;
@@ -401,6 +402,7 @@ export class Archiver implements RunningArchive {
   #failed({ events }: ArchiveSubject, error: unknown): void {
     const before = this.#state;
     this.#state = stateAfterFailure(before, error, this.#archive !== null);
+    if (this.#state.name === 'refused') this.#safeHead = null;
     if (before.name !== 'fenced') this.#metrics.failures.inc();
     const { event } = ruleIn(this.#state);
     if (event && before.name !== this.#state.name) events.record(...event, messageOf(error));
@@ -436,6 +438,17 @@ export class Archiver implements RunningArchive {
         this.#metrics.gaps.inc();
         events.record('warn', 'archive gap', `The archive continues from a new base: ${why}.`);
       },
+      skipped: ({ fromMs, toMs }) => {
+        this.#metrics.gaps.inc();
+        const times = `after ${timeText(fromMs)} and before ${timeText(toMs)}`;
+        const message = `The archive has no restore point ${times}. Later ones have those writes.`;
+        events.record('warn', 'archive gap', message, { fromMs, toMs });
+      },
+      cutTaken: () => {
+        // The round that ships a restored store is long, and must not show the outdated failure.
+        if (!isThemisError(this.#state.error, 'THEMIS_RESTORE_UNFINISHED')) return;
+        this.#state = { name: 'starting' };
+      },
       open: async () => {
         const archive = await this.#open();
         if (!isTested) await archive.requireConditionalWrites();
@@ -455,6 +468,7 @@ export class Archiver implements RunningArchive {
     }
     const found = await ArchiveObjects.find(this.#access);
     if (found?.id === this.#archive.id) return this.#archive;
+    this.#safeHead = null;
     const why = found === null ? 'it has disappeared; a restart begins a new one' : replacedText;
     throw archiveAway(this.#access.location, why);
   }

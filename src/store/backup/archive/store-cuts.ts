@@ -79,7 +79,12 @@ export class HeldCut {
         store.get(versionFloorKey, snapshot),
         unfinishedRestore(store, snapshot),
       ]);
-      refuseHalfRestored(restore);
+      if (restore?.isAwaited === true) refuseHalfRestored(restore);
+      if (restore?.isRange === false) {
+        // Health shows this until the next cut, when the restore may have ended.
+        const message = `The archive made no restore point during the restore from ${restore.source}.`;
+        throw new ThemisError('THEMIS_RESTORE_UNFINISHED', message);
+      }
       const floor = record?.toString('base64') ?? null;
       return new HeldCut(store, snapshot, { timeMs, takenMs, versions, later, floor });
     } catch (error) {

@@ -87,3 +87,13 @@ export function withoutGaps(times: TimeSpan, gaps: readonly TimeSpan[] = []): Ti
     .map((fromMs, at) => ({ fromMs, toMs: inside[at]?.fromMs ?? times.toMs }))
     .filter(({ fromMs, toMs }) => fromMs <= toMs);
 }
+
+/** The times without a moment that `line` has added to `before`, an earlier line of its chain. */
+export function gapsSince(before: Timeline, line: Timeline): TimeSpan[] {
+  const { span, gaps = [] } = line;
+  if (span === undefined || span.segment === before.span?.segment) {
+    return gaps.filter(({ toMs }) => toMs > before.timeMs);
+  }
+  const skipped = { fromMs: span.beforeMs, toMs: span.timeMs };
+  return skipped.fromMs < skipped.toMs ? [skipped, ...gaps] : [...gaps];
+}

@@ -47,7 +47,9 @@ async function written(folder: string, archive: string): Promise<Stepped> {
   return stepped;
 }
 
-const gapsOf = ({ eventNames }: Stepped) => eventNames.filter((one) => one === 'archive gap');
+/** Only the gaps that needed a new base: the long steps of these tests leave others. */
+const gapsOf = ({ events }: Stepped) =>
+  events.all.filter(({ event, details }) => event === 'archive gap' && !('toMs' in details));
 
 for (const [what, lose] of Object.entries(losses)) {
   test(`a running writer gets over the loss of ${what}`, () =>
@@ -148,5 +150,24 @@ test('another store does not take an archive that has lost its log', () =>
     await (await Stepped.open(at('other'), { archive })).close();
     assert.equal(readdirSync(`${archive}/log/000000000`), []);
   }));
+
+for (const later of ['', '2']) {
+  test(`close fails over an archive that was emptied ${later.length} writes ago`, () =>
+    inFolder(async (at) => {
+      const archive = at('archive');
+      const stepped = await Stepped.open(at('db'), { archive, restore: 'if-missing' });
+      await write(stepped, '1');
+      for (const name of readdirSync(archive)) rmSync(`${archive}/${name}`, { recursive: true });
+      await write(stepped, later);
+      const error = await stepped.archiver.close();
+      await stepped.store.close();
+      assert.is(error?.code, 'THEMIS_ARCHIVE_UNAVAILABLE');
+      assert.match(messageOf(error), 'keep its folder');
+      assert.ok(stepped.eventNames.includes('archive incomplete'));
+      if (later !== '') return;
+      await (await Stepped.open(at('db'), { archive, restore: 'if-missing' })).close();
+      assert.equal(await stateAt(archive, null), { n: '1' });
+    }));
+}
 
 test.run();
