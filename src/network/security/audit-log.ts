@@ -1,5 +1,5 @@
 /**
- * The audit log: a line of JSON for each administrative call.
+ * The audit log: a line of JSON for each administrative call, and for refusals of other calls.
  *
  *   {"time":"2026-06-01T12:00:00.000Z","who":"client ops of shop","from":"10.0.0.7:51022",
  *    "what":"store/removeDevice","outcome":"OK"}
@@ -20,6 +20,8 @@ export interface AuditEntry {
   readonly request?: unknown;
   /** The name of gRPC's status: `OK`, `PERMISSION_DENIED`, ... */
   readonly outcome: string;
+  /** The entry stands for this many refusals that have no line of their own. */
+  readonly count?: number;
 }
 
 export interface AuditLogOptions {
@@ -35,6 +37,9 @@ export class AuditLog {
   readonly #options: AuditLogOptions;
   #waiting: string[] = [];
   #writing: Promise<void> | null = null;
+  /** By caller and call: the refusals since `#refusalsSinceMs`, and the newest of them. */
+  readonly #refusals = new Map<string, { readonly entry: AuditEntry; readonly count: number }>();
+  #refusalsSinceMs = Number.NEGATIVE_INFINITY;
   #lost = 0;
   /** Why the latest entries were lost. */
   #failure = '';
@@ -62,6 +67,28 @@ export class AuditLog {
     this.#writing ??= this.#write();
   }
 
+  /** Like `record`, but sums up repeats: a client in a loop must not rotate other entries away. */
+  recordRefusal(entry: AuditEntry): void {
+    const nowMs = this.#options.clock.monotonicMs();
+    const isOver = nowMs - this.#refusalsSinceMs >= limits.auditRefusalsMs;
+    if (isOver || this.#refusals.size >= limits.auditRefusedPairsMax) {
+      this.#sumUpRefusals();
+      this.#refusalsSinceMs = nowMs;
+    }
+    const pair = `${entry.who} ${entry.what}`;
+    const count = (this.#refusals.get(pair)?.count ?? 0) + 1;
+    this.#refusals.set(pair, { entry, count });
+    if (count <= limits.auditRefusalsMax) this.record(entry);
+  }
+
+  #sumUpRefusals(): void {
+    for (const { entry, count } of this.#refusals.values()) {
+      const unlisted = count - limits.auditRefusalsMax;
+      if (unlisted > 0) this.record({ ...entry, count: unlisted });
+    }
+    this.#refusals.clear();
+  }
+
   /** Problems for the health report; empty while every entry was written. */
   findings(): string[] {
     const { path } = this.#options;
@@ -77,6 +104,7 @@ export class AuditLog {
   }
 
   async flush(): Promise<void> {
+    this.#sumUpRefusals();
     while (this.#writing !== null) await this.#writing;
   }
 

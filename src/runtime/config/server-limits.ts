@@ -125,6 +125,11 @@ export const auditFileBytes = 16 * MiB;
 export const auditFilesKept = 4;
 /** Entries that may wait for the disk. */
 export const auditEntriesWaitingMax = 10_000;
+/** Refusals of one caller and call that get a line each within `auditRefusalsMs`. */
+export const auditRefusalsMax = 10;
+export const auditRefusalsMs = 60_000;
+/** Pairs of caller and call whose refusals are counted at a time. */
+export const auditRefusedPairsMax = 4_096;
 /** Characters of one text in an entry. */
 export const auditTextMax = 1_000;
 /** Shortest and longest window of objectives. */

@@ -101,16 +101,22 @@ test('certificates of `themis cert init` make a cluster, which logs changes', as
   const lines = readFileSync(join(root, 'n0', 'audit.log'), 'utf8')
     .trimEnd()
     .split('\n');
+  // A write is refused by the leader of its shard.
+  const all = peers.map((_, at) => readFileSync(join(root, `n${at}`, 'audit.log'), { flag: 'a+' }));
+  assert.match(all.join(''), /client reader.*Session\/(?!takeSnapshot|compact).*PERMISSION_DENIED/);
   rmSync(root, { recursive: true, force: true });
   const [refused, allowed, ...inSessions] = lines.map((line) => JSON.parse(line));
   assert.equal([refused.who, refused.outcome], ['client web of themis', 'PERMISSION_DENIED']);
   assert.match(refused.what, /MetadataService\/KeepNode$/);
   assert.equal([allowed.who, allowed.request], ['client admin of themis', { node: 2 }]);
   const found = inSessions.map(({ who, what, outcome }) => [who, what.split('/').at(-1), outcome]);
-  assert.equal(found, [
-    ['client reader of themis', 'takeSnapshot', 'PERMISSION_DENIED'],
-    ['client admin of themis', 'takeSnapshot', 'OK'],
-  ]);
+  assert.equal(
+    found.filter(([, call]) => call === 'takeSnapshot'),
+    [
+      ['client reader of themis', 'takeSnapshot', 'PERMISSION_DENIED'],
+      ['client admin of themis', 'takeSnapshot', 'OK'],
+    ],
+  );
 });
 
 /** Calls inside a session need the roles of their kind. */

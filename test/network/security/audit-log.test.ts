@@ -2,6 +2,9 @@
 import fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { auditing } from '../../../src/network/rpc/index.js';
+import type { ServerCall } from '../../../src/network/rpc/server/server-call.js';
+import { statusCodes } from '../../../src/network/rpc/status-codes.js';
 import { type AuditEntry, AuditLog } from '../../../src/network/security/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import { backgroundFilesOver, SystemError } from '../../../src/runtime/io/index.js';
@@ -14,15 +17,16 @@ const entry: AuditEntry = { who: 'client a of b', from: '[::1]:1', what: 'store/
 function start(options: { readonly capacityBytes?: number } = {}) {
   const files = new MemoryFileSystem(options);
   const background = { ...backgroundFilesOver(files) };
+  const clock = new ManualClock(0, nowMs);
   const log = new AuditLog({
     path: '/audit.log',
     files: background,
-    clock: new ManualClock(0, nowMs),
+    clock,
   });
   const read = async (path: string): Promise<string> => {
     return Buffer.from((await background.read(path, 2 ** 30)) ?? []).toString();
   };
-  return { files, background, log, read };
+  return { files, background, clock, log, read };
 }
 
 test('an entry is a line with who, from where, what, when and the outcome', async () => {
@@ -133,6 +137,26 @@ test('an entry behind one that was cut off has a line of its own', async () => {
   const lines = (await read('/audit.log')).trimEnd().split('\n');
   assert.is(JSON.parse(lines.at(-1) ?? '').what, 'last');
   assert.match(log.findings().join(), /^Lost [12] entr/);
+});
+
+test('a flood of refused gRPC calls is summed up, and hides no other refusal', async () => {
+  const { log, read, clock } = start();
+  const end = (method: string, code: number = statusCodes.PERMISSION_DENIED): void => {
+    const call = { path: method, peer: { name: entry.who, address: entry.from } } as ServerCall;
+    auditing(log).end?.(call, { code, message: '', details: null }, null);
+  };
+  for (let left = limits.auditRefusalsMax + 500; left > 0; left--) end('Put');
+  end('Get', statusCodes.UNAVAILABLE);
+  end('Delete');
+  clock.advance(limits.auditRefusalsMs);
+  end('Put');
+  await log.flush();
+  const lines = (await read('/audit.log')).trimEnd().split('\n');
+  const found = lines
+    .map((line) => JSON.parse(line))
+    .map(({ what, count = 1 }) => `${what} ${count}`);
+  const listed = Array(limits.auditRefusalsMax).fill('Put 1');
+  assert.equal(found, [...listed, 'Delete 1', 'Put 500', 'Put 1']);
 });
 
 test.run();
