@@ -158,13 +158,14 @@ export function certifiedPeer(
   certificates: Certificates,
   timers: Timers,
   end: (reason: ThemisError) => void,
-): Pick<Peer, 'name' | 'authorize'> & { readonly standing: CallerStanding } {
+): Pick<Peer, 'name' | 'fingerprints' | 'authorize'> & { readonly standing: CallerStanding } {
   try {
-    const { identity, checkExpiry, release } = admitClient(socket, certificates, end);
+    const { identity, fingerprints, checkExpiry, release } = admitClient(socket, certificates, end);
     socket.once('close', release);
     const name = identityText(identity);
     return {
       name,
+      fingerprints,
       standing: standingOf(identity),
       authorize(method, right) {
         checkExpiry();

@@ -7,6 +7,8 @@ export interface Peer {
   readonly address: string;
   /** The identity in the peer's certificate, for messages; null in plaintext. */
   readonly name: string | null;
+  /** The fingerprints of its accepted certificate and of the CAs above it. */
+  readonly fingerprints?: string;
   /** Throws THEMIS_UNAUTHENTICATED, or THEMIS_PERMISSION_DENIED for a method beyond its roles. */
   authorize(method: string, right?: Right | null): void;
 }

@@ -133,6 +133,7 @@ export class CertificateFolder {
         : null;
     return {
       identity,
+      fingerprints: verified.chain.map(({ fingerprint256 }) => fingerprint256).join(),
       /** If the chain has expired, calls `lost` at once and throws THEMIS_UNAUTHENTICATED. */
       checkExpiry: () => {
         const nowMs = this.#options.clock.wallMs();

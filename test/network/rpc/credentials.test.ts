@@ -100,7 +100,12 @@ function trusting(identity: CertificateIdentity, changes = {}, issuer = authorit
   return {
     material: { ...serverFolder.material, ...issued, ca: bothCas },
     identify: () => verified,
-    admit: () => ({ ...verified, checkExpiry: () => undefined, release: () => undefined }),
+    admit: () => ({
+      ...verified,
+      checkExpiry: () => undefined,
+      fingerprints: '',
+      release: () => undefined,
+    }),
     isKnown: () => true,
     onChange: () => () => undefined,
   };

@@ -1,6 +1,10 @@
 /**
  * The network between nodes that are processes of their own. Each node calls every other one, with
  * two connections: heartbeats overtake everything else.
+ *
+ * A connection ends when the certificates of its handshake are no longer trusted, and a node whose
+ * connections end is deposed. So a node with new certificates renews its streams, each before it
+ * ends the old one. Its peers see the new certificate on those streams, and renew theirs in turn.
  */
 
 import type { NodeAddresses, NodeStart } from '../../../protocols/metadata/index.js';
@@ -40,6 +44,8 @@ export class GrpcNetwork implements Network {
   #transport: GrpcTransport | null = null;
   /** Open streams from each node. An old one may end after its replacement has begun. */
   readonly #streams = new Map<number, number>();
+  /** The certificates of the newest stream from each node. */
+  readonly #fingerprints = new Map<number, string | undefined>();
 
   constructor(options: GrpcNetworkOptions) {
     this.#options = options;
@@ -48,8 +54,10 @@ export class GrpcNetwork implements Network {
   /** The server methods through which the packets of other nodes arrive. */
   get methods(): Method[] {
     const messageBytesMax = limits.transportBytesMax + limits.frameBytesMax;
-    const accept = (messages: FramePort, { start }: ServerCall): void => {
-      this.#accept(messages, startOf(start));
+    const accept = (messages: FramePort, { start, peer }: ServerCall): void => {
+      const sender = startOf(start);
+      this.#accept(messages, sender);
+      if (sender !== null) this.#noteCertificates(sender.node, peer.fingerprints);
     };
     return [port(service, service.methods.deliver, accept, messageBytesMax)];
   }
@@ -75,6 +83,12 @@ export class GrpcNetwork implements Network {
         if (sender !== null) this.#count(sender.node, -1);
       },
     };
+  }
+
+  #noteCertificates(node: number, fingerprints: string | undefined): void {
+    const before = this.#fingerprints.get(node) ?? fingerprints;
+    this.#fingerprints.set(node, fingerprints);
+    if (before !== fingerprints) this.#transport?.certificatesChanged(node);
   }
 
   #count(node: number, change: 1 | -1): void {
@@ -105,11 +119,15 @@ class GrpcTransport implements Transport {
     this.#places = options.places();
     this.#onClose = onClose;
     this.#unsubscribe = options.client.onCertificatesChange(() => {
-      for (const { urgent, others } of this.#peers.values()) {
-        urgent.certificatesChanged();
-        others.certificatesChanged();
-      }
+      for (const node of this.#peers.keys()) this.certificatesChanged(node);
     });
+  }
+
+  /** The certificates at either end of the streams to this node have changed. */
+  certificatesChanged(node: number): void {
+    const peer = this.#peers.get(node);
+    peer?.urgent.certificatesChanged();
+    peer?.others.certificatesChanged();
   }
 
   receive(packets: readonly Uint8Array[], sender: NodeStart | null): void {
@@ -169,6 +187,10 @@ export class PeerStream {
   readonly #timers: Timers;
   readonly #start: string;
   #state: PeerStreamState = { kind: 'closed' };
+  /** The stream that is being opened. In the state `connected`, it will replace the open one. */
+  #opening: FramePort | null = null;
+  /** Repeats a renewal that has failed. */
+  #renewal: TimerHandle | null = null;
   #packets: Uint8Array[] = [];
   #packetBytes = 0;
   /** Delay before reconnecting after the next refusal of a certificate; doubles each time. */
@@ -195,12 +217,12 @@ export class PeerStream {
     if (this.#packets.length === 1) queueMicrotask(() => this.#flush());
   }
 
-  /** Ends the pause before the next connection, whose handshake may now succeed. */
+  /** Makes a new handshake at once. An open stream carries the packets until that succeeds. */
   certificatesChanged(): void {
     this.#refusedPauseMs = limits.rpcReconnectMs;
-    if (this.#state.kind !== 'waiting') return;
-    this.#state.timer.cancel();
-    this.#connect();
+    if (this.#state.kind === 'closed') return;
+    if (this.#state.kind === 'waiting') this.#state.timer.cancel();
+    this.#renew();
   }
 
   close(): void {
@@ -208,30 +230,61 @@ export class PeerStream {
     this.#state = { kind: 'closed' };
     if (state.kind === 'waiting') state.timer.cancel();
     if (state.kind === 'connected') state.port.end();
+    this.#stopOpening();
     this.#drop();
     this.#channel.close();
   }
 
+  #renew(): void {
+    // The channel's idle connections have the old certificates.
+    this.#channel.close();
+    this.#connect();
+  }
+
   #connect(): void {
-    this.#state = { kind: 'connecting' };
+    this.#stopOpening();
+    if (this.#state.kind !== 'connected') this.#state = { kind: 'connecting' };
     const port = this.#channel.openStream(service, service.methods.deliver, this.#start, () => {
-      if (this.#state.kind !== 'connecting') return port.end();
-      this.#state = { kind: 'connected', port, isFull: false };
-      this.#flush();
+      if (this.#opening === port) this.#switchTo(port);
+      else port.end();
     });
+    this.#opening = port;
     port.listener = {
       received: () => undefined,
       drained: () => {
-        if (this.#state.kind !== 'connected') return;
+        if (this.#state.kind !== 'connected' || this.#state.port !== port) return;
         this.#state.isFull = false;
         this.#flush();
       },
-      ended: (error) => this.#lost(isCertificateRefused(error)),
+      ended: (error) => this.#ended(port, error),
     };
   }
 
+  #switchTo(port: FramePort): void {
+    const before = this.#state;
+    this.#opening = null;
+    this.#state = { kind: 'connected', port, isFull: false };
+    if (before.kind === 'connected') before.port.end();
+    this.#flush();
+  }
+
+  #ended(port: FramePort, error: Error | null): void {
+    const current = this.#state.kind === 'connected' ? this.#state.port : this.#opening;
+    if (port === current) this.#lost(isCertificateRefused(error));
+    else if (port === this.#opening) {
+      // The peer may not trust the new CA yet.
+      this.#renewal = this.#timers.after(limits.rpcRefusedPauseMsMax, () => this.#renew());
+    }
+  }
+
+  /** The abandoned stream is ended when it opens. */
+  #stopOpening(): void {
+    this.#opening = null;
+    this.#renewal?.cancel();
+  }
+
   #lost(isRefused: boolean): void {
-    if (this.#state.kind === 'closed') return;
+    this.#stopOpening();
     this.#drop();
     // A node that restarts must be found at once; a refusal lasts until files change.
     const pauseMs = isRefused ? this.#refusedPauseMs : limits.rpcReconnectMs;
