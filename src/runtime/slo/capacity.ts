@@ -19,6 +19,8 @@ export interface NodeCapacity {
   /** 0 for an embedded store. */
   readonly node: number;
   readonly dataBytes: number;
+  /** The whole folder, as `du` counts it. Null until it is measured, and up to release 0.3.0. */
+  readonly folderBytes: number | null;
   /** Null while the history is too short. */
   readonly dataBytesPerDay: number | null;
   readonly diskFreeBytes: number;
@@ -188,6 +190,7 @@ function nodeCapacity(answer: NodeObservation, steps: readonly UsageStep[]): Nod
   return {
     node,
     dataBytes: dataBytes ?? sizes.at(-1)?.[1] ?? 0,
+    folderBytes: answer.folderBytes ?? null,
     dataBytesPerDay: growth === null ? null : Math.round(growth),
     diskFreeBytes: disk?.freeBytes ?? 0,
     diskTotalBytes: disk?.totalBytes ?? 0,

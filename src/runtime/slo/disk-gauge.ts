@@ -5,7 +5,7 @@ import { limits } from '../config/index.js';
 import { type DiskSpace, type HostMeter, type Timing, within } from '../io/index.js';
 
 export interface DiskGaugeDeps extends Timing {
-  readonly host: Pick<HostMeter, 'space' | 'dataBytes'>;
+  readonly host: Pick<HostMeter, 'space' | 'usage'>;
   readonly directory: string;
 }
 
@@ -13,6 +13,7 @@ export class DiskGauge {
   /** The last results; null until there is one. */
   space: DiskSpace | null = null;
   dataBytes: number | null = null;
+  folderBytes: number | null = null;
   readonly #deps: DiskGaugeDeps;
   #measuring: Promise<void> | null = null;
   #walkedMs = Number.NEGATIVE_INFINITY;
@@ -39,6 +40,8 @@ export class DiskGauge {
     this.space = await host.space(directory);
     if (clock.monotonicMs() - this.#walkedMs < limits.sloSaveMs) return;
     this.#walkedMs = clock.monotonicMs();
-    this.dataBytes = await host.dataBytes(directory);
+    const { dataBytes, folderBytes } = await host.usage(directory);
+    this.dataBytes = dataBytes;
+    this.folderBytes = folderBytes;
   }
 }

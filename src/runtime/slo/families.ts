@@ -30,6 +30,7 @@ export function diskFamilies(disk: DiskGauge | null): MetricFamily[] {
     gaugeOf('themis_disk_free_bytes', 'Free space for the data folder.', disk?.space?.freeBytes),
     gaugeOf('themis_disk_total_bytes', 'Size of its file system.', disk?.space?.totalBytes),
     gaugeOf('themis_data_bytes', 'Disk usage of the folder without its log.', disk?.dataBytes),
+    gaugeOf('themis_folder_bytes', 'Disk usage of the whole folder.', disk?.folderBytes),
   ];
 }
 

@@ -173,6 +173,7 @@ export class SloMonitor {
       durability: store.durability(),
       disk: disk?.space ?? null,
       dataBytes: disk?.dataBytes ?? null,
+      folderBytes: disk?.folderBytes ?? null,
       warnings: this.#warnings(lengthsMs[0] ?? slotsMs),
       ...(withCalls === true && { calls: this.#sampler.report() }),
     };

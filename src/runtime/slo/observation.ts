@@ -48,6 +48,8 @@ export interface NodeObservation {
   readonly durability: Durability;
   readonly disk: DiskSpace | null;
   readonly dataBytes: number | null;
+  /** Absent up to release 0.3.0. */
+  readonly folderBytes?: number | null;
   readonly warnings: readonly SloWarning[];
   /** Only after `withCalls`, and from 0.2.0 on. */
   readonly calls?: SampledCalls;

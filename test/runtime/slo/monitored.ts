@@ -22,8 +22,8 @@ export class PlayedHost implements HostMeter {
     return { totalBytes, freeBytes: totalBytes - dataBytes };
   }
 
-  async dataBytes(): Promise<number> {
-    return this.disk.dataBytes;
+  async usage() {
+    return { dataBytes: this.disk.dataBytes, folderBytes: this.disk.dataBytes };
   }
 
   busyMs(): number {

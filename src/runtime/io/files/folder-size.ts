@@ -8,9 +8,24 @@ const blockBytes = 512;
 
 /**
  * Recursive disk usage of a folder; 0 if it is absent. Follows links: a node's folder may be on a
- * separate drive. `skipped`: names that are left out at every depth.
+ * separate drive.
  */
-export function folderBytes(folder: string, skipped: readonly string[] = []): Promise<number> {
+export async function folderBytes(folder: string): Promise<number> {
+  return (await folderUsage(folder, [])).folderBytes;
+}
+
+export interface FolderUsage {
+  readonly folderBytes: number;
+  /** The part of `folderBytes` that grows with the data. */
+  readonly dataBytes: number;
+}
+
+/** Like `folderBytes`. `notData`: names that `dataBytes` leaves out, at every depth. */
+export async function folderUsage(
+  folder: string,
+  notData: readonly string[],
+): Promise<FolderUsage> {
+  const postponed: string[] = [];
   /** Files and folders that were already counted under another name. */
   const counted = new Set<string>();
   const bytesAt = async (path: string): Promise<number> => {
@@ -23,9 +38,14 @@ export function folderBytes(folder: string, skipped: readonly string[] = []): Pr
     if (!found.isDirectory()) return ownBytes;
     const listed = await unlessRejected(readdir(path), 'ENOENT');
     if (listed === null) return 0;
-    const names = listed.filter((name) => !skipped.includes(name));
+    const names = listed.filter((name) => !notData.includes(name));
+    for (const name of notData) if (listed.includes(name)) postponed.push(join(path, name));
     const sizes = await Promise.all(names.map((name) => bytesAt(join(path, name))));
     return sizes.reduce((sum, size) => sum + size, ownBytes);
   };
-  return bytesAt(folder);
+  const dataBytes = await bytesAt(folder);
+  let total = dataBytes;
+  // The list grows during this loop, if such a name lies below another.
+  for (const path of postponed) total += await bytesAt(path);
+  return { folderBytes: total, dataBytes };
 }

@@ -5,7 +5,7 @@ import { harmless } from '../../base/index.js';
 import type { BackgroundFiles } from '../files/background-files.js';
 import { nodeBackgroundFiles } from '../files/background-files-node.js';
 import { diskSpaceOf } from '../files/file-system-node.js';
-import { folderBytes } from '../files/folder-size.js';
+import { type FolderUsage, folderUsage } from '../files/folder-size.js';
 import { descriptorLimitIn } from '../sockets/connection-bounds.js';
 
 export interface DiskSpace {
@@ -28,8 +28,8 @@ export interface ProcessUse {
 export interface HostMeter {
   readonly files: Pick<BackgroundFiles, 'read' | 'append' | 'replace'>;
   space(path: string): Promise<DiskSpace>;
-  /** Disk usage of a folder without its logs and `lost/`, whose sizes do not follow the data. */
-  dataBytes(path: string): Promise<number>;
+  /** Its `dataBytes` lack the logs and `lost/`, whose sizes do not follow the data. */
+  usage(path: string): Promise<FolderUsage>;
   /** Time in which the event loop has not waited, in milliseconds. */
   busyMs(): number;
   process(): Promise<ProcessUse>;
@@ -39,7 +39,7 @@ export function nodeHostMeter(): HostMeter {
   return {
     files: nodeBackgroundFiles(),
     space: async (path) => diskSpaceOf(await statfs(path)),
-    dataBytes: (path) => folderBytes(path, ['log', 'lost']),
+    usage: (path) => folderUsage(path, ['log', 'lost']),
     busyMs: () => performance.eventLoopUtilization().active,
     process: processUse,
   };

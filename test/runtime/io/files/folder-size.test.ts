@@ -1,10 +1,14 @@
 /** The space of a folder is that of what it leads to. */
+
+import { execFileSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { open } from '../../../../src/index.js';
 import { KiB } from '../../../../src/runtime/base/index.js';
 import { folderBytes, nodeHostMeter } from '../../../../src/runtime/io/index.js';
+import { eventually } from '../../../deploy/eventually.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
 
 test('what lies behind links counts, and everything once', async () => {
@@ -23,7 +27,26 @@ test('what lies behind links counts, and everything once', async () => {
   assert.is(await folderBytes(join(folder, 'nothing')), 0);
   fs.mkdirSync(join(store, 'lost'));
   fs.writeFileSync(join(store, 'lost', 'old'), Buffer.alloc(65_536, 1));
-  assert.is(await nodeHostMeter().dataBytes(store), bytes);
+  assert.is((await nodeHostMeter().usage(store)).dataBytes, bytes);
+});
+
+test('the capacity report, which the console shows, has what du finds', async () => {
+  const folder = temporaryFolder();
+  const db = await open(folder, { computeThreads: 1 });
+  const du = (path: string) => 1024 * Number.parseInt(`${execFileSync('du', ['-sk', path])}`, 10);
+  try {
+    fs.mkdirSync(join(folder, 'lost/1/log'), { recursive: true });
+    fs.writeFileSync(join(folder, 'lost/1/log/old'), Buffer.alloc(100_000, 1));
+    await db.put('a', '1');
+    // The log prepares files in the background.
+    await eventually(async () => {
+      const [own] = (await db.capacity()).nodes;
+      assert.is(own?.folderBytes, du(folder));
+      assert.is(own?.dataBytes, du(folder) - du(`${folder}/log`) - du(`${folder}/lost`));
+    });
+  } finally {
+    await db.close();
+  }
 });
 
 test.run();

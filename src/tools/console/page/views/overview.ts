@@ -2,7 +2,7 @@
 import { h, type VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { ThemisEvent } from '../../../../runtime/events/index.js';
-import type { SloReport, UsageHistory } from '../../../../runtime/slo/index.js';
+import type { CapacityReport, SloReport, UsageHistory } from '../../../../runtime/slo/index.js';
 import type { Health, NodeHealth } from '../../../../store/contract/index.js';
 import { useView } from '../parts/api.js';
 import {
@@ -62,11 +62,16 @@ export function OverviewView({ health }: ViewProps): VNode {
   const recent = useView('usage', 2_500, { seconds: '300' });
   const objectives = useView('objectives', 5_000);
   const events = useView('events', 2_500);
+  const capacity = useView('capacity', 30_000);
   const isReplicated = health.nodes.length > 0;
   return el(
     'div.stack',
     // These figures have no timestamp, so stale values must not be shown.
-    headline(recent.failure ? null : recent.value, objectives.failure ? null : objectives.value),
+    headline(
+      recent.failure ? null : recent.value,
+      objectives.failure ? null : objectives.value,
+      capacity.failure ? null : capacity.value,
+    ),
     activityPanel(health.activities),
     panel(
       'Load',
@@ -90,14 +95,23 @@ export function OverviewView({ health }: ViewProps): VNode {
   );
 }
 
-function headline(history: UsageHistory | null, report: SloReport | null): VNode {
+/** Null if a node that answers has not measured its folder. */
+function bytesOnDisk({ nodes }: CapacityReport): number | null {
+  const sizes = nodes.flatMap(({ folderBytes }) => folderBytes ?? []);
+  return sizes.length < nodes.length ? null : sizes.reduce((sum, size) => sum + size, 0);
+}
+
+function headline(
+  history: UsageHistory | null,
+  report: SloReport | null,
+  capacity: CapacityReport | null,
+): VNode {
   const now = history?.points.at(-1);
   const calls =
     now &&
     now.readsPerSecond + now.writesPerSecond + now.scansPerSecond + now.transactionsPerSecond;
   const window = report ? duration(report.window_duration_seconds * 1000) : '–';
   const isMissed = report !== null && report.availability < report.target;
-  const dataBytes = history?.points.findLast((point) => point.dataBytes !== null)?.dataBytes;
   return figures([
     ['Calls per second', amount(calls), `${amount(now?.failuresPerSecond)} failed`],
     ['Latency, p99', duration(now?.p99Ms), `median ${duration(now?.p50Ms)}`],
@@ -108,7 +122,7 @@ function headline(history: UsageHistory | null, report: SloReport | null): VNode
       isMissed ? 'bad' : 'plain',
     ],
     ['Event loop', percent(now?.busy), 'of the busiest process'],
-    ['Data on disk', byteSize(dataBytes), 'with all replicas'],
+    ['Data on disk', byteSize(capacity && bytesOnDisk(capacity)), 'with logs and all replicas'],
   ]);
 }
 

@@ -78,7 +78,8 @@ function disks({ nodes }: CapacityReport): VNode {
   return table('Disks', nodes, [
     ['Of', ({ node }) => el('strong', node === 0 ? 'This store' : `Node ${node}`)],
     ['Used', diskMeter, 'wide'],
-    ['Data', ({ dataBytes }) => byteSize(dataBytes), 'number'],
+    ['On disk', ({ folderBytes }) => byteSize(folderBytes), 'number'],
+    ['Without log', ({ dataBytes }) => byteSize(dataBytes), 'number'],
     ['Free', ({ diskFreeBytes }) => byteSize(diskFreeBytes), 'number'],
     ['Size', ({ diskTotalBytes }) => byteSize(diskTotalBytes), 'number'],
   ]);
