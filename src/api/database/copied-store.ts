@@ -1,6 +1,6 @@
 /** The stores that commands copy: that of a database, or what the folder of a stopped node has. */
 import { readSurvivors } from '../../cluster/member/index.js';
-import { nodeMachine } from '../../cluster/replica/index.js';
+import { hasDiverged, nodeMachine } from '../../cluster/replica/index.js';
 import { wholePath } from '../../runtime/io/index.js';
 import {
   type BackupOptions,
@@ -23,7 +23,11 @@ export function readStoppedNode<T>(
   folder: string,
   read: (store: CopiedStore) => Promise<T>,
 ): Promise<T> {
-  return readSurvivors(nodeMachine(undefined), [wholePath(folder)], (store) => read(store));
+  const machine = nodeMachine(undefined);
+  const path = wholePath(folder);
+  // The cluster of a diverged node still has the other shards.
+  const absentShards = hasDiverged(machine.fileSystem, path) ? 'empty' : 'refused';
+  return readSurvivors(machine, [path], (store) => read(store), absentShards);
 }
 
 export function backUpStoppedNode(

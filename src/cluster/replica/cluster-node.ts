@@ -46,6 +46,7 @@ import {
   logRepair,
   stateDirectory,
 } from '../../store/core/index.js';
+import { markDiverged } from './last-copy.js';
 import { endsAfter, type LogEnd, unknownEnd, writeLogEnds } from './log-ends.js';
 import { blockBytesMaxOf, keptBytesMaxOf, segmentLimitsOf } from './log-limits.js';
 import { shardFolder } from './node-folder.js';
@@ -346,10 +347,7 @@ export class ClusterNode {
       ...this.#segmentLimits,
       observer: this.replication,
       endOfTurn: (task) => backend.endOfTurn(task),
-      failed: (error) => {
-        this.#failure = error;
-        this.#options.failed(error);
-      },
+      failed: (error) => this.#failed(error),
     });
     const node = this.#replicaNode;
     const joins: (() => void)[] = [];
@@ -400,6 +398,13 @@ export class ClusterNode {
       };
       if (longSegments > linkedSegmentsMax) await Promise.all([...pinnedBytes.keys()].map(shorten));
     });
+  }
+
+  #failed(error: ThemisError): void {
+    const { backend, directory } = this.#options;
+    const hasDiverged = this.#replicaNode?.hasDiverged === true;
+    this.#failure = hasDiverged ? markDiverged(backend.fileSystem, directory, error) : error;
+    this.#options.failed(this.#failure);
   }
 
   get #segmentLimits() {

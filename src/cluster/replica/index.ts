@@ -13,6 +13,7 @@ export {
   hasReplica,
   type OpenedLogs,
 } from './group-logs.js';
+export { divergedName, hasDiverged, refuseDiverged } from './last-copy.js';
 export { readLogEnds } from './log-ends.js';
 export {
   checkRemains,

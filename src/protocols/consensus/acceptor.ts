@@ -5,7 +5,7 @@
  */
 import { limits } from '../../runtime/config/index.js';
 import type { Ballot } from './ballot.js';
-import type { EntryName } from './entry-block.js';
+import type { EntryBlock, EntryName } from './entry-block.js';
 import type { GroupEvent } from './group-event.js';
 import type { GroupState } from './group-state.js';
 import type { MemberName } from './membership.js';
@@ -84,6 +84,7 @@ export class Acceptor {
     this.#follow(ballot);
     this.#round = Math.max(this.#round, round);
     const { previousIndex: index, previousBallot, previousChain: chain } = message;
+    if (this.#diverges({ index, ballot: previousBallot, chain }, message.block)) return;
     if (!this.#has({ index, ballot: previousBallot, chain })) {
       const { wholeCommit: commitIndex } = state;
       state.sendWhenDurable(this.#leaderNode, {
@@ -122,6 +123,12 @@ export class Acceptor {
     this.#round = 0;
     this.#answered = { index: 0, round: 0 };
     this.#owesAnswer = false;
+  }
+
+  /** Compares the last entry of an accept that is committed here: its chain covers the others. */
+  #diverges(previous: EntryName, block: EntryBlock | null): boolean {
+    const last = Math.min(block?.lastIndex ?? 0, this.#state.wholeCommit);
+    return this.#state.divergesAt(block && last > previous.index ? block.nameAt(last) : previous);
   }
 
   /** Whether the log has this entry. Discarded entries count, because they are committed. */

@@ -293,6 +293,24 @@ export class GroupState {
     }
   }
 
+  /**
+   * Whether an entry of the leader's log contradicts a committed entry; emits `diverged` if so.
+   * Ballots never fall within a log, which decides for entries that this log has discarded.
+   */
+  divergesAt(name: EntryName): boolean {
+    const { log } = this;
+    const { index, ballot } = name;
+    if (index > this.wholeCommit) return false;
+    const isOther = index < log.base.index ? ballot > log.base.ballot : log.excludes(name);
+    if (isOther) this.#diverged(index);
+    return isOther;
+  }
+
+  #diverged(index: number): void {
+    const why = `the leader has another entry at index ${index}, which is committed here`;
+    this.effects.push({ type: 'diverged', index, why });
+  }
+
   /** Merges a block that begins at existing entries; returns its remainder, or null. */
   #mergeHere(block: EntryBlock, hole: IndexRange | undefined): EntryBlock | null | false {
     const { log } = this;
@@ -301,8 +319,7 @@ export class GroupState {
     if (other === null)
       return end === block.lastIndex ? null : block.part(end + 1, block.lastIndex);
     if (other <= this.#commitIndex) {
-      const why = `the leader has another entry at index ${other}, which is committed here`;
-      this.effects.push({ type: 'diverged', index: other, why });
+      this.#diverged(other);
       return false;
     }
     this.accept(block.part(other, block.lastIndex));

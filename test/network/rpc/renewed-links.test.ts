@@ -70,7 +70,7 @@ async function start(number: number, ports: Map<number, number>) {
 }
 
 for (const isTrustLate of [false, true]) {
-  test(`a new CA costs no packet and no link${isTrustLate ? ', if trusted late' : ''}`, async () => {
+  test(`a new CA costs no packet or link${isTrustLate ? ', if trusted late' : ''}`, async () => {
     const ports = new Map<number, number>();
     const one = await start(1, ports);
     const two = await start(2, ports);

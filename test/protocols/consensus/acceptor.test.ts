@@ -136,4 +136,24 @@ test('a snapshot is told when its base is durable; an old one changes nothing', 
   assert.equal([state.log.firstIndex, sent(effects)], [5, []]);
 });
 
+test('a leader that lacks committed entries is noticed, wherever its accept begins', () => {
+  const [short, long] = blocksBehind(blocks[0].last, ballot, [1, 5]) as [EntryBlock, EntryBlock];
+  const { index: baseIndex, ballot: baseBallot, chain: baseChain } = blocks[1].last;
+  const accepts = [
+    accept(blocks[0].last, short),
+    accept(short.last, null),
+    accept(short.last, long),
+    accept(long.nameAt(baseIndex), long.part(baseIndex + 1, long.lastIndex)),
+  ];
+  for (const log of [{ blocks }, { baseIndex, baseBallot, baseChain }]) {
+    const diverges = (message: GroupMessage): boolean => {
+      const { acceptor, effects } = acceptorOf({ ...log, commitIndex: baseIndex });
+      acceptor.question(from, message);
+      return effects.some(({ type }) => type === 'diverged');
+    };
+    assert.equal(accepts.map(diverges), [true, true, true, true]);
+    assert.not(diverges(accept(logStart, blocks[0])));
+  }
+});
+
 test.run();

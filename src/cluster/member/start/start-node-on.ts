@@ -11,7 +11,7 @@
 import { hostPortOf, invalid, isWildcard, ThemisError } from '../../../runtime/base/index.js';
 import { EventFile } from '../../../runtime/events/index.js';
 import { absolute } from '../../../store/core/index.js';
-import { NodeFolder } from '../../replica/index.js';
+import { NodeFolder, refuseDiverged } from '../../replica/index.js';
 import type { NodeOptions } from '../node.js';
 import type { NodeEnvironment } from '../node-links.js';
 import { refuseRecovering } from '../stopped/apply.js';
@@ -27,6 +27,7 @@ export async function startNodeOn(
   const folder = await NodeFolder.open(directory, environment.machine);
   try {
     refuseRecovering(environment.machine.fileSystem, directory);
+    refuseDiverged(environment.machine.fileSystem, directory);
     const membership = await folder.read();
     if (membership?.replicas !== undefined && environment.owner === undefined) {
       const advice = 'Open the store that contains it, or links to it.';

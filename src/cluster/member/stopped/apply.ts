@@ -18,6 +18,7 @@ import { assert, must, ThemisError, Undo } from '../../../runtime/base/index.js'
 import { type FileSystem, MemoryNetwork, setImmediate } from '../../../runtime/io/index.js';
 import { memberName } from '../../../store/core/index.js';
 import {
+  divergedName,
   type GroupLogs,
   NodeEngine,
   type NodeEngineDeps,
@@ -129,6 +130,8 @@ export class StoppedNodes {
       await folder.write(node.membership);
       // The file of format 1 would be read in place of the new one.
       unlinkDurably(this.#machine.fileSystem, node.directory, memberName);
+      // The nodes that contradicted this log are fenced.
+      unlinkDurably(this.#machine.fileSystem, node.directory, divergedName);
     }
   }
 

@@ -13,7 +13,7 @@ import type { RoutedStore } from '../../router/index.js';
 import { type Fences, recoveringName, unlinkDurably } from './apply.js';
 import { copyNodeFolder, readingDevices, ScratchFolders } from './scratch.js';
 import { absentNodes, newestOf, type StoppedFolder, surveyFolders } from './survey.js';
-import { Survivors, type SurvivorsPlan } from './survivors.js';
+import { type AbsentShards, Survivors, type SurvivorsPlan } from './survivors.js';
 
 export interface ShardRecovery {
   /** 0 is the metadata shard. */
@@ -47,6 +47,7 @@ export async function readSurvivors<T>(
   machine: NodeMachine,
   directories: readonly string[],
   read: (store: RoutedStore, plan: SurvivorsPlan) => Promise<T>,
+  absentShards: AbsentShards = 'refused',
 ): Promise<T> {
   const undo = new Undo();
   const scratch = new ScratchFolders(undo);
@@ -62,7 +63,7 @@ export async function readSurvivors<T>(
       copies.push({ directory: copy, membership });
     }
     const engine: NodeMachine['engine'] = (...given) => readingDevices(machine.engine(...given));
-    const survivors = new Survivors({ ...machine, engine }, undo);
+    const survivors = new Survivors({ ...machine, engine }, undo, absentShards);
     const plan = await survivors.open(copies);
     await survivors.nodes.force(plan.forced);
     const result = await read(await survivors.serve(plan), plan);

@@ -38,6 +38,9 @@ export interface SurvivorsPlan {
   readonly isResumed: boolean;
 }
 
+/** The treatment of a shard of keys that has no replica in the folders. */
+export type AbsentShards = 'refused' | 'empty';
+
 /** Invariant: `open`, then `nodes.force`, then `serve` are called once each. */
 export class Survivors {
   readonly nodes: StoppedNodes;
@@ -46,9 +49,11 @@ export class Survivors {
   readonly #timers = nodeTimers();
   #metadata: ShardLeader | null = null;
   #store: RoutedStore | null = null;
+  readonly #absentShards: AbsentShards;
 
   /** `undo` stops the nodes. */
-  constructor(machine: NodeMachine, undo: Undo) {
+  constructor(machine: NodeMachine, undo: Undo, absentShards: AbsentShards = 'refused') {
+    this.#absentShards = absentShards;
     this.#machine = machine;
     this.#undo = undo;
     this.nodes = new StoppedNodes(machine, {
@@ -80,7 +85,11 @@ export class Survivors {
   async serve({ folders, groups }: SurvivorsPlan): Promise<RoutedStore> {
     assert(this.#store === null, 'the nodes have one store');
     const known = await (await this.directory()).read();
-    checkReplicas(known, (group) => (groups[group]?.lastIndex ?? 0) > 0 || this.#lacks(group));
+    checkReplicas(
+      known,
+      (group) =>
+        (groups[group]?.lastIndex ?? 0) > 0 || this.#lacks(group) || this.#mayBeEmpty(group),
+    );
     if (this.#lacks(known.shards.length - 1)) await this.#joinNewShard(folders, known);
     const readSlots = async () => {
       const { slots } = await (await this.directory()).read();
@@ -136,7 +145,7 @@ export class Survivors {
     const { logs, engines } = this.nodes;
     const length = Math.max(...engines.map(({ groupCount }) => groupCount));
     const groups = Array.from({ length }, (_, group) => {
-      return compareReplicas(logs, group, !isNeeded(known, group));
+      return compareReplicas(logs, group, !isNeeded(known, group) || this.#mayBeEmpty(group));
     });
     checkReplicas(known, (group) => (groups[group] ?? null) !== null);
     // A node that has left a group may keep entries that an earlier recovery discarded.
@@ -157,6 +166,10 @@ export class Survivors {
     throw forkedLogs(must(fork, 'a command is refused only for a fork'), (node) => {
       return `${folders.find(({ membership }) => membership.self.node === node)?.directory}`;
     });
+  }
+
+  #mayBeEmpty(group: number): boolean {
+    return group !== 0 && this.#absentShards === 'empty';
   }
 
   #lacks(group: number): boolean {

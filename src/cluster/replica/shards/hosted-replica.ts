@@ -197,10 +197,6 @@ export function stopped(): ThemisError {
   return new ThemisError('THEMIS_NOT_LEADER', 'This node takes part no more; ask another one.');
 }
 
-export function diverged(group: number, index: number, why: string): ThemisError {
-  return new ThemisError(
-    'THEMIS_LOG_CORRUPT',
-    `Group ${group} disagrees at index ${index}: ${why}. This node takes part no more; remove it ` +
-      'and let it join as a new member.',
-  );
+export function diverged(group: number, why: string): ThemisError {
+  return new ThemisError('THEMIS_LOG_CORRUPT', `In shard ${group}, ${why}.`);
 }

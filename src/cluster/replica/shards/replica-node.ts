@@ -98,6 +98,8 @@ interface HostedGroup {
 }
 
 export class ReplicaNode {
+  /** The node has stopped because a leader lacks entries that are committed here. */
+  hasDiverged = false;
   readonly #options: ReplicaNodeOptions;
   readonly #node: PaxosNode<PaxosGroup>;
   readonly #journal: JournalQueue;
@@ -436,7 +438,8 @@ export class ReplicaNode {
         this.#truncate(group, effect.sequence);
         break;
       case 'diverged':
-        this.#fail(diverged(group, effect.index, effect.why));
+        this.hasDiverged = true;
+        this.#fail(diverged(group, effect.why));
         break;
       case 'readEntries':
         void this.#readEntries(hosted, effect.to, effect.first);
