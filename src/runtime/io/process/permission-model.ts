@@ -13,7 +13,7 @@ export function requireSyncs(): void {
   } catch (error) {
     if (codeOf(error) !== 'ERR_ACCESS_DENIED') return;
     throw invalid(
-      'Node.js disables fdatasync under --permission, and no flag allows it, so no write could be ' +
+      'Node.js disables fdatasync under --permission, and no flag allows it, so no write can be ' +
         'made durable. Start without --permission, or run `themis node` and connect().',
     );
   }
