@@ -9,7 +9,15 @@ import { ArchiveObjects, accessTo, noArchive, readSecret } from './archive-objec
 import { listNotes } from './large-values.js';
 import { ArchiveMoment } from './moment.js';
 import { handOver, seemsRunning } from './ownership.js';
-import { type ArchiveSpan, readContents, restoredMsOf, spanAt, timeText } from './spans.js';
+import { readHead } from './segments.js';
+import {
+  type ArchiveContents,
+  type ArchiveSpan,
+  readContents,
+  restoredMsOf,
+  spanAt,
+  timeText,
+} from './spans.js';
 
 /** The caller keeps the process alive. Throws THEMIS_ARCHIVE_FOREIGN, _KEY and _UNAVAILABLE. */
 export async function openArchive(
@@ -33,6 +41,8 @@ export interface RestorePoint {
   readonly warnings: readonly string[];
   /** When the owner wrote its newest moment, if it seems to be running. */
   readonly runningAtMs: number | null;
+  /** Whether a store has written to the archive since this point was chosen. */
+  hasGrown(): Promise<boolean>;
   /** Gives the archive to the restored store, if that was chosen. */
   readonly beforeFinish: BeforeFinish;
   close(): Promise<void>;
@@ -73,6 +83,14 @@ async function requireWritable(archive: ArchiveObjects): Promise<void> {
   });
 }
 
+function requireSoundEnd(contents: ArchiveContents, headNumber: number): void {
+  if (contents.damage !== null && headNumber !== contents.newest) {
+    const advice = 'Restore with --copy, and give the restored store a new archive.';
+    const message = `${contents.damage.message} So it cannot be taken over. ${advice}`;
+    throw new ThemisError('THEMIS_ARCHIVE_CORRUPT', message);
+  }
+}
+
 /** The last moment at or before a time. Throws THEMIS_ARCHIVE_SPAN and _CORRUPT. */
 export async function restorePointAt(
   archive: ArchiveObjects,
@@ -83,11 +101,7 @@ export async function restorePointAt(
   const wantedMs = chosenMs ?? (contents.isEndDamaged ? null : restoredMsOf(contents));
   const chosen = spanAt(archive.location, contents, wantedMs, allowsGap);
   const head = must(contents.head, 'a span has segments');
-  if (takesOver && contents.damage !== null && head.number !== contents.newest) {
-    const advice = 'Restore with --copy, and give the restored store a new archive.';
-    const message = `${contents.damage.message} So it cannot be taken over. ${advice}`;
-    throw new ThemisError('THEMIS_ARCHIVE_CORRUPT', message);
-  }
+  if (takesOver) requireSoundEnd(contents, head.number);
   if (takesOver) await requireWritable(archive);
   // With lacking values, `requireWhole` is another pass over the base.
   const isStreamed = !archive.isFolder && readsOnce && (await listNotes(archive)).length === 0;
@@ -137,6 +151,7 @@ export async function restorePointAt(
     source: { ...moment.source(head.header.floor), isStreamed },
     warnings,
     runningAtMs: isRunning ? head.header.timeMs : null,
+    hasGrown: async () => (await readHead(archive, head))?.number !== head.number,
     beforeFinish: async (heir, lost = []) => {
       const handover = { head, moment, route, heir, lost, nowMs: clock.wallMs() };
       if (takesOver) await handOver(archive, { ...handover, isUnattended: choice.isUnattended });

@@ -180,7 +180,7 @@ function requireUnchanged(location: string, now: ArchiveHeader, handover: Handov
   if (handover.isUnattended && (now.chain !== began.chain || now.chainBytes !== began.chainBytes)) {
     const message =
       `The store ${now.owner} has written to the archive ${location} during this restore, ` +
-      'which lacks those writes. Stop that store, then open this one again.';
+      'which lacks those writes. Stop that store, then try again.';
     throw new ThemisError('THEMIS_ARCHIVE_FENCED', message);
   }
 }

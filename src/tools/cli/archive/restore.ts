@@ -15,7 +15,8 @@ import {
   untilAborted,
   usageError,
 } from '../../../runtime/base/index.js';
-import { isUrl } from '../../../runtime/config/index.js';
+import { isUrl, limits } from '../../../runtime/config/index.js';
+import { heldPause, holdProcess } from '../../../runtime/io/index.js';
 import { userRange } from '../../../storage/state/index.js';
 import {
   type BackupReport,
@@ -58,8 +59,10 @@ export function restoreArchive(context: CommandContext, run: RestoreRunner): Pro
   const takesOver = range === null && !settings.isOn('copy');
   const [isDryRun, allowsGap] = [settings.isOn('dryRun'), settings.isOn('allowGap')];
   const readsOnce = range === null && endpointsOf(context) === null && !settings.isOn('skipLost');
+  const isUnattended = !settings.isOn('yes') && !context.environment.isInteractive();
   return withArchive(context, async (archive) => {
-    const point = await restorePointAt(archive, { atMs, range, takesOver, allowsGap, readsOnce });
+    const choice = { atMs, range, takesOver, allowsGap, readsOnce, isUnattended };
+    const point = await restorePointAt(archive, choice);
     const { source, beforeFinish } = point;
     const own = range === null ? { beforeFinish } : { range };
     const restore = async (): Promise<Answer> => {
@@ -108,13 +111,28 @@ async function confirmTakeover(context: CommandContext, point: RestorePoint): Pr
       'Without --copy this restore takes the archive from it; ' +
       `"themis archive release ${source.location} --to ${owners[0]}" gives it back\n`,
   );
-  if (settings.isOn('yes') || settings.isOn('dryRun') || !environment.isInteractive()) return;
+  if (settings.isOn('yes') || settings.isOn('dryRun')) return;
+  if (!environment.isInteractive()) return refuseRunning(context, point);
   terminal.note('Take the archive over? [y/N] ');
   const { stdin } = environment;
   const line = untilAborted(signal, stdin[Symbol.asyncIterator]().next());
   const { value = [] } = await line.finally(() => stdin.destroy?.());
   if (/^y(es)?$/i.test(Buffer.from(value).toString().trim())) return;
   throw new ThemisError('THEMIS_ABORTED', 'Nothing was restored; --copy leaves the archive alone.');
+}
+
+/** A store that was killed has not closed its archive either, but only a running one writes on. */
+async function refuseRunning(
+  { environment, signal }: CommandContext,
+  point: RestorePoint,
+): Promise<void> {
+  const timing = { timers: environment.timers, hold: holdProcess };
+  await untilAborted(signal, heldPause(timing, 2 * limits.archiveCutMs));
+  if (!(await point.hasGrown())) return;
+  const message =
+    `The store ${point.owners[0]} is writing to this archive; nothing was restored. Rehearse ` +
+    'with --copy. To replace that store, stop it or give --yes.';
+  throw new ThemisError('THEMIS_ARCHIVE_FENCED', message);
 }
 
 /** Records and their index entries must change in one commit, and a restore writes key by key. */
