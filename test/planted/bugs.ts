@@ -293,6 +293,30 @@ export const plantedBugs: readonly PlantedBug[] = [
     expects: 'fragments lie on distinct usable devices',
   },
   {
+    name: 'an outdated copy of the data folder owns the devices',
+    file: 'src/storage/device/owner-verdict.js',
+    find: `if (sequence < record.sequence)`,
+    replace: `if (false)`,
+    test: 'test/storage/device/device-ownership.test.js',
+    expects: 'a rollback to a snapshot of the open store is refused',
+  },
+  {
+    name: 'a copy beside its original owns the devices',
+    file: 'src/storage/device/owner-verdict.js',
+    find: `if (owner !== undefined)`,
+    replace: `if (false)`,
+    test: 'test/storage/device/device-ownership.test.js',
+    expects: 'a snapshot beside its original is refused',
+  },
+  {
+    name: 'a device gets its sequence before the table',
+    file: 'src/storage/device/device-ownership.js',
+    find: `if ((await table) !== null)`,
+    replace: `if (false)`,
+    test: 'test/storage/device/device-ownership.test.js',
+    expects: 'no power cut in an open or a close locks the owner out',
+  },
+  {
     name: 'a group of fragments is acknowledged before it is synced',
     file: 'src/storage/device/volume-writer.js',
     find: `if (!isDirect)

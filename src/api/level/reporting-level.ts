@@ -18,7 +18,6 @@ import {
 } from '../../runtime/slo/index.js';
 import type { Health, PublicStore, StoreStatus } from '../../store/contract/index.js';
 import { register } from '../../store/core/index.js';
-import { neverSurveyed } from '../../store/health/index.js';
 import type { OptionsCheck } from './call-options.js';
 import { callOptions } from './call-table.js';
 import { throwCoded } from './coded-errors.js';
@@ -158,7 +157,6 @@ async function surveyedHealth(store: Pick<PublicStore, 'health'>): Promise<Healt
   return health;
 }
 
-function isUnsurveyed({ shards, caveats }: Health): boolean {
-  if (caveats.includes(neverSurveyed)) return false;
+function isUnsurveyed({ shards }: Health): boolean {
   return shards.some((one) => (one.lastScan ?? one.lastError) === null);
 }

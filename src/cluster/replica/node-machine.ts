@@ -16,10 +16,10 @@ import {
 } from '../../runtime/io/index.js';
 import { type LoadedKernel, loadFileSystem, loadKernel } from '../../runtime/kernel/index.js';
 import {
-  acquireFolderLock,
   type ClusterBackends,
   createClusterBackends,
   databaseOptions,
+  lockForWriting,
 } from '../../store/core/index.js';
 
 export interface NodeMachine extends Pick<Runtime, 'clock' | 'random'> {
@@ -48,7 +48,7 @@ export function nodeMachine(kernelName: string | undefined): NodeMachine {
     random: systemRandom(),
     host: nodeHostMeter(),
     lock: async (directory) => {
-      const lock = await acquireFolderLock(directory, kernelName);
+      const lock = await lockForWriting(directory, kernelName);
       return () => lock.release();
     },
     engine: (directory, given) => {

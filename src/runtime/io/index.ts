@@ -33,11 +33,22 @@ export {
   copyFolder,
   makeTemporaryFolder,
   removeFolder,
+  replaceByCopy,
   shadowFolder,
 } from './files/folder-copy.js';
+export {
+  type FolderMark,
+  hasMark,
+  hasOtherName,
+  ifReachable,
+  isSameFolder,
+  leadsElsewhere,
+  markFolder,
+  othersWithMark,
+} from './files/folder-mark.js';
 export { giveToOwner, otherUserOf } from './files/folder-owner.js';
 export { folderBytes } from './files/folder-size.js';
-export { isIgnoredName } from './files/ignored-names.js';
+export { isIgnoredName, linkOwnerName } from './files/ignored-names.js';
 export {
   deadLink,
   makeFolder,

@@ -74,14 +74,7 @@ export class DeviceRepair {
       ...deps,
       steps: (after) => this.#scrubFrom(after),
       notes: {
-        read: () => {
-          const read = compute.run('read-scrub-note', place).then(({ note, repair }) => {
-            if (repair !== null) deps.events?.repaired(repair);
-            return this.#recall(note);
-          });
-          this.#recalled = read.catch(harmless('the scrub reports it'));
-          return read;
-        },
+        read: () => this.#readNote(),
         write: (note) => compute.run('write-scrub-note', { place, note }),
       },
       failed,
@@ -95,6 +88,11 @@ export class DeviceRepair {
   }
 
   start(): void {
+    if (this.#deps.isReadOnly === true) {
+      this.#readNote().catch(harmless('the survey still finds missing fragments'));
+      this.#repair.start();
+      return;
+    }
     this.#scrub.start();
     this.#repair.start();
     for (const device of this.#deps.devices.devices) this.#spares.deviceChanged(device);
@@ -219,6 +217,17 @@ export class DeviceRepair {
     if (isDamaged) await this.#repair.inspect([entry]);
   }
 
+  #readNote(): Promise<ScrubNote | null> {
+    const { compute, directory, clusterId, events, isReadOnly = false } = this.#deps;
+    const place = { directory, clusterId, isReadOnly };
+    const read = compute.run('read-scrub-note', place).then(({ note, repair }) => {
+      if (repair !== null && !isReadOnly) events?.repaired(repair);
+      return this.#recall(note);
+    });
+    this.#recalled = read.catch(harmless('the scrub reports it'));
+    return read;
+  }
+
   /** Verifies the stripes that were damaged before the open. */
   async #recall(note: ScrubNote | null): Promise<ScrubNote | null> {
     for (const [blob, stripe] of note?.damaged ?? []) {
@@ -229,6 +238,7 @@ export class DeviceRepair {
   }
 
   #surveyed(isWhole: boolean): void {
+    if (this.#deps.isReadOnly === true) return;
     void this.#scrub.noteDamaged(this.#places.damaged.worstStripes());
     if (isWhole) {
       const { devices } = this.#deps;

@@ -26,6 +26,7 @@ import {
   writeU64,
 } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
+import { unchangedFiles } from '../../runtime/io/index.js';
 import { type BlockFormat, checkSeal, type Kernel, sealBlock } from '../../runtime/kernel/index.js';
 import { readTwin, writeTwin } from '../device/index.js';
 import type { TaskContext } from './task-context.js';
@@ -90,11 +91,12 @@ export function decodeScrubNote(
 
 /** Runs in a compute thread. `note` is null if there is no usable one. */
 export function readScrubNote(
-  place: ScrubNoteLocation,
+  place: ScrubNoteLocation & { readonly isReadOnly?: boolean },
   context: TaskContext,
 ): { note: ScrubNote | null; repair: FileRepair | null } {
   const { fileSystem, kernel } = context;
-  const read = readTwin(fileSystem, pathOf(place), (copy) =>
+  const files = place.isReadOnly === true ? unchangedFiles(fileSystem) : fileSystem;
+  const read = readTwin(files, pathOf(place), (copy) =>
     decodeScrubNote(kernel, place.clusterId, copy),
   );
   const path = pathOf(place);

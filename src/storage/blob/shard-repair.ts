@@ -41,6 +41,8 @@ export interface ShardRepairDeps extends Timing {
   readonly events?: EventRecorder;
   /** Whether repair errors include keys. Off on nodes, whose health any caller can read. */
   readonly namesKeys?: boolean;
+  /** Surveys, and repairs nothing. */
+  readonly isReadOnly?: boolean;
   /** True while the foreground has work that repair should not compete with. */
   readonly isBusy: () => boolean;
   readonly listener: RepairListener;
@@ -166,7 +168,7 @@ export class ShardRepair {
       scanned: this.#counts?.scanned ?? 0,
       isSurveyed: this.#counts?.unreadable === 0,
       spares: this.spares,
-      isRepairing: hasWork && this.#incomplete.size > 0,
+      isRepairing: hasWork && this.#deps.isReadOnly !== true && this.#incomplete.size > 0,
     });
     return { shardId: this.#deps.shardId, ...report, lastScan, lastRepair, lastError };
   }
@@ -387,7 +389,7 @@ export class ShardRepair {
 
   /** Starts as many repairs as may run. */
   #work(): void {
-    if (!this.#isRunning) return;
+    if (!this.#isRunning || this.#deps.isReadOnly === true) return;
     const most = this.pace.concurrency(this.#deps.places.valuesAtOnce);
     for (const blob of this.#queue.take(this.#now, most - this.#running.size)) {
       const ended = this.#attempt(blob).finally(() => {

@@ -147,7 +147,10 @@ export class AppendQueue {
     const current = book.current;
     if (current !== null && current.end + bytes <= current.fileBytes) {
       if (!this.#isIndexed) return { kind: 'done', value: current } as const;
-      const reopened = await call.run('reopen-volume', { volume: current.number });
+      const reopened = await call.run('reopen-volume', {
+        volume: current.number,
+        volumeBytes: current.fileBytes,
+      });
       if (reopened.kind === 'fault') return reopened;
       this.#isIndexed = false;
       return { kind: 'done', value: current } as const;

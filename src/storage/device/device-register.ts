@@ -12,6 +12,7 @@ import { Device, type DeviceListener } from './device.js';
 import { faultOf } from './device-fault.js';
 import { type DeviceIdentity, idBytes } from './device-identity.js';
 import type { DeviceLocks } from './device-locks.js';
+import { DeviceOwnership } from './device-ownership.js';
 import {
   type FolderAtPath,
   isSame,
@@ -26,6 +27,7 @@ import type { FragmentIndex } from './fragment-index.js';
 import { whyNotOwn } from './recognition.js';
 
 export class DeviceRegister {
+  readonly ownership: DeviceOwnership;
   readonly #deps: DeviceSetDeps;
   readonly #index: FragmentIndex;
   readonly #random: RandomStream;
@@ -48,6 +50,7 @@ export class DeviceRegister {
     locks: DeviceLocks,
   ) {
     this.#deps = deps;
+    this.ownership = new DeviceOwnership(deps, table);
     this.#index = index;
     this.#table = table;
     this.#replaced = table.rows.filter(({ role }) => role === 'replaced');
@@ -129,6 +132,7 @@ export class DeviceRegister {
     if (replaced?.path === path) {
       replaced.apply({ kind: 'vanished', why: 'another takes its place' });
       await replaced.idle();
+      await this.ownership.release(replaced);
       await this.#locks.release(replaced.number);
     }
     const failure = await this.#make(device);
@@ -137,7 +141,7 @@ export class DeviceRegister {
     await this.initialize();
     this.#add(device, replaced);
     if (replaced !== null) await this.#retire(replaced);
-    await this.writeTable();
+    await this.renewOwnership();
     return device;
   }
 
@@ -150,10 +154,21 @@ export class DeviceRegister {
     await this.writeTable();
   }
 
-  /** Locks a device whose folder returned; null, or the error when another engine holds it. */
-  async relock({ number, path }: Device): Promise<ThemisError | null> {
-    await this.#locks.release(number);
-    return this.#locks.take(number, path);
+  /** Locks a device whose folder returned; null, or the error when another store has it. */
+  async readmit(device: Device, identity: DeviceIdentity): Promise<ThemisError | null> {
+    await this.ownership.release(device);
+    await this.#locks.release(device.number);
+    const inUse = await this.#locks.take(device.number, device.path);
+    if (inUse !== null) return inUse;
+    const refusal = (await this.ownership.admit(new Map([[device, identity]]))).get(device);
+    if (refusal === undefined || this.#deps.isReadOnly === true) return null;
+    await this.#locks.release(device.number);
+    return refusal;
+  }
+
+  /** Like `writeTable`, and makes earlier copies of the data folder outdated. */
+  renewOwnership(): Promise<ThemisError | null> {
+    return this.ownership.renew(this.#listed, () => this.writeTable());
   }
 
   /** Makes the table durable; null, or the error. */
@@ -186,7 +201,11 @@ export class DeviceRegister {
       device.faulted(faultOf(refusal));
       return refusal;
     }
-    if (await device.initialize(this.#newIdentity(number))) return null;
+    const identity = this.#newIdentity(number);
+    if (await device.initialize(identity)) {
+      await this.ownership.adopt(device, identity.deviceId);
+      return null;
+    }
     await this.#locks.release(number);
     if (device.isFull) {
       const message = `${path} was not made a device: its drive is full. Free some space.`;
@@ -221,6 +240,7 @@ export class DeviceRegister {
     this.#devices.delete(device.number);
     this.#index.removeDevice(device.number);
     await device.close();
+    await this.ownership.release(device);
     // Writes in flight during the removal may have reached the index.
     this.#index.removeDevice(device.number);
     await this.#locks.release(device.number);
@@ -238,7 +258,8 @@ export class DeviceRegister {
     if (deviceId === null) return null;
     const before = this.#table.rows.find((row) => row.number === number);
     const generation = identity?.generation ?? before?.generation ?? 0;
-    return { number, role, isRebuilding, generation, deviceId, path };
+    const ownerSequence = this.ownership.sequenceOf(deviceId);
+    return { number, role, isRebuilding, generation, ownerSequence, deviceId, path };
   }
 
   async #writeTableNow(): Promise<ThemisError | null> {
@@ -253,7 +274,11 @@ export class DeviceRegister {
     );
     this.#table = { ...this.#table, rows: [...rows, ...kept] };
     try {
-      await threads.run('write-table', { setting, table: this.#table });
+      await threads.run('write-table', {
+        setting,
+        table: this.#table,
+        folder: this.ownership.folder,
+      });
       return null;
     } catch (error) {
       const { kind, why } = faultOf(error);

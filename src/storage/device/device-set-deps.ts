@@ -7,7 +7,14 @@ import type { Owner } from './device-identity.js';
 import type { LockFolder } from './device-locks.js';
 import type { DeviceThreads } from './device-tasks.js';
 
+export type DeviceUser =
+  /** Does not open with a device of another copy. `namedBlobMax`: the highest blob of its state. */
+  | { readonly kind: 'store'; readonly namedBlobMax: () => Promise<number> }
+  /** Starts with such a device failed, since its cluster decides which copy and blobs count. */
+  | { readonly kind: 'node' };
+
 export interface DeviceSetDeps extends Owner, Omit<Runtime, 'hold'> {
+  readonly user: DeviceUser;
   /** For the small files that are read at an open. */
   readonly fileSystem: FileSystem;
   /** The data folder; it exists. Holds the table of devices. */
@@ -30,6 +37,6 @@ export interface DeviceSetDeps extends Owner, Omit<Runtime, 'hold'> {
   readonly volumeBytes?: number;
   /** Nothing is written: no compaction runs and no volume is freed. Default false. */
   readonly isReadOnly?: boolean;
-  /** Takes devices over from a newer copy of the data folder. Default false. */
+  /** Uses the devices of a newer copy that is out of sight, and keeps its blobs. Default false. */
   readonly acceptLoss?: boolean;
 }

@@ -7,11 +7,11 @@
  * - A generation is durable in the table before it names the first blob, and is never reused.
  * - Removals happen in memory: after a crash a removed fragment may reappear, and the owner of the
  *   references (the state) removes it again.
- * - A device is changed only under its lock (device-locks.ts).
+ * - A device is changed only under its lock (device-locks.ts), by its owner (device-ownership.ts).
  */
 import { copyRepair, must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { queueMicrotask, type TimerHandle } from '../../runtime/io/index.js';
+import { queueMicrotask, type TimerHandle, unchangedFiles } from '../../runtime/io/index.js';
 import type { Device, DeviceListener, DeviceView } from './device.js';
 import { faultOf } from './device-fault.js';
 import { DeviceLocks } from './device-locks.js';
@@ -24,6 +24,7 @@ import { DeviceWatch } from './device-watch.js';
 import { type FragmentName, fragmentFootprint } from './fragment.js';
 import { FragmentIndex, type FragmentSpot, type IndexedFragment } from './fragment-index.js';
 import type { VolumeExtent } from './fragment-reader.js';
+import { notOwner } from './owner-verdict.js';
 import { recognizeFolder } from './recognition.js';
 import { volumePath } from './volume.js';
 
@@ -50,6 +51,9 @@ export interface DeviceGeneration {
 /** Upper bound of fragments in flight; the index keeps room for them. */
 const fragmentsInFlight = 65_536;
 
+/** The second renewal outdates a copy from between a value's fragments and its log record. */
+const renewalsPerChange = 2;
+
 /** Memory that holds sealed fragments: a slab of the kernel. */
 export interface FragmentMemory {
   readonly bytes: Uint8Array;
@@ -66,6 +70,9 @@ export class DeviceSet {
   readonly #changes = new Set<Promise<unknown>>();
   #generation: Promise<DeviceGeneration> | null = null;
   #timer: TimerHandle | null = null;
+  /** Probe intervals that still end with a renewal of the ownership. */
+  #renewalsDue = 0;
+  #refusal: ThemisError | null = null;
   #isClosed = false;
 
   private constructor(deps: DeviceSetDeps, table: DeviceTable, locks: DeviceLocks) {
@@ -157,6 +164,7 @@ export class DeviceSet {
       queueMicrotask(() => done(new ThemisError('THEMIS_OVERLOADED', message)));
       return;
     }
+    this.#renewalsDue = renewalsPerChange;
     target.append({ kind: 'append', name, memory: memory.bytes, offset, bytes, done });
   }
 
@@ -179,6 +187,16 @@ export class DeviceSet {
     return { path: volumePath(path, volume), offset, bytes };
   }
 
+  /** Whether another copy of the data folder may need the blob, so that it must not be removed. */
+  isKept(blob: number): boolean {
+    return this.#register.ownership.isKept(blob);
+  }
+
+  /** For a set that is only read: the reason why it could not be opened for writing, or null. */
+  get refusal(): ThemisError | null {
+    return this.#refusal;
+  }
+
   /** Removes all fragments of a blob, on every device. */
   forgetBlob(blob: number, stripes: number, width: number): void {
     for (let stripe = 0; stripe < stripes; stripe++) {
@@ -191,6 +209,7 @@ export class DeviceSet {
 
   /** Removes one copy of a fragment that is unneeded or damaged; false when it is not there. */
   forgetFragment(name: FragmentName, place: FragmentSpot): boolean {
+    this.#renewalsDue = renewalsPerChange;
     return this.#register.get(place.device)?.forget(name, place) ?? false;
   }
 
@@ -312,6 +331,8 @@ export class DeviceSet {
     await this.#watch.close();
     await Promise.allSettled(this.#changes);
     await Promise.all(this.#register.devices.map((device) => device.close()));
+    // Without a timer the open has failed, or has found no devices.
+    if (this.#timer !== null) await this.#renewOwnership();
     await this.#register.idle();
     await this.#locks.close();
   }
@@ -320,13 +341,17 @@ export class DeviceSet {
     const register = this.#register;
     const hasDevices = register.recognize(folders, table);
     const known = register.devices.filter(({ identity }) => identity !== null);
-    await Promise.all(known.map((device) => device.load()));
+    const admitted = await this.#admit(known);
+    const { fileSystem, kernel, repaired } = this.#deps;
+    // This read repairs a damaged identity.
+    for (const { path } of admitted) recognizeFolder(fileSystem, path, kernel, repaired);
+    await Promise.all(admitted.map((device) => device.load()));
     if (!hasDevices) return;
     if (table !== null && this.#deps.acceptLoss !== true) this.#refuseOlderCopy(table, known);
     const generations = known.map(({ identity }) => identity?.generation ?? 0);
     register.generation = Math.max(register.generation, ...generations);
     await register.initialize();
-    const fault = await register.writeTable();
+    const fault = await register.renewOwnership();
     if (table === null && fault === null) {
       // The first large value is written only after the table.
       const kind = this.#index.blobMax() > 0 ? 'device' : 'crash';
@@ -336,7 +361,28 @@ export class DeviceSet {
     this.#startWatch();
   }
 
-  /** An older copy of the data folder would delete the later values as unreferenced. */
+  /** Returns the devices that may be loaded, and fails the others. Throws THEMIS_FOLDER_FOREIGN. */
+  async #admit(known: readonly Device[]): Promise<readonly Device[]> {
+    const found = new Map(known.map((device) => [device, must(device.identity, 'it is known')]));
+    const refusals = await this.#register.ownership.admit(found);
+    const foreign = [...refusals.values()].find(({ code }) => code === 'THEMIS_FOLDER_FOREIGN');
+    if (foreign !== undefined && this.#deps.user.kind === 'store') this.#refuse(foreign);
+    if (this.#deps.isReadOnly === true) return known;
+    for (const [device, refusal] of refusals) device.keepAway(refusal);
+    return known.filter((device) => !refusals.has(device));
+  }
+
+  /** Any copy may read, since a read verifies each fragment against the copy's own manifest. */
+  #refuse(refusal: ThemisError): void {
+    if (this.#deps.isReadOnly !== true) throw refusal;
+    this.#refusal ??= refusal;
+  }
+
+  async #renewOwnership(): Promise<void> {
+    if (this.#register.ownership.isRenewable) await this.#register.renewOwnership();
+  }
+
+  /** Finds the later writes of 0.3.0 and earlier, which renew no ownership. */
   #refuseOlderCopy({ generation }: DeviceTable, known: readonly Device[]): void {
     const { directory } = this.#deps;
     const outside = known.filter(({ path }) => !path.startsWith(`${directory}/`));
@@ -344,11 +390,7 @@ export class DeviceSet {
     // A minority is repaired. A crash can leave identities ahead of the table, but no blob.
     if (2 * later.length <= outside.length) return;
     if (Math.floor(this.#index.blobMax() / 2 ** 32) <= generation) return;
-    throw new ThemisError(
-      'THEMIS_FOLDER_FOREIGN',
-      `A newer copy of ${directory} has written to its devices. Open that copy, or this ` +
-        "one with recovery: 'accept-loss', which deletes the large values that only that copy has.",
-    );
+    this.#refuse(notOwner(directory, `A newer copy of ${directory} has written to its devices.`));
   }
 
   async #startGeneration(knownBlobMax: number): Promise<DeviceGeneration> {
@@ -359,7 +401,7 @@ export class DeviceSet {
     await register.initialize();
     const usable = register.devices.filter(({ isWritable }) => isWritable);
     await Promise.all(usable.map((device) => device.writeGeneration(generation)));
-    const fault = await register.writeTable();
+    const fault = await register.renewOwnership();
     if (fault !== null) {
       this.#generation = null;
       throw fault;
@@ -385,7 +427,12 @@ export class DeviceSet {
 
   #startWatch(): void {
     if (this.#isClosed) return;
-    this.#timer ??= this.#deps.timers.every(limits.deviceWatchMs, () => void this.probe());
+    this.#timer ??= this.#deps.timers.every(limits.deviceWatchMs, () => {
+      void this.probe();
+      if (this.#renewalsDue === 0) return;
+      this.#renewalsDue--;
+      void this.#awaited(this.#renewOwnership());
+    });
   }
 
   #changed(device: Device): void {
@@ -410,7 +457,8 @@ export class DeviceSet {
 function foldersOf(deps: DeviceSetDeps, table: DeviceTable | null): FolderAtPath[] {
   const { fileSystem, kernel, spares, defaultPaths } = deps;
   const folderAt = (role: DeviceRole) => (path: string) => {
-    return { path, role, found: recognizeFolder(fileSystem, path, kernel, deps.repaired) };
+    // The owner is not known yet, so a damaged identity stays.
+    return { path, role, found: recognizeFolder(unchangedFiles(fileSystem), path, kernel) };
   };
   const rows = table?.rows ?? [];
   const paths = deps.paths ?? (rows.length > 0 ? [] : defaultPaths);

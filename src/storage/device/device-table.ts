@@ -14,7 +14,8 @@
  *       64        rows, back to back
  *                 a byte for each row, not used: 0
  *              4  redundancyBytes
- *                 redundancy, UTF-8; then zeros
+ *                 redundancy, UTF-8
+ *                 8 bytes for each row: its ownerSequence; then zeros
  *     last     4  CRC32C of everything before, where the copy ends on a block of 4 KiB
  *
  *   row, offset  size  field
@@ -50,6 +51,7 @@ export const tableName = 'devices';
 const format: BlockFormat = { magic: 'THEMISDT', version: 1 };
 const rowsOffset = 64;
 const rowHeaderBytes = 32;
+const sequenceBytes = 8;
 
 /**
  * `replaced`: it failed, and a spare took its place. It takes no fragments; once it is not needed,
@@ -65,6 +67,8 @@ export interface DeviceRow {
   readonly role: DeviceRole;
   readonly isRebuilding: boolean;
   readonly generation: number;
+  /** See OwnerRecord. Absent without a record, and after 0.3.0 or earlier wrote the table. */
+  readonly ownerSequence?: number;
   readonly deviceId: Uint8Array;
   readonly path: string;
 }
@@ -123,7 +127,9 @@ export function encodeTable(kernel: Kernel, table: DeviceTable): Uint8Array {
   const paths = table.rows.map(({ path }) => Buffer.from(path, 'utf8'));
   const used = paths.reduce((sum, path) => sum + rowHeaderBytes + path.length + 1, rowsOffset);
   const redundancy = Buffer.from(table.redundancy, 'utf8');
-  const copy = new Uint8Array(alignUp(used + 4 + redundancy.length + 4, limits.blockBytes));
+  const sequencesAt = used + 4 + redundancy.length;
+  const end = sequencesAt + table.rows.length * sequenceBytes;
+  const copy = new Uint8Array(alignUp(end + 4, limits.blockBytes));
   const view = viewOf(copy);
   copy.set(table.clusterId, 16);
   copy.set(table.nodeId, 32);
@@ -138,6 +144,7 @@ export function encodeTable(kernel: Kernel, table: DeviceTable): Uint8Array {
     view.setUint8(at + 5, row.isRebuilding ? 1 : 0);
     view.setUint16(at + 6, path.length, true);
     writeU64(view, at + 8, row.generation);
+    writeU64(view, sequencesAt + i * sequenceBytes, row.ownerSequence ?? 0);
     copy.set(row.deviceId, at + 16);
     copy.set(path, at + rowHeaderBytes);
     at += rowHeaderBytes + path.length;
@@ -183,6 +190,10 @@ function decodeTable(kernel: Kernel, copy: Uint8Array, path: string): DeviceTabl
     generation: readU64(view, 48),
     nextNumber: view.getUint32(56, true),
     redundancy: bufferOf(copy).toString('utf8', lengthAt + 4, redundancyEnd),
-    rows,
+    rows: rows.map((row, i) => {
+      const sequenceAt = redundancyEnd + i * sequenceBytes;
+      const ownerSequence = sequenceAt + sequenceBytes <= rowsEnd ? readU64(view, sequenceAt) : 0;
+      return ownerSequence === 0 ? row : { ...row, ownerSequence };
+    }),
   };
 }

@@ -3,7 +3,13 @@
  * open files. Dependencies are injected: Node's file system in a thread, an in-memory one inline.
  */
 import { type FileRepair, ThemisError } from '../../runtime/base/index.js';
-import { type FileSystem, makeSyncedFolder } from '../../runtime/io/index.js';
+import {
+  type FileSystem,
+  type FolderMark,
+  hasMark,
+  makeSyncedFolder,
+  SystemError,
+} from '../../runtime/io/index.js';
 import { type Kernel, loadFileSystem, loadKernel } from '../../runtime/kernel/index.js';
 import { type Outcome, outcomeOf } from '../../runtime/pool/index.js';
 import { type DeviceIdentity, writeIdentity } from './device-identity.js';
@@ -11,6 +17,8 @@ import { type DeviceTable, writeTable } from './device-table.js';
 import type { ListedFragment } from './fragment-list.js';
 import { type DeviceRoom, FreeSpace } from './free-space.js';
 import { OpenVolumes } from './open-volumes.js';
+import { type OwnerRecord, ownerName, writeOwner } from './owner-record.js';
+import { type AskingFolder, examineOwner } from './owner-verdict.js';
 import { type FoundFolder, initializeFolder, recognizeFolder } from './recognition.js';
 import { Scratch } from './scratch.js';
 import { volumePath } from './volume.js';
@@ -42,6 +50,12 @@ export interface ProbeResult {
 
 interface WithIdentity extends OnDevice {
   readonly identity: DeviceIdentity;
+}
+
+interface WithTable extends OnDevice {
+  readonly table: DeviceTable;
+  /** The data folder at the open. */
+  readonly folder: FolderMark;
 }
 
 type DeviceTaskTable = typeof tasks;
@@ -91,8 +105,16 @@ const tasks = {
   'write-identity': ({ setting, identity }: WithIdentity, { fileSystem, kernel }) =>
     writeIdentity(fileSystem, setting.path, kernel, identity),
   /** Here the setting's path is the data folder, not a device. */
-  'write-table': ({ setting, table }: OnDevice & { table: DeviceTable }, { fileSystem, kernel }) =>
-    writeTable(fileSystem, setting.path, kernel, table),
+  'write-table': ({ setting, table, folder }: WithTable, { fileSystem, kernel }) => {
+    requireInPlace(fileSystem, folder);
+    writeTable(fileSystem, setting.path, kernel, table);
+  },
+  'examine-owner': ({ setting, asker }: OnDevice & { asker: AskingFolder }, deps) =>
+    examineOwner(deps, setting.path, asker),
+  'write-owner': ({ setting, record }: OnDevice & { record: OwnerRecord }, deps) => {
+    requireInPlace(deps.fileSystem, record.owned);
+    writeOwner(deps, `${setting.path}/${ownerName}`, record);
+  },
   'list-volumes': ({ setting }: OnDevice, deps) => {
     const listing = filesOf(setting, deps).list();
     return { ...listing, room: deps.space.room(setting.path) };
@@ -102,9 +124,9 @@ const tasks = {
     deps.volumes.forget(volumePath(setting.path, volume));
     filesOf(setting, deps).create(volume, volumeBytes);
   },
-  'reopen-volume': ({ setting, volume }: OnVolume, deps) => {
+  'reopen-volume': ({ setting, volume, volumeBytes }: OnVolume & { volumeBytes: number }, deps) => {
     deps.volumes.forget(volumePath(setting.path, volume));
-    filesOf(setting, deps).reopen(volume);
+    filesOf(setting, deps).reopen(volume, volumeBytes);
   },
   'write-index': ({ setting, index }: OnDevice & { index: IndexContents }, deps) =>
     filesOf(setting, deps).writeIndex(index),
@@ -130,6 +152,8 @@ const tasks = {
     filesOf(setting, deps).cut(volume, end);
     return deps.space.roomAfterFree(setting.path);
   },
+  'trim-volume': ({ setting, volume, end }: OnVolume & { end: number }, deps) =>
+    filesOf(setting, deps).trim(volume, end),
 } satisfies Record<string, (argument: never, deps: DeviceTaskDeps) => unknown>;
 
 function bytesOf({ pieces }: WriteGroup): number {
@@ -143,6 +167,11 @@ function refuseDevice(found: FoundFolder, path: string): void {
   if (found.kind === 'missing' || found.kind === 'empty') return;
   const message = `${path} became a device meanwhile; is it there under another path?`;
   throw new ThemisError('THEMIS_DEVICE_DUPLICATE', message);
+}
+
+/** A folder that has taken the path of an open one belongs to another store. */
+function requireInPlace(fileSystem: FileSystem, mark: FolderMark): void {
+  if (!hasMark(fileSystem, mark.path, mark)) throw new SystemError('ENOENT', 'write', mark.path);
 }
 
 function filesOf(setting: DeviceLocation, deps: DeviceTaskDeps): VolumeFiles {

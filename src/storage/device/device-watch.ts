@@ -4,7 +4,7 @@
  *
  *   folder                its own device           anything else
  *   state was working     room is noted            vanished
- *   state was vanished    loaded, rebuilding       stays; also when another engine has it
+ *   state was vanished    loaded, rebuilding       stays; also when another store has it
  *
  * A folder whose drive was too full to make it a device is tried again at each probe.
  */
@@ -78,8 +78,9 @@ export class DeviceWatch {
   }
 
   async #takeBack(device: Device, identity: DeviceIdentity): Promise<void> {
-    const refusal = await this.#register.relock(device);
-    if (refusal === null) await device.reload(identity);
-    else device.faulted(faultOf(refusal));
+    const refusal = await this.#register.readmit(device, identity);
+    if (refusal !== null) return device.keepAway(refusal);
+    await device.reload(identity);
+    await this.#register.renewOwnership();
   }
 }

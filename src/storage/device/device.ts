@@ -42,6 +42,8 @@ export interface DeviceDeps extends DeviceSetDeps, RecognizedDevice {
 }
 
 const noId = new Uint8Array(16);
+/** The part of a volume that may stay a hole. Every full volume ends in a small one. */
+const holePartMax = 1 / 8;
 
 /** A device as placement, reads, repair and status see it. */
 export type DeviceView = Readonly<
@@ -173,6 +175,11 @@ export class Device {
     return faultError(this.path, fault);
   }
 
+  /** Fails a device that this store must not use now; each probe tries it again. */
+  keepAway(refusal: ThemisError): void {
+    this.apply({ kind: 'vanished', why: refusal.message });
+  }
+
   /**
    * Records a failed read. One failure degrades the device; many mark it broken. Returns true if
    * the folder should be probed.
@@ -226,8 +233,11 @@ export class Device {
         this.#notLoaded(loaded.fault);
         continue;
       }
+      const { source } = loaded.value;
+      // An earlier release or a crash may have left a hole.
+      if (source === 'index') await this.#trim(loaded.value);
       const taken = this.#take(loaded.value, doubled);
-      if (loaded.value.source === 'scan') scanned.push(taken);
+      if (source === 'scan') scanned.push(taken);
       if (loaded.value.repair !== undefined) this.repaired(loaded.value.repair);
     }
     for (const name of doubled) await this.#resolve(name);
@@ -390,8 +400,10 @@ export class Device {
   #take(loaded: LoadedVolume, doubled: FragmentName[]): Volume {
     const { number, fileBytes, end, isSealed, rows, source } = loaded;
     const volume = this.#book.add(number, fileBytes, end, true);
-    const isCurrent = !isSealed && fileBytes === this.#book.volumeBytes;
+    const { volumeBytes } = this.#book;
+    const isCurrent = !isSealed && fileBytes <= volumeBytes;
     if (isCurrent && source === 'index' && this.#book.current === null) {
+      volume.fileBytes = volumeBytes;
       this.#book.use(volume);
       this.#queue.resume();
     }
@@ -435,11 +447,18 @@ export class Device {
     this.#indexing = this.#indexing.then(() => this.#writeIndex(volume));
   }
 
-  /** Ignores faults: a volume without an index is scanned. */
+  /** For a volume after its last write. Ignores faults: a volume without an index is scanned. */
   async #writeIndex(volume: Volume): Promise<void> {
     const { number, end, isSealed } = volume;
     const rows = this.#index.rowsOf(this.number, number);
     if (this.#book.volume(number) !== volume || this.#state.kind === 'failed') return;
     await this.#call.run('write-index', { index: { volume: number, end, isSealed, rows } });
+    await this.#trim(volume);
+  }
+
+  /** Ignores faults, which only leave the hole. */
+  async #trim({ number, end, fileBytes }: LoadedVolume | Volume): Promise<void> {
+    if (fileBytes - end <= fileBytes * holePartMax) return;
+    await this.#call.run('trim-volume', { volume: number, end });
   }
 }

@@ -47,6 +47,9 @@ export {
   type WrittenFragment,
 } from './fragment-reader.js';
 export { type ExpectedFragment, type FragmentFailure, judgeFragment } from './judge-fragment.js';
+export { type OwnerFiles, readOwner, writeOwner } from './owner-record.js';
+export { notOwner, takeOverCommand } from './owner-verdict.js';
 export { recognizeFolder, whyNotOwn } from './recognition.js';
+export { type TakeOverReport, takeOverDevices } from './take-over.js';
 export { isSound, readTwin, writeTwin } from './twin-file.js';
 export { checkVolumes } from './volume-check.js';

@@ -24,6 +24,7 @@ import {
   readIdentity,
   writeIdentity,
 } from './device-identity.js';
+import { ownerName } from './owner-record.js';
 import { volumesFolder } from './volume.js';
 
 export type FoundFolder =
@@ -64,7 +65,13 @@ function withoutIdentity(what: string): string {
 const lockName = 'lock';
 
 /** Names that an empty folder may hold. */
-const harmless: ReadonlySet<string> = new Set([lockName, `${identityName}.partial`, volumesFolder]);
+const harmless: ReadonlySet<string> = new Set([
+  lockName,
+  `${identityName}.partial`,
+  ownerName,
+  `${ownerName}.partial`,
+  volumesFolder,
+]);
 
 /** Throws THEMIS_FORMAT_NEWER. */
 export function recognizeFolder(

@@ -19,6 +19,7 @@ const deadOfEmpty = 1 / 256;
 
 export interface Volume {
   readonly number: number;
+  /** The size up to which it may be filled. */
   fileBytes: number;
   /** Where the next fragment would go. */
   end: number;

@@ -4,13 +4,15 @@
  * Invariants:
  * - A file has its full size and a synced header before it has the name of a volume. It takes room
  *   on the disk as it is filled.
+ * - A volume with a second hard link belongs to a copy as well: it is never reopened or shortened.
  * - An index is never trusted over the volume: where it may be wrong, the volume is scanned.
  */
-import { bufferOf, type FileRepair, ThemisError } from '../../runtime/base/index.js';
+import { bufferOf, type FileRepair, isZero, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import {
   type FileHandle,
   type FileSystem,
+  hasOtherName,
   readDamaged,
   SystemError,
   withFile,
@@ -55,7 +57,7 @@ export interface LoadedVolume {
   readonly fileBytes: number;
   /** Where the next fragment would go. */
   readonly end: number;
-  /** Nothing may be appended: it is full, or the content after its end is unknown. */
+  /** Nothing may be appended: it is full or shared, or the content after its end is unknown. */
   readonly isSealed: boolean;
   readonly source: 'index' | 'scan';
   /** After a scan: the caller writes the index again. */
@@ -124,7 +126,8 @@ export class VolumeFiles {
       const fileBytes = handle.size();
       const index = this.#readIndex(number);
       if (index !== null && this.#isTrusted(index, handle, fileBytes)) {
-        const { end, isSealed, rows } = index;
+        const { end, rows } = index;
+        const isSealed = index.isSealed || this.#isShared(number);
         return { number, fileBytes, end, isSealed, source: 'index', rows };
       }
       const path = this.#pathOf(number, indexName);
@@ -146,8 +149,9 @@ export class VolumeFiles {
     this.#fileSystem.syncDirectory(this.#folder);
   }
 
-  /** Durably removes the volume's index; call before appending to the volume again. */
-  reopen(number: number): void {
+  /** Restores the volume's full size and durably removes its index; call before appending again. */
+  reopen(number: number, volumeBytes: number): void {
+    this.#resize(number, volumeBytes);
     this.#removeIndex(number);
     this.#fileSystem.syncDirectory(this.#folder);
   }
@@ -163,8 +167,33 @@ export class VolumeFiles {
 
   /** Frees the space after `end`; a crash may undo that. */
   cut(number: number, end: number): void {
+    if (!this.#isShared(number)) this.#resize(number, end);
+  }
+
+  /**
+   * Removes the hole after `end`, which tar and rsync would copy as zeros. Data after `end` stays,
+   * since it may be a fragment that was unreadable. So does a file of another device at this path.
+   */
+  trim(number: number, end: number): void {
+    const block = new Uint8Array(limits.blockBytes);
+    const endsInHole = (handle: FileHandle): boolean => {
+      if (!readDamaged(handle, block, block.length, end) || !isZero(block)) return false;
+      if (!readDamaged(handle, block, block.length, 0)) return false;
+      const decoded = decodeVolumeHeader(this.#kernel, block);
+      if (decoded.kind !== 'valid') return false;
+      return bufferOf(decoded.header.deviceId).equals(this.#setting.deviceId);
+    };
+    const path = this.#pathOf(number);
+    if (withFile(this.#fileSystem, path, { access: 'read' }, endsInHole)) this.cut(number, end);
+  }
+
+  #isShared(number: number): boolean {
+    return hasOtherName(this.#fileSystem, this.#pathOf(number));
+  }
+
+  #resize(number: number, bytes: number): void {
     withFile(this.#fileSystem, this.#pathOf(number), { access: 'read-write' }, (handle) => {
-      handle.truncate(end);
+      handle.truncate(bytes);
     });
   }
 

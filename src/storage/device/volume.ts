@@ -1,5 +1,6 @@
 /**
- * A volume: one file of a fixed size on a device, which fragments are appended to.
+ * A volume: one file on a device, which fragments are appended to. It has its full size while it
+ * is written; afterwards a large unused rest is cut off.
  *
  *   block 0    header                4 KiB
  *   block 1..  fragments (fragment.ts), each from a 4 KiB boundary on; then zeros that take no room
@@ -11,7 +12,7 @@
  *       16    16  clusterId
  *       32    16  deviceId
  *       48     8  number        from 1; also in the name; never used twice on a device
- *       56     8  volumeBytes   size of the file
+ *       56     8  volumeBytes   full size of the file
  *       64  4028  zero
  *     4092     4  CRC32C of bytes [0, 4092)
  *

@@ -7,6 +7,7 @@ import { isThemisError, KiB } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import {
   type FileSystem,
+  isIgnoredName,
   spaceOf,
   stateSpaceOf,
   systemFailure,
@@ -37,7 +38,7 @@ export function releaseReserve(
   if (fileSystem.stat(folder) === null) return false;
   const names = fileSystem
     .list(folder)
-    .filter((name) => !/\.(wal|lost|superseded(-\d+)?)$/.test(name));
+    .filter((name) => !isIgnoredName(name) && !/\.(wal|lost|superseded(-\d+)?)$/.test(name));
   names.sort((a, b) => Number(a === reserveName) - Number(b === reserveName));
   let isReleased = false;
   for (const name of names) {

@@ -31,7 +31,7 @@ import {
   unfinishedRestore,
   writeVersionFloor,
 } from '../contract/index.js';
-import { givingUp } from '../core/index.js';
+import { givingUp, takeOverFolder } from '../core/index.js';
 import type { SnapshotPin } from '../scans/index.js';
 import { commitsOf, type FeedPosition } from '../watch/index.js';
 import { BackupFolder, checkFolder, workFolderFor } from './backup-folder.js';
@@ -112,9 +112,8 @@ async function backUpOnce(
   try {
     refuseHalfRestored(await pace.wait(unfinishedRestore(store, held.version)));
     const source = abortableSource(sourceOfStore(store, location, held.version), pace);
-    return await copyTo(ports, { source, target, pace, onLost, isBackup: true }, () =>
-      held.release(),
-    );
+    const plan = { source, target, pace, onLost, isBackup: true, storeId: store.watches.storeId };
+    return await copyTo(ports, plan, () => held.release());
   } finally {
     held.release();
     pace.end();
@@ -131,7 +130,11 @@ export async function restoreToFolder(
   const { fileSystem, clock } = ports;
   const nowMs = clock.wallMs();
   const copy = (from: RestoreSource) => {
-    return copyTo(ports, { source: from, target, pace, isBackup: false }, () => undefined);
+    return copyTo(
+      ports,
+      { source: from, target, pace, isBackup: false, storeId: null },
+      () => undefined,
+    );
   };
   if (target.isDryRun) {
     checkFolder({ fileSystem, source: source.location, folder: target.folder, replaces: false });
@@ -160,6 +163,8 @@ interface CopyPlan {
   readonly onLost?: BackupOptions['onLost'];
   /** False for a restore, which needs an empty folder and leaves no `backup` file in it. */
   readonly isBackup: boolean;
+  /** The id of the store that is backed up; null for a restore, or if it is unknown. */
+  readonly storeId: string | null;
 }
 
 /** Calls `copied` after its last read of the source. */
@@ -171,7 +176,7 @@ async function copyTo(
   const { fileSystem } = ports;
   const { source, target, isBackup: replaces } = plan;
   const { folder } = target;
-  const where = { fileSystem, source: source.location, folder, replaces };
+  const where = { fileSystem, source: source.location, folder, replaces, storeId: plan.storeId };
   let place: BackupFolder | null = null;
   try {
     place = await BackupFolder.take(where);
@@ -187,6 +192,8 @@ async function copyTo(
     if (!replaces && fileSystem.stat(folder) !== null) await giveToOwner(folder);
     await place.finish();
     const { devices = [], spares = [] } = validateOptions(folder, target.options);
+    // The devices name the work folder as their owner.
+    if (devices.length + spares.length > 0) await takeOverFolder(folder, [], target.options.kernel);
     for (const path of [folder, ...devices, ...spares]) {
       if (!replaces && fileSystem.stat(path) !== null) await giveToOwner(path);
     }
@@ -244,7 +251,7 @@ class Copy {
     this.#pace = pace;
   }
 
-  write(whole: RestoreSource, { onLost, isBackup }: CopyPlan): Promise<MirrorProgress> {
+  write(whole: RestoreSource, { onLost, isBackup, storeId }: CopyPlan): Promise<MirrorProgress> {
     return this.#opened(async (target, copied) => {
       const isCopied = async (key: Uint8Array, value: BlobReference): Promise<boolean> => {
         const cursor = target.iterate({ gte: key, lte: key });
@@ -253,6 +260,7 @@ class Copy {
       };
       const source = onLost === undefined ? whole : withoutLost(whole, onLost, isCopied);
       await this.#refuseOthersWrites(target, copied);
+      if (storeId !== null) copied.nameStore(storeId);
       copied.complete(null);
       const own = { record: await target.get(versionFloorKey), splits: false };
       const floor = floorAbove(await source.floorRecord(), own, this.#ports.clock.wallMs());

@@ -32,7 +32,7 @@ import {
   workFolderOf,
   workName,
 } from '../core/index.js';
-import { backupName } from './copied-values.js';
+import { backupName, CopiedValues } from './copied-values.js';
 
 export interface BackupFolderOptions {
   readonly fileSystem: FileSystem;
@@ -41,6 +41,8 @@ export interface BackupFolderOptions {
   readonly folder: string;
   /** Whether an earlier backup is replaced; otherwise the folder must be new or empty. */
   readonly replaces: boolean;
+  /** The id of the source store, if it is known. */
+  readonly storeId?: string | null;
 }
 
 export class BackupFolder {
@@ -65,6 +67,7 @@ export class BackupFolder {
    */
   static async take(options: BackupFolderOptions): Promise<BackupFolder> {
     checkFolder(options);
+    refuseOtherStore(options);
     const place = new BackupFolder(options);
     try {
       await place.#take();
@@ -105,6 +108,7 @@ export class BackupFolder {
     }
     if (fileSystem.stat(`${folder}/${backupName}`) === null) return;
     this.#locks.push(await acquireFolderLock(folder));
+    refuseOtherStore(this.#options);
     if (fileSystem.stat(`${this.store}/${backupName}`) === null) await this.#copyEarlier();
   }
 
@@ -229,6 +233,15 @@ export function checkFolder({ fileSystem, source, folder, replaces }: BackupFold
   if (!replaces) throw invalid(folder, `is not empty: it has "${first}"`);
   if (fileSystem.stat(`${folder}/${backupName}`) !== null) return;
   throw invalid(folder, `has "${first}", and is no backup`);
+}
+
+/** A wrong path, or a store that has started empty, must not cost the only backup of another. */
+function refuseOtherStore({ fileSystem, folder, storeId = null }: BackupFolderOptions): void {
+  if (storeId === null || fileSystem.stat(`${folder}/${backupName}`) === null) return;
+  const earlier = CopiedValues.open(fileSystem, folder).storeId;
+  if (earlier === null || earlier === storeId) return;
+  const what = `holds the backup of the store ${earlier}, and this is the store ${storeId}`;
+  throw invalid(folder, `${what}; a restored store is a new one`);
 }
 
 function invalid(folder: string, what: string): ThemisError {

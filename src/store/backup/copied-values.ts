@@ -3,6 +3,7 @@
  * so that the next backup copies none twice.
  *
  *   {"themis":"backup","format":1}
+ *   {"store":"9f86d081884c7d659a2feaa0c55ad015"}    the source's id; 0.3.0 and earlier wrote none
  *   {"blob":4294967297,"from":"0100000001000000a1b2c3d4e5f60718"}     a line for each copy
  *   {"complete":1234}                    the last line of a complete one, null while it changes
  *
@@ -28,6 +29,7 @@ export class CopiedValues {
   readonly #sources = new Map<number, string>();
   #added: string[] = [];
   #completeAt: number | null = null;
+  #storeId: string | null = null;
 
   private constructor(fileSystem: FileSystem, path: string) {
     this.#fileSystem = fileSystem;
@@ -50,6 +52,16 @@ export class CopiedValues {
   /** The committed index at which the backup was completed; null while it is incomplete. */
   get completeAt(): number | null {
     return this.#completeAt;
+  }
+
+  /** The id of the store that was backed up; null if it is unknown. */
+  get storeId(): string | null {
+    return this.#storeId;
+  }
+
+  nameStore(storeId: string): void {
+    if (storeId !== this.#storeId) this.#added.push(JSON.stringify({ store: storeId }));
+    this.#storeId = storeId;
   }
 
   /** The `identityOf` of the source value that this is a copy of. */
@@ -88,6 +100,7 @@ export class CopiedValues {
     const [first = '', ...lines] = text.split('\n');
     checkHeader(first, this.#path);
     for (const line of lines) {
+      this.#storeId = /^\{"store":"([0-9a-f]+)"\}$/.exec(line)?.[1] ?? this.#storeId;
       const known = /^\{"blob":(\d+),"from":"([0-9a-f]{32})"\}$/.exec(line);
       if (known !== null) this.#sources.set(Number(known[1]), known[2] as string);
     }

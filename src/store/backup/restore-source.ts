@@ -39,7 +39,14 @@ export interface RestoreSource {
 /** The methods by which a store is copied. */
 export type CopiedStore = Pick<
   PublicStore,
-  'get' | 'iterate' | 'blobs' | 'pins' | 'acquireSnapshot' | 'acquireForBackup' | 'releaseSnapshot'
+  | 'get'
+  | 'iterate'
+  | 'blobs'
+  | 'pins'
+  | 'acquireSnapshot'
+  | 'acquireForBackup'
+  | 'releaseSnapshot'
+  | 'watches'
 >;
 
 /**

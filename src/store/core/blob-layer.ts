@@ -24,7 +24,12 @@ import {
   type ShardHealthReport,
   stripeCount,
 } from '../../storage/blob/index.js';
-import { type DeviceSet, type DeviceView, tableName } from '../../storage/device/index.js';
+import {
+  type DeviceSet,
+  type DeviceView,
+  tableName,
+  takeOverCommand,
+} from '../../storage/device/index.js';
 import type { BlobEntry, BlobReference } from '../../storage/state/index.js';
 import type { BlobSource, DeviceStatus, RepairRequest, ValueStat } from '../contract/index.js';
 import type { Backend, BlobClasses } from './backend/backend.js';
@@ -66,6 +71,8 @@ export class BlobLayer implements BlobSource, StoreBlobs {
   #collecting: Promise<void> | null = null;
   #isClosed = false;
   #garbageFailure: ThemisError | null = null;
+  /** Whether an unreferenced blob stays for another copy of the data folder. */
+  #hasKept = false;
 
   constructor(deps: BlobLayerDeps) {
     this.#deps = deps;
@@ -90,6 +97,25 @@ export class BlobLayer implements BlobSource, StoreBlobs {
   /** Empty while the devices are not open. */
   get reports(): readonly ShardHealthReport[] {
     return this.#opened === null ? [] : [this.#opened.repair.report];
+  }
+
+  /** For health(): sentences on other copies of the data folder. */
+  get caveats(): string[] {
+    const refusal = this.#opened?.devices.refusal;
+    if (refusal) return [refusal.message];
+    if (!this.#hasKept) return [];
+    return [
+      'The devices keep large values that this store does not need, because another copy of its ' +
+        'folder may. If no such copy is in use, close the store and run ' +
+        `${takeOverCommand(this.#deps.options.location)} to free them.`,
+    ];
+  }
+
+  /** Starts the first survey, which a store that is only read leaves until it is asked. */
+  startSurvey(): void {
+    const opened = this.#opened;
+    if (opened === null || this.#isClosed) return;
+    this.#collecting ??= this.#inBackground(() => this.#collect(opened));
   }
 
   /** Updates the gauges of repair. */
@@ -227,7 +253,7 @@ export class BlobLayer implements BlobSource, StoreBlobs {
       const repair = this.#createRepair(classes, devices, blobs);
       const opened = { devices, blobs, repair };
       this.#opened = opened;
-      if (!options.readOnly) this.#collecting = this.#inBackground(() => this.#collect(opened));
+      if (!options.readOnly) this.startSurvey();
       return opened;
     } catch (error) {
       await devices.close();
@@ -246,6 +272,7 @@ export class BlobLayer implements BlobSource, StoreBlobs {
       random,
       kernel: backend.kernel.kernel,
       directory: options.location,
+      user: { kind: 'store', namedBlobMax: () => this.#namedBlobMax() },
       paths: options.devices ?? null,
       defaultPaths: this.#defaultPaths(width),
       spares: options.spares ?? [],
@@ -258,6 +285,14 @@ export class BlobLayer implements BlobSource, StoreBlobs {
       isReadOnly: options.readOnly,
       acceptLoss: options.recovery === 'accept-loss',
     });
+  }
+
+  /** May be too low while the log cannot be applied. */
+  async #namedBlobMax(): Promise<number> {
+    // A reader frees nothing, so its open need not wait for the log.
+    if (this.#deps.options.readOnly) return Number.POSITIVE_INFINITY;
+    await this.#deps.state.client.applyForRead(this.#openedIndex);
+    return this.#catalog.highest();
   }
 
   #createBlobs(classes: BlobClasses, devices: DeviceSet, rules: RedundancyRules): BlobStore {
@@ -309,6 +344,7 @@ export class BlobLayer implements BlobSource, StoreBlobs {
       clusterId: state.setting.identity.clusterId,
       metrics,
       scrubBytesPerSecond: options.scrubBytesPerSecond,
+      isReadOnly: options.readOnly,
       isBusy: () => blobs.active > 0,
       isOwnFolder: (path) => path.startsWith(`${directory}/device-`),
     });
@@ -324,23 +360,29 @@ export class BlobLayer implements BlobSource, StoreBlobs {
   }
 
   /** After recovery, deletes the fragments of crashed writes and starts repair. */
-  async #collect({ blobs, repair }: OpenedLayer): Promise<void> {
+  async #collect({ devices, blobs, repair }: OpenedLayer): Promise<void> {
     await this.#deps.state.client.whenApplied(this.#openedIndex);
     const named = await this.#catalog.blobs();
-    await blobs.collectGarbage((blob) => named.has(blob));
+    await blobs.collectGarbage((blob) => named.has(blob) || this.#keeps(devices, blob));
     if (!this.#isClosed) repair.start();
   }
 
   /** Deletes unreferenced blobs in batches. The next open retries a failed batch. */
   async #deleteUnreferenced(): Promise<void> {
-    const { blobs, repair } = await this.#open();
+    const { devices, blobs, repair } = await this.#open();
     while (this.#unreferenced.length > 0 && !this.#isClosed) {
       const batch = this.#unreferenced;
       this.#unreferenced = [];
       if (this.#deps.options.durability === 'buffered') await this.#deps.syncLog();
-      blobs.unreferenced(batch);
+      blobs.unreferenced(batch.filter(({ blob }) => !this.#keeps(devices, blob)));
       repair.unreferenced(batch);
     }
+  }
+
+  #keeps(devices: DeviceSet, unreferenced: number): boolean {
+    const isKept = devices.isKept(unreferenced);
+    this.#hasKept ||= isKept;
+    return isKept;
   }
 
   /** Background work has no caller, so its failure is recorded instead of thrown. */

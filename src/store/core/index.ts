@@ -56,10 +56,13 @@ export {
 export {
   acquireFolderLock,
   acquireReadLock,
+  excludeWriters,
   type FolderLock,
   lockFileIn,
   useWhileLocked,
 } from './folder/folder-lock.js';
+export { lockForWriting } from './folder/shared-files.js';
+export { takeOverFolder } from './folder/take-over-folder.js';
 export { firstGroup, firstMembership, firstRecord } from './log/first-group.js';
 export {
   addEntries,

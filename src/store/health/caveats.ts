@@ -19,6 +19,3 @@ export function caveatsOf(kernel: string, subject: string, lacksLevelDb: boolean
 }
 
 export const inMemoryOnly = 'This store is in memory: its entries end with the process.';
-
-export const neverSurveyed =
-  'With readOnly, large values are not surveyed: more may lack fragments than is shown.';

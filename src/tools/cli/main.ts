@@ -42,7 +42,7 @@ const environment: CommandEnvironment = {
   env: process.env,
   openStore: async (folder, options) => {
     (await import('../../network/session/index.js')).declareCommand();
-    return (await import('../../api/database/index.js')).open(folder, options);
+    return (await import('./open-folder.js')).openForCommand(folder, options);
   },
   startNode: async (options) => (await import('../../api/server/index.js')).startNode(options),
   exitWithin(delayMs, exitCode) {

@@ -179,12 +179,16 @@ test('a device restored from an older copy is rebuilt', async () => {
 
 test('a generation that reached the devices but not the table is no newer copy', async () => {
   const fs = await closedStore();
-  const older = fs.clone();
-  const { set } = await openSet(fs);
+  const { set, threads } = await openSet(fs);
+  const cuts: MemoryFileSystem[] = [];
+  threads.before = ({ task }) => {
+    if (task === 'write-table') cuts.push(fs.crash('drop-unsynced'));
+  };
   await set.startGeneration(0);
   await set.close();
-  fs.restoreStale('/data/devices', older);
-  assert.is(await states(fs), '0 healthy, 1 healthy; right right');
+  const [cut] = cuts;
+  assert.ok(cut);
+  assert.is(await states(cut), '0 healthy, 1 healthy; right right');
 });
 
 test('devices of others, doubled ones, and folders with other things are refused', async () => {

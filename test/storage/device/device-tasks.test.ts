@@ -52,7 +52,7 @@ async function life(run: Run): Promise<unknown[]> {
     await run('verify', { volume: 2, fragment: listedFragment(rows, 0) }),
     await run('write-index', { index: { volume: 2, end, isSealed: true, rows } }),
     await run('load-volume', { volume: 2 }),
-    await run('reopen-volume', { volume: 2 }),
+    await run('reopen-volume', { volume: 2, volumeBytes }),
     (await run('cut-volume', { volume: 1, end: 4_096 })).hasRoom,
     (await run('free-volume', { volume: 1 })).hasRoom,
     await listed(),

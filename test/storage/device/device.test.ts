@@ -137,7 +137,7 @@ test('a device that is full of half-dead volumes helps itself', async () => {
   await set.close();
 });
 
-test('a device gives back all that is dead when another filled their disk', async () => {
+test('a device gives back dead space when another filled their disk', async () => {
   const fs = disk(24 * volumeBytes);
   const { set } = await openSet(fs);
   await set.startGeneration(0);
@@ -148,10 +148,16 @@ test('a device gives back all that is dead when another filled their disk', asyn
   await set.idle();
   assert.ok((set.devices[1]?.deadBytes ?? 0) > volumeBytes, 'too little while there is room');
   for (let i = others; (await append(set, 0, nameOf(i), bytes)) === null; ) i++;
-  assert.is(set.devices[1]?.state, 'healthy');
+  assert.equal(
+    set.devices.map(({ state }) => state),
+    ['degraded', 'healthy'],
+  );
+  const deadBytes = set.devices[1]?.deadBytes ?? 0;
   await set.probe();
   await set.idle();
-  assert.is(set.devices[1]?.deadBytes, 0);
+  assert.ok((set.devices[1]?.deadBytes ?? deadBytes) <= deadBytes / 2);
+  await set.probe();
+  assert.is(set.devices[0]?.state, 'healthy', 'the other has room again');
   await set.close();
 });
 

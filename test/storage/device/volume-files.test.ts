@@ -56,7 +56,7 @@ test('a volume is loaded by its index, and by a scan without one', () => {
   const rows = listOf(fragments);
   const loaded = { number: 1, fileBytes: volumeBytes, end, rows };
   assert.equal(filesOn(fs).load(1), { ...loaded, isSealed: false, source: 'index' });
-  filesOn(fs).reopen(1);
+  filesOn(fs).reopen(1, volumeBytes);
   assert.is(fs.stat(indexPath(1)), null);
   assert.equal(filesOn(fs).load(1), {
     ...loaded,

@@ -82,6 +82,7 @@ test('a signal ends a backup at whichever read gets no answer, and frees its fol
     };
     const silent: CopiedStore = {
       pins: store.pins,
+      watches: store.watches,
       acquireSnapshot: () => store.acquireSnapshot(),
       releaseSnapshot: (version) => store.releaseSnapshot(version),
       get: (key, snapshot) => late(store.get(key, snapshot)),

@@ -28,6 +28,7 @@ export function withDescriptors(fileSystem: FileSystem, count: number): FileSyst
     rename: (from, to) => fileSystem.rename(from, to),
     unlink: (path) => fileSystem.unlink(path),
     space: (path) => fileSystem.space(path),
+    inode: fileSystem.inode,
   };
 }
 

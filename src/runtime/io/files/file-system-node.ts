@@ -9,7 +9,7 @@ import * as fs from 'node:fs';
 import { sep, toNamespacedPath } from 'node:path';
 import { SystemError } from '../system-error.js';
 import { unlessRefused } from '../system-failure.js';
-import type { FileHandle, FileStat, FileSystem, OpenOptions, Space } from './file-system.js';
+import type { FileHandle, FileStat, FileSystem, Inode, OpenOptions, Space } from './file-system.js';
 import { type QuotaCalls, withinQuotas } from './quota.js';
 import { checkPosition, checkRange } from './transfer.js';
 import { isWindows, type SparseCall, windowsFiles } from './windows-files.js';
@@ -34,6 +34,7 @@ export function nodeFileSystem(
     open: (path, options) => open(path, options, allocate),
     list: (path) => fs.readdirSync(path).sort(),
     stat,
+    inode,
     makeDirectory: (path) => {
       fs.mkdirSync(path, { mode: directoryMode });
     },
@@ -88,6 +89,19 @@ function stat(path: string): FileStat | null {
   if (found === null) return null;
   const kind = found.isFile() ? 'file' : found.isDirectory() ? 'directory' : 'other';
   return { kind, bytes: kind === 'file' ? found.size : 0, ...(isLink && { isLink }) };
+}
+
+function inode(path: string): Inode | null {
+  const found = unlessRefused(() => fs.statSync(path, { bigint: true }), 'ENOENT');
+  if (found === null) return null;
+  // Where the system has no time of creation, Node.js reports 0 or the time of the last change.
+  const hasBirth = found.birthtimeNs !== 0n && found.birthtimeNs !== found.ctimeNs;
+  return {
+    fileSystemId: String(found.dev),
+    number: String(found.ino),
+    birth: hasBirth ? String(found.birthtimeNs) : null,
+    links: Number(found.nlink),
+  };
 }
 
 /**

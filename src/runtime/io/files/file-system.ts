@@ -22,6 +22,19 @@ export interface FileSystem {
   syncDirectory(path: string): void;
   /** Of the file system that holds `path`. */
   space(path: string): Space;
+  /** Follows symbolic links; null if the path is missing. File systems in memory have no inodes. */
+  readonly inode?: ((path: string) => Inode | null) | undefined;
+}
+
+export interface Inode {
+  /** See Space. */
+  readonly fileSystemId: string;
+  /** Survives a rename, a remount and a snapshot. The number of a deleted file is used again. */
+  readonly number: string;
+  /** Time of creation in nanoseconds; null if it is unknown. */
+  readonly birth: string | null;
+  /** Number of hard links. */
+  readonly links: number;
 }
 
 export interface Space {

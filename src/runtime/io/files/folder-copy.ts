@@ -9,14 +9,16 @@ import {
   mkdtemp,
   open,
   readdir,
+  rename,
   rm,
   stat,
   symlink,
 } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { harmless, KiB, MiB } from '../../base/index.js';
 import { syncPath, withHandle } from './background-files-node.js';
+import { giveEntry, otherOwnerOf } from './folder-owner.js';
 import { heldRetries, isWindows, withSlashes } from './windows-files.js';
 
 const readBytes = 1 * MiB;
@@ -59,8 +61,8 @@ export async function copyFolder(
 }
 
 /**
- * Copies a folder into an existing target, for inspection. Immutable files become links, except on
- * Windows, and files that `use` skips are left out.
+ * Copies a folder into an existing target, for inspection. Immutable files become links, and files
+ * that `use` skips are left out. Windows allows only hard links, and those only within a drive.
  */
 export async function shadowFolder(
   source: string,
@@ -75,8 +77,23 @@ export async function shadowFolder(
     else if ((await stat(from)).isDirectory()) {
       await mkdir(to);
       await shadowFolder(from, to, use);
-    } else await copyData(from, to);
+    } else if (how === 'copy' || !(await isLinked(from, to))) await copyData(from, to);
   }
+}
+
+/**
+ * Gives a file an inode of its own, so that a write does not reach its other hard links; durable
+ * when it resolves. A crash leaves the old file, and a partial copy that the next call replaces.
+ */
+export async function replaceByCopy(path: string): Promise<void> {
+  const partial = join(dirname(path), 'copy.partial');
+  await rm(partial, { force: true });
+  await copyFile(path, partial, constants.COPYFILE_FICLONE);
+  const owner = await otherOwnerOf(path);
+  if (owner !== null) await giveEntry(partial, owner);
+  await syncPath(partial);
+  await rename(partial, path);
+  await syncPath(dirname(path));
 }
 
 /** Creates a folder in the system's temporary directory. The caller removes it. */
@@ -89,7 +106,7 @@ async function isLinked(from: string, to: string): Promise<boolean> {
   return (await link(from, to).then(() => true, harmless('the file is copied instead'))) ?? false;
 }
 
-/** Keeps holes: the volumes of devices are sparse, and far longer than their data. */
+/** Keeps holes: the volumes of earlier releases are far longer than their data. */
 function copyData(from: string, to: string, gapBytes = Infinity): Promise<void> {
   return withHandle(open(from, 'r'), async (source) => {
     const { mode, size, blocks } = await source.stat();

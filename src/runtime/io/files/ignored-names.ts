@@ -1,3 +1,6 @@
+/** In the target of a store's symbolic link: names the folder that owns the target. */
+export const linkOwnerName = '.themis-owner';
+
 /** Files that version control, file managers and file systems put into folders. */
 const names: ReadonlySet<string> = new Set([
   ...['.gitkeep', '.gitignore', '.gitattributes', '.hgignore', '.dockerignore'],
@@ -9,5 +12,6 @@ const names: ReadonlySet<string> = new Set([
 
 /** A folder that holds only such names counts as empty. `._*` are macOS' resource forks. */
 export function isIgnoredName(name: string): boolean {
+  if (name.startsWith(linkOwnerName)) return true;
   return names.has(name) || /^\.(?:_|themis-deleted-|Trash-\d+$)/.test(name);
 }

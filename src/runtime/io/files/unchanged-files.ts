@@ -13,6 +13,7 @@ export function unchangedFiles(files: FileSystem): FileSystem {
     list: (path) => files.list(path),
     stat: (path) => files.stat(path),
     space: (path) => files.space(path),
+    inode: files.inode,
     makeDirectory: ignore,
     rename: ignore,
     unlink: ignore,

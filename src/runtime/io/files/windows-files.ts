@@ -118,6 +118,7 @@ export function windowsFiles(files: FileSystem, sparse?: SparseCall, sleep = blo
     syncDirectory: (path) =>
       void retrying(() => unlessRefused(() => files.syncDirectory(path), ...unflushableCodes)),
     space: (path) => files.space(path),
+    inode: files.inode,
   };
   return own;
 }

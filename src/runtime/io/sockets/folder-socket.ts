@@ -43,7 +43,7 @@ export function answerCalls(
   const listen = (): void => {
     // Removing the folder also fires the watcher, and a new socket would block the removal.
     if (!fs.existsSync(bell)) return;
-    if (!fs.existsSync(join(folder, socketName))) stopListening?.();
+    if (!hasOwnSocket(folder)) stopListening?.();
     const ended = (): void => {
       stopListening = null;
     };
@@ -137,13 +137,19 @@ export async function callOwner(folder: string, bell: string): Promise<FramePort
   const address = unlessRefused(() => addressIn(folder));
   if (address === null) return null;
   try {
-    const connection = await connectTo(address.path);
+    const connection = hasOwnSocket(folder) ? await connectTo(address.path) : null;
     if (connection === null) ring(bell);
     // Open calls keep the process alive; an idle connection does not.
     return connection && socketFramePort(connection.unref());
   } finally {
     address.release();
   }
+}
+
+/** False also for a socket with a second hard link, which may lead to another folder's store. */
+function hasOwnSocket(folder: string): boolean {
+  const found = unlessRefused(() => fs.statSync(join(folder, socketName)));
+  return found !== null && found.nlink <= 1;
 }
 
 function ring(bell: string): void {

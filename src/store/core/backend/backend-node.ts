@@ -41,7 +41,7 @@ import { type DeviceThreads, SharedDeviceThreads } from '../../../storage/device
 import { classicLevel, openLevelStore } from '../../../storage/state/index.js';
 import { tableFiles } from '../../../storage/tables/index.js';
 import { createPreparationPool, logDirectory } from '../../../storage/wal/index.js';
-import { acquireFolderLock } from '../folder/folder-lock.js';
+import { lockForWriting } from '../folder/shared-files.js';
 import type { StateListener } from '../state/state-client.js';
 import type { StateServe } from '../state/state-service.js';
 import { StateThreadDriver } from '../state/state-thread-driver.js';
@@ -138,7 +138,7 @@ export function createNodeBackend(options: NodeBackendOptions): Backend {
     host: nodeHostMeter(),
     eventLoopDelay: () => new EventLoopDelay(monitorEventLoop()),
     lock: async (directory) => {
-      const lock = await acquireFolderLock(directory, kernel);
+      const lock = await lockForWriting(directory, kernel);
       try {
         // The first lock is that of the data folder, so only that call starts threads.
         states();

@@ -33,6 +33,7 @@ import { ScratchState } from './scratch-state.js';
 
 const readingTasks: ReadonlySet<keyof DeviceTasks> = new Set([
   'probe',
+  'examine-owner',
   'list-volumes',
   'load-volume',
   'verify',

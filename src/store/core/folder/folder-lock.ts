@@ -26,10 +26,12 @@ import {
 } from '../../../runtime/base/index.js';
 import {
   claimFolder,
+  hasOtherName,
   isLockedHere,
   lockFile,
   nodeFileSystem,
   unlessRefused,
+  unlessRejected,
 } from '../../../runtime/io/index.js';
 import { loadFileLock } from '../../../runtime/kernel/index.js';
 import { classicLevel } from '../../../storage/state/index.js';
@@ -69,8 +71,30 @@ export function acquireReadLock(directory: string, kernel?: string): FolderLock 
   return lock.kind === 'locked' ? { release: async () => lock.release() } : nothing;
 }
 
+/**
+ * Completes a read lock where that notices no writer: on Linux without the addon, and after LOCK
+ * was removed. It may write to the folder `lock`. Throws LEVEL_LOCKED.
+ */
+export async function excludeWriters(directory: string, kernel?: string): Promise<FolderLock> {
+  const nothing: FolderLock = { release: async () => undefined };
+  const hasReadLocks = process.platform !== 'linux' || loadFileLock(kernel) !== null;
+  if (hasReadLocks && unlessRefused(() => nodeFileSystem().stat(lockFileIn(directory))))
+    return nothing;
+  // A read-only disk cannot be locked.
+  const probe = await unlessRejected(acquireFolderLock(directory, kernel), 'THEMIS_IO');
+  await probe?.release();
+  if (probe === null || hasReadLocks) return nothing;
+  // The probe has left LevelDB's files, so every writer needs this claim.
+  const release = await claimFolder(`${directory}/lock`);
+  if (release === null) throw inUse(directory);
+  return { release };
+}
+
 function inUse(directory: string): ThemisError {
-  const advice = 'Close it there first, or use that handle.';
+  const isLinked = unlessRefused(() => hasOtherName(nodeFileSystem(), lockFileIn(directory)));
+  const advice = isLinked
+    ? 'Close it there first. It shares its lock with a copy by hard links, which may be the open one.'
+    : 'Close it there first, or use that handle.';
   const what = 'is open already, in another process or by another handle of this one';
   return new ThemisError('LEVEL_LOCKED', `${directory} ${what}. ${advice}`);
 }

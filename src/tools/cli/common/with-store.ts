@@ -9,7 +9,7 @@ import {
   ThemisError,
   usageError,
 } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
+import { archiveOptionNames, limits } from '../../../runtime/config/index.js';
 import { type FileSystem, unlessRefused, withHandle } from '../../../runtime/io/index.js';
 import { absolute } from './absolute.js';
 import { certificatesOf } from './certificates-of.js';
@@ -28,12 +28,13 @@ export function storeFolder(context: CommandContext): string {
 
 /**
  * `createIfMissing` is for commands that store something: for others a mistyped folder must not
- * become a new, empty store.
+ * become a new, empty store. `isReading` opens a folder with `readOnly`; with `mayRepair` only if
+ * it would be migrated otherwise.
  */
 export async function withStore<T>(
   context: CommandContext,
   work: (store: Themis) => Promise<T>,
-  { createIfMissing = false, isReading = false, restoring = false } = {},
+  { createIfMissing = false, isReading = false, mayRepair = false, restoring = false } = {},
 ): Promise<T> {
   const use = (store: Themis): Promise<T> => {
     // Opening may have waited for seconds.
@@ -47,7 +48,7 @@ export async function withStore<T>(
   const kind = kindOfFolder(fileSystem, folder);
   if (kind === null && !createIfMissing) throw noStore(folder, 'does not exist');
   if (kind !== null && kind !== 'directory') throw noStore(folder, 'is no folder');
-  const readOnly = isReading && (await wouldMigrate(fileSystem, folder));
+  const readOnly = isReading && (!mayRepair || (await wouldMigrate(fileSystem, folder)));
   const flags = { createIfMissing, readOnly, isReading };
   const opening = openOrAttach(context, folder, flags).catch((error: unknown) => {
     const isInvalid = isThemisError(error, 'THEMIS_FOLDER_INVALID') && !createIfMissing;
@@ -57,12 +58,13 @@ export async function withStore<T>(
   return withHandle(opening, use);
 }
 
-/** For commands that change nothing: a store of an earlier release keeps its format. */
+/** For commands that change nothing, unless `--recovery` asks them to. */
 export function readStore<T>(
   context: CommandContext,
   use: (store: Themis) => Promise<T>,
 ): Promise<T> {
-  return withStore(context, use, { isReading: true });
+  const { recovery = 'refuse' } = engineOptions(context.settings);
+  return withStore(context, use, { isReading: true, mayRepair: recovery !== 'refuse' });
 }
 
 /** Loaded on demand, like the engine. */
@@ -147,18 +149,30 @@ async function openOrAttach(
 
 /** A folder that cannot be written can still be read. */
 async function opened(
-  { environment, settings }: CommandContext,
+  context: CommandContext,
   folder: string,
   { createIfMissing, readOnly }: FolderUse,
 ): Promise<Themis> {
+  if (readOnly) return openedToRead(context, folder);
+  const { environment, settings } = context;
   const options = engineOptions(settings);
   try {
-    return await environment.openStore(folder, { ...options, createIfMissing, readOnly });
+    return await environment.openStore(folder, { ...options, createIfMissing });
   } catch (error) {
     const isUnwritable = isThemisError(error) && unwritable.has(codeOf(error.cause));
     if (createIfMissing || !isUnwritable) throw error;
-    return environment.openStore(folder, { ...options, readOnly: true });
+    return openedToRead(context, folder);
   }
+}
+
+/** A reader ships nothing, though its variables or its file of settings may name an archive. */
+const readerFlags = engineFlags.filter(
+  ({ key }) => !archiveOptionNames.some((name) => name === key),
+);
+
+function openedToRead({ environment, settings }: CommandContext, folder: string): Promise<Themis> {
+  const options = engineOptions(settings, readerFlags);
+  return environment.openStore(folder, { ...options, createIfMissing: false, readOnly: true });
 }
 
 function unanswered(folder: string, { code, message }: ThemisError): ThemisError {

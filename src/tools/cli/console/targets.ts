@@ -9,7 +9,7 @@ import type { ClusterControl, ConsoleTarget } from '../../console/index.js';
 import { changeCluster, drainNode, fenceNode } from '../cluster/read.js';
 import { certificatesOf } from '../common/certificates-of.js';
 import type { CommandContext } from '../common/command.js';
-import { endpointsOf, readStore, storeFolder } from '../common/with-store.js';
+import { endpointsOf, storeFolder, withStore } from '../common/with-store.js';
 
 type TargetUse = (target: ConsoleTarget) => Promise<void>;
 
@@ -127,12 +127,13 @@ async function withFolder(context: CommandContext, use: TargetUse): Promise<void
   });
   const first = await environment.attachStore(location);
   if (typeof first === 'string') {
-    return readStore(context, (opened) => {
+    const show = (opened: Themis) => {
       terminal.note(
         'note: no program has this store open; none can open it while the console runs\n',
       );
       return use(targetOf(async () => opened));
-    });
+    };
+    return withStore(context, show, { isReading: true, mayRepair: true });
   }
   const store = new ReopenedStore(async () => {
     const attached = await environment.attachStore(location);

@@ -1,6 +1,7 @@
 /** The commands `themis device ...`, and those that repair and scrub devices, as data. */
 import type { Command, CommandArgument } from '../common/command.js';
-import { storeCommand } from '../common/define-command.js';
+import { command, storeCommand } from '../common/define-command.js';
+import { engineFlags } from '../common/engine-flags.js';
 import { exitCodes } from '../common/exit-codes.js';
 import { forceFlag, keyArgument, keyEncodingFlag } from '../common/shared-flags.js';
 
@@ -67,6 +68,21 @@ const remove = storeCommand('device remove', async () => (await import('./run.js
   ],
 });
 
+const takeOver = command('device take-over', async () => (await import('./take-over.js')).run, {
+  summary: 'make this copy of a store the owner of its devices',
+  about:
+    'A copy of a data folder shares the devices outside it, and its linked subfolders, with the ' +
+    'original. Only their owner can be written. This command makes the closed store or node in ' +
+    '--dir the owner. Its next open frees the large values that only the other copy has; until ' +
+    'then the same command gives everything back. Exits with code 3 when a device is away.',
+  flags: engineFlags.filter(({ key }) => ['devices', 'spares', 'kernel'].includes(key)),
+  examples: [
+    { line: 'themis device take-over --dir ./data', what: 'after a rollback to a snapshot' },
+    { line: 'themis device take-over --devices /mnt/a,/mnt/b --dir ./data', what: 'at new paths' },
+  ],
+  exits: [exitCodes.unhealthy],
+});
+
 const scrub = storeCommand('scrub', async () => (await import('../common/repair-run.js')).scrub, {
   summary: 'read and verify all large values, and repair what is damaged',
   about:
@@ -100,4 +116,12 @@ const repair = storeCommand(
   },
 );
 
-export const deviceCommands: readonly Command[] = [list, add, replace, remove, scrub, repair];
+export const deviceCommands: readonly Command[] = [
+  list,
+  add,
+  replace,
+  remove,
+  takeOver,
+  scrub,
+  repair,
+];

@@ -77,12 +77,12 @@ export function sharedDriveText(
 
 /**
  * Resolves when the survey of the devices has ended. Repairs that it starts continue afterwards.
- * A store that is only read has no survey, and its health says so.
+ * A store that is only read repairs nothing, and surveys for its health.
  */
 export async function surveyed(store: Themis): Promise<void> {
   if ((await store.devices()).length === 0) return;
   const survey = new Promise<void>((resolve, reject) => {
     store.repair({ onProgress: () => resolve() }).then(() => resolve(), reject);
   });
-  await unlessRejected(survey, 'THEMIS_READ_ONLY');
+  if ((await unlessRejected(survey, 'THEMIS_READ_ONLY')) === null) await store.health();
 }

@@ -1,0 +1,121 @@
+/**
+ * Decides whether a data folder owns a device outside it. A copy of the folder has the same ids and
+ * names the same devices, and would free every value there that its own state does not name.
+ *
+ * The first row that applies decides. "Same folder": it has the inode of the recorded owner, or the
+ * device was copied too, so that the recorded owner does not share it.
+ *
+ *   recorded owner     sequence in table   same folder   verdict    for example
+ *   none               -                   -             unproven   a store of 0.3.0
+ *   exists elsewhere   -                   -             copy       cp -a, a snapshot
+ *   -                  lower               -             outdated   a rollback
+ *   -                  none                no            outdated   copied before the first blob
+ *   -                  none                yes           unproven   a lost table, a downgrade
+ *   -                  current             no            moved      mv to another file system
+ *   -                  current             yes           owner      mv, a remount, a container
+ *
+ * `copy` and `outdated` are refused. A `moved` folder may also be a copy whose original is out of
+ * sight, so it keeps all blobs that exist by then. An `unproven` folder may be an older copy, so it
+ * keeps the blobs that are newer than its state.
+ */
+import { ThemisError } from '../../runtime/base/index.js';
+import {
+  type FileSystem,
+  type FolderMark,
+  hasMark,
+  ifReachable,
+  isSameFolder,
+  leadsElsewhere,
+  markFolder,
+  othersWithMark,
+  parentOf,
+  unchangedFiles,
+} from '../../runtime/io/index.js';
+import { readTable } from './device-table.js';
+import { inspectOwner, type OwnerFiles, type OwnerRecord, ownerName } from './owner-record.js';
+
+export type OwnerVerdict =
+  | { readonly kind: 'owner' | 'moved' | 'unproven' }
+  /** `owner` is the path of the folder that owns the device. */
+  | { readonly kind: 'copy' | 'outdated'; readonly owner: string };
+
+export interface AskingFolder {
+  readonly directory: string;
+  /** The device's sequence in the table of this folder; 0 for none. */
+  readonly sequence: number;
+}
+
+export interface ExaminedOwner {
+  readonly verdict: OwnerVerdict;
+  readonly record: OwnerRecord | null;
+  readonly isDamaged: boolean;
+  /** The device's folder now. */
+  readonly owned: FolderMark;
+}
+
+/** Null for a device that is copied with its data folder. Writes nothing; throws system errors. */
+export function examineOwner(
+  files: OwnerFiles,
+  device: string,
+  asker: AskingFolder,
+): ExaminedOwner | null {
+  if (!isOutside(files.fileSystem, asker.directory, device)) return null;
+  const { record, isDamaged } = inspectOwner(files, `${device}/${ownerName}`);
+  const verdict = judgeOwner(files, device, asker, record);
+  return { verdict, record, isDamaged, owned: markFolder(files.fileSystem, device) };
+}
+
+function judgeOwner(
+  files: OwnerFiles,
+  device: string,
+  { directory, sequence }: AskingFolder,
+  record: OwnerRecord | null,
+): OwnerVerdict {
+  if (record === null) return { kind: 'unproven' };
+  const { fileSystem } = files;
+  const others = othersWithMark(fileSystem, directory, record.owner);
+  const owner = others.find((other) => usesDevice(files, other, device, record));
+  if (owner !== undefined) return { kind: 'copy', owner };
+  const outdated = { kind: 'outdated', owner: record.owner.path } as const;
+  const isSame =
+    hasMark(fileSystem, directory, record.owner) || !hasMark(fileSystem, device, record.owned);
+  if (sequence === 0) return isSame ? { kind: 'unproven' } : outdated;
+  if (sequence < record.sequence) return outdated;
+  return { kind: isSame ? 'owner' : 'moved' };
+}
+
+/** Whether the table in `directory` is current, and names this very folder and not a copy of it. */
+function usesDevice(
+  { fileSystem, kernel }: OwnerFiles,
+  directory: string,
+  device: string,
+  record: OwnerRecord,
+): boolean {
+  const table = ifReachable(() => readTable(unchangedFiles(fileSystem), directory, kernel));
+  if (table?.kind !== 'valid') return false;
+  return table.value.rows.some(({ path, ownerSequence = record.sequence }) => {
+    return ownerSequence >= record.sequence && isSameFolder(fileSystem, path, device);
+  });
+}
+
+/** Whether a copy of the data folder would share the device. */
+export function isOutside(fileSystem: FileSystem, directory: string, device: string): boolean {
+  if (!device.startsWith(`${directory}/`)) return true;
+  for (let path = device; path.length > directory.length; path = parentOf(path)) {
+    if (leadsElsewhere(fileSystem, path)) return true;
+  }
+  return false;
+}
+
+export function takeOverCommand(directory: string): string {
+  return `"themis device take-over --dir ${directory}"`;
+}
+
+/** `why` is a sentence. */
+export function notOwner(directory: string, why: string): ThemisError {
+  return new ThemisError(
+    'THEMIS_FOLDER_FOREIGN',
+    `${why} To look at this folder, open it with readOnly. To use it in place of the other copy, ` +
+      `run ${takeOverCommand(directory)}, which gives up the data that only the other copy has.`,
+  );
+}

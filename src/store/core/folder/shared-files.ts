@@ -1,0 +1,159 @@
+/**
+ * Keeps a data folder from writing to files that it shares with a copy.
+ *
+ *   shared by                      after     an open that writes
+ *   hard link to a file            cp -al    replaces the file by a copy of its own
+ *   symbolic link to a subfolder   cp -a     is refused while the subfolder's owner has that link
+ *
+ * Tables and their parity never change, so they stay shared; volume-files.ts handles volumes. LOCK
+ * stays shared too, which keeps the other folder closed while the files are copied.
+ */
+import { eventFileName } from '../../../runtime/events/index.js';
+import {
+  type FileSystem,
+  hasOtherName,
+  isIgnoredName,
+  isSameFolder,
+  leadsElsewhere,
+  linkOwnerName,
+  markFolder,
+  othersWithMark,
+  replaceByCopy,
+  systemFailure,
+  unlessRefused,
+} from '../../../runtime/io/index.js';
+import { loadFileSystem, loadKernel } from '../../../runtime/kernel/index.js';
+import { notOwner, type OwnerFiles, readOwner, writeOwner } from '../../../storage/device/index.js';
+import {
+  auditFileName,
+  completesStore,
+  isEmptyFolder,
+  isNameOfData,
+  isNodeName,
+} from './folder-kind.js';
+import { acquireFolderLock, type FolderLock } from './folder-lock.js';
+
+/** Paths relative to the data folder. */
+interface SharedEntries {
+  readonly files: string[];
+  readonly folders: string[];
+}
+
+/** The deepest files are like `shards/group-1/snapshots/1.linked/CURRENT`; links may form loops. */
+const depthMax = 5;
+
+/** Errors of a path or its drive. The open meets them again, and may go on without that drive. */
+const ofDrive = [
+  'ENOENT',
+  'ENOTDIR',
+  'ELOOP',
+  'EACCES',
+  'EPERM',
+  'EIO',
+  'EUCLEAN',
+  'ESTALE',
+  'ENOTCONN',
+  'ENODEV',
+  'ENXIO',
+];
+
+export function ownerFiles(kernel: string | undefined): OwnerFiles {
+  return { fileSystem: loadFileSystem(kernel), kernel: loadKernel({ force: kernel }).kernel };
+}
+
+/** Locks a folder, and separates it from its copies. Also throws THEMIS_FOLDER_FOREIGN. */
+export async function lockForWriting(directory: string, kernel?: string): Promise<FolderLock> {
+  const lock = await acquireFolderLock(directory, kernel);
+  try {
+    await separate(ownerFiles(kernel), directory);
+    return lock;
+  } catch (error) {
+    await lock.release();
+    throw systemFailure(`Opening ${directory}`, error);
+  }
+}
+
+async function separate(files: OwnerFiles, directory: string): Promise<void> {
+  const { fileSystem } = files;
+  const shared = findShared(fileSystem, directory);
+  for (const link of shared.folders) checkLink(files, directory, link);
+  // A store with replicas may set a node's files aside before it locks that node's folder.
+  for (const node of nodeFoldersIn(fileSystem, directory)) {
+    for (const link of findShared(fileSystem, node).folders) checkLink(files, node, link);
+  }
+  // A full or failed drive must not stop the open; the next open tries again.
+  for (const link of shared.folders) unlessRefused(() => ownLink(files, directory, link));
+  for (const file of shared.files) await replaceByCopy(`${directory}/${file}`);
+}
+
+/** Makes a locked folder the owner of its linked subfolders, and returns their paths. */
+export function takeOverLinks(files: OwnerFiles, directory: string): string[] {
+  const { folders } = findShared(files.fileSystem, directory);
+  for (const link of folders) ownLink(files, directory, link);
+  return folders.map((link) => `${directory}/${link}`);
+}
+
+/** The nodes of a store with replicas. */
+export function nodeFoldersIn(fileSystem: FileSystem, directory: string): string[] {
+  const names = unlessRefused(() => fileSystem.list(directory)) ?? [];
+  return names.filter(isNodeName).map((name) => `${directory}/${name}`);
+}
+
+/** The other folders that own a linked subfolder of this one. */
+export function linkOwnersOf(files: OwnerFiles, directory: string): string[] {
+  const { folders } = findShared(files.fileSystem, directory);
+  return folders.flatMap((link) => otherOwner(files, directory, link) ?? []);
+}
+
+function checkLink(files: OwnerFiles, directory: string, link: string): void {
+  const owner = otherOwner(files, directory, link);
+  if (owner === undefined) return;
+  const advice = 'a separate copy needs the targets of links, as cp -aL makes it';
+  throw notOwner(directory, `${directory}/${link} leads to files of ${owner}; ${advice}.`);
+}
+
+function otherOwner(files: OwnerFiles, directory: string, link: string): string | undefined {
+  const { fileSystem } = files;
+  const path = `${directory}/${link}`;
+  const record = unlessRefused(() => readOwner(files, `${path}/${linkOwnerName}`), ...ofDrive);
+  if (record === null) return undefined;
+  const others = othersWithMark(fileSystem, directory, record.owner);
+  return others.find((other) => isSameFolder(fileSystem, `${other}/${link}`, path));
+}
+
+function ownLink(files: OwnerFiles, directory: string, link: string): void {
+  const { fileSystem } = files;
+  const path = `${directory}/${link}`;
+  // In a store that exists, an empty target may be the mount point of a drive that is away.
+  if (isEmptyFolder(fileSystem, path) && fileSystem.list(directory).some(completesStore)) return;
+  const marks = { owner: markFolder(fileSystem, directory), owned: markFolder(fileSystem, path) };
+  writeOwner(files, `${path}/${linkOwnerName}`, { ...marks, sequence: 0, kept: [] });
+}
+
+function findShared(fileSystem: FileSystem, directory: string): SharedEntries {
+  const shared: SharedEntries = { files: [], folders: [] };
+  const visit = (entry: string, depth: number): void => {
+    const path = `${directory}/${entry}`;
+    const found = fileSystem.stat(path);
+    if (found?.kind === 'file' && !found.isLink && hasOtherName(fileSystem, path)) {
+      shared.files.push(entry);
+    }
+    if (found?.kind !== 'directory') return;
+    if (leadsElsewhere(fileSystem, path)) shared.folders.push(entry);
+    if (depth === depthMax || /^(?:aside|(?:node|device)-\d+)$/.test(entry)) return;
+    for (const name of fileSystem.list(path).filter(mayChange)) {
+      unlessRefused(() => visit(`${entry}/${name}`, depth + 1), ...ofDrive);
+    }
+  };
+  const names = unlessRefused(() => fileSystem.list(directory), ...ofDrive) ?? [];
+  for (const name of names.filter(isOfStore)) unlessRefused(() => visit(name, 1), ...ofDrive);
+  return shared;
+}
+
+function isOfStore(name: string): boolean {
+  return isNameOfData(name) || isNodeName(name) || [eventFileName, auditFileName].includes(name);
+}
+
+function mayChange(name: string): boolean {
+  return !/\.(?:ldb|sst|parity)$|^copy\.partial$/.test(name) && !isIgnoredName(name);
+}

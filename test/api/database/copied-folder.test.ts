@@ -1,0 +1,239 @@
+// long: copies real stores with cp, and runs commands on them
+/** Copies and moves of real folders cost the original nothing. */
+import { execFileSync } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import * as fs from 'node:fs';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { open, restore, type Themis } from '../../../src/api/database/index.js';
+import { codeOf, MiB } from '../../../src/runtime/base/index.js';
+import type { ThemisOptions } from '../../../src/runtime/config/index.js';
+import { takeOverFolder } from '../../../src/store/core/index.js';
+import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { runCli } from '../../tools/cli/spawn-cli.js';
+
+/** Large also with replicas, and large enough for its deletion to free a volume. */
+const large = (key: string): string => key.padEnd(3 * MiB, key);
+/** As in runCli. */
+const segmentBytes = 8 * MiB;
+const refused = 'THEMIS_FOLDER_FOREIGN';
+
+function newPaths() {
+  const root = fs.realpathSync(temporaryFolder());
+  fs.mkdirSync(`${root}/drives`);
+  const devices = ['a', 'b', 'c'].map((name) => `${root}/drives/${name}`);
+  const outside = { devices, redundancy: '2+1' } as const;
+  return { root, data: `${root}/data`, copy: `${root}/copy`, drives: `${root}/drives`, outside };
+}
+
+async function use<T>(
+  folder: string,
+  work: (db: Themis) => Promise<T>,
+  options: ThemisOptions = {},
+): Promise<T> {
+  const db = await open(folder, { segmentBytes, compression: false, ...options });
+  return work(db).finally(() => db.close());
+}
+
+function put(folder: string, key: string, options: ThemisOptions = {}): Promise<void> {
+  return use(folder, (db) => db.put(key, large(key)), options);
+}
+
+/** The second open frees whatever the first has left. */
+async function clear(folder: string): Promise<void> {
+  await use(folder, (db) => db.clear());
+  await use(folder, (db) => db.repair());
+}
+
+function holds(folder: string, keys: readonly string[], options: ThemisOptions = {}) {
+  const check = async (db: Themis) => {
+    assert.equal(await db.keys().all(), keys);
+    for (const key of keys) assert.ok((await db.get(key)) === large(key), key);
+  };
+  return use(folder, check, options);
+}
+
+function keepsValues(folder: string): Promise<boolean> {
+  return use(folder, async (db) => (await db.health()).caveats.join().includes('take-over'));
+}
+
+function filesIn(folder: string): string[] {
+  const names = fs.readdirSync(folder, { recursive: true, encoding: 'utf8' }).sort();
+  return names.map((name) => `${folder}/${name}`).filter((path) => fs.statSync(path).isFile());
+}
+
+function digestsIn(folder: string): string[] {
+  return filesIn(folder).map(
+    (path) => `${path} ${createHash('sha1').update(fs.readFileSync(path)).digest('hex')}`,
+  );
+}
+
+function cp(...words: string[]): void {
+  execFileSync('cp', words);
+}
+
+test('a copy is only read until the takeover that its refusal names', async () => {
+  const { root, data, copy, drives, outside } = newPaths();
+  await put(data, 'a', outside);
+  cp('-a', data, copy);
+  assert.is(await clear(copy).catch(codeOf), refused, 'before the original is used again');
+  await put(data, 'b');
+  const before = digestsIn(drives);
+  const { err } = await runCli(['delete', 'a', '--dir', copy], { cwd: root });
+  await holds(copy, ['a'], { readOnly: true });
+  assert.equal(digestsIn(drives), before);
+  await use(data, async () =>
+    assert.is(await takeOverFolder(copy, []).catch(codeOf), 'LEVEL_LOCKED'),
+  );
+  const [, advice = ''] = /"themis\s([^"]+)"/.exec(err) ?? [];
+  assert.is((await runCli(advice.split(/\s+/), { cwd: root })).exit, 0, err);
+  assert.is(await clear(data).catch(codeOf), refused);
+  await put(copy, 'c');
+  await holds(copy, ['a', 'c']);
+});
+
+test('a renamed folder stays the owner, also beside a copy under its old name', async () => {
+  const { root, data, outside } = newPaths();
+  await put(data, 'a', outside);
+  fs.renameSync(data, `${root}/renamed`);
+  cp('-a', `${root}/renamed`, data);
+  assert.is(await clear(data).catch(codeOf), refused);
+  await clear(`${root}/renamed`);
+  assert.not(await keepsValues(`${root}/renamed`));
+});
+
+test('a copy of a hidden original works, and frees nothing until a takeover', async () => {
+  const { data, copy, outside } = newPaths();
+  await put(data, 'a', outside);
+  cp('-a', data, copy);
+  const hidden = `${temporaryFolder()}/data`;
+  fs.renameSync(data, hidden);
+  await clear(copy);
+  assert.ok(await keepsValues(copy));
+  await holds(hidden, ['a'], { readOnly: true });
+  await takeOverFolder(copy, []);
+  assert.not(await keepsValues(copy));
+  await use(copy, async (db) => {
+    await db.repair();
+    assert.equal(
+      (await db.devices()).map(({ fragments }) => fragments),
+      [0, 0, 0],
+    );
+  });
+});
+
+test('a copy with copies of the devices is a store of its own', async () => {
+  const { data, copy, outside } = newPaths();
+  await put(data, 'a', outside);
+  cp('-a', data, copy);
+  for (const path of outside.devices) cp('-a', path, `${path}2`);
+  await holds(copy, ['a'], { devices: outside.devices.map((path) => `${path}2`) });
+  await clear(copy);
+  assert.not(await keepsValues(copy));
+  await holds(data, ['a']);
+});
+
+const forms = [
+  { name: 'a plain store', options: {}, links: ['log'] },
+  { name: 'a store with replicas', options: { replicas: 3 }, links: ['node-1', 'node-2'] },
+] as const;
+
+for (const { name, options, links } of forms) {
+  test(`${name} and its copy by hard links do not change each other`, async () => {
+    const { data, copy } = newPaths();
+    await put(data, 'a', options);
+    cp('-al', data, copy);
+    const before = digestsIn(data);
+    await put(copy, 'b');
+    await clear(copy);
+    assert.equal(digestsIn(data), before);
+    await holds(data, ['a']);
+  });
+
+  test(`the linked folders of ${name} have one owner`, async () => {
+    const { data, copy, drives } = newPaths();
+    await put(data, 'a', options);
+    for (const link of links) {
+      fs.renameSync(`${data}/${link}`, `${drives}/${link}`);
+      fs.symlinkSync(`${drives}/${link}`, `${data}/${link}`);
+    }
+    await holds(data, ['a']);
+    cp('-a', data, copy);
+    cp('-aL', data, `${copy}-whole`);
+    const before = digestsIn(drives);
+    assert.is(await clear(copy).catch(codeOf), refused);
+    await put(`${copy}-whole`, 'b');
+    assert.equal(digestsIn(drives), before);
+    await takeOverFolder(copy, []);
+    assert.is(await clear(data).catch(codeOf), refused);
+    await holds(copy, ['a']);
+  });
+
+  test(`commands that read ${name} change no file, and no file has a hole`, async () => {
+    const { root, data, copy } = newPaths();
+    for (const key of ['a', 'b']) await put(data, key, options);
+    const before = digestsIn(data);
+    for (const words of [['scan'], ['status'], ['backup', copy]]) {
+      const { exit, err } = await runCli([...words, '--dir', data], { cwd: root });
+      assert.is(exit, 0, err);
+      assert.equal(digestsIn(data), before, words[0]);
+    }
+    const volumes = filesIn(root).filter((path) => path.endsWith('.volume'));
+    assert.ok(volumes.length > 0);
+    for (const path of volumes) {
+      assert.ok(fs.statSync(path).size < 7 * MiB, path);
+      assert.match(path, '00000001.volume', 'a shortened volume is continued');
+    }
+  });
+}
+
+test('status finds lost values without a repair', async () => {
+  const { root, data } = newPaths();
+  await put(data, 'a');
+  for (const device of [0, 1, 2]) fs.rmSync(`${data}/device-${device}/volumes/00000001.volume`);
+  const before = digestsIn(data);
+  assert.match((await runCli(['status', '--dir', data], { cwd: root })).out, '1 of 1 are lost');
+  assert.equal(digestsIn(data), before);
+});
+
+test('a reading command without the addon still asks the process that has the store', async () => {
+  const { root, data } = newPaths();
+  const get = () => runCli(['get', 'a', '--kernel', 'portable', '--dir', data], { cwd: root });
+  await use(data, async (db) => {
+    await db.put('a', 'small');
+    assert.match((await get()).err, 'another process has the store open');
+  });
+  assert.match((await get()).out, 'small');
+});
+
+test('a restored store owns its devices, and does not replace the backup of another', async () => {
+  const { root, data, copy, outside } = newPaths();
+  const backUp = (folder: string) => use(folder, (db) => db.backup(`${root}/backup`));
+  await put(data, 'a');
+  await backUp(data);
+  fs.mkdirSync(copy);
+  await restore(`${root}/backup`, copy, { store: { ...outside, segmentBytes } });
+  await clear(copy);
+  assert.not(await keepsValues(copy));
+  assert.is(await backUp(copy).catch(codeOf), 'THEMIS_FOLDER_INVALID');
+  assert.is((await backUp(data)).written, 0);
+});
+
+test('a restore without --copy leaves the archive to a store that writes to it', async () => {
+  const { root, data, copy } = newPaths();
+  const archive = `${root}/archive`;
+  await use(data, (db) => db.put('a', 'small'), { archive });
+  const rehearse = async (db: Themis) => {
+    const segments = () => filesIn(`${archive}/log`).length;
+    for (const before = segments(); segments() === before; ) await db.put('a', 'early');
+    let isOver = false;
+    const restoring = runCli(['restore', archive, '--dir', copy], { cwd: root }).finally(() => {
+      isOver = true;
+    });
+    while (!isOver) await db.put('a', 'late');
+    assert.match((await restoring).err, 'THEMIS_ARCHIVE_FENCED');
+  };
+  await use(data, rehearse, { archive });
+});
+
+test.run();
