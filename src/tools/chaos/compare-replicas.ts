@@ -15,11 +15,12 @@ export interface PrintedComparison extends Omit<ShardComparison, 'differences'> 
 
 const divergence: Probe = 'themis_state_divergences_total';
 
-/**
- * `reach` has the flags that connect a command to the nodes. A change of leader can leave a
- * comparison incomplete, so it gets further attempts.
- */
-export async function compareAllReplicas(site: Site, reach: readonly string[], attemptsMax = 3) {
+/** `reach` has the flags that connect a command to the nodes. */
+export async function compareAllReplicas(
+  site: Site,
+  reach: readonly string[],
+  attemptsMax: number,
+) {
   site.deps.note('comparing the replicas');
   // Nodes rebuild a replica that they find different, which would hide it from this comparison.
   const rebuilds = site.hits.filter((hit) => hit === divergence).length;

@@ -22,6 +22,8 @@ import { placeIn, prefixesOfRun } from './workloads/all-workloads.js';
 import { workloadNames } from './workloads/workload-names.js';
 
 const roundSeconds = 5;
+/** A change of leader can leave a comparison of the replicas incomplete. */
+const comparisonsMax = 3;
 
 /**
  * `from` starts the release that an upgrade begins with. Throws THEMIS_ABORTED, and
@@ -64,7 +66,9 @@ export async function runScenario(
     await attempt(site, stage.violations, () => settle(stage));
     const course = checkOf('scenario', stage.violations, evidenceOfFaults(scenario, stage));
     const run = { ...scenario, ...stage, settings: played, startMs, endMs, events, course };
-    return await judgeRun({ ...run, replicas: await compareAllReplicas(site, cluster.reach()) });
+    const attempts = course.verdict === 'failed' ? 1 : comparisonsMax;
+    const replicas = await compareAllReplicas(site, cluster.reach(), attempts);
+    return await judgeRun({ ...run, replicas });
   } finally {
     await cluster?.close();
     await site.close();

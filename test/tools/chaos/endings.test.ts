@@ -73,7 +73,7 @@ test('replicas pass only if all were compared, are equal, and never differed', (
     assert.is(judgeComparisons(shards, rebuilds).verdict, verdict);
 });
 
-test('a collection passes with all its evidence, and fails without its entries or records', () =>
+test('a collection passes with its evidence, and fails without its entries or records', () =>
   new Machine().use(async (db) => {
     const entries: Parameters<typeof collections.judge>[0][number][] = [];
     const own = laneOf(db, (entry: (typeof entries)[number]) => entries.push(entry));
@@ -111,7 +111,7 @@ const ran = {
 const threw = { ...ran, fails: true };
 const settled: JobEntry = { kind: 'settled', ids: ['j'], atMs: 60 };
 
-test('a job runs when it is due, with its data, and again only after a failure or its claim', () => {
+test('a job runs when due, with its data, and again only after a failure or its claim', () => {
   const retry = { ...ran, attempts: 2 };
   const late = { ...retry, workerMs: 70, atMs: jobPolicy.claimMs };
   const cases: readonly (readonly [JobEntry[], string])[] = [
