@@ -292,27 +292,26 @@ const collections: readonly ChaosBug[] = [
 
 const queue: readonly ChaosBug[] = [
   {
-    name: 'chaos: a worker claims a job that another has claimed',
-    file: 'src/modules/queue/job-step.js',
-    find: 'claimed.push({ id, state: old });\n            if (old === undefined || !isSameSlot(slot, old.slot))',
-    replace: 'claimed.push({ id, state: old });\n            if (old === undefined)',
+    name: 'chaos: a claim expires at once',
+    file: 'src/modules/queue/job-table.js',
+    find: "['run', nowMs + policy.claimMs, serial, id]",
+    replace: "['run', nowMs, serial, id]",
     words: 'no-faults',
     checks: ['queue'],
   },
   {
     name: 'chaos: a job that has failed once is dropped',
-    file: 'src/modules/queue/job-step.js',
-    find: 'await wait(id, old, slotAt(nowMs + delayMs, id));',
-    replace:
-      'await (old.priority > 0 ? store.delete(tx, id, old) : wait(id, old, slotAt(nowMs + delayMs, id)));',
+    file: 'src/modules/queue/job-table.js',
+    find: 'return write({ ...delayed,',
+    replace: 'return write(old.priority > 0 ? undefined : { ...delayed,',
     words: 'no-faults',
     checks: ['queue'],
   },
   {
     name: 'chaos: an ended job leaves its data behind',
     file: 'src/modules/queue/job-store.js',
-    find: 'tx.in(this.data).del([id]),',
-    replace: '',
+    find: 'writes.push(data.del([id]));',
+    replace: ';',
     words: 'no-faults',
     checks: ['queue'],
   },

@@ -117,6 +117,7 @@ test('a job runs when due, with its data, and again only after a failure or its 
   const cases: readonly (readonly [JobEntry[], string])[] = [
     [[threw, retry], ''],
     [[ran, late], ''],
+    [[{ ...late, attempts: 3, wallMs: 2 * jobPolicy.claimMs }], ''],
     [[ran, retry], 'ran during the claim of another worker'],
     [[ran, settled, late], 'ran again after its success'],
     [[threw, ran], 'ran twice in one attempt'],

@@ -82,5 +82,6 @@ export const tableDamage: ChaosScenario = {
   summary: 'every replica of a shard loses a part of a table, each at other keys',
   round: damageEveryReplica,
   roundsMax: 1,
+  probes: ['replica salvaged', 'range taken from a peer'],
   aim: { what: 'shards without a whole replica', needed: 1 },
 };

@@ -65,7 +65,10 @@ function problemOfRun(job: PlannedJob, run: JobRun, all: readonly JobRun[], sett
     attempts < run.attempts && !fails && run.atMs < workerMs + jobPolicy.claimMs;
   if (run.body !== job.body) return 'ran with other data';
   if (run.wallMs < job.dueMs) return `ran ${job.dueMs - run.wallMs} ms early`;
-  if (run.attempts > jobPolicy.attemptsMax) return `got attempt ${run.attempts}`;
+  // Each attempt that counts may follow one whose claim has expired.
+  const mayHaveExpired = run.wallMs >= job.dueMs + jobPolicy.claimMs;
+  if (run.attempts > jobPolicy.attemptsMax * (mayHaveExpired ? 2 : 1))
+    return `got attempt ${run.attempts}`;
   if (others.some(({ attempts }) => attempts === run.attempts)) return 'ran twice in one attempt';
   if (run.workerMs > settledMs) return 'ran again after its success';
   return others.some(isClaimedBy) ? 'ran during the claim of another worker' : null;
@@ -84,7 +87,7 @@ export function findInJobEnds(entries: readonly JobEntry[], queue: EmptiedQueue)
     if (fate === 'waits') return queue.removed.has(id) ? null : 'is lost';
     if (attempts === undefined) return runs.get(id)?.some(({ fails }) => !fails) ? null : 'is lost';
     if (settledMs.has(id)) return 'succeeded, and is listed as failed';
-    return attempts === jobPolicy.attemptsMax ? null : `failed for good in attempt ${attempts}`;
+    return attempts >= jobPolicy.attemptsMax ? null : `failed for good in attempt ${attempts}`;
   };
   const adds = entries.filter((one) => one.kind === 'add');
   return adds.flatMap(({ batch, jobs }) =>
