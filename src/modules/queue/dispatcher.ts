@@ -11,7 +11,6 @@ import { codeOf, isThemisError, Waiters } from '../../runtime/base/index.js';
 import { pause } from '../../runtime/io/index.js';
 import { Agenda } from './agenda.js';
 import { ClaimClock } from './claim-clock.js';
-import { JobRun, type RunSetting } from './job-run.js';
 import {
   type ClaimedJob,
   isRunWanted,
@@ -21,6 +20,7 @@ import {
 } from './job-step.js';
 import { isValueUnreadable, type JobPayload, type JobStore, parseState } from './job-store.js';
 import type { JobState } from './job-table.js';
+import { RunningJob, type RunSetting } from './running-job.js';
 import type { SlotScan } from './slot-window.js';
 import { alertSerial, idIn, type JobSlot, serialIn } from './slots.js';
 import { QueueWorker, type WorkerSetting } from './worker.js';
@@ -44,8 +44,8 @@ export class Dispatcher {
   readonly #setting: DispatcherSetting & RunSetting;
   readonly #workers = new Set<QueueWorker>();
   /** By id, from the claim until the outcome is stored. */
-  readonly #runs = new Map<string, JobRun>();
-  readonly #owners = new Map<JobRun, QueueWorker>();
+  readonly #runs = new Map<string, RunningJob>();
+  readonly #owners = new Map<RunningJob, QueueWorker>();
   readonly #onChange = new Waiters();
   readonly #claimClock: ClaimClock;
   /** Ends the watch. */
@@ -204,18 +204,18 @@ export class Dispatcher {
   }
 
   /** Takes those that are half due, too, so that renewals come to share their commits. */
-  #runsToRenew(nowMs: number, ended: readonly JobRun[]): JobRun[] {
+  #runsToRenew(nowMs: number, ended: readonly RunningJob[]): RunningJob[] {
     const ageMs = this.#setting.policy.claimMs / 6;
     return [...this.#runs.values()].filter((run) => {
       return Math.abs(nowMs - run.renewedMs) >= ageMs && !ended.includes(run);
     });
   }
 
-  #runsSuspect(ended: readonly JobRun[]): boolean {
+  #runsSuspect(ended: readonly RunningJob[]): boolean {
     return [...this.#runs.values()].some((run) => run.job.state.isSuspect && !ended.includes(run));
   }
 
-  #admit(id: string, state: JobState, ended: readonly JobRun[]): 'run' | 'wait' | 'postpone' {
+  #admit(id: string, state: JobState, ended: readonly RunningJob[]): 'run' | 'wait' | 'postpone' {
     const { quarantine } = this.#setting;
     // A run that has lost its claim may still go on.
     const earlier = this.#runs.get(id);
@@ -227,7 +227,7 @@ export class Dispatcher {
     return 'run';
   }
 
-  #forget(runs: readonly JobRun[]): void {
+  #forget(runs: readonly RunningJob[]): void {
     for (const run of runs) {
       this.#runs.delete(run.job.id);
       this.#owners.get(run)?.runs.delete(run);
@@ -301,8 +301,8 @@ export class Dispatcher {
   }
 
   /** Workers take turns. The run gets none if they have stopped during the step. */
-  #assign(job: ClaimedJob): JobRun {
-    const run = new JobRun(job, this.#setting);
+  #assign(job: ClaimedJob): RunningJob {
+    const run = new RunningJob(job, this.#setting);
     this.#runs.set(job.id, run);
     for (const worker of this.#workers) {
       if (worker.phase !== 'working' || worker.runs.size >= worker.concurrency) continue;

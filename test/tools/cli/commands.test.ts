@@ -24,6 +24,7 @@ test('the commands of the manual are there', () => {
     lease: 'list show',
     node: 'drain fence',
     object: 'get list put stat',
+    queue: 'jobs list remove retry show',
     saga: 'list resume show',
     shard: 'compare list move split',
     transaction: 'list resolve show',

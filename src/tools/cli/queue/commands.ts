@@ -9,7 +9,9 @@ const id = { name: 'id', description: 'the id of the job (see themis queue jobs)
 
 const list = storeCommand('queue list', async () => (await import('./run.js')).list, {
   summary: 'list the job queues',
-  about: 'Counts the jobs of each queue by status, and shows how long the oldest has been due.',
+  about:
+    'Counts the jobs of each queue by status, and shows how long the oldest has been due. ' +
+    'A queue without any job, schedule or failure has no keys, and is not listed.',
   examples: [
     { line: 'themis queue list --dir ./data', what: 'for people' },
     { line: 'themis queue list --dir ./data -o json', what: 'for programs' },
@@ -20,7 +22,7 @@ const jobs = storeCommand('queue jobs', async () => (await import('./run.js')).j
   summary: 'list the jobs of a queue',
   about:
     'Shows each job with its attempts and last error. TIME is when it started, failed, began to ' +
-    'wait, or will be due.',
+    'wait, or will be due. A schedule counts as delayed between its runs.',
   arguments: [name],
   flags: [
     { key: 'status', kind: 'choice', choices: statusChoices, description: 'only these jobs' },
@@ -41,7 +43,9 @@ const jobs = storeCommand('queue jobs', async () => (await import('./run.js')).j
 
 const show = storeCommand('queue show', async () => (await import('./run.js')).show, {
   summary: 'show one job with its data and its failure',
-  about: 'Shows the job with this id, and the failed job with its stack and causes.',
+  about:
+    'Shows the job with this id, and the failed job with its stack and causes. ' +
+    'Both can exist at once, if the id was added again after its failure.',
   arguments: [name, id],
   examples: [
     { line: 'themis queue show mails welcome --dir ./data', what: 'for people' },
@@ -52,7 +56,9 @@ const show = storeCommand('queue show', async () => (await import('./run.js')).s
 
 const retry = storeCommand('queue retry', async () => (await import('./run.js')).retry, {
   summary: 'add a failed job again',
-  about: 'The job gets all its attempts anew, and goes to the end of its priority.',
+  about:
+    'The job gets all its attempts anew, and goes to the end of its priority. ' +
+    'The command is refused while another job with this id waits or runs.',
   arguments: [name, id],
   examples: [
     { line: 'themis queue retry mails welcome --dir ./data', what: 'when the cause is gone' },
@@ -63,7 +69,9 @@ const retry = storeCommand('queue retry', async () => (await import('./run.js'))
 
 const remove = storeCommand('queue remove', async () => (await import('./run.js')).remove, {
   summary: 'remove a job or a schedule',
-  about: 'If the job is running, its worker aborts the signal of the job.',
+  about:
+    'If the job is running, its worker aborts the signal of the job. ' +
+    'It is listed as running until its handler has returned. Failed jobs need --failed.',
   arguments: [name, id],
   flags: [{ key: 'failed', kind: 'switch', description: 'remove the failed job with this id' }],
   examples: [

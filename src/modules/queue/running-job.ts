@@ -17,7 +17,7 @@ export interface RunSetting extends Timing {
 }
 
 /** Invariant: the first outcome stays. */
-export class JobRun {
+export class RunningJob {
   readonly job: ClaimedJob;
   /** Monotonic. */
   readonly claimedMs: number;
