@@ -217,6 +217,8 @@ test('close resolves in an outage if the archive has every write', () =>
     const options = { archive: at('archive'), restore: 'if-missing' } as const;
     const db = await open(at('a'), { ...small, ...options, onEvent: () => undefined });
     renameSync(options.archive, at('away'));
+    // Every request fails. A folder that is only missing may have been deleted.
+    writeFileSync(options.archive, '');
     await db.close();
   }));
 
