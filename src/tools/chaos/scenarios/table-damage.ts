@@ -11,6 +11,8 @@ import type { ChaosScenario, Stage } from './stage.js';
 const prefix = 'ballast/{ballast}/';
 /** Above `smallStateBytesMax`, so that snapshots share the tables, and their damage, with the state. */
 const ballast = { keys: 1_500, valueBytes: 4_000, keysOfBatch: 100 };
+/** Overwrites of one key, which push the ballast out of the log. */
+const padding = { puts: 16, valueBytes: 800_000 };
 /** Each node loses these, far more than the parity of a table restores. */
 const lostKeys = 400;
 /** The start of a value shows where it lies in a table, since it does not compress. */
@@ -49,6 +51,11 @@ async function addBallast({ deps, random, site }: Stage): Promise<string[]> {
       keys.batch(puts.slice(at, at + ballast.keysOfBatch)),
     );
   }
+  await site.retried('snapshots have the ballast', () => db.takeSnapshot());
+  for (let count = 0; count < padding.puts; count++) {
+    const value = noiseText(random, padding.valueBytes);
+    await site.retried('the log grows', () => keys.put(`${prefix}padding`, value));
+  }
   const start = `!${name}!${prefix}`;
   await site.retried('the ballast is compacted', () => db.compactRange(start, `${start}~`));
   await site.retried('snapshots have replaced the logs', () => db.takeSnapshot());
@@ -82,6 +89,7 @@ export const tableDamage: ChaosScenario = {
   summary: 'every replica of a shard loses a part of a table, each at other keys',
   round: damageEveryReplica,
   roundsMax: 1,
+  flags: () => ['--snapshot-log-bytes', '4MiB', '--segment-bytes', '4MiB'],
   probes: ['replica salvaged', 'range taken from a peer'],
   aim: { what: 'shards without a whole replica', needed: 1 },
 };

@@ -32,6 +32,11 @@ const waitingMs = 86_400_000;
 const concurrencyMax = 16;
 /** A worker stops after this time, which shows that its ended jobs are settled. */
 const shiftMs = 3_000;
+/** On a slow host it goes on until it has run some jobs. */
+const shiftRuns = 4;
+const shiftMsMax = 15_000;
+/** Producers pause above this many due jobs, behind which a retry would wait. */
+const backlogMax = 16;
 const jobMsMax = 300;
 
 export const queue: Workload<JobEntry> = {
@@ -48,10 +53,16 @@ export const queue: Workload<JobEntry> = {
     if (lane.number % 2 === 0) return () => addJobs(lane, jobs, `${lane.number}.${count++}`);
     return async () => {
       const concurrency = drawBetween(lane.random, 2, concurrencyMax);
-      const pause = () => lane.sleep(drawBetween(lane.random, 1, jobMsMax));
-      await timed(lane, () =>
-        workUntil(lane.sleep(shiftMs), jobs, { ...lane, concurrency, pause }),
-      );
+      let runs = 0;
+      const pause = () => {
+        runs++;
+        return lane.sleep(drawBetween(lane.random, 1, jobMsMax));
+      };
+      const shift = async (): Promise<void> => {
+        for (let ms = 0; ms < shiftMsMax && runs < shiftRuns; ms += shiftMs)
+          await lane.sleep(shiftMs);
+      };
+      await timed(lane, () => workUntil(shift(), jobs, { ...lane, concurrency, pause }));
     };
   },
   findEarly: findInJobRuns,
@@ -92,6 +103,8 @@ function openJobs({ db, name }: WorkloadContext): Queue<ChaosJobData> {
 /** A key in the same transaction shows whether the jobs were added. */
 async function addJobs(lane: WorkloadLane<JobEntry>, jobs: Queue<ChaosJobData>, batch: string) {
   const { random, keys, protocol, record } = lane;
+  const stats = await timed(lane, () => jobs.stats());
+  if (stats.kind !== 'done' || stats.value.waiting > backlogMax) return;
   const length = drawBetween(random, 1, addedJobsMax);
   const drawn = Array.from({ length }, (_, at) => {
     const data = { fate: drawOne(random, fates), body: drawValue(random, bodyBytesMax / length) };
