@@ -37,7 +37,9 @@ const shiftRuns = 4;
 const shiftMsMax = 15_000;
 /** Producers pause above this many due jobs, behind which a retry would wait. */
 const backlogMax = 16;
-const jobMsMax = 300;
+/** Some jobs run for long enough that another worker could take them. */
+const jobMsMin = 50;
+const jobMsMax = 4_000;
 
 export const queue: Workload<JobEntry> = {
   lanes: 2,
@@ -56,7 +58,7 @@ export const queue: Workload<JobEntry> = {
       let runs = 0;
       const pause = () => {
         runs++;
-        return lane.sleep(drawBetween(lane.random, 1, jobMsMax));
+        return lane.sleep(drawBetween(lane.random, jobMsMin, jobMsMax));
       };
       const shift = async (): Promise<void> => {
         for (let ms = 0; ms < shiftMsMax && runs < shiftRuns; ms += shiftMs)
