@@ -40,6 +40,8 @@ export interface ClusterStoreDeps {
   readonly archive: ArchiveBinding;
   readonly recovery: RecoveryReport;
   readonly findings: readonly string[];
+  /** Findings about nodes that have rejoined empty. The store removes them once it is whole. */
+  readonly rejoins: string[];
   /** Closes the nodes and their shared resources. */
   readonly shutDown: () => Promise<void>;
 }
@@ -130,7 +132,7 @@ export class ClusterStore extends RoutedStore {
 
   health(): Health {
     const { cluster } = this;
-    const { backend, slots, options } = this.#deps;
+    const { backend, slots, options, rejoins } = this.#deps;
     const notes = [...this.#deps.findings, ...this.archive.findings];
     const { name } = backend.kernel.kernel;
     const caveats = [
@@ -144,7 +146,11 @@ export class ClusterStore extends RoutedStore {
       shards: cluster.numbers.map((shard) => ({ shard, members, epoch: 0 })),
     });
     const areWritesHeld = this.archive.holdsWrites;
-    return judge({ kind: 'cluster', nodes, shards, areWritesHeld, embedded: { notes, caveats } });
+    const report = { kind: 'cluster', nodes, shards, areWritesHeld } as const;
+    const health = judge({ ...report, embedded: { notes, caveats } });
+    if (health.verdict === 'healthy') rejoins.length = 0;
+    if (rejoins.length === 0) return health;
+    return judge({ ...report, embedded: { notes: [...rejoins, ...notes], caveats } });
   }
 
   override async close(): Promise<void> {

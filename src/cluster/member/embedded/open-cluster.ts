@@ -121,6 +121,7 @@ async function openAll(
     archive,
     recovery: recoveryReport(cluster, backend.clock.monotonicMs() - beganMs),
     findings,
+    rejoins: start.rejoins,
     shutDown: () => undo.run(),
   });
   await store.whenServed();

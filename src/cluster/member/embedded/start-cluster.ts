@@ -74,6 +74,8 @@ interface StartAttempt {
  * keeps each until its work is done.
  */
 export class ClusterStart {
+  /** A sentence for each node that has rejoined empty. */
+  readonly rejoins: string[] = [];
   readonly #deps: ClusterStartDeps;
   readonly #changes = new Waiters();
   readonly #reserves: NodeReserves;
@@ -348,7 +350,7 @@ export class ClusterStart {
       }
       const aside = `${nodeFolder(options.location, node)}/${lostName}`;
       const kept = backend.fileSystem.stat(aside) === null ? '' : `; its old files lie in ${aside}`;
-      findings.push(`Node ${node} came back without its data (${why})${kept}.`);
+      this.rejoins.push(`Node ${node} came back without its data (${why})${kept}.`);
     }
     for (const { node, why } of away) {
       findings.push(`Node ${node} takes no part, since its folder cannot be used: ${why}`);

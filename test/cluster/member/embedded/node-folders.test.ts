@@ -124,6 +124,7 @@ for (const [what, befall, why] of losses) {
     assert.not.match(store.health().findings[0] ?? '', /backup/);
     assert.equal(await whenWhole(store), [1, 2, 1]);
     assert.ok(disk.fileSystem.list(`${own}/lost/1`).includes('shards'));
+    while (store.health().verdict !== 'healthy') await new Promise(setImmediate);
     await store.close();
   });
 }
