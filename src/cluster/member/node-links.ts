@@ -103,6 +103,8 @@ export interface NodeOwner {
   committed(group: number): number | null;
   /** Called when the node cannot use its data and requests a new incarnation. */
   rejoins(why: string): void;
+  /** Why the node has lost its data. The owner may have emptied the folder before the start. */
+  readonly lostBecause?: string | null;
   /** Called when the node's replicas have started, and each has a journal. */
   started(): void;
 }

@@ -46,7 +46,7 @@ import { shardFolder } from './node-folder.js';
 import { portsOf } from './sealed-file.js';
 import type { LogOnDisk } from './shards/lagging-members.js';
 import { NodeMemory } from './shards/node-memory.js';
-import { hasEntries, ReplicaHost, type ReplicaHostOptions } from './shards/replica-host.js';
+import { ReplicaHost, type ReplicaHostOptions } from './shards/replica-host.js';
 import {
   lacksTable,
   type PreparedReplica,
@@ -107,29 +107,12 @@ async function openNode(options: ClusterNodeOptions, undo: Undo): Promise<Cluste
   log.limitMemory(backend.memory.logRingBytes, backend.discard);
   const openHost = async (group: number): Promise<ReplicaHost> => {
     const setting = settingOf(options, identity, group);
-    const journal = recovered.get(group);
-    const found = prepared[group] ?? null;
-    if (found === null) refuseMissingState(setting, journal);
-    // If the log begins after the state's applied index, a snapshot covers the gap.
-    const isWhole = found && found.prepared.meta.appliedIndex >= (journal?.baseIndex ?? 0);
-    const awaitsPeer =
-      found !== null &&
-      journal !== undefined &&
-      journal.membership.members.length > 1 &&
-      lacksTable(backend, found, journal.baseIndex);
-    const whole =
-      found === null || isWhole || awaitsPeer || journal === undefined || !hasEntries(journal)
-        ? found
-        : await prepareOrSalvage(backend, setting, journal.baseIndex);
-    // A state that ends before the log has only taken the place of the damaged one.
-    const first = found?.prepared.rebuilt ?? null;
-    const salvaged = first && { ...first, from: 'its sound blocks or from other replicas' };
-    const rebuilt = awaitsPeer
-      ? salvaged
-      : (whole?.prepared.rebuilt ?? (isWhole ? first : salvaged));
-    const state = { wasMissing: true, ...found?.prepared, rebuilt };
-    const hasWrites = journal !== undefined && journal.commitIndex > 0;
-    stateRepairs(setting.directory, state, hasWrites).forEach(backend.events.repaired);
+    const whole = await reachJournal(
+      backend,
+      setting,
+      prepared[group] ?? null,
+      recovered.get(group),
+    );
     return createHost(options, shared, { setting, prepared: whole }, group, { log, report });
   };
   for (const group of prepared.keys()) hosts.push(await openHost(group));
@@ -153,6 +136,32 @@ function openIdentity({ backend, directory, clusterId }: ClusterNodeOptions): Id
   const { nodeId, clusterId: found, repaired } = openFolder(backend, folder, clusterId);
   if (repaired > 0) backend.events.repaired(copyRepair('identity', `${directory}/${identityName}`));
   return { clusterId: found, nodeId };
+}
+
+/** Replaces a state that ends before its journal begins, and records the repairs of this start. */
+async function reachJournal(
+  backend: Backend,
+  setting: ComputeTarget,
+  found: PreparedReplica | null,
+  journal: RecoveredGroup | undefined,
+): Promise<PreparedReplica | null> {
+  if (found === null) refuseMissingState(setting, journal);
+  let reached = found;
+  let rebuilt = found?.prepared.rebuilt ?? null;
+  if (found && journal && found.prepared.meta.appliedIndex < journal.baseIndex) {
+    // The first rebuild has only put an empty state in the place of the damaged one.
+    rebuilt &&= { ...rebuilt, from: 'its sound blocks or from other replicas' };
+    // With peers, the host restores the state while the node already votes.
+    const hasPeers = journal.membership.members.length > 1;
+    if (!hasPeers || !lacksTable(backend, found, journal.baseIndex)) {
+      reached = await prepareOrSalvage(backend, setting, journal.baseIndex);
+      rebuilt = reached.prepared.rebuilt ?? rebuilt;
+    }
+  }
+  const state = { wasMissing: true, ...found?.prepared, rebuilt };
+  const hasWrites = journal !== undefined && journal.commitIndex > 0;
+  stateRepairs(setting.directory, state, hasWrites).forEach(backend.events.repaired);
+  return reached;
 }
 
 /** The last start in which the node may have voted. A refused open counts a boot, but no start. */

@@ -44,7 +44,7 @@ export interface LinkedDescription extends Identity {
   readonly groups: readonly TableGroup[];
   /** Tells copies for other nodes apart, whose files have the same names. */
   readonly copyId?: number;
-  /** Of a replica: a second copy of the shard's own records, as a RangePage in base64. */
+  /** Of a replica: a second copy of the shard's own records, as a RepairPage in base64. */
   readonly shardRecords?: string | undefined;
 }
 

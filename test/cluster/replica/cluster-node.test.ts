@@ -22,6 +22,7 @@ import {
   validateOptions,
 } from '../../../src/runtime/config/index.js';
 import { createClusterBackends } from '../../../src/store/core/backend/backend-node.js';
+import { rejoins } from '../../fixtures/state-repairs.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 
 const bytes = (text: string): Buffer => Buffer.from(text);
@@ -155,7 +156,7 @@ test('files of an older incarnation are set aside, and the node joins anew', asy
   await whole(store);
   assert.is(store.status().groups?.[1]?.replicas[1]?.incarnation, 3);
   assert.ok(existsSync(join(own, 'lost', '1', 'superblock')), 'what was there is kept');
-  assert.match(store.health().findings.join(), /Node 2 came back without its data/);
+  assert.match((await rejoins(store)).join(), /node-2: the node starts empty/);
   await store.close();
 });
 
@@ -175,7 +176,7 @@ test("yesterday's files of one node are noticed, of all nodes are taken", async 
   restore('node-1');
   const third = await openIn(location);
   assert.equal(await missing(third, 40), []);
-  assert.match(third.health().findings.join(), /Node 1 came back .*an older copy, of start/);
+  assert.match((await rejoins(third)).join(), /node-1: .*an older copy, of start/);
   await whole(third);
   await third.close();
   restore('node-2', 'node-3');

@@ -23,8 +23,10 @@ export function whyNotVoters({ cluster }: ClusterStore): string | null {
 
 /** A quorum's verdict that this replica's state differs, or null. */
 export function whyNotAgreed({ cluster }: ClusterStore): string | null {
-  const findings = cluster.runningHosts().flatMap((host) => host.findings);
-  return findings.find((finding) => finding.includes('have another state')) ?? null;
+  const sentences = cluster.runningHosts().flatMap(({ findings, backend }) => {
+    return [...findings, ...backend.events.all.map(({ message }) => message)];
+  });
+  return sentences.find((one) => one.includes('have another state')) ?? null;
 }
 
 /**

@@ -147,7 +147,8 @@ export class PlaceFinder {
         if (!(await this.#join(step.why))) return false;
         if (record.membership.self.incarnation > 1) {
           const kind = damage === null ? 'rejoin' : 'folder';
-          const what = `the node starts empty, and copies from the others: ${step.why}`;
+          const why = environment.owner?.lostBecause ?? step.why;
+          const what = `the node starts empty, and copies from the others: ${why}`;
           environment.events.repaired({ kind, path: folder.directory, what });
         }
         return true;

@@ -1,10 +1,15 @@
-/** The bodies of the messages `rangeQuery` and `rangeAnswer`, as runtime/codec encodes them. */
-
+/**
+ * The bodies of the messages `rangeQuery` and `rangeAnswer`.
+ *
+ *   | kind u8 | the fields of that kind |
+ *
+ * Kinds count from 1. Kinds and fields have the order of the codecs below.
+ */
 import { invalidMessage } from '../../../runtime/base/index.js';
 import { bytes, fields, kindsOf, listOf, varint } from '../../../runtime/codec/index.js';
 import {
-  type RangePage,
   type RangeSummary,
+  type RepairPage,
   rangePageCodec,
   rangeSummaryCodec,
   type StoredRange,
@@ -22,7 +27,7 @@ export type RangeAnswer =
   | { readonly kind: 'stateless' }
   /** It can give all keys outside `ranges` at `index`, which is 0 while it can give none. */
   | { readonly kind: 'doubts'; readonly index: number; readonly ranges: readonly StoredRange[] }
-  | { readonly kind: 'page'; readonly page: RangePage };
+  | { readonly kind: 'page'; readonly page: RepairPage };
 
 const unknownKind = (kind: number) => invalidMessage('A message', `its kind ${kind} is unknown`);
 

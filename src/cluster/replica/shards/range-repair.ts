@@ -17,7 +17,7 @@ import { pause, type TimerHandle } from '../../../runtime/io/index.js';
 import {
   asDamaged,
   bytesOfRecords,
-  type RangePage,
+  type RepairPage,
   rangesText,
   readMeta,
   type StoredRange,
@@ -182,7 +182,7 @@ export class RangeRepair {
     return taken;
   }
 
-  async #askPage(peer: number, range: StoredRange, index: number): Promise<RangePage | null> {
+  async #askPage(peer: number, range: StoredRange, index: number): Promise<RepairPage | null> {
     const { backend, setting, exchange } = this.#deps;
     const summary = await backend.compute('summarize-range', { ...setting, range });
     for (let attempt = 0; attempt < limits.rangePageAttemptsMax; attempt++) {

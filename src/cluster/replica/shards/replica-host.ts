@@ -90,7 +90,7 @@ const scarceChecksMin = 2;
 
 /**
  * Invariants: at most one replica is open; `#changes` serializes every opening and replacement of
- * it; a failed state does not lead, unless it is only stalled; nor does a state that `#feed` serves.
+ * it; a failed state does not lead, unless it is only stalled; no state leads while `#feed` is set.
  */
 export class ReplicaHost implements GroupListener {
   readonly #options: ReplicaHostOptions;
@@ -769,7 +769,7 @@ export class ReplicaHost implements GroupListener {
   }
 }
 
-export function hasEntries({ baseIndex, blocks }: RecoveredGroup): boolean {
+function hasEntries({ baseIndex, blocks }: RecoveredGroup): boolean {
   return baseIndex > 0 || blocks.length > 0;
 }
 

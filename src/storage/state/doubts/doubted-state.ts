@@ -46,7 +46,7 @@ import {
   valueBytes,
 } from '../records/state-record.js';
 import { BlobReference } from '../records/stored-value.js';
-import { type RangePage, recordsIn } from './range-pages.js';
+import { type RepairPage, recordsIn } from './range-pages.js';
 
 const allUserKeys = { from: new Uint8Array(0), to: userKeysEnd };
 
@@ -86,7 +86,7 @@ export class DoubtedState {
   }
 
   /** Takes a page, unless none of it is in doubt. Throws THEMIS_STATE_CORRUPT. */
-  async apply(page: RangePage): Promise<void> {
+  async apply(page: RepairPage): Promise<void> {
     const { ranges, aheadUntil } = this.#doubts;
     assert(page.index >= this.#meta.appliedIndex, 'a page has every write that the state has');
     if (!ranges.some((range) => overlap(range, page))) return;

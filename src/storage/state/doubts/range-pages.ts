@@ -18,7 +18,7 @@ import { toStoredKey, toUserKey, userKeysEnd } from '../records/state-key.js';
 import { checkCurrent, recordVersion } from '../records/state-record.js';
 import { pagesOf } from '../records/store-cursor.js';
 
-export interface StoredRecord {
+export interface KeyedRecord {
   readonly key: Uint8Array;
   readonly record: Uint8Array;
 }
@@ -35,11 +35,11 @@ export interface RangeSummary {
 }
 
 interface ChangedChunk extends StoredRange {
-  readonly records: readonly StoredRecord[];
+  readonly records: readonly KeyedRecord[];
 }
 
 /** At `index`, the range was as summarized, except in the changed chunks. */
-export interface RangePage extends StoredRange {
+export interface RepairPage extends StoredRange {
   readonly index: number;
   readonly changed: readonly ChangedChunk[];
 }
@@ -49,9 +49,9 @@ export const rangeSummaryCodec = fields<RangeSummary>({
   chunks: listOf(fields<HashedChunk>({ to: bytes, hash: bytes })),
 });
 
-const recordsCodec = listOf(fields<StoredRecord>({ key: bytes, record: bytes }));
+const recordsCodec = listOf(fields<KeyedRecord>({ key: bytes, record: bytes }));
 
-export const rangePageCodec = fields<RangePage>({
+export const rangePageCodec = fields<RepairPage>({
   from: bytes,
   to: bytes,
   index: varint,
@@ -71,7 +71,7 @@ export async function* recordsIn(
   }
 }
 
-export function bytesOfRecords(records: readonly StoredRecord[]): number {
+export function bytesOfRecords(records: readonly KeyedRecord[]): number {
   return records.reduce((sum, { key, record }) => sum + key.length + record.length, 0);
 }
 
@@ -86,7 +86,7 @@ export async function summarizeRange(
   range: StoredRange,
 ): Promise<RangeSummary> {
   const chunks: HashedChunk[] = [];
-  let records: StoredRecord[] = [];
+  let records: KeyedRecord[] = [];
   let hashedBytes = 0;
   for await (const stored of recordsIn(store, range)) {
     const chunkBytes = bytesOfRecords(records);
@@ -107,7 +107,7 @@ export function readRangePage(
   store: KeyValueStore,
   kernel: Kernel,
   summary: RangeSummary,
-): Promise<RangePage> {
+): Promise<RepairPage> {
   return atOneIndex(store, kernel, async (state) => {
     const changed: ChangedChunk[] = [];
     let to = summary.from;
@@ -127,10 +127,10 @@ export function readRangePage(
  * The last reserved keys, as many as fit the limit. Among them are the shard's slots and its open
  * transactions, without which a replica can serve no key.
  */
-export function readShardRecords(store: KeyValueStore, kernel: Kernel): Promise<RangePage> {
+export function readShardRecords(store: KeyValueStore, kernel: Kernel): Promise<RepairPage> {
   return atOneIndex(store, kernel, async (state) => {
     const range = { from: toStoredKey(reservedKeysStart), to: userKeysEnd };
-    const records: StoredRecord[] = [];
+    const records: KeyedRecord[] = [];
     let leftBytes: number = limits.shardRecordsBytesMax;
     for await (const stored of recordsIn(state, range, true)) {
       checkCurrent(kernel, toUserKey(stored.key), stored.record);
@@ -148,8 +148,8 @@ export function readShardRecords(store: KeyValueStore, kernel: Kernel): Promise<
 async function atOneIndex(
   store: KeyValueStore,
   kernel: Kernel,
-  read: (state: KeyValueSnapshot) => Promise<Omit<RangePage, 'index'>>,
-): Promise<RangePage> {
+  read: (state: KeyValueSnapshot) => Promise<Omit<RepairPage, 'index'>>,
+): Promise<RepairPage> {
   const state = store.snapshot();
   try {
     const { appliedIndex: index } = await readMeta(state, kernel);
@@ -166,7 +166,7 @@ async function* readChunks(state: KeyValueSnapshot, kernel: Kernel, summary: Ran
     let { from } = summary;
     let next = await all.next();
     for (const { to, hash } of summary.chunks) {
-      const records: StoredRecord[] = [];
+      const records: KeyedRecord[] = [];
       let readBytes = 0;
       for (; !next.done && compareKeys(next.value.key, to) < 0; next = await all.next()) {
         const { key, record } = next.value;
@@ -186,7 +186,7 @@ async function* readChunks(state: KeyValueSnapshot, kernel: Kernel, summary: Ran
   }
 }
 
-function hashRecords(kernel: Kernel, records: readonly StoredRecord[]): Uint8Array {
+function hashRecords(kernel: Kernel, records: readonly KeyedRecord[]): Uint8Array {
   const crc = (part: Uint8Array): number => kernel.crc32c(part, 0, part.length, 0);
   const hash = new StateHash();
   for (const { key, record } of records) {

@@ -3,7 +3,8 @@
  * the state (FF 'd'), so they change in one batch with the keys. The record counts only while the
  * meta record has `doubtedStateFormat`, which releases without doubts refuse.
  *
- *   crc u32 | aheadUntil | number of ranges | for each: from, to, hidesOlder u8, newestVersion
+ *   record   | crc u32 | aheadUntil | count | range ... |
+ *   range    | from | to | hidesOlder u8 | newestVersion |
  *
  * Numbers are varints, and each key follows its length. The crc covers the rest.
  */

@@ -5,8 +5,8 @@ import {
   asidePath,
   DoubtedState,
   type KeyValueStore,
-  type RangePage,
   type RangeSummary,
+  type RepairPage,
   readRangePage,
   type StoredRange,
   summarizeRange,
@@ -38,7 +38,7 @@ export const replicaRepairTasks = {
   'read-range-page': (query: SnapshotOwner & { summary: RangeSummary }, deps: StateReadDeps) =>
     withState(query, deps, (store) => readRangePage(store, deps.kernel, query.summary)),
 
-  'apply-range-page': (order: SnapshotOwner & { page: RangePage }, deps: StateReadDeps) =>
+  'apply-range-page': (order: SnapshotOwner & { page: RepairPage }, deps: StateReadDeps) =>
     withState(order, deps, async (store) => {
       const state = await DoubtedState.read(store, deps.kernel);
       await state.apply(order.page);

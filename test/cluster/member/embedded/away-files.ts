@@ -11,6 +11,7 @@ import {
   clusterOptions,
   newDisk,
 } from '../../../api/database/cluster-world.js';
+import { rejoins } from '../../../fixtures/state-repairs.js';
 import type { HurriedWorld } from './hurried-world.js';
 
 /** Each picks from the log's files, oldest first, or names folders of a shard. */
@@ -131,6 +132,7 @@ export class AwayFiles {
       keys = await write(again, keys, 1);
       await this.#close(again);
       assert.not.match(findings, /without its data|takes no part/);
+      assert.equal(await rejoins(again), []);
       if (store === null) assert.not.match(findings, /damage/i);
     }
   }

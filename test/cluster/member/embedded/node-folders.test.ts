@@ -34,6 +34,7 @@ import {
 } from '../../../api/database/cluster-world.js';
 import { FaultyFileSystem } from '../../../doubles/index.js';
 import { codeOfFailure } from '../../../fixtures/failures.js';
+import { rejoins } from '../../../fixtures/state-repairs.js';
 
 const release = holdProcess();
 test.after(release);
@@ -119,9 +120,10 @@ for (const [what, befall, why] of losses) {
     const disk = copyOf(await closed);
     befall(disk);
     const store = await openOnDisk(disk, clusterOptions());
-    assert.match(store.health().findings[0] ?? '', /Node 2 came back without its data/);
-    assert.match(store.health().findings[0] ?? '', why);
-    assert.not.match(store.health().findings[0] ?? '', /backup/);
+    const [event = ''] = await rejoins(store);
+    assert.match(event, /node-2: the node starts empty/);
+    assert.match(event, why);
+    assert.not.match(store.health().findings.join(), /backup/);
     assert.equal(await whenWhole(store), [1, 2, 1]);
     assert.ok(disk.fileSystem.list(`${own}/lost/1`).includes('shards'));
     while (store.health().verdict !== 'healthy') await new Promise(setImmediate);
@@ -437,10 +439,10 @@ test('incarnations that format 1 used up are not given again', async () => {
   assert.ok(manifest);
   writeCluster(ports, '/cluster', { ...manifest, incarnations: [1, 3, 1] });
   toFormat1(disk);
-  for (const findings of [1, 0]) {
+  for (const count of [1, 0]) {
     const store = await openOnDisk(disk, clusterOptions());
     assert.equal(await whenWhole(store), [1, 3, 1]);
-    assert.is(store.health().findings.length, findings);
+    assert.is((await rejoins(store)).length, count);
     await store.close();
   }
 });
