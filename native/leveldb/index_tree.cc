@@ -10,11 +10,11 @@
 #pragma GCC diagnostic ignored "-Wunused-parameter"
 
 #include "db/dbformat.h"
+#include "index_node.h"
 #include "table/block.h"
 #include "table/format.h"
 #include "util/coding.h"
 #include "util/crc32c.h"
-#include "util/hash.h"
 
 namespace themis::store {
 
@@ -33,45 +33,13 @@ namespace {
 constexpr size_t kNodeBytes = 640;
 // However long the keys are. So no table reaches the greatest height.
 constexpr size_t kChildrenMin = 4;
-constexpr size_t kHeights = 16;
 // The cache's entry and bucket, the node's trailer, and malloc's share of both allocations.
 constexpr size_t kCachedNodeBytes = 160;
 
-constexpr size_t kNodeHeaderBytes = 21;
-constexpr size_t kChildBytes = 12;
-constexpr size_t kStampBytes = 4;
-constexpr uint32_t kWholeKey = 1u << 31;
-// Sequence and type, at the end of an internal key.
-constexpr size_t kTagBytes = 8;
-
 // About 1 % of false positives.
 constexpr size_t kFilterBitsPerKey = 10;
-constexpr int kFilterProbes = 6;
-constexpr uint32_t kHashSeed = 0x54484d53;
-
-uint32_t hash_of(Slice user_key) {
-  return leveldb::Hash(user_key.data(), user_key.size(), kHashSeed);
-}
-
-// Whether `probe` is true for all bits of a key, each given as a byte's index and a mask.
-template <typename Probe>
-bool probe_filter(uint32_t hash, size_t filter_bytes, Probe probe) {
-  constexpr uint64_t kGoldenRatio = 0x9e3779b97f4a7c15;
-  uint64_t mixed = hash;
-  for (int i = 0; i < kFilterProbes; i += 1) {
-    mixed = (mixed ^ (mixed >> 29)) * kGoldenRatio;
-    const uint64_t bit = ((mixed >> 32) * (filter_bytes * 8)) >> 32;
-    if (!probe(bit / 8, 1 << (bit % 8))) return false;
-  }
-  return true;
-}
 
 size_t filter_bytes_for(size_t keys) { return (keys * kFilterBitsPerKey + 7) / 8; }
-
-size_t shared_bytes(Slice one, Slice other) {
-  const size_t most = std::min(one.size(), other.size());
-  return std::mismatch(one.data(), one.data() + most, other.data()).first - one.data();
-}
 
 // The bytes that the user keys in the bounds of these children begin with.
 template <typename Children>
@@ -81,71 +49,6 @@ size_t prefix_bytes_of(const Children& children) {
   };
   return shared_bytes(user_key(children.front()), user_key(children.back()));
 }
-
-// A view of a node's bytes.
-struct Node {
-  uint32_t count() const { return DecodeFixed32(bytes + 8); }
-  uint32_t filter_bytes() const { return DecodeFixed32(bytes + 16); }
-  uint8_t height() const { return static_cast<uint8_t>(bytes[20]); }
-  Slice prefix() const { return Slice(entry(count()), DecodeFixed32(bytes + 12)); }
-
-  BlockHandle child(uint32_t at) const {
-    const uint32_t start = at == 0 ? 0 : DecodeFixed32(entry(at - 1));
-    BlockHandle handle;
-    handle.set_offset(DecodeFixed64(bytes) + start);
-    handle.set_size(DecodeFixed32(entry(at)) - start - leveldb::kBlockTrailerSize);
-    return handle;
-  }
-  Slice stamp(uint32_t at) const { return Slice(entry(at) + 8, kStampBytes); }
-
-  // The first child whose bound admits an internal key; count() if there is none.
-  uint32_t find(Slice key) const {
-    const Slice shared = prefix();
-    Slice rest = ExtractUserKey(key);
-    if (!rest.starts_with(shared)) return rest.compare(shared) < 0 ? 0 : count();
-    rest.remove_prefix(shared.size());
-    const uint64_t tag = DecodeFixed64(key.data() + key.size() - kTagBytes);
-    const char* const bounds = shared.data() + shared.size();
-    uint32_t low = 0, high = count();
-    while (low < high) {
-      const uint32_t at = (low + high) / 2, start = bound_start(at);
-      const bool is_whole = is_whole_key(at);
-      const Slice bound(bounds + start, bound_start(at + 1) - start - (is_whole ? kTagBytes : 0));
-      const int order = rest.compare(bound);
-      // The versions of a key descend.
-      const bool admits = order < 0 || (order == 0 && is_whole &&
-                                        tag >= DecodeFixed64(bound.data() + bound.size()));
-      if (admits) high = at;
-      else low = at + 1;
-    }
-    return low;
-  }
-
-  bool may_have(Slice key) const {
-    const char* const filter = prefix().data() + prefix().size() + bound_start(count());
-    return probe_filter(hash_of(ExtractUserKey(key)), filter_bytes(),
-                        [filter](size_t at, int mask) { return (filter[at] & mask) != 0; });
-  }
-
-  // A block of another kind passes its checksum too, as when a table has another table's file.
-  bool is_well_formed(uint64_t size) const {
-    if (size < kNodeHeaderBytes || count() == 0 || height() >= kHeights) return false;
-    const uint64_t entries_end = kNodeHeaderBytes + uint64_t{count()} * kChildBytes;
-    if (entries_end > size || (height() == 0 && filter_bytes() == 0)) return false;
-    for (uint32_t at = 0; at < count(); at += 1) {
-      if (bound_start(at + 1) < bound_start(at) + (is_whole_key(at) ? kTagBytes : 0)) return false;
-    }
-    return entries_end + prefix().size() + bound_start(count()) + filter_bytes() == size;
-  }
-
-  const char* entry(uint32_t at) const { return bytes + kNodeHeaderBytes + at * kChildBytes; }
-  bool is_whole_key(uint32_t at) const { return (DecodeFixed32(entry(at) + 4) & kWholeKey) != 0; }
-  uint32_t bound_start(uint32_t at) const {
-    return at == 0 ? 0 : DecodeFixed32(entry(at - 1) + 4) & ~kWholeKey;
-  }
-
-  const char* bytes;
-};
 
 // A node that is in use. It owns its bytes unless it has an entry in the cache.
 struct HeldNode : Node {
@@ -249,6 +152,21 @@ struct OpenTree : IndexTree {
   leveldb::Iterator* new_scan(bool fills_cache) const override;
   leveldb::Iterator* new_lookup() const override;
 
+  bool copy_node(const Node* parent, uint32_t at, std::string& copy) const override {
+    if (parent == nullptr) {
+      copy.assign(root.bytes, root.size());
+      return true;
+    }
+    const BlockHandle handle = parent->child(at);
+    HeldNode node;
+    const bool is_held = nodes.look_up(handle.offset(), node) ||
+                         read_node(file, handle, parent->stamp(at), node).ok();
+    if (!is_held) return false;
+    copy.assign(node.bytes, node.size());
+    nodes.release(node);
+    return Node{copy.data()}.height() + 1 == parent->height();
+  }
+
   leveldb::RandomAccessFile* const file;
   const TableNodes nodes;
   const HeldNode root;
@@ -271,9 +189,12 @@ class Cursor : public leveldb::Iterator {
   void SeekToFirst() override { seek(first); }
   void SeekToLast() override { seek(last); }
   void Seek(const Slice& key) override {
-    seek([this, &key](const Node& node) {
-      const bool is_ruled_out = is_filtered_ && node.height() == 0 && !node.may_have(key);
-      return is_ruled_out ? node.count() : node.find(key);
+    const Slice user_key = ExtractUserKey(key);
+    const uint64_t tag = DecodeFixed64(user_key.data() + user_key.size());
+    seek([&](const Node& node) {
+      const bool is_ruled_out =
+          is_filtered_ && node.height() == 0 && !node.may_have(hash_of(user_key));
+      return is_ruled_out ? node.count() : node.find(user_key, tag);
     });
   }
 

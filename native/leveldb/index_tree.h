@@ -90,6 +90,8 @@ class NodeCache {
   const uint64_t id;
 };
 
+struct Node;
+
 class IndexTree {
  public:
   virtual ~IndexTree() = default;
@@ -104,6 +106,9 @@ class IndexTree {
   virtual leveldb::Iterator* new_scan(bool fills_cache) const = 0;
   // Its Seek also ends without a block if the filter rules the key out.
   virtual leveldb::Iterator* new_lookup() const = 0;
+
+  // Copies a verified child of `parent`, or without one the root. False if it cannot be read.
+  virtual bool copy_node(const Node* parent, uint32_t at, std::string& copy) const = 0;
 };
 
 }  // namespace themis::store

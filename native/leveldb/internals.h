@@ -1,4 +1,4 @@
-// Private members of LevelDB, which patches/01-internals.patch opens to this file.
+// Private members of LevelDB, which the patches 01 and 80 open to this file.
 #pragma once
 
 #include "leveldb.h"
@@ -9,6 +9,7 @@
 
 #include "db/db_impl.h"
 #include "db/memtable.h"
+#include "db/table_cache.h"
 #include "db/version_set.h"
 #include "util/mutexlock.h"
 
@@ -18,15 +19,24 @@ using leveldb::DBImpl;
 using leveldb::MemTable;
 using leveldb::VersionSet;
 
-// All but the first two need the lock.
 struct Internals {
   static leveldb::port::Mutex& lock(DBImpl& db) { return db.mutex_; }
+  static leveldb::TableCache& open_tables(DBImpl& db) { return *db.table_cache_; }
+  static const std::vector<leveldb::FileMetaData*>& tables(leveldb::Version& version, int level) {
+    return version.files_[level];
+  }
   // All versions and tombstones, with internal keys.
   static leveldb::Iterator* entries(DBImpl& db, const leveldb::ReadOptions& options) {
     leveldb::SequenceNumber sequence;
     uint32_t seed;
     return db.NewInternalIterator(options, &sequence, &seed);
   }
+
+  using ListNode = MemTable::Table::Node;
+  static ListNode* list_head(MemTable& table) { return table.table_.head_; }
+  static int list_height(MemTable& table) { return table.table_.GetMaxHeight(); }
+
+  // The others need the lock.
   static leveldb::SequenceNumber oldest_reader(DBImpl& db) {
     return db.snapshots_.empty() ? db.versions_->LastSequence() : db.snapshots_.oldest()->number_;
   }

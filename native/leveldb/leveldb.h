@@ -19,6 +19,8 @@
 #include "leveldb/options.h"
 #include "leveldb/value_sink.h"
 #include "leveldb/write_batch.h"
+// A patch makes it a member of MemTable.
+#include "memtable_index.h"
 
 #ifdef _WIN32
 #include "../windows/calls.h"

@@ -18,6 +18,38 @@ namespace themis::store {
 inline constexpr uint32_t kNone = UINT32_MAX;
 inline constexpr size_t kHeaderBytes = 8;
 
+// Iterates over entries, checking their lengths.
+class Entries {
+ public:
+  explicit Entries(leveldb::Slice bytes) : at_(bytes.data()), left_(bytes.size()) {}
+
+  bool next() {
+    if (left_ < kHeaderBytes) return false;
+    const uint32_t key_bytes = leveldb::DecodeFixed32(at_);
+    const uint32_t value_bytes = leveldb::DecodeFixed32(at_ + 4);
+    has_value = value_bytes != kNone;
+    const size_t bytes = kHeaderBytes + size_t{key_bytes} + (has_value ? value_bytes : 0);
+    if (left_ < bytes) return false;
+    key = leveldb::Slice(at_ + kHeaderBytes, key_bytes);
+    value = leveldb::Slice(at_ + kHeaderBytes + key_bytes, has_value ? value_bytes : 0);
+    at_ += bytes;
+    left_ -= bytes;
+    return true;
+  }
+
+  leveldb::Status status() const {
+    if (left_ == 0) return leveldb::Status::OK();
+    return leveldb::Status::InvalidArgument("an entry ends too late");
+  }
+
+  leveldb::Slice key, value;
+  bool has_value = false;
+
+ private:
+  const char* at_;
+  size_t left_;
+};
+
 // Those of the first user of a folder apply.
 struct Settings {
   size_t cache;  // shared by all folders; the first one's value applies
@@ -60,7 +92,7 @@ class Store {
   // Defers the destruction to the next thread that reads or writes here: it may take LevelDB's
   // lock.
   void leave(std::shared_ptr<const void> what) const;
-  // The same for memtables and tables of peek.h, which keep files in place. Until a thread
+  // The same for memtables and tables of the reader, which keep files in place. Until a thread
   // has released them, all reads go to threads.
   void leave_parts(std::shared_ptr<const void> parts) const;
   bool has_parts_left() const;
@@ -113,8 +145,6 @@ class Scan {
   // Appends entries until there are `count` or `bytes` are exceeded, and the end of the range. A
   // call that failed may be repeated.
   leveldb::Status next(size_t count, size_t bytes, bool has_values, std::string& answer);
-  // The same on the event loop; returns the bytes in `memory`, or 0 if `next` must read them.
-  size_t peek(size_t count, char* memory, size_t capacity);
   // The part of the range that no call has returned yet.
   const Range& rest() const { return range_; }
 

@@ -4,9 +4,9 @@
 #include <set>
 
 #include "../leveldb/levels.h"
-#include "../leveldb/peek.h"
 #include "../leveldb/store.h"
 #include "leveldb_fixture.h"
+#include "queries.h"
 #include "table/format.h"
 
 namespace {
@@ -79,10 +79,9 @@ bool scan_fails(const std::shared_ptr<store::Store>& opened, int keys, bool is_r
                 size_t page) {
   store::Scan scan(std::make_shared<store::Snapshot>(opened), {"", "", false, is_reverse});
   for (int done = 0, failures = 0; failures < 2;) {
-    std::string answer(64 * KiB, '\0');
-    answer.resize(scan.peek(page, answer.data(), answer.size()));
+    std::string answer;
     // A call that failed may be repeated.
-    if (answer.empty() && !scan.next(page, SIZE_MAX, true, answer).ok()) {
+    if (!scan.next(page, SIZE_MAX, true, answer).ok()) {
       failures += 1;
       continue;
     }
@@ -93,6 +92,16 @@ bool scan_fails(const std::shared_ptr<store::Store>& opened, int keys, bool is_r
       CHECK(rest.starts_with(entry));
       rest.remove_prefix(entry.size());
     }
+  }
+  return true;
+}
+
+bool reader_gives_up(const store::Store& opened, bool is_reverse, size_t page) {
+  Queries queries;
+  store::Range range = {"", "2", true, is_reverse};
+  while (queries.slice(opened, QueryKind::kStored, range, page)) {
+    for (size_t at = 0; at < queries.count(); at += 1) CHECK(queries.value(at)[0] == 'n');
+    if (queries.has_ended()) return false;
   }
   return true;
 }
@@ -112,6 +121,7 @@ CASE(scans_never_give_older_entries) {
       CHECK(store::Store::open(fixture.path, {MiB, MiB, MiB, false, MiB, 100}, opened).ok());
       for (const size_t page : {1, 3, 4, 100}) {
         CHECK(scan_fails(opened, kKeys, false, page) && scan_fails(opened, kKeys, true, page));
+        CHECK(reader_gives_up(*opened, false, page) && reader_gives_up(*opened, true, page));
       }
     }
   }
@@ -565,20 +575,18 @@ CASE(threads_share_a_folder) {
   using Opened = std::shared_ptr<store::Store>;
   const std::function<void(const Opened&, int)> calls[] = {
       [&](const Opened& opened, int turn) {
-        char memory[KiB];
-        size_t length = key_of(turn % kKeys).copy(memory, sizeof memory);
+        Queries queries;
         const int least = written;
-        const store::Peeked peeked = store::peek_value(*opened, memory, sizeof memory, length);
-        CHECK(peeked != store::Peeked::kAbsent);
-        if (peeked == store::Peeked::kFound) check_value(turn % kKeys, least, {memory, length});
+        if (!queries.get(*opened, key_of(turn % kKeys))) return;
+        CHECK(queries.count() == 1);
+        check_value(turn % kKeys, least, queries.value(0));
       },
       [&](const Opened& opened, int turn) {
         const int least = written;
         store::Scan scan(std::make_shared<store::Snapshot>(opened),
                          {key_of(turn % kKeys), "", false, false});
-        std::string answer(4 * KiB, '\0');
-        answer.resize(turn % 2 == 0 ? scan.peek(5, answer.data(), answer.size()) : 0);
-        if (answer.empty()) CHECK(scan.next(5, SIZE_MAX, true, answer).ok());
+        std::string answer;
+        CHECK(scan.next(5, SIZE_MAX, true, answer).ok());
         check_value(turn % kKeys, least, answer.substr(store::kHeaderBytes + 7, 7));
       },
       [&](const Opened& opened, int turn) {

@@ -15,7 +15,7 @@ const testFiles = [
   'test/runtime/kernel/fragment-reads.test.ts',
   'test/storage/state/kv/key-value-store-leveldb.test.ts',
   'test/storage/tables/level-order.test.ts',
-  'test/storage/state/kv/peek.test.ts',
+  'test/storage/state/kv/loop-reader.test.ts',
   'test/storage/tables/table-parity.test.ts',
 ];
 

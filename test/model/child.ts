@@ -31,7 +31,7 @@ async function report(site: Site): Promise<void> {
 
 if (plan.tables !== null) useTinyTables(plan.tables);
 while (progress.lives < plan.lives) {
-  const site = await Site.open(plan, store, progress.addresses);
+  const site = await Site.open(plan, store, progress.addresses, progress.lives);
   const life = new Life(site, progress, folder);
   await life.run(() => report(site));
   const isLast = progress.lives === plan.lives - 1;

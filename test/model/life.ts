@@ -6,6 +6,7 @@ import type { RandomStream } from '../../src/runtime/io/index.js';
 import { seededRandom } from '../../src/runtime/io/time/random-seeded.js';
 import { open, restore } from '../fixtures/shipped.js';
 import { boundBefore, keyAt } from './entries.js';
+import { Orders } from './orders.js';
 import type { Plan } from './plan.js';
 import type { Progress } from './progress.js';
 import { Reader, Scan, type Span, type View } from './reader.js';
@@ -56,7 +57,8 @@ export class Life {
     await this.#settleDoubt();
     const { counts, lives } = this.#progress;
     const bytes = this.#plan.bytes / this.#plan.lives;
-    const steps = this.#steps().flatMap(([weight, run]) => Array<Step[1]>(weight).fill(run));
+    const orders = await Orders.open(this.#site.db, this.#progress, this.#random);
+    const steps = this.#steps(orders).flatMap(([weight, run]) => Array<Step[1]>(weight).fill(run));
     const waiting = new Set(this.#appointments());
     for (let part = 0; part < 1 || waiting.size > 0; part = counts.bytes / bytes - lives) {
       for (const appointment of waiting) {
@@ -107,7 +109,7 @@ export class Life {
     });
   }
 
-  #steps(): Step[] {
+  #steps(orders: Orders): Step[] {
     const [random, reader, writer] = [this.#random, this.#reader, this.#writer];
     const { keysPerCall: most, writeWeight } = this.#plan;
     return [
@@ -121,6 +123,8 @@ export class Life {
       [6, () => reader.everything(this.#latest, this.#span(most), random)],
       [1, () => reader.count(this.#latest, this.#span(4 * most), random)],
       [4, () => this.#compareUncached(this.#span(16 * most))],
+      [4, () => orders.write()],
+      [8, () => orders.compare()],
       [20, () => this.#pick([...this.#companions.keys()])?.visit?.()],
     ];
   }

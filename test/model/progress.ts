@@ -10,6 +10,8 @@ export class Progress {
   /** For the form `nodes`. */
   readonly addresses: readonly string[];
   readonly versions: Versions;
+  /** The same for the records of orders.ts, by their id. */
+  readonly orders: number[];
   readonly counts: Counts = newCounts();
   lastVersion = 0;
   /** The batch that was sent last before a kill. */
@@ -19,6 +21,7 @@ export class Progress {
     this.plan = plan;
     this.addresses = addresses;
     this.versions = new Uint32Array(plan.keys);
+    this.orders = new Array(Math.ceil(plan.keys / 20)).fill(0);
   }
 
   static load(folder: string): Progress {

@@ -1,6 +1,6 @@
 /**
- * One writer against a map, through the public API and with default options, beside long iterators,
- * snapshots, backups, clears, compactions, closes and kills. Every read is compared.
+ * One writer against a map, through the public API, beside long iterators, snapshots, backups,
+ * clears, compactions, closes and kills. Every read is compared.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

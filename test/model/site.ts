@@ -1,4 +1,4 @@
-/** A store in one of the forms, with default options, and the counts of its LevelDBs. */
+/** A store in one of the forms, and the counts of its LevelDBs. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { RunningNode, Themis } from '../../src/index.js';
@@ -25,17 +25,24 @@ export class Site {
   }
 
   /** Nodes run in this process, at `addresses`, so a kill ends all of them at once. */
-  static async open(plan: Plan, folder: string, addresses: readonly string[]): Promise<Site> {
+  static async open(
+    plan: Plan,
+    folder: string,
+    addresses: readonly string[],
+    life: number,
+  ): Promise<Site> {
+    // The smallest cache evicts blocks all the time.
+    const engine = life % 2 === 0 ? {} : { cacheBytes: 2 ** 20 };
     const { form } = plan;
     if (form !== 'nodes') {
       const options = form === 'replicas' ? { replicas: 3, shards } : kernelOption(plan);
-      return new Site(await open(folder, options), folder, []);
+      return new Site(await open(folder, { ...options, ...engine }), folder, []);
     }
     const peers = [...addresses];
     const nodes = await Promise.all(
       peers.map((listen, at) => {
         const directory = join(folder, `${at}`);
-        return startNode({ directory, listen, peers, shards, certificates: null });
+        return startNode({ directory, listen, peers, shards, engine, certificates: null });
       }),
     );
     await Promise.all(nodes.map((node) => node.whenReady()));

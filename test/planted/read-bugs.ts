@@ -2,7 +2,8 @@
 import type { PlantedBug } from './run-planted.js';
 
 const memory = 'test/store/core/backend/backend-memory.test.js';
-const scans = 'test/api/database/scan-model.test.js';
+const newest = 'test/api/database/newest-ranges.test.js';
+const queries = 'test/modules/collection/one-tick.test.js';
 const order = 'test/storage/tables/level-order.test.js';
 
 export const readBugs: readonly PlantedBug[] = [
@@ -39,28 +40,52 @@ export const readBugs: readonly PlantedBug[] = [
     expects: 'a value that rots in the state is refused',
   },
   {
-    name: 'a write does not change the ranges that are cached',
-    file: 'src/storage/state/cache/range-cache.js',
-    find: `page.write(key, kind < 0 ? null : { kind, bytes: operations, from, to });`,
-    replace: '',
-    test: scans,
-    expects: 'a scan returns what was there when it was created',
+    name: 'a put does not narrow the gaps',
+    file: 'src/storage/state/apply/pending-index.js',
+    find: `this.cache?.gaps.proposed(this.#memory, operationOffset);`,
+    replace: ``,
+    test: newest,
+    expects: 'scans and counts of the newest version',
   },
   {
-    name: 'a range is cached although it was written while it was read',
-    file: 'src/storage/state/cache/range-cache.js',
-    find: `this.#isPaused || mark !== this.#mark`,
-    replace: `this.#isPaused`,
-    test: 'test/storage/state/cache/range-cache.test.js',
-    expects: 'a page that is found is what the state has',
+    name: 'a new gap hides the puts that are only proposed',
+    file: 'src/storage/state/read/newest-ranges.js',
+    find: `let age = committed;`,
+    replace: `let age = pending.size;`,
+    test: newest,
+    expects: 'scans and counts of the newest version',
   },
   {
-    name: 'a snapshot reads ranges that were written since',
-    file: 'src/storage/state/cache/range-cache.js',
-    find: `page === undefined || page.version > version`,
-    replace: `page === undefined`,
-    test: scans,
-    expects: 'a scan returns what was there when it was created',
+    name: 'the overlay outlasts the release of its writes',
+    file: 'src/storage/state/read/pending-overlay.js',
+    find: `removals === this.#content.removals`,
+    replace: `true`,
+    test: newest,
+    expects: 'scans and counts of the newest version',
+  },
+  {
+    name: 'a cursor takes no snapshot before the next commit',
+    file: 'src/store/core/store.js',
+    find: `while (this.#unheld.length > 0)`,
+    replace: `while (false)`,
+    test: newest,
+    expects: 'scans and counts of the newest version',
+  },
+  {
+    name: 'a transaction does not track the range of a query',
+    file: 'src/protocols/transaction/transaction-attempt.js',
+    find: `begun.spans.push(span);`,
+    replace: ``,
+    test: queries,
+    expects: 'a page in a transaction conflicts',
+  },
+  {
+    name: 'a planned write that has waited is not planned again',
+    file: 'src/store/core/planned-write.js',
+    find: `shard.proposedVersion === proposedVersion`,
+    replace: `true`,
+    test: queries,
+    expects: 'saves that wait for room',
   },
   {
     name: 'a state that is rebuilt lacks the old values that open snapshots read',

@@ -15,6 +15,7 @@ export { type LeaseList, type LeaseOptions, listLeases } from './leases.js';
 export { open, opened } from './open.js';
 export { type MemoryOptions, openMemory } from './open-memory.js';
 export type { SublevelWatchOptions, WatchOptions } from './open-watch.js';
+export { type CallbackPlan, callbackPlan } from './planned-callback.js';
 export type { CompactOptions, CountOptions, RangeOptions } from './range-methods.js';
 export { RemoteThemis } from './remote-themis.js';
 export type { ProgressOptions, RepairOptions } from './repair-options.js';

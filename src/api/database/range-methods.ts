@@ -12,6 +12,7 @@ import {
   levelRange,
   type OptionsCheck,
   storedRange,
+  EntryTally,
 } from '../level/index.js';
 
 /** A range of keys, with the options of its call. */
@@ -36,8 +37,6 @@ interface Scanned {
   iterator(options: object): { nextv(size: number): Promise<unknown[]>; close(): Promise<void> };
 }
 
-const pageEntries = 4096;
-
 export async function countKeys(
   level: Scanned,
   call: OptionsCheck,
@@ -45,10 +44,12 @@ export async function countKeys(
 ): Promise<number> {
   const range = { ...countedRange(call, options), keys: false, values: false };
   for (let tries = 1; ; tries++) {
+    const tally = new EntryTally();
     let count = 0;
     try {
-      for await (const { length } of pagesOf(level.iterator(range), pageEntries)) count += length;
-      return count;
+      const pages = pagesOf(level.iterator({ ...range, tally }), limits.skippedEntriesMax);
+      for await (const { length } of pages) count += length;
+      return count + tally.unreturned;
     } catch (error) {
       // An iterator that has begun fails with the owner or node that serves it.
       const isInterrupted = count > 0 && isThemisError(error, 'THEMIS_UNAVAILABLE');

@@ -19,7 +19,13 @@ import type {
 } from 'abstract-level';
 import { type Attempt, type Isolation, nameOf } from '../../protocols/transaction/index.js';
 import { harmless, invalid, type KeyRange, must } from '../../runtime/base/index.js';
-import { checkUserKey, far, type StoreCursor } from '../../storage/state/index.js';
+import {
+  checkUserKey,
+  type EntryVisitor,
+  far,
+  type RangeQuery,
+  type StoreCursor,
+} from '../../storage/state/index.js';
 import { WaitingCursor } from '../../store/scans/index.js';
 import type { Lifetime } from '../../store/writes/index.js';
 import {
@@ -32,7 +38,9 @@ import {
   optionsOf,
   ownLevel,
   ownOptions,
+  rangeQuery,
   type SignalOptions,
+  StoreLevel,
   type Sublevel,
   storedKey,
   type TupleScanOptions,
@@ -219,6 +227,13 @@ export class Transaction<K = string, V = string> {
   ): AbstractValueIterator<TransactionLevel<K, V>, K, V> {
     const own = this.#scanning(options as AbstractValueIteratorOptions<K, V>);
     return this.#run.scope.track(this.#level.values(own));
+  }
+
+  /** @internal For modules; see `PublicStore.query`. The keys are those of the database. */
+  [rangeQuery](query: RangeQuery, visitor: EntryVisitor): boolean | Promise<boolean> {
+    const level: unknown = this.#level;
+    if (!(level instanceof StoreLevel) || !this.#run.writes.order.isIdle) return false;
+    return level[rangeQuery](query, visitor, this.#attempt);
   }
 
   /** Reads after the earlier calls of these keys. */

@@ -34,6 +34,7 @@ export {
   type PutStreamOptions,
   readsApart,
   type StreamOptions,
+  EntryTally,
 } from './level-options.js';
 export {
   type AnyLevel,
@@ -89,7 +90,9 @@ export {
   heldLeases,
   type OpenFlags,
   openedStore,
+  rangeQuery,
   runningCalls,
+  StoreLevel,
 } from './store-level.js';
 export { decodeTuple, encodeTuple, type KeyPart, type Tuple, tuplesFrom } from './tuple-keys.js';
 export type { LevelOperations, TupleScanOptions } from './typed-calls.js';

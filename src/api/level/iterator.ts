@@ -15,7 +15,7 @@ import {
 import type { PublicStore } from '../../store/contract/index.js';
 import { PinnedCursor } from '../../store/scans/index.js';
 import { type Decoder, entryFormOf, keyDecoderIn, valueDecoderIn } from './entry-form.js';
-import type { IteratorOptions } from './level-options.js';
+import { type IteratorOptions, EntryTally } from './level-options.js';
 import { onAbort } from './signals.js';
 
 type EncodedPart = Uint8Array | string | undefined;
@@ -45,6 +45,7 @@ export class ThemisIterator<Level> extends AbstractIterator<Level, Uint8Array, U
   readonly #expiries: boolean;
   readonly #signal: AbortSignal | undefined;
   readonly #snapshot: IteratorOptions['snapshot'];
+  readonly #tally: IteratorOptions['tally'];
   readonly #form: EntryForm;
   readonly #keyDecoder: Decoder;
   readonly #valueDecoder: Decoder;
@@ -74,6 +75,7 @@ export class ThemisIterator<Level> extends AbstractIterator<Level, Uint8Array, U
     this.#expiries = options.expiries === true;
     this.#signal = options.signal;
     this.#snapshot = snapshot;
+    this.#tally = options.tally instanceof EntryTally ? options.tally : undefined;
     const { keys, values } = entryFormOf(options);
     this.#form = { keys: this.#keys ? keys : 'unused', values: this.#values ? values : 'unused' };
     this.#keyDecoder = keyDecoderIn(options);
@@ -104,6 +106,8 @@ export class ThemisIterator<Level> extends AbstractIterator<Level, Uint8Array, U
   }
 
   _nextv(size: number): Promise<IteratorEntry[]> {
+    if (this.#tally !== undefined && this.limit === Number.POSITIVE_INFINITY)
+      return this.#skip(this.#tally);
     return this.#page(Math.min(size, this.limit - this.count));
   }
 
@@ -179,6 +183,14 @@ export class ThemisIterator<Level> extends AbstractIterator<Level, Uint8Array, U
     return entries.every(isWhole) ? entries : this.#wholeEntries(entries);
   }
 
+  async #skip(tally: EntryTally): Promise<IteratorEntry[]> {
+    const skipped = await this.#read((cursor) => cursor.skip());
+    this.#checkAborted();
+    if (skipped === 0) return [];
+    tally.unreturned += skipped - 1;
+    return [[undefined, undefined]];
+  }
+
   /** Returns an inline value without a promise. */
   #entryAt(at: number): IteratorEntry | undefined | Promise<IteratorEntry> {
     const entry = this.#cache[at];
@@ -203,16 +215,15 @@ export class ThemisIterator<Level> extends AbstractIterator<Level, Uint8Array, U
     return whole;
   }
 
-  async #fetch(size: number): Promise<StoredEntry[]> {
+  #read<T>(read: (cursor: PinnedCursor) => Promise<T>): Promise<T> {
     this.#checkAborted();
     this.#hasFetched = true;
     const calls = this.#store.calls ?? unmeasured;
-    const page = calls.end(
-      kinds.scan,
-      calls.begin(kinds.scan),
-      this.#cursor.nextIn(this.#form, size),
-    );
-    const read = await this.#untilAborted(page);
+    return this.#untilAborted(calls.end(kinds.scan, calls.begin(kinds.scan), read(this.#cursor)));
+  }
+
+  async #fetch(size: number): Promise<StoredEntry[]> {
+    const read = await this.#read((cursor) => cursor.nextIn(this.#form, size));
     this.#checkAborted();
     this.#isPageFull =
       read.length < size &&

@@ -33,6 +33,7 @@ export interface ClearOptions extends KeyRange, ReadOptions {
 }
 
 export interface IteratorOptions extends KeyRange, ReadOptions, FormOptions {
+  readonly tally?: EntryTally | undefined;
   readonly keys: boolean;
   readonly values: boolean;
   /** False: large values are not read, and are returned as undefined. Default true. */
@@ -62,4 +63,13 @@ export function checkStreamEncoding(level: AnyLevel, options: object): void {
   if (encoding === level.valueEncoding() || rawEncodings.has(encoding.commonName)) return;
   const message = `valueEncoding is ${encoding.commonName}; a stream carries the stored bytes. Leave it out.`;
   throw invalid(message);
+}
+
+/**
+ * An option that makes an iterator count: `nextv` returns one entry in place of many. As an option,
+ * it passes through sublevels, transactions and a deferred open.
+ */
+export class EntryTally {
+  /** Entries that were counted, and not returned. */
+  unreturned = 0;
 }

@@ -5,7 +5,7 @@
  */
 
 import { assert, harmless, type KeyRange, must, Waiters } from '../../runtime/base/index.js';
-import type { StoreCursor } from '../../storage/state/index.js';
+import { type StoreCursor, skipOf } from '../../storage/state/index.js';
 import type { Cut, ShardCut } from '../../store/contract/index.js';
 import { cutUnavailable } from './cut-errors.js';
 import type { CutTaker } from './cut-taker.js';
@@ -80,6 +80,7 @@ export class RetriedCut implements Cut {
     };
     return {
       nextv: (count) => this.#read(async (cut) => (isClosed ? [] : cursorAt(cut).nextv(count))),
+      skip: () => this.#read(async (cut) => (isClosed ? 0 : skipOf(cursorAt(cut)))),
       seek: (key) => {
         target = key;
         open?.cursor.seek(key);

@@ -1,7 +1,8 @@
 /** A router's scans and snapshots. Each reads a cut, and none shows a write called after it. */
 
 import { isLeaderLost, type KeyRange, must } from '../../runtime/base/index.js';
-import type { StoreCursor, StoreEntry } from '../../storage/state/index.js';
+import { limits } from '../../runtime/config/index.js';
+import { type StoreCursor, skipOf } from '../../storage/state/index.js';
 import type { Cut } from '../../store/contract/index.js';
 import { scanLost, snapshotClosed } from './cut-errors.js';
 import { CutMover, type CutMoverDeps } from './cut-mover.js';
@@ -81,12 +82,12 @@ export class RoutedCuts {
     let cut = take();
     let cursor = cursorOf(cut, range);
     let mayStartOver = true;
-    const nextv = async (count: number): Promise<StoreEntry[]> => {
+    const read = async <T>(count: number, step: () => Promise<T>): Promise<T> => {
       asked = count;
       try {
-        const entries = await cursor.nextv(count);
+        const result = await step();
         mayStartOver = false;
-        return entries;
+        return result;
       } catch (error) {
         if (!isLeaderLost(error)) throw error;
         await cut.taken;
@@ -96,11 +97,12 @@ export class RoutedCuts {
         cut = take();
         cursor = cursorOf(cut, range);
         if (target !== null) cursor.seek(target);
-        return nextv(count);
+        return read(count, step);
       }
     };
     return {
-      nextv,
+      nextv: (count) => read(count, () => cursor.nextv(count)),
+      skip: () => read(limits.skippedEntriesMax, () => skipOf(cursor)),
       seek: (key) => {
         target = key;
         cursor.seek(key);

@@ -12,13 +12,25 @@ import type {
   UnfinishedTransactions,
 } from '../../protocols/transaction/index.js';
 import type { KeyRange } from '../../runtime/base/index.js';
-import { harmless, isThemisError, must, ThemisError } from '../../runtime/base/index.js';
+import {
+  harmless,
+  isLeaderLost,
+  isThemisError,
+  must,
+  ThemisError,
+} from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import type { CallMeter } from '../../runtime/slo/index.js';
 import { type ByteRange, namingKey } from '../../storage/blob/index.js';
-import { BlobReference, type StoreCursor, versionFloorKey } from '../../storage/state/index.js';
+import {
+  BlobReference,
+  type EntryVisitor,
+  type RangeQuery,
+  type StoreCursor,
+  versionFloorKey,
+} from '../../storage/state/index.js';
 import type {
   BlobSource,
   DataStore,
@@ -321,6 +333,22 @@ export class RoutedStore implements DataStore {
 
   iterate(range: KeyRange, snapshot?: number): StoreCursor {
     return snapshot === undefined ? this.#cuts.scan(range) : this.#cuts.iterate(range, snapshot);
+  }
+
+  /**
+   * After the loss of a leader the caller reads again, and may then see its own later writes. The
+   * two reads that replace a join can see them anyway. A scan cannot, so only joins are answered.
+   */
+  query(query: RangeQuery, visitor: EntryVisitor): boolean | Promise<boolean> {
+    const { only } = this.#slots;
+    if (only === null || query.join === undefined) return false;
+    const confirmed = this.routeTo(only).leader.current?.query?.(query, visitor);
+    return (
+      confirmed?.then(
+        () => true,
+        (error) => (isLeaderLost(error) ? false : Promise.reject(error)),
+      ) ?? false
+    );
   }
 
   /** Returns a number that stands for one version of each shard. */

@@ -2,6 +2,7 @@
 import type { Themis, Transaction } from '../../api/database/index.js';
 import { shown } from '../../api/level/index.js';
 import { invalid, ThemisError } from '../../runtime/base/index.js';
+import type { QueryCondition } from '../../storage/state/index.js';
 import { checkName, optionsAmong } from '../common/index.js';
 import { asBuffers, type CollectionLayout, definitionsPrefix, type IndexShape } from './layout.js';
 
@@ -59,7 +60,23 @@ function parsedDefinition(bytes: Buffer): StoredDefinition {
 }
 
 /** Every write and every query of an index reads the definition, which seldom changes. */
-const lastRead = new WeakMap<CollectionLayout, readonly [Buffer, StoredDefinition]>();
+const lastRead = new WeakMap<
+  CollectionLayout,
+  QueryCondition & { readonly definition: StoredDefinition }
+>();
+
+export function isReadyIn({ indexes }: StoredDefinition, index: StoredIndex): boolean {
+  return indexes.some(({ id, state }) => id === index.id && state === 'ready');
+}
+
+/** A condition under which the index is ready: that the definition is still as it was last read. */
+export function readyCondition(
+  layout: CollectionLayout,
+  index: StoredIndex,
+): QueryCondition | null {
+  const last = lastRead.get(layout);
+  return last !== undefined && isReadyIn(last.definition, index) ? last : null;
+}
 
 /** Throws THEMIS_COLLECTION_CHANGED unless the collection exists, with the layout's key. */
 export function definitionIn(
@@ -68,14 +85,14 @@ export function definitionIn(
 ): StoredDefinition {
   if (bytes === undefined) throw definitionChanged(layout, 'was deleted; call db.collection again');
   const last = lastRead.get(layout);
-  if (last?.[0].equals(bytes)) return last[1];
+  if (last !== undefined && bytes.equals(last.value)) return last.definition;
   const definition = parsedDefinition(bytes);
   const [stored, given] = [definition, layout].map(({ key }) => JSON.stringify(key));
   if (stored !== given) {
     const advice = 'for another key, copy the records into a collection of another name';
     throw definitionChanged(layout, `has the key ${stored}, not ${given}; ${advice}`);
   }
-  lastRead.set(layout, [bytes, definition]);
+  lastRead.set(layout, { key: layout.definitionKey, value: bytes, definition });
   return definition;
 }
 

@@ -15,6 +15,7 @@
 import { randomFillSync } from 'node:crypto';
 import { encodeTuple, quotedKey } from '../../api/level/index.js';
 import { copyBytes, KiB, MiB, messageOf, ThemisError } from '../../runtime/base/index.js';
+import type { RangeQuery } from '../../storage/state/index.js';
 import { cborEncoding } from '../common/index.js';
 
 export type Fields = Readonly<Record<string, unknown>>;
@@ -44,7 +45,7 @@ const entriesPerIndexMax = 1_000;
 const stampBytes = 8;
 /** The headers of CBOR for an array of two, and for 8 bytes. */
 const header = Buffer.of(0x82, 0x48);
-const recordStart = header.length + stampBytes;
+export const recordStart = header.length + stampBytes;
 
 const random = Buffer.alloc(512 * stampBytes);
 let randomUsed = random.length;
@@ -64,6 +65,8 @@ export class CollectionLayout {
   readonly key: readonly string[];
   readonly definitionKey: Buffer;
   readonly records: Buffer;
+  /** Leads from entries to their records. */
+  readonly join: RangeQuery['join'];
   readonly #prefixes = new Map<string, Buffer>();
 
   constructor(name: string, key: readonly string[]) {
@@ -71,6 +74,7 @@ export class CollectionLayout {
     this.key = key;
     this.definitionKey = Buffer.from(definitionsPrefix + name);
     this.records = Buffer.from(`!$${name}!`);
+    this.join = { prefix: this.records, pointerAt: stampBytes };
   }
 
   entries(index: string): Buffer {
@@ -175,6 +179,24 @@ export function hasStampOf(pointer: Buffer, value: Buffer | undefined): value is
   for (let at = 0; at < stampBytes; at++)
     if (pointer[at] !== value?.[header.length + at]) return false;
   return true;
+}
+
+/** The same for an entry's value and a record's value in one memory. */
+export function hasStampAt(memory: DataView, pointerAt: number, valueAt: number): boolean {
+  const stampAt = valueAt + header.length;
+  return (
+    memory.getInt32(pointerAt) === memory.getInt32(stampAt) &&
+    memory.getInt32(pointerAt + 4) === memory.getInt32(stampAt + 4)
+  );
+}
+
+/** Whether these bytes begin as a record's value does. */
+export function isRecordAt(memory: DataView, from: number, to: number): boolean {
+  return (
+    to - from > recordStart &&
+    memory.getUint8(from) === header[0] &&
+    memory.getUint8(from + 1) === header[1]
+  );
 }
 
 export function versionOfRecord(value: Buffer | undefined): string {

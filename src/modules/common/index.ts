@@ -5,3 +5,4 @@
 export { type AnyDatabase, checkName, optionsAmong, wholeNumber } from './arguments.js';
 export { cborEncoding, hasFields } from './cbor.js';
 export { joinTransaction } from './join-transaction.js';
+export { PageDecoder, unusual } from './page-decoder.js';

@@ -166,8 +166,7 @@ export abstract class AttemptShell implements Attempt {
     { open, track, check }: Pick<TransactionCursorDeps, 'open' | 'track' | 'check'>,
   ): StoreCursor {
     const [whole, read] = [spanOf(range), [] as KeySpan[]];
-    this.#unfinished ??= new Map();
-    this.#unfinished.set(whole, read);
+    this.noteUnfinished(whole, read);
     this.#starts ??= new ScanStarts();
     const cursor = new TransactionCursor({
       checkOpen: () => this.checkCallback(),
@@ -186,6 +185,11 @@ export abstract class AttemptShell implements Attempt {
     this.#cursors ??= new Set();
     this.#cursors.add(cursor);
     return cursor;
+  }
+
+  protected noteUnfinished(whole: KeySpan, read: KeySpan[]): void {
+    this.#unfinished ??= new Map();
+    this.#unfinished.set(whole, read);
   }
 
   protected noteExpiry(name: string, expiresMs: number): void {

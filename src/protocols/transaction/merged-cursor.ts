@@ -1,7 +1,12 @@
 /** A cursor over several shards, in the order of keys. Each shard is read at one version. */
 import { compareBytes } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { bytesOfEntry, type StoreCursor, type StoreEntry } from '../../storage/state/index.js';
+import {
+  bytesOfEntry,
+  type StoreCursor,
+  type StoreEntry,
+  skipOf,
+} from '../../storage/state/index.js';
 
 interface Source {
   readonly cursor: StoreCursor;
@@ -44,6 +49,17 @@ export class MergedCursor implements StoreCursor {
       bytes += bytesOfEntry(entry);
     }
     return entries;
+  }
+
+  async skip(): Promise<number> {
+    const counts = this.#sources.map(async (source) => {
+      const buffered = source.buffer.length - source.at;
+      source.at += buffered;
+      const skipped = source.isDone ? 0 : await skipOf(source.cursor);
+      source.isDone = skipped === 0;
+      return buffered + skipped;
+    });
+    return (await Promise.all(counts)).reduce((sum, count) => sum + count, 0);
   }
 
   seek(target: Uint8Array): void {

@@ -50,6 +50,11 @@ export class ShardReads implements Reads {
     return expiresMs > this.shard.wallMs;
   }
 
+  /** Whether everything that the attempt may read is committed. */
+  get isCommitted(): boolean {
+    return this.#reader.version <= this.shard.committedVersion;
+  }
+
   /** Resolves when the state contains everything that the attempt may read. */
   whenCommitted(): Promise<void> {
     return this.shard.whenCommitted(this.#reader.version);

@@ -18,7 +18,12 @@ import {
 } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { queueMicrotask } from '../../runtime/io/index.js';
-import { far, type StoreCursor } from '../../storage/state/index.js';
+import {
+  type EntryVisitor,
+  far,
+  type RangeQuery,
+  type StoreCursor,
+} from '../../storage/state/index.js';
 import { type AttemptDeps, AttemptShell, noDeadlines } from './attempt-shell.js';
 import {
   noSingleVersion,
@@ -34,6 +39,7 @@ import type { Reads } from './common/recent-writes.js';
 import type { HeldExpiries, OnVersion, WriteCheck } from './common/write-check.js';
 import { LocalPart } from './local-part.js';
 import { MergedCursor } from './merged-cursor.js';
+import { QueryReads } from './query-reads.js';
 import { ShardReads } from './shard-reads.js';
 import type { TransactionShard, TransactionShards } from './transaction-shard.js';
 import type { TransactionOperation } from './write-set.js';
@@ -139,6 +145,25 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
         for (const reads of begun) this.#checkUnchanged(reads, { keys: [], spans: [span] });
       },
     });
+  }
+
+  /** Leaves own writes and conflicts to `iterate`, and tracks only a query that it answers. */
+  query(query: RangeQuery, visitor: EntryVisitor): boolean | Promise<boolean> {
+    const [number = onlyShard, second] = this.#shards.several?.shardsOf({}) ?? [];
+    if (!this.isOpen || this.conflict !== null || second !== undefined) return false;
+    const begun = this.#begin(number);
+    if (begun instanceof Promise || !begun.isCommitted) return false;
+    if (this.writes.hasAnyIn(query)) return false;
+    const reads = new QueryReads(query, visitor);
+    const result = begun.shard.query(query, reads, this.#hasExpired);
+    if (result === false || this.conflict !== null || !begun.isUnchanged(reads)) return false;
+    if (reads.keys.some((name) => this.writes.has(name))) return false;
+    for (const name of reads.keys) this.#track(begun, name);
+    const [span] = reads.spans;
+    begun.spans.push(span);
+    this.#addRead(span.low.length + (span.high?.length ?? 0));
+    if (reads.isAtLimit) this.noteUnfinished(reads.whole, [span]);
+    return result;
   }
 
   /**

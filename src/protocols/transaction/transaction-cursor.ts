@@ -8,7 +8,13 @@
 
 import { type KeyRange, must } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { bytesOfEntry, type StoreCursor, type StoreEntry } from '../../storage/state/index.js';
+import {
+  bytesOfEntry,
+  type StoreCursor,
+  type StoreEntry,
+  skipByReading,
+  skipOf,
+} from '../../storage/state/index.js';
 import { type KeySpan, keyOf, nameOf, spanOf } from './common/key-span.js';
 import type { ScanStart } from './scan-starts.js';
 import type { OwnCursor } from './sorted-writes.js';
@@ -85,6 +91,19 @@ export class TransactionCursor implements StoreCursor {
     }
     this.#isAtStart = false;
     return entries;
+  }
+
+  /** Only the store counts by itself, so own writes in the range need the keys. */
+  async skip(): Promise<number> {
+    const { own, start, finished } = this.#deps;
+    if (!this.#isAtStart || own.current !== undefined || start.name !== null)
+      return skipByReading(this);
+    const skipped = await skipOf(await this.#opened());
+    if (skipped === 0) finished();
+    // A count has no position, so each step reads the whole range.
+    if (this.#span === null) this.#extendSpan(undefined);
+    else this.#deps.check(this.#span);
+    return skipped;
   }
 
   seek(target: Uint8Array): void {

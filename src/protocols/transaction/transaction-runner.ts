@@ -97,6 +97,11 @@ export class TransactionRunner implements Transactions {
     this.#callbacks = new RunningCallbacks(options.timers);
   }
 
+  /** Whether a retry has a turn, which the commits of other transactions must respect. */
+  get isContended(): boolean {
+    return !this.#turns.isEmpty;
+  }
+
   async run<T>(work: TransactionWork<T>, budget: TransactionBudget): Promise<T> {
     this.#admit();
     const entered = this.#enter(this.#waiting);

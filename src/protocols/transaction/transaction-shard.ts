@@ -1,7 +1,13 @@
 /** The interface that transactions need from the stores of shards. */
 
 import type { KeyRange } from '../../runtime/base/index.js';
-import type { far, HasExpired, StoreCursor } from '../../storage/state/index.js';
+import type {
+  EntryVisitor,
+  far,
+  HasExpired,
+  RangeQuery,
+  StoreCursor,
+} from '../../storage/state/index.js';
 import type { KeyLocks } from './common/key-locks.js';
 import type { Reader, RecentWrites } from './common/recent-writes.js';
 import type { HeldExpiries, WriteCheck } from './common/write-check.js';
@@ -61,6 +67,12 @@ export interface TransactionShard {
   hasChanged(range: KeyRange, version: number): Promise<boolean>;
   /** Iterates over the committed state only. */
   iterate(range: KeyRange, hasExpired: HasExpired): StoreCursor;
+  /** Reads the committed state; see `PublicStore.query`. It gives up while keys are locked. */
+  query(
+    query: RangeQuery,
+    visitor: EntryVisitor,
+    hasExpired: HasExpired,
+  ): boolean | Promise<boolean>;
   /** Writes an atomic batch, unless the check refuses it. */
   writeChecked(operations: readonly TransactionOperation[], check: WriteCheck): Promise<void>;
   /**

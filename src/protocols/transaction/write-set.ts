@@ -43,6 +43,14 @@ export class WriteSet {
     );
   }
 
+  has(name: string): boolean {
+    return this.#operations.size > 0 && this.#operations.has(name);
+  }
+
+  hasAnyIn(range: KeyRange): boolean {
+    return this.#operations.size > 0 && this.cursor(range).current !== undefined;
+  }
+
   /** A copy of the value, null when the key was deleted, undefined when it was not written. */
   get(name: string): Buffer | null | undefined {
     const operation = this.#operations.get(name);

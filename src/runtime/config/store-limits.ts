@@ -157,15 +157,16 @@ export const applyOperationsMax = 4_096;
  */
 export const applyBytesMax = 1 * MiB;
 
-/** Memory for the cache of values that were read, in a store with replicas. */
+/** Memory for the caches of values and blocks, in a store with replicas. */
 export const stateCacheBytes = shareOfMemory(1 / 16, { least: 8 * MiB, most: 64 * MiB });
 /** The same in a plain store, which has no budget to keep and takes more of a large machine. */
-export const plainCacheBytes = shareOfMemory(1 / 64, { least: stateCacheBytes, most: 256 * MiB });
+export const plainCacheBytes = shareOfMemory(1 / 32, { least: stateCacheBytes, most: 312 * MiB });
 /**
- * LevelDB's cache of blocks, one for all states of a process. Without the addon each has its own,
- * which stays almost empty: classic-level's LevelDB maps the first 1,000 tables into memory.
+ * The blocks that LevelDB's threads have read last, for all states of a process. The reader of the
+ * event loop takes them from there. Without the addon each state has such a cache, which stays
+ * almost empty: classic-level's LevelDB maps the first 1,000 tables into memory.
  */
-export const blockCacheBytes = shareOfMemory(1 / 64, { least: 8 * MiB, most: 64 * MiB });
+export const blockCacheBytes = 8 * MiB;
 /**
  * The cached parts of the tables' indexes and filters, for all states of a process. They are about
  * a hundredth of the data; a get reads the part that is not cached (native/leveldb/index_tree.h).
@@ -177,6 +178,20 @@ export const stateOpenFiles = 1_000;
 export const rangePageBytes = 8 * KiB;
 /** Scanned values that are decoded at once: a retained string pins up to this much memory. */
 export const pageTextBytes = 1 * KiB;
+/** After this many entries, a scan no longer leaves its blocks in the cache. */
+export const cachedScanEntriesMax = 1_000;
+/** Entries that a count reads at a time, where it must read them. */
+export const skippedEntriesMax = 4_096;
+/** Entries of a query that is answered within one tick. */
+export const tickEntriesMax = 1_024;
+/** Pending operations that one read of a range sorts. With more, it waits until they are applied. */
+export const overlayStepOperationsMax = 512;
+/** The same for the bytes of all pending operations. */
+export const overlayBytesMax = 512 * KiB;
+/** Operations of a write that is planned within one tick; far below the limits of a transaction. */
+export const plannedOperationsMax = 256;
+/** Cursors without a snapshot. The next commit takes one for each. */
+export const unheldCursorsMax = 128;
 /** Initial size of the record cache. */
 export const recordCacheBytesMin = 64 * KiB;
 /** LevelDB's memtable: applied state that is not yet in a table. */

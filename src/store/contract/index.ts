@@ -45,11 +45,13 @@ export {
   type DataStore,
   dropHistoryOf,
   type EncodedValue,
+  type NearGet,
   type OpenStore,
   type PublicStore,
   type RemoteClock,
   type StoreUse,
   skipLostVersions,
+  type WritePlan,
   writeVersionFloor,
 } from './public-store.js';
 export {

@@ -14,7 +14,12 @@ import type {
   TransactionShard,
 } from '../../protocols/transaction/index.js';
 import type { KeyRange } from '../../runtime/base/index.js';
-import type { StoreCursor, StoreEntry } from '../../storage/state/index.js';
+import type {
+  EntryVisitor,
+  RangeQuery,
+  StoreCursor,
+  StoreEntry,
+} from '../../storage/state/index.js';
 import type { ChangeFeed, ChangePage } from '../watch/index.js';
 import type { WriteOperation } from '../writes/index.js';
 import type { NodeCoordinator } from './coordinator.js';
@@ -140,6 +145,11 @@ export interface ShardService {
   /** Reads the node's state, at a held version or the newest; only within a process. */
   getSync(key: Uint8Array, held: number | null): Buffer | undefined;
   iterate(range: KeyRange, at: ScanPoint): StoreCursor;
+  /**
+   * `PublicStore.query` at a shard that has all slots; only within a process. Null if it gives up.
+   * Resolves when the node has confirmed its leadership.
+   */
+  query?(query: RangeQuery, visitor: EntryVisitor): Promise<void> | null;
   openRange(request: RangeRequest): Promise<OpenedRange>;
   /** Behind a connection: the function `openRanges`, run by this shard's node in one call. */
   openRanges?(request: RangesRequest): Promise<OpenedRanges>;

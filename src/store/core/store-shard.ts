@@ -19,12 +19,14 @@ import { assert, isBytes, isThemisError, type KeyRange } from '../../runtime/bas
 import { limits } from '../../runtime/config/index.js';
 import {
   BlobReference,
+  type EntryVisitor,
   far,
   floorOf,
   type HasExpired,
   isReserved,
   omittedValues,
   type PendingIndex,
+  type RangeQuery,
   type StoreCursor,
   type VersionedReader,
   versionFloorKey,
@@ -47,6 +49,7 @@ interface ReadableStore {
   ): Promise<(Buffer | undefined)[]>;
   hasMany(keys: readonly Uint8Array[], version: number, hasExpired: HasExpired): Promise<boolean[]>;
   iterate(range: KeyRange, version: number, hasExpired: HasExpired): StoreCursor;
+  query: TransactionShard['query'];
   changes(range: KeyRange): Promise<ChangeFeed>;
 }
 
@@ -259,6 +262,14 @@ export class StoreShard implements TransactionShard {
     const locked = this.locks.writesIn(range);
     if (locked.length === 0) return iterate();
     return new WaitingCursor(this.locks.whenReleased(locked).then(iterate));
+  }
+
+  query(
+    query: RangeQuery,
+    visitor: EntryVisitor,
+    hasExpired: HasExpired,
+  ): boolean | Promise<boolean> {
+    return !this.locks.areHeld && this.#store.query(query, visitor, hasExpired);
   }
 
   writeChecked(operations: readonly TransactionOperation[], check: WriteCheck): Promise<void> {

@@ -19,7 +19,10 @@ import { limits } from '../../runtime/config/index.js';
 import { type ByteRange, chunksOfKey, namingKey } from '../../storage/blob/index.js';
 import {
   BlobReference,
+  type EntryVisitor,
   type HasExpired,
+  NewestCursor,
+  type RangeQuery,
   type ReadCache,
   type StoreCursor,
   type StoredValue,
@@ -112,6 +115,8 @@ export function stateListenerOf(store: () => Store | undefined): StateListener {
 export class Store {
   readonly #deps: StoreDeps;
   readonly #count: EngineMetrics['operations'];
+  /** The cursors that read the committed version without a snapshot. */
+  readonly #unheld: NewestCursor[] = [];
   readonly committer: Committer;
   readonly writer: ValueWriter;
   readonly reader: VersionedReader;
@@ -155,6 +160,7 @@ export class Store {
 
   /** Everything up to `index` is committed; it ends at `position` in the ring. */
   logCommitted(index: number, position: number): void {
+    while (this.#unheld.length > 0) this.#unheld.at(-1)?.hold();
     this.feed.committed(index, position);
     this.#deps.state.client.commit(position, index);
     this.committer.committed(index);
@@ -370,9 +376,8 @@ export class Store {
   }
 
   /**
-   * A cursor at the horizon, or at a snapshot's version. It waits until the state has applied that
-   * version, and pins it meanwhile. If the range has no write after `unchangedSince`, the state
-   * need not have applied more than that.
+   * A cursor at the horizon, or at a snapshot's version. If the range has no write after
+   * `unchangedSince`, the cursor never waits for the state to apply more than that.
    */
   iterate(
     range: KeyRange,
@@ -397,6 +402,22 @@ export class Store {
       release();
       throw error;
     }
+  }
+
+  /** See PublicStore. A replica's caller checks its territory, and confirms its leadership. */
+  query(
+    query: RangeQuery,
+    visitor: EntryVisitor,
+    hasExpired?: HasExpired,
+  ): boolean | Promise<boolean> {
+    const { reader, horizon, committedIndex } = this;
+    // The horizon rises with the time, so the time of the expiries is read first.
+    const judge =
+      hasExpired ?? (horizon.mayBeAhead ? reader.expiredBy(reader.wallMs) : reader.hasExpired);
+    if (horizon.version > committedIndex || this.failure !== null) return false;
+    if (!reader.newest.query(query, committedIndex, judge, visitor)) return false;
+    this.#count.scan.inc();
+    return reader.newest.turn?.then(() => true) ?? true;
   }
 
   /** Pins a version until it is released. The default is committed, as `getSync` cannot wait. */
@@ -466,34 +487,59 @@ export class Store {
     };
   }
 
-  /** A cursor that waits until the state has applied the version `needed`. */
   protected cursor(
     range: KeyRange,
     version: number,
-    hasExpired?: HasExpired,
+    hasExpired = this.reader.hasExpired,
     needed = version,
+  ): StoreCursor {
+    const cursor =
+      this.#newestCursor(range, version, hasExpired, needed) ??
+      this.#appliedCursor(range, version, hasExpired, needed);
+    return this.#deps.replica?.territory.shown(cursor, version) ?? cursor;
+  }
+
+  #newestCursor(
+    range: KeyRange,
+    version: number,
+    hasExpired: HasExpired,
+    needed: number,
+  ): StoreCursor | null {
+    const ranges = this.reader.newest;
+    const unheld = this.#unheld;
+    const isNewest = version === this.committedIndex && this.failure === null;
+    if (!isNewest || !ranges.areReadable || unheld.length >= limits.unheldCursorsMax) return null;
+    const open = (own: KeyRange): StoreCursor => {
+      try {
+        return this.#appliedCursor(own, version, hasExpired, needed);
+      } catch (error) {
+        return new WaitingCursor(Promise.reject(error));
+      }
+    };
+    return NewestCursor.open({ ranges, range, version, hasExpired, unheld, open });
+  }
+
+  /** Waits until the state has applied the version `needed`, and pins `version` meanwhile. */
+  #appliedCursor(
+    range: KeyRange,
+    version: number,
+    hasExpired: HasExpired,
+    needed: number,
   ): StoreCursor {
     const { client, liveSnapshots } = this.#deps.state;
     try {
-      if (client.appliedIndex >= needed) {
-        return this.#shown(this.reader.iterate(range, version, hasExpired), version);
-      }
+      if (client.appliedIndex >= needed) return this.reader.iterate(range, version, hasExpired);
       liveSnapshots.acquire(version);
     } catch (error) {
       throw this.counted(error);
     }
     const opened = client.applyForRead(needed).then((isApplied) => {
-      const cursor = isApplied
+      return isApplied
         ? this.reader.iterate(range, version, hasExpired)
         : this.reader.iteratePending(range, version, hasExpired);
-      return this.#shown(cursor, version);
     });
     const released = opened.finally(() => liveSnapshots.release(version));
     return new WaitingCursor(released, this.#deps.metrics.countFailure);
-  }
-
-  #shown(cursor: StoreCursor, version: number): StoreCursor {
-    return this.#deps.replica?.territory.shown(cursor, version) ?? cursor;
   }
 
   /** Counts an error in the metrics and returns it. */

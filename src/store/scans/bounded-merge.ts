@@ -10,6 +10,7 @@ import {
   readBy,
   type StoreCursor,
   type StoreEntry,
+  skipOf,
 } from '../../storage/state/index.js';
 import type { ScanMemory } from './scan-memory.js';
 
@@ -34,11 +35,12 @@ export class BoundedMerge implements StoreCursor {
     this.#memory = memory;
     this.#pageBytes = cursors.map(() => 0);
     this.#cursors = cursors.map((cursor, at) => {
-      return readBy(cursor, async (count) => {
+      const measured = readBy(cursor, async (count) => {
         const page = await cursor.nextv(count);
         this.#pageBytes[at] = page.reduce((sum, entry) => sum + bytesOfEntry(entry), 0);
         return page;
       });
+      return { ...measured, skip: () => skipOf(cursor) };
     });
     this.#merged = new MergedCursor(this.#cursors, isReverse);
   }
@@ -53,6 +55,10 @@ export class BoundedMerge implements StoreCursor {
     }
     if (!this.#isClosed) this.#keepOrDrop(entries.at(-1)?.[0]);
     return entries;
+  }
+
+  skip(): Promise<number> {
+    return skipOf(this.#merged);
   }
 
   seek(target: Uint8Array): void {

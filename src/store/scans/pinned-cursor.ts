@@ -7,6 +7,7 @@ import {
   nextIn,
   type StoreCursor,
   type StoreEntry,
+  skipOf,
 } from '../../storage/state/index.js';
 import type { PinHolder, SnapshotPin, SnapshotPins } from './snapshot-pins.js';
 
@@ -42,6 +43,11 @@ export class PinnedCursor implements StoreCursor {
   nextIn(form: EntryForm, count: number): Promise<FormedEntry[]> {
     this.#pin.check();
     return this.#remember(nextIn(this.#cursor, form, count));
+  }
+
+  skip(): Promise<number> {
+    this.#pin.check();
+    return this.#remember(skipOf(this.#cursor));
   }
 
   /** Reads an entry's large value while the cursor keeps it from being deleted. */

@@ -14,6 +14,7 @@ import {
   nextIn,
   type StoreCursor,
   type StoreEntry,
+  skipOf,
 } from '../../storage/state/index.js';
 
 /** A cursor whose version is held until it is closed. */
@@ -32,6 +33,10 @@ export class HoldingCursor implements StoreCursor {
 
   nextIn(form: EntryForm, count: number): Promise<FormedEntry[]> {
     return nextIn(this.#cursor, form, count);
+  }
+
+  skip(): Promise<number> {
+    return skipOf(this.#cursor);
   }
 
   seek(target: Uint8Array): void {
@@ -67,6 +72,10 @@ export class WaitingCursor implements StoreCursor {
 
   async nextIn(form: EntryForm, count: number): Promise<FormedEntry[]> {
     return nextIn(await this.#positioned(), form, count);
+  }
+
+  async skip(): Promise<number> {
+    return skipOf(await this.#positioned());
   }
 
   seek(target: Uint8Array): void {

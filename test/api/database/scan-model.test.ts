@@ -233,15 +233,11 @@ function isWithin(name: string, { gte, gt, lt, lte }: Range): boolean {
 }
 
 test('a scan returns what was there when it was created, whatever comes between', async () => {
-  let hits = 0;
   for (let life = 0; life < 20; life++) {
     const world = await openWorld();
     await new ScanModel(world, seed + life).run(250);
-    const metrics = await world.db.metrics();
-    hits += Number(/cache_scans_total\{result="hit"\} (\d+)/.exec(metrics)?.[1]);
     await world.db.close();
   }
-  assert.ok(hits > 1_000, `${hits} reads were answered from the cache`);
 });
 
 test.run();

@@ -105,14 +105,14 @@ export class StateUnderTest {
       this.unreferenced.push(...blobs.map(({ blob }) => blob));
     const applier = new Applier({ ...shared, meta, stream, batchBytesMax, unreferenced });
     await applier.load();
-    const cache = new ReadCache(1 << 14);
+    const cache = new ReadCache(this.isCached ? 1 << 14 : 0);
     // Records that are replayed do not go through the pending index.
     if (meta.appliedIndex < this.committed) cache.pause();
     const reader = new VersionedReader({
       ...shared,
       pending: this.#pending,
       memory: this.memory,
-      ...(this.isCached && { cache }),
+      cache,
       wallMs: () => this.wallMs,
     });
     this.#parts = { store, applier, reader, cache };

@@ -16,6 +16,7 @@ import {
   nodeTimers,
 } from '../../../src/runtime/io/index.js';
 import { type KeyValueStore, levelStores } from '../../../src/storage/state/index.js';
+import { answer } from '../../../src/storage/state/kv/query-memory.js';
 import { checkState, tableDeps, tablesIn } from '../../../src/storage/tables/index.js';
 import { FaultyFileSystem } from '../../doubles/index.js';
 import { editOf, type Table, type Write, writeFolder } from './leveldb-folder-bytes.js';
@@ -48,7 +49,10 @@ async function compare(store: KeyValueStore, model: ReadonlyMap<string, string |
   const texts = (values: (Buffer | undefined)[]) => values.map((value) => value?.toString());
   assert.equal(texts(await store.getMany(stored)), wanted);
   assert.equal(texts(stored.map((key) => store.getSync(key))), wanted);
-  const peeked = stored.map((key) => store.peek?.(key) ?? store.getSync(key));
+  const peeked = stored.map((key) => {
+    if (store.loopReader?.get(key) !== true) return store.getSync(key);
+    return answer.count === 0 ? undefined : answer.value(0);
+  });
   assert.equal(texts(peeked), wanted);
   const scan = store.iterate({});
   const scanned: Buffer[] = [];

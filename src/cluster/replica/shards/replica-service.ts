@@ -25,12 +25,14 @@ import {
   untimed,
 } from '../../../runtime/slo/index.js';
 import {
+  type EntryVisitor,
   isProbeKey,
   isUserRead,
   isUserScan,
   isUserWrite,
   omittedValues,
-  readBy,
+  type RangeQuery,
+  readThrough,
   type StoreCursor,
   transactionKeysStart,
 } from '../../../storage/state/index.js';
@@ -176,10 +178,25 @@ export class ReplicaService implements ShardService {
       const hasExpired =
         wallMs === undefined ? undefined : shard.expiredBy(Math.min(wallMs, shard.wallMs));
       const cursor = store.iterate(range, version, hasExpired);
-      return readBy(cursor, (count) => this.#ofHolder(holder, () => cursor.nextv(count)));
+      return readThrough(cursor, (read) => this.#ofHolder(holder, read));
     } catch (error) {
       throw this.#failureOf(holder, error);
     }
+  }
+
+  query(query: RangeQuery, visitor: EntryVisitor): Promise<void> | null {
+    const replica = this.#host.isServing ? this.#host.replica : null;
+    if (replica?.territory.generation !== this.#generation) return null;
+    const { barriers, store } = replica;
+    if (barriers.hasLocks || !barriers.settle()) return null;
+    const beganMs = this.#calls.begin(kinds.scan);
+    const answered = store.query(query, visitor);
+    if (answered === false) return null;
+    const confirmed = this.#atLeader(async () => {
+      await replica.confirm();
+      await answered;
+    });
+    return this.#calls.end(kinds.scan, beganMs, confirmed, query.gte);
   }
 
   openRange(request: RangeRequest): Promise<OpenedRange> {
@@ -188,7 +205,7 @@ export class ReplicaService implements ShardService {
       this.#check(replica.territory.generation);
       const { cursor, ...opened } = await openRange(replica, request);
       if (cursor === null) return { ...opened, cursor };
-      const own = readBy(cursor, (count) => this.#ofHolder(replica, () => cursor.nextv(count)));
+      const own = readThrough(cursor, (read) => this.#ofHolder(replica, read));
       return { ...opened, cursor: this.#calls.scanned(request.range, own, client) };
     });
   }
@@ -466,10 +483,10 @@ export class ReplicaService implements ShardService {
     const cursor = new HoldingCursor(store.iterate(range, version), release);
     const confirmed = (committed ?? Promise.resolve()).then(() => replica.confirm());
     confirmed.catch(harmless('the first read awaits it'));
-    return readBy(cursor, async (count) => {
+    return readThrough(cursor, async (read) => {
       try {
         await confirmed;
-        return await cursor.nextv(count);
+        return await read();
       } catch (error) {
         throw this.#leaderError(replica, error);
       }
@@ -644,9 +661,9 @@ class ServedCallMeter {
     const { gte, lte } = range;
     const isOneKey = gte !== undefined && lte !== undefined && compareBytes(gte, lte) === 0;
     const kind = isOneKey ? kinds.read : kinds.scan;
-    return readBy(cursor, (count) => {
+    return readThrough(cursor, (read) => {
       this.count();
-      return this.#timed(kind, this.begin(kind), cursor.nextv(count), gte ?? range.gt, client);
+      return this.#timed(kind, this.begin(kind), read(), gte ?? range.gt, client);
     });
   }
 }

@@ -1,54 +1,77 @@
-/** The caches of recent reads, in one budget: an eighth for short ranges, the rest for values. */
-import { limits } from '../../../runtime/config/index.js';
-import { RangeCache } from './range-cache.js';
+/**
+ * The caches of one state, in one budget. With the addon, most of it holds the blocks of tables.
+ * Hot keys may be scattered over far more blocks than fit, so a part holds single values.
+ */
+import { KiB, MiB } from '../../../runtime/base/index.js';
+import type { LoopReader } from '../kv/loop-reader.js';
+import { KeyGaps } from './key-gaps.js';
 import { type CacheMeter, RecordCache } from './record-cache.js';
 
-/** A small cache gives ranges up to half of its budget, so that several full pages fit. */
-const rangeBytesMin = 16 * limits.rangePageBytes;
+/** Beside blocks, values get an eighth; of a small budget, up to half. */
+const valueBytesMin = 32 * MiB;
+/** Blocks leave room for the values that are added before they are next evicted. */
+const valueGrowthBytes = 128 * KiB;
 
 export interface ReadCacheMeter {
   readonly values: CacheMeter;
+  /** Counts slices of ranges. A hit needed no block that was not cached. */
   readonly ranges: CacheMeter;
 }
 
 export class ReadCache {
   readonly values: RecordCache;
-  readonly ranges: RangeCache;
+  readonly gaps = new KeyGaps();
+  readonly rangeMeter: CacheMeter | undefined;
+  #bytesMax: number;
+  #valueBytesMax: number;
+  #blocks: LoopReader | undefined;
 
   constructor(bytesMax: number, meter?: ReadCacheMeter) {
-    const forRanges = rangeBytesOf(bytesMax);
-    this.values = new RecordCache(bytesMax - forRanges, meter?.values);
-    this.ranges = new RangeCache(forRanges, meter?.ranges);
+    this.#bytesMax = bytesMax;
+    this.#valueBytesMax = bytesMax;
+    this.values = new RecordCache(bytesMax, meter?.values);
+    this.rangeMeter = meter?.ranges;
   }
 
   get bytes(): number {
-    return this.values.bytes + this.ranges.bytes;
+    return this.values.bytes + (this.#blocks?.cachedBytes ?? 0);
+  }
+
+  /** Blocks also get the part that values do not use. */
+  get blockBytesMax(): number {
+    return this.#bytesMax - Math.min(this.#valueBytesMax, this.values.bytes + valueGrowthBytes);
+  }
+
+  /** Gives the room for blocks to this reader. A rebuilt state has another one. */
+  useBlocksOf(reader: LoopReader | undefined): void {
+    const former = this.#blocks;
+    if (reader === former) return;
+    if (former !== undefined) {
+      former.room = { blockBytesMax: 0 };
+      former.reset();
+    }
+    if (reader !== undefined) reader.room = this;
+    this.#blocks = reader;
+    this.gaps.clear();
+    this.resize(this.#bytesMax);
   }
 
   resize(bytesMax: number): void {
-    const forRanges = rangeBytesOf(bytesMax);
-    this.values.resize(bytesMax - forRanges);
-    this.ranges.resize(forRanges);
+    const blocks = this.#blocks;
+    const besideBlocks = Math.max(bytesMax / 8, Math.min(bytesMax / 2, valueBytesMin));
+    this.#bytesMax = bytesMax;
+    this.#valueBytesMax = blocks === undefined ? bytesMax : besideBlocks;
+    this.values.resize(this.#valueBytesMax);
+    if (blocks !== undefined && blocks.cachedBytes > this.blockBytesMax) blocks.reset();
   }
 
-  /** Called when an operation leaves the pending index; it is then the newest on its key. */
-  replaced(hash: number, operations: Uint8Array, offset: number, version: number): void {
-    this.values.replaced(hash, operations, offset, version);
-    this.ranges.replaced(operations, offset, version);
-  }
-
-  /** Disables caching until `resume`, for as long as writes bypass the pending index. */
+  /** Call it while writes bypass the pending index. Blocks stay, since no write changes one. */
   pause(): void {
     this.values.pause();
-    this.ranges.pause();
+    this.gaps.clear();
   }
 
   resume(): void {
     this.values.resume();
-    this.ranges.resume();
   }
-}
-
-function rangeBytesOf(bytesMax: number): number {
-  return Math.max(bytesMax / 8, Math.min(bytesMax / 2, rangeBytesMin));
 }

@@ -62,6 +62,8 @@ const doubledShareMax = 1 / 8;
 const doubledBytesMax = 4 * MiB;
 /** Maximum records that one insertion moves to the front. */
 const movesMax = 8;
+/** A full cache takes one of this many offers: values that are read often still get in. */
+const offersPerAdmission = 8;
 /** Number of key groups whose last write is tracked, for `begin`. */
 const groups = 4096;
 
@@ -86,6 +88,7 @@ export class RecordCache {
   /** The records of reads that began before this mark are not cached. */
   #emptied = 0;
   #isPaused = false;
+  #offers = 0;
 
   /** The buffer grows on demand, up to `bytesMax`. */
   constructor(bytesMax: number, meter?: CacheMeter) {
@@ -132,15 +135,9 @@ export class RecordCache {
     return storedValue(this.#kindAt(at), copiedPart(this.#memory, this.#valueStart(at), length));
   }
 
-  /**
-   * The value as a string, if it is cached, not newer than the version, inline and without an
-   * expiry. Counts no miss: the caller continues with `find`.
-   */
-  stringOf(key: Uint8Array, hash: number, version: number): string | undefined {
-    const at = this.#find(key, 0, key.length, hash);
-    if (at === none || this.#kindAt(at) !== valueKinds.inline) return undefined;
-    if (this.versionAt(at) > version) return undefined;
-    this.#hit(at);
+  /** The value as a string, if it is not newer than the version, inline and without an expiry. */
+  stringAt(at: number, version: number): string | undefined {
+    if (this.#kindAt(at) !== valueKinds.inline || this.versionAt(at) > version) return undefined;
     const start = this.#valueStart(at);
     const end = start + (this.#words[(at >> 2) + fields.value] as number);
     return this.#memory.toString(undefined, start, end);
@@ -155,13 +152,24 @@ export class RecordCache {
   add(key: Uint8Array, hash: number, record: Buffer, begun: number): void {
     if (this.#isPaused || begun < this.#emptied) return;
     if ((this.#marks[hash & (groups - 1)] as number) > begun) return;
+    this.#insert(key, hash, record, record.length);
+  }
+
+  /** Like `add`, for a record that was read in this tick, and is cheap to read again. */
+  offer(key: Uint8Array, hash: number, bytes: Buffer, length: number): void {
+    const isFull = this.#used > this.#bytesMax * (1 - 2 * recordShare);
+    if (this.#isPaused || (isFull && ++this.#offers % offersPerAdmission !== 0)) return;
+    this.#insert(key, hash, bytes, length);
+  }
+
+  #insert(key: Uint8Array, hash: number, record: Buffer, length: number): void {
     if (this.#find(key, 0, key.length, hash) !== none) return;
-    const at = this.#place(hash, key.length, record.length - currentHeaderBytes);
+    const at = this.#place(hash, key.length, length - currentHeaderBytes);
     if (at === none) return;
     (this.#words[(at >> 2) + fields.key] as number) |= kindOfRecord(record) * flags.kind;
     this.#versions[(at + 16) >> 3] = recordVersion(record);
     this.#memory.set(key, at + headerBytes);
-    record.copy(this.#memory, at + headerBytes + key.length, currentHeaderBytes);
+    record.copy(this.#memory, at + headerBytes + key.length, currentHeaderBytes, length);
   }
 
   /** Called when an operation leaves the pending index; it is then the newest on its key. */

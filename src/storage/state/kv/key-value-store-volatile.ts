@@ -92,10 +92,6 @@ class VolatileStore implements KeyValueStore {
     return this.#answer(this.getSync(key));
   }
 
-  peek(key: Uint8Array): Buffer | undefined | null {
-    return this.#isOpen ? this.getSync(key) : null;
-  }
-
   getSync(key: Uint8Array): Buffer | undefined {
     const wanted = latin1(key);
     let node = this.#root;

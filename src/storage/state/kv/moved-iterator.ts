@@ -29,7 +29,6 @@ export async function movedIterator(
   return {
     nextv: (count) => moved.nextv(count),
     nextPacked: (count) => nextPacked(moved, count),
-    peek: (count) => moved.peek?.(count) ?? null,
     close: () => moved.close().then(() => snapshot.close()),
   };
 }

@@ -97,6 +97,16 @@ export function entriesBytesOf(answer: Uint8Array, length: number): number {
   return at;
 }
 
+/** Takes an entry at least; returns a view. */
+export function lastKeyOf(packed: Buffer): Buffer {
+  for (let at = 0; ; ) {
+    const keyAt = at + packedHeaderBytes;
+    const keyEnd = keyAt + u32(packed, at);
+    at = keyEnd + u32(packed, at + 4);
+    if (at >= packed.length) return packed.subarray(keyAt, keyEnd);
+  }
+}
+
 /** Calls `nextPacked`, or emulates it for an iterator that lacks it. */
 export function nextPacked(iterator: KeyValueIterator, count: number): Promise<Buffer> {
   return iterator.nextPacked?.(count) ?? iterator.nextv(count).then(pack);

@@ -11,8 +11,7 @@ const budget = 10_000;
 export const costs = {
   cachedString: 3,
   cachedValue: 10,
-  peekedValue: 20,
-  scan: 50,
+  slice: 30,
   entry: 2,
 } as const;
 
@@ -22,13 +21,11 @@ export function costOfValue(value: unknown): number {
 }
 
 export function costOfPacked(entries: number, bytes: number): number {
-  return costs.scan + costs.entry * entries + (bytes >>> 7);
+  return costs.entry * entries + (bytes >>> 7);
 }
 
-export function costOfEntries(entries: readonly (readonly unknown[])[]): number {
-  let cost: number = costs.scan;
-  for (const entry of entries) cost += costs.entry + costOfValue(entry[1]);
-  return cost;
+export function costOfNs(ns: number): number {
+  return (ns / 200) | 0;
 }
 
 export class LoopBudget {

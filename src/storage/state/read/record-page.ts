@@ -1,5 +1,5 @@
 /**
- * The current records of one read of a scan, in their packed form (packed-entries.ts). One call of
+ * The current records that a thread has read, in their packed form (packed-entries.ts). One call of
  * the kernel verifies all of them, and strings are decoded without a Buffer for each.
  *
  * A record's checksum covers its key and the bytes after the crc. The page moves each key over the
@@ -13,8 +13,6 @@
  */
 import { viewOf } from '../../../runtime/base/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
-import { isExpired, PageEntries } from '../cache/page-entries.js';
-import type { KeyValueEntry } from '../kv/key-value-store.js';
 import { packedHeaderBytes } from '../kv/packed-entries.js';
 import { escapeBytesAt } from '../records/state-key.js';
 import {
@@ -26,6 +24,7 @@ import {
 } from '../records/state-record.js';
 import type { EntryForm, FormedEntry } from '../records/store-cursor.js';
 import type { HasExpired } from '../records/stored-value.js';
+import { isExpired, PageEntries } from './page-entries.js';
 
 /** The entries of the newest page, by their number. Columns spare a scan an object for each. */
 let columns = columnsFor(0);
@@ -60,13 +59,8 @@ export class RecordPage {
     const { ranges, storedCrcs, crcs } = columns;
     kernel.crc32cRanges(packed, ranges, this.#count, crcs);
     for (let entry = 0; entry < this.#count; entry++) {
-      if (crcs[entry] !== storedCrcs[entry]) throw corrupt('a record', this.#recordOf(entry)[0]);
+      if (crcs[entry] !== storedCrcs[entry]) throw corrupt('a record', this.#keyOf(entry));
     }
-  }
-
-  /** The records by user key, without their crc. They share the memory of the page. */
-  records(): KeyValueEntry[] {
-    return Array.from({ length: this.#count }, (_, entry) => this.#recordOf(entry));
   }
 
   /** Copies of the entries that a reader at the version sees. */
@@ -94,14 +88,9 @@ export class RecordPage {
     return entries;
   }
 
-  #recordOf(entry: number): KeyValueEntry {
-    const keyAt = columns.ranges[2 * entry] as number;
+  #keyOf(entry: number): Buffer {
     const recordAt = columns.recordAts[entry] as number;
-    const end = keyAt + (columns.ranges[2 * entry + 1] as number);
-    return [
-      this.#packed.subarray(keyAt, recordAt + crcBytes),
-      this.#packed.subarray(recordAt, end),
-    ];
+    return this.#packed.subarray(columns.ranges[2 * entry], recordAt + crcBytes);
   }
 
   /** Zeroes the 12 bytes before each key and the 7 of its version; `fill` would take longer. */

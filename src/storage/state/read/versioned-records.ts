@@ -5,122 +5,122 @@
  */
 
 import { compareBytes, type KeyInterval } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
-import type { KeyValueIterator, KeyValueSnapshot } from '../kv/key-value-store.js';
-import { nextPacked, readEntries } from '../kv/packed-entries.js';
-import {
-  historyBound,
-  historyRange,
-  toStoredKey,
-  userKeyOfReserved,
-  userKeysEnd,
-} from '../records/state-key.js';
+import type { KeyValueEntry, KeyValueSnapshot } from '../kv/key-value-store.js';
+import type { SliceSource } from '../kv/loop-reader.js';
+import { readEntries } from '../kv/packed-entries.js';
+import { answer, queryKinds } from '../kv/query-memory.js';
+import { historyBound, historyRange, userKeyOfReserved } from '../records/state-key.js';
 import { corrupt, decodeHistory } from '../records/state-record.js';
-import { asBytes, type EntryForm, type FormedEntry } from '../records/store-cursor.js';
+import { asBytes, asUnused, type EntryForm, type FormedEntry } from '../records/store-cursor.js';
 import type { HasExpired, VersionedEntry } from '../records/stored-value.js';
-import { costOfPacked, type LoopBudget } from './loop-budget.js';
+import {
+  RangeSlices,
+  type SliceContext,
+  type StoredInterval,
+  storedInterval,
+} from './range-slices.js';
 import { RecordPage } from './record-page.js';
+import { SnapshotRange } from './snapshot-range.js';
 
 /** History entries fetched at a time. */
 const historyChunk = 256;
 
-export interface VersionedRecordsDeps {
+export interface VersionedRecordsDeps extends SliceContext {
   readonly snapshot: KeyValueSnapshot;
   readonly kernel: Kernel;
-  readonly budget: LoopBudget;
   readonly interval: KeyInterval;
   readonly isReverse: boolean;
   readonly version: number;
   /** Whether the snapshot may have history that the version needs. */
   readonly hasHistory: boolean;
   readonly hasExpired: HasExpired;
-  /** Receives the current records of each read; an empty page at the end. */
-  readonly verified: (page: RecordPage, wasPeeked: boolean) => void;
 }
 
 export class VersionedRecords {
   readonly #deps: VersionedRecordsDeps;
-  readonly #current: KeyValueIterator;
-  readonly #history: KeyValueIterator | null;
-  /** Entries that were read from each side and not yet returned, and whether more may come. */
+  readonly #current: SnapshotRange;
+  readonly #history: SnapshotRange | null;
+  /** Entries that were read from each side and not yet returned. */
   #currentAhead: VersionedEntry[] = [];
-  #currentDone = false;
   #historyAhead: VersionedEntry[] = [];
-  #historyDone = false;
-  #wasPeeked = false;
 
   constructor(deps: VersionedRecordsDeps) {
-    const { snapshot, interval, isReverse: reverse, hasHistory } = deps;
+    const { snapshot, interval, isReverse, version, hasHistory } = deps;
     const { from, to } = interval;
+    const open = (stored: StoredInterval) =>
+      new SnapshotRange(snapshot, new RangeSlices(deps, stored, isReverse, version));
     this.#deps = deps;
-    this.#current = snapshot.iterate({
-      gte: toStoredKey(from),
-      // User keys end where reserved ones begin.
-      lt: to === null ? userKeysEnd : toStoredKey(to),
-      reverse,
-    });
-    this.#history = !hasHistory
-      ? null
-      : snapshot.iterate({
-          gte: historyBound(from),
-          lt: to === null ? historyRange.lt : historyBound(to),
-          reverse,
-        });
+    this.#current = open(storedInterval(interval));
+    this.#history = hasHistory
+      ? open({ from: historyBound(from), to: to === null ? historyRange.lt : historyBound(to) })
+      : null;
   }
 
   /** Up to `count` further entries, perhaps fewer; none only at the end. One call at a time. */
-  async next(form: EntryForm, count: number): Promise<FormedEntry[]> {
-    if (this.#history !== null) return this.#merge(this.#history, count);
-    for (;;) {
-      const read = this.#read(this.#current, count, (packed) => this.#decodeCurrent(packed, form));
-      const entries = read instanceof Promise ? await read : read;
-      if (this.#currentDone || entries.length > 0) return entries;
+  next(form: EntryForm, count: number): Promise<FormedEntry[]> {
+    return this.#history === null ? this.#nextCurrent(form, count) : this.#merge(count);
+  }
+
+  /** See StoreCursor. The order does not matter, so it counts one side after the other. */
+  async skip(): Promise<number> {
+    const { budget, hasExpired } = this.#deps;
+    const current = this.#current;
+    while (!current.isDone) {
+      while (budget.turn !== null) await budget.turn;
+      const skipped =
+        current.onLoop((slices, source) => slices.skip(source, hasExpired)) ??
+        this.#decodeCurrent(await current.onceInThread(limits.skippedEntriesMax), asUnused).length;
+      if (skipped > 0) return skipped;
     }
+    return (await this.#nextHistory()).length;
   }
 
-  close(): Promise<void> {
-    const history = this.#history;
-    const closed = this.#current.close();
-    return history === null ? closed : closed.then(() => history.close());
+  async close(): Promise<void> {
+    await this.#current.close();
+    await this.#history?.close();
   }
 
-  /** Decodes peeked bytes before it returns, since the next peek overwrites them. */
-  #read<Entry>(
-    iterator: KeyValueIterator,
-    count: number,
-    decode: (packed: Buffer) => Entry[],
-  ): Entry[] | Promise<Entry[]> {
+  async #nextCurrent(form: EntryForm, count: number): Promise<FormedEntry[]> {
+    const { budget, hasExpired } = this.#deps;
+    const current = this.#current;
+    while (!current.isDone) {
+      const near = current.onLoop((slices, source) =>
+        slices.entries(source, form, count, hasExpired),
+      );
+      const entries = near ?? this.#decodeCurrent(await current.inThread(count), form);
+      if (near !== null && budget.turn !== null) await budget.turn;
+      if (entries.length > 0) return entries;
+    }
+    return [];
+  }
+
+  async #nextHistory(): Promise<VersionedEntry[]> {
     const { budget } = this.#deps;
-    const packed = budget.isOverdrawn ? null : (iterator.peek?.(count) ?? null);
-    // A read that went to a thread only because of the loop budget still counts as peeked.
-    this.#wasPeeked = packed !== null || (budget.isOverdrawn && iterator.peek !== undefined);
-    if (packed === null) return nextPacked(iterator, count).then(decode);
-    const entries = decode(packed);
-    return budget.spend(costOfPacked(entries.length, packed.length), entries);
+    const history = this.#history;
+    while (history !== null && !history.isDone) {
+      const near = history.onLoop(storedEntries);
+      const entries = this.#decodeHistory(
+        near ?? readEntries(await history.inThread(historyChunk)),
+      );
+      if (near !== null && budget.turn !== null) await budget.turn;
+      if (entries.length > 0) return entries;
+    }
+    return [];
   }
 
-  async #merge(history: KeyValueIterator, count: number): Promise<VersionedEntry[]> {
+  async #merge(count: number): Promise<VersionedEntry[]> {
     const entries: VersionedEntry[] = [];
     while (entries.length < count) {
-      await this.#fill(history, count);
+      if (this.#currentAhead.length === 0) {
+        this.#currentAhead = (await this.#nextCurrent(asBytes, count)) as VersionedEntry[];
+      }
+      if (this.#historyAhead.length === 0) this.#historyAhead = await this.#nextHistory();
       if (this.#currentAhead.length === 0 && this.#historyAhead.length === 0) break;
       this.#mergeAhead(entries, count);
     }
     return entries;
-  }
-
-  /** Reads until each side has something ahead or is at its end. */
-  async #fill(history: KeyValueIterator, count: number): Promise<void> {
-    while (this.#currentAhead.length === 0 && !this.#currentDone) {
-      this.#currentAhead = await this.#read(this.#current, count, (packed) => {
-        return this.#decodeCurrent(packed, asBytes) as VersionedEntry[];
-      });
-    }
-    while (this.#historyAhead.length === 0 && !this.#historyDone) {
-      this.#historyAhead = await this.#read(history, historyChunk, (packed) => {
-        return this.#decodeHistory(packed);
-      });
-    }
   }
 
   /** Emits the lower of the two heads until one side must be read again. */
@@ -132,10 +132,10 @@ export class VersionedRecords {
     while (entries.length < count) {
       const a = current[c];
       const b = old[h];
-      if (a !== undefined && (b === undefined ? this.#historyDone : this.#isBefore(a, b))) {
+      if (a !== undefined && (b === undefined ? this.#history?.isDone : this.#isBefore(a, b))) {
         entries.push(a);
         c++;
-      } else if (b !== undefined && (a !== undefined || this.#currentDone)) {
+      } else if (b !== undefined && (a !== undefined || this.#current.isDone)) {
         entries.push(b);
         h++;
       } else break;
@@ -149,17 +149,13 @@ export class VersionedRecords {
   }
 
   #decodeCurrent(packed: Buffer, form: EntryForm): FormedEntry[] {
-    const { kernel, version, hasExpired, verified } = this.#deps;
-    const page = new RecordPage(kernel, packed);
-    this.#currentDone = packed.length === 0;
-    verified(page, this.#wasPeeked);
-    return page.entries(version, hasExpired, form);
+    const { kernel, version, hasExpired } = this.#deps;
+    return new RecordPage(kernel, packed).entries(version, hasExpired, form);
   }
 
-  #decodeHistory(packed: Buffer): VersionedEntry[] {
-    this.#historyDone = packed.length === 0;
+  #decodeHistory(records: readonly KeyValueEntry[]): VersionedEntry[] {
     const entries: VersionedEntry[] = [];
-    for (const [stored, record] of readEntries(packed)) {
+    for (const [stored, record] of records) {
       const key = userKeyOfReserved(stored);
       if (key === null) throw corrupt('the key of a history record', stored);
       const found = decodeHistory(this.#deps.kernel, key, record);
@@ -170,4 +166,9 @@ export class VersionedRecords {
     }
     return entries;
   }
+}
+
+function storedEntries(slices: RangeSlices, source: SliceSource): KeyValueEntry[] | null {
+  if (!slices.read(source, queryKinds.stored, historyChunk)) return null;
+  return Array.from({ length: answer.count }, (_, at) => [answer.key(at), answer.value(at)]);
 }

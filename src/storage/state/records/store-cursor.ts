@@ -1,4 +1,5 @@
 /** Cursors over entries in the order of their keys. */
+import { limits } from '../../../runtime/config/index.js';
 import { BlobReference, type StoredValue } from './stored-value.js';
 
 /** `expiresMs` is there only for a value that expires: milliseconds since 1970. */
@@ -13,6 +14,7 @@ export interface EntryForm {
 }
 
 export const asBytes: EntryForm = { keys: 'bytes', values: 'bytes' };
+export const asUnused: EntryForm = { keys: 'unused', values: 'unused' };
 
 /** A cursor may return bytes whatever form was asked for. A large value's key is always bytes. */
 export type FormedEntry = [
@@ -26,6 +28,11 @@ export interface StoreCursor {
   nextv(count: number): Promise<StoreEntry[]>;
   /** Like `nextv`, but skips allocating the Buffers that `form` does not need. */
   nextIn?(form: EntryForm, count: number): Promise<FormedEntry[]>;
+  /**
+   * Counts some further entries, in any order; 0 only at the end. A cursor that counts is neither
+   * read nor moved by its user.
+   */
+  skip?(): Promise<number>;
   seek(target: Uint8Array): void;
   close(): Promise<void>;
   /** Where present, called whenever the cursor is closed. */
@@ -40,6 +47,14 @@ export function nextIn(
   return cursor.nextIn?.(form, count) ?? cursor.nextv(count);
 }
 
+export function skipOf(cursor: StoreCursor): Promise<number> {
+  return cursor.skip?.() ?? skipByReading(cursor);
+}
+
+export async function skipByReading(cursor: StoreCursor): Promise<number> {
+  return (await nextIn(cursor, asUnused, limits.skippedEntriesMax)).length;
+}
+
 /** Size of an entry. A large value does not count, because it is read later. */
 export function bytesOfEntry(entry: FormedEntry): number {
   const value = entry[1];
@@ -49,6 +64,19 @@ export function bytesOfEntry(entry: FormedEntry): number {
 /** Wraps the cursor with a different `nextv`. */
 export function readBy(cursor: StoreCursor, nextv: StoreCursor['nextv']): StoreCursor {
   return { nextv, seek: (target) => cursor.seek(target), close: () => cursor.close() };
+}
+
+/** Wraps each read and each count of the cursor, whose results stay the same. */
+export function readThrough(
+  cursor: StoreCursor,
+  around: <T>(read: () => Promise<T>) => Promise<T>,
+): StoreCursor {
+  return {
+    nextv: (count) => around(() => cursor.nextv(count)),
+    skip: () => around(() => skipOf(cursor)),
+    seek: (target) => cursor.seek(target),
+    close: () => cursor.close(),
+  };
 }
 
 /** A cursor over the entries for which `passes` is true. */

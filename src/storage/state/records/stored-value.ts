@@ -49,7 +49,11 @@ export function omittedValues(found: readonly boolean[]): (Buffer | undefined)[]
 export type VersionedEntry = [key: Buffer, value: StoredValue, expiresMs?: number];
 
 /** Whether a value with this expiry reads as absent; `expiresMs` is 0 if it never expires. */
-export type HasExpired = (expiresMs: number, key: Uint8Array) => boolean;
+export interface HasExpired {
+  (expiresMs: number, key: Uint8Array): boolean;
+  /** Values that expire after this time need no call. Absent if each expiry must be reported. */
+  readonly liveAfterMs?: () => number;
+}
 
 /** Judges every value by one reading of the wall clock. */
 export function expiredBy(wallMs: number): (expiresMs: number) => boolean {

@@ -145,7 +145,7 @@ function defineCachedReads(arena: MetricsArena): ReadCacheMeter {
   });
   return {
     values: define('themis_state_cache_reads_total', 'Reads that looked into the cache of values.'),
-    ranges: define('themis_state_cache_scans_total', 'Reads that looked into the cache of ranges.'),
+    ranges: define('themis_state_cache_scans_total', 'Reads of ranges from the cache of blocks.'),
   };
 }
 

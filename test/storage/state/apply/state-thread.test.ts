@@ -6,6 +6,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { nodeFileSystem, seededRandom } from '../../../../src/runtime/io/index.js';
 import { portableKernel as kernel } from '../../../../src/runtime/kernel/index.js';
+import { ReadCache } from '../../../../src/storage/state/cache/read-cache.js';
 import {
   Applier,
   LiveSnapshots,
@@ -180,7 +181,14 @@ test('in a thread: every read is right while the state catches up', async () => 
   });
   const ended = once(worker, 'message');
   const exited = once(worker, 'exit');
-  const reader = new VersionedReader({ store, kernel, pending, memory, liveSnapshots: live });
+  const reader = new VersionedReader({
+    cache: new ReadCache(0),
+    store,
+    kernel,
+    pending,
+    memory,
+    liveSnapshots: live,
+  });
   const model = new Map<number, Uint8Array | null>();
   const random = seededRandom(7).stream('state-thread');
   let frozen: { version: number; model: Map<number, Uint8Array | null> } | null = null;

@@ -4,7 +4,6 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isThemisError } from '../../../../src/runtime/base/index.js';
 import { loadKernel } from '../../../../src/runtime/kernel/index.js';
-import { RangePage } from '../../../../src/storage/state/cache/range-page.js';
 import {
   PackedEntries,
   packedHeaderBytes,
@@ -69,9 +68,6 @@ test('strings equal those of each key and value alone, whatever bytes lie around
       page.entries(0xa9c3, () => false, asStrings),
       expected,
     );
-    const all = { from: Buffer.alloc(0), to: null };
-    const cached = new RangePage(all, 0, page.records());
-    assert.equal(cached.read(all, false, entries.length, asStrings).entries, expected);
   });
   fc.assert(property, { numRuns: 200 });
 });

@@ -2,6 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, must } from '../../../../src/runtime/base/index.js';
+import { ReadCache } from '../../../../src/storage/state/cache/read-cache.js';
 import {
   BacklogBuilder,
   type KeyValueStore,
@@ -75,7 +76,8 @@ function world(commands: readonly (readonly Change[])[], applied = 0) {
   const backlog = must(builder.finish(), 'the state lacks a record');
   const find = (keys: readonly Uint8Array[]) => findInLog({ log, backlog, keys }, around);
   const findOne = (key: Uint8Array) => must(find([key])[0], 'one answer a key');
-  const reading = { store, kernel, pending, memory, liveSnapshots: new LiveSnapshots() };
+  const cache = new ReadCache(0);
+  const reading = { store, cache, kernel, pending, memory, liveSnapshots: new LiveSnapshots() };
   const reader = new BacklogReader(reading, {
     data: backlog,
     isNeeded: () => state.appliedIndex < backlog.lastIndex,

@@ -2,7 +2,6 @@
  * Copies entries out of a page of records, in the form that their reader wants. A call of Node's
  * decoder costs as much as the rest of an entry, so short strings do without a call of their own.
  */
-import { bufferOf } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { PackedParts } from '../kv/packed-entries.js';
 import { expiryAt, storedValue, valueKinds } from '../records/state-record.js';
@@ -78,11 +77,6 @@ export class PageEntries {
 
 export function isExpired(entry: FormedEntry, hasExpired: HasExpired): boolean {
   return entry.length > 2 && hasExpired(entry[2] as number, entry[0] as Uint8Array);
-}
-
-/** A string that sorts as the bytes do. */
-export function latin1Of(bytes: Uint8Array): string {
-  return shortAscii(bytes, 0, bytes.length) ?? bufferOf(bytes).toString('latin1');
 }
 
 function shortAscii(bytes: Uint8Array, from: number, to: number): string | undefined {

@@ -6,13 +6,23 @@ import fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open } from '../../../../src/index.js';
+import type { KeyRange } from '../../../../src/runtime/base/index.js';
 import { loadLevelCalls } from '../../../../src/runtime/kernel/index.js';
+import { ReadCache } from '../../../../src/storage/state/cache/read-cache.js';
 import type {
-  KeyValueIterator,
+  KeyValueSnapshot,
   KeyValueStore,
 } from '../../../../src/storage/state/kv/key-value-store.js';
 import { openLevelStore } from '../../../../src/storage/state/kv/key-value-store-leveldb.js';
+import { spentNs } from '../../../../src/storage/state/kv/loop-reader.js';
 import { readEntries } from '../../../../src/storage/state/kv/packed-entries.js';
+import { answer, queryKinds } from '../../../../src/storage/state/kv/query-memory.js';
+import { LoopBudget } from '../../../../src/storage/state/read/loop-budget.js';
+import {
+  RangeSlices,
+  type StoredInterval,
+} from '../../../../src/storage/state/read/range-slices.js';
+import { SnapshotRange } from '../../../../src/storage/state/read/snapshot-range.js';
 import { wreckTable } from '../../../fixtures/table-damage.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
 
@@ -35,18 +45,30 @@ async function write(store: KeyValueStore, changes: Iterable<[number, string | n
   await store.write(batch, { sync: false });
 }
 
-/** Reads to the end: the first `peeks` pieces by `peek` where it answers. */
-async function drain(iterator: KeyValueIterator, count: number, peeks: number) {
+/** Null if the reader gives up. */
+function peek(store: KeyValueStore, key: Buffer): Buffer | undefined | null {
+  if (store.loopReader?.get(key) !== true) return null;
+  return answer.count === 0 ? undefined : answer.value(0);
+}
+
+/** Reads to the end: up to `peeks` slices on the event loop, and the rest in a thread. */
+async function drain(
+  snapshot: KeyValueSnapshot,
+  range: KeyRange & StoredInterval,
+  count: number,
+  peeks: number,
+) {
+  const context = { budget: new LoopBudget(async () => undefined), cache: new ReadCache(0) };
+  const slices = new RangeSlices(context, range, range.reverse === true, 0);
+  const rest = new SnapshotRange(snapshot, slices);
   const all: string[] = [];
   let peeked = 0;
-  for (;;) {
-    const near = peeked < peeks ? (iterator.peek?.(count) ?? null) : null;
-    if (near !== null) peeked++;
-    const entries = near === null ? await iterator.nextv(count) : readEntries(near);
-    if (entries.length === 0) break;
-    all.push(...entries.map(String));
+  const slice = () => rest.onLoop((_, source) => slices.read(source, queryKinds.stored, count));
+  for (; peeked < peeks && !rest.isDone && slice() === true; peeked++) {
+    for (let at = 0; at < answer.count; at++) all.push(`${answer.key(at)},${answer.value(at)}`);
   }
-  await iterator.close();
+  while (!rest.isDone) all.push(...readEntries(await rest.inThread(count)).map(String));
+  await rest.close();
   return { all, peeked };
 }
 
@@ -61,7 +83,7 @@ async function withTable(change: (table: string) => void): Promise<KeyValueStore
   await first.compact(...whole);
   await first.close();
   const store = await openLevelStore(folder);
-  assert.is(store.peek?.(keyOf(0)), null, 'opening a table is left to a thread');
+  assert.is(peek(store, keyOf(0)), null, 'opening a table is left to a thread');
   await store.get(keyOf(0));
   for (const name of readdirSync(folder)) if (name.endsWith('.ldb')) change(join(folder, name));
   return store;
@@ -85,14 +107,15 @@ testAddon('peeks equal the reads of a thread, in memtables, tables and snapshots
     const snapshot = store.snapshot();
     await write(store, one.after);
     if (one.compacts && from % 4 === 0) await store.compact(...whole);
-    const bounds = from < to ? { gte: keyOf(from), lt: keyOf(to) } : { gt: keyOf(to) };
+    const bounds =
+      from < to ? { from: keyOf(from), to: keyOf(to) } : { from: keyOf(to), to: whole[1] };
     const range = { ...bounds, reverse };
-    const expected = await drain(snapshot.iterate(range), count, 0);
-    const found = await drain(snapshot.iterate(range), count, peeks);
+    const expected = await drain(snapshot, range, count, 0);
+    const found = await drain(snapshot, range, count, peeks);
     assert.equal(found.all, expected.all);
     await snapshot.close();
     const value = await store.get(keyOf(from));
-    const peeked = store.peek?.(keyOf(from));
+    const peeked = peek(store, keyOf(from));
     if (peeked !== null) assert.equal(peeked, value);
     if (peeked !== null && found.peeked > 0) answered++;
   });
@@ -110,21 +133,23 @@ testAddon('a block that is only on the disk is left to a thread', async () => {
   const isMissed = (at: number): boolean => {
     const drop = ['iflag=nocache', 'count=0', 'status=none'];
     if (process.platform === 'linux') execFileSync('dd', [`if=${table}`, ...drop]);
-    return store.peek?.(keyOf(at)) === null;
+    return peek(store, keyOf(at)) === null;
   };
   const isInMemory = statfsSync(table).type === 0x0102_1994; // tmpfs
   assert.ok(isInMemory || Array.from({ length: 39 }, (_, at) => 50 + 50 * at).some(isMissed));
-  assert.is((await drain(store.iterate({}), 100, Infinity)).all.length, 2_000);
+  assert.is(
+    (await drain(store.snapshot(), { from: whole[0], to: whole[1] }, 100, Infinity)).all.length,
+    2_000,
+  );
   await store.close();
 });
 
 testAddon('a damaged block is neither served nor skipped', async () => {
   const store = await withTable((table) => wreckTable(table, 0.49));
-  const unanswered = Array.from({ length: 100 }, (_, at) => store.peek?.(keyOf(950 + at)));
+  const unanswered = Array.from({ length: 100 }, (_, at) => peek(store, keyOf(950 + at)));
   assert.ok(unanswered.includes(null) && !unanswered.includes(undefined));
-  const iterator = store.iterate({ gte: keyOf(950) });
-  assert.is(iterator.peek?.(100), null);
-  assert.is(await iterator.nextv(100).catch(({ code }) => code), 'THEMIS_STATE_CORRUPT');
+  const drained = drain(store.snapshot(), { from: keyOf(950), to: whole[1] }, 100, Infinity);
+  assert.is(await drained.catch(({ code }) => code), 'THEMIS_STATE_CORRUPT');
   await store.close();
 });
 
@@ -132,18 +157,27 @@ testAddon('the deleted entries before the head of a queue are passed over once',
   const db = await open(temporaryFolder(), { segmentBytes: 1 << 20 });
   const keys = Array.from({ length: 1_000 }, (_, at) => String(keyOf(at)));
   await db.batch(keys.map((key) => ({ type: 'put', key, value: key })));
-  await db.batch(keys.slice(0, 500).map((key) => ({ type: 'del', key })));
-  for (let i = 0; i < 10; i++) assert.equal(await db.keys({ limit: 1 }).all(), [keys[500]]);
-  assert.match(await db.metrics(), 'cache_scans_total{result="hit"} 9');
+  await db.batch(keys.slice(1, 900).map((key) => ({ type: 'del', key })));
+  for (let i = 0; i < 10; i++)
+    assert.equal(await db.keys({ limit: 2 }).all(), [keys[0], keys[900]]);
+  await db.keys({ gt: String(keyOf(0)), lt: String(keyOf(900)) }).all();
+  assert.ok(spentNs() < 10_000, `a scan of the deleted keys takes ${spentNs()} ns`);
   await db.close();
 });
 
-testAddon('a range that was peeked is read from the cache the next time', async () => {
-  const db = await open(temporaryFolder(), { segmentBytes: 1 << 20 });
-  const entries = Array.from({ length: 200 }, (_, at) => [String(keyOf(at)), `${at}`.repeat(20)]);
-  await db.batch(entries.map(([key = '', value = '']) => ({ type: 'put', key, value })));
-  for (let i = 0; i < 3; i++) assert.equal(await db.iterator({ limit: 200 }).all(), entries);
-  assert.match(await db.metrics(), 'cache_scans_total{result="miss"} 1\n');
+testAddon('a scan of cached blocks is a hit, and all caches keep to cacheBytes', async () => {
+  const cacheBytes = 1 << 20;
+  const db = await open(temporaryFolder(), { cacheBytes });
+  const keys = Array.from({ length: 3_000 }, (_, at) => String(keyOf(at)));
+  await db.batch(keys.map((key) => ({ type: 'put', key, value: key.repeat(150) })));
+  await db.compactRange('', 'z');
+  const metric = async (name: string) =>
+    Number.parseInt((await db.metrics()).split(`\nthemis_state_cache_${name} `)[1] ?? '', 10);
+  for (const key of keys) await db.get(key);
+  for (let i = 0; i < 5; i++) await db.keys({ limit: 20 }).all();
+  assert.ok((await metric('scans_total{result="hit"}')) >= 2);
+  const kept = await metric('bytes');
+  assert.ok(kept > 0.8 * cacheBytes && kept <= cacheBytes, `${kept} bytes`);
   await db.close();
 });
 

@@ -1,0 +1,46 @@
+/** Collects a page from the answers of a store's `query`, and decodes its records in place. */
+import type { EntryVisitor, QueryAnswer } from '../../storage/state/index.js';
+import { PageDecoder, unusual } from '../common/index.js';
+import { type Fields, hasStampAt, isRecordAt, recordIn, recordStart } from './layout.js';
+
+/** All answers of a thread lie in one memory. */
+let decoder: PageDecoder | undefined;
+
+export class QueriedPage implements EntryVisitor {
+  readonly records: Fields[] = [];
+  /** The key of the page's last entry, if another entry follows. */
+  last: Buffer | undefined;
+  readonly #limit: number;
+  readonly #isJoined: boolean;
+  #keyAtLimit: Buffer | undefined;
+  #serial = -1;
+
+  /** The query asks for one entry more than `limit`. */
+  constructor(limit: number, isJoined: boolean) {
+    this.#limit = limit;
+    this.#isJoined = isJoined;
+  }
+
+  /** Gives up at a value that a collection did not write, or at a record of another commit. */
+  visit(answer: QueryAnswer, entry: number): boolean {
+    if (this.records.length === this.#limit) {
+      this.last = this.#keyAtLimit;
+      return true;
+    }
+    const { view } = answer;
+    const stored = this.#isJoined ? entry + 1 : entry;
+    const from = answer.valueAt(stored);
+    const to = answer.end(stored);
+    if (!isRecordAt(view, from, to)) return false;
+    if (this.#isJoined && !hasStampAt(view, answer.valueAt(entry), from)) return false;
+    decoder ??= new PageDecoder(answer.bytes);
+    if (this.#serial !== answer.serial) decoder.beginPage(answer.length);
+    this.#serial = answer.serial;
+    const record = decoder.decode(from + recordStart, to);
+    this.records.push(
+      record === unusual ? recordIn(answer.value(stored), answer.key(stored)) : (record as Fields),
+    );
+    if (this.records.length === this.#limit) this.#keyAtLimit = answer.key(entry);
+    return true;
+  }
+}

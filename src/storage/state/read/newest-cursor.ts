@@ -1,0 +1,135 @@
+/**
+ * A cursor at the committed version that holds nothing, since most scans end before the next
+ * commit. It becomes a cursor with a snapshot before that commit reaches the state, or when memory
+ * cannot answer.
+ */
+import {
+  bufferOf,
+  intervalFrom,
+  intervalOf,
+  type KeyInterval,
+  type KeyRange,
+} from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import { answer } from '../kv/query-memory.js';
+import { toUserKey } from '../records/state-key.js';
+import {
+  asBytes,
+  type EntryForm,
+  type FormedEntry,
+  nextIn,
+  type StoreCursor,
+  type StoreEntry,
+  skipOf,
+} from '../records/store-cursor.js';
+import type { HasExpired } from '../records/stored-value.js';
+import type { NewestRanges } from './newest-ranges.js';
+import type { RangeSlices } from './range-slices.js';
+import { cursorClosed } from './versioned-cursor.js';
+
+export interface NewestCursorDeps {
+  readonly ranges: NewestRanges;
+  readonly range: KeyRange;
+  readonly version: number;
+  readonly hasExpired: HasExpired;
+  /** The cursors whose `hold` must be called before the state gets a later version. */
+  readonly unheld: NewestCursor[];
+  /** Opens a cursor with a snapshot at the version. It reports any error by its reads. */
+  readonly open: (range: KeyRange) => StoreCursor;
+}
+
+/** Invariant: the cursor is in `unheld` until it is held or closed. */
+export class NewestCursor implements StoreCursor {
+  readonly #deps: NewestCursorDeps;
+  readonly #isReverse: boolean;
+  readonly #interval: KeyInterval;
+  /** Null after a seek to a key outside the range. */
+  #slices: RangeSlices | null;
+  /** Of the last seek. */
+  #target: Uint8Array | null = null;
+  #held: StoreCursor | null = null;
+  #isClosed = false;
+
+  /** Null for an empty range. */
+  static open(deps: NewestCursorDeps): NewestCursor | null {
+    const interval = intervalOf(deps.range);
+    return interval && new NewestCursor(deps, interval);
+  }
+
+  private constructor(deps: NewestCursorDeps, interval: KeyInterval) {
+    this.#deps = deps;
+    this.#isReverse = deps.range.reverse === true;
+    this.#interval = interval;
+    this.#slices = deps.ranges.slices(interval, this.#isReverse, deps.version);
+    deps.unheld.push(this);
+  }
+
+  nextv(count: number): Promise<StoreEntry[]> {
+    return this.nextIn(asBytes, count) as Promise<StoreEntry[]>;
+  }
+
+  async nextIn(form: EntryForm, count: number): Promise<FormedEntry[]> {
+    const { ranges, hasExpired } = this.#deps;
+    let entries: FormedEntry[] = [];
+    let bytes = 0;
+    for (let slices = this.#unread(); slices !== null; slices = this.#unread()) {
+      const left = count - entries.length;
+      const more = this.#held === null ? slices.entries(ranges, form, left, hasExpired) : null;
+      if (more === null) return entries.length > 0 ? entries : nextIn(this.hold(), form, count);
+      entries = entries.length === 0 ? more : entries.concat(more);
+      if (more.length > 0) bytes += answer.length;
+      if (ranges.turn !== null) await ranges.turn;
+      if (entries.length >= count || 2 * bytes >= limits.stateFetchBytes) break;
+    }
+    return entries;
+  }
+
+  async skip(): Promise<number> {
+    const { ranges, hasExpired } = this.#deps;
+    for (;;) {
+      while (ranges.turn !== null) await ranges.turn;
+      const slices = this.#unread();
+      if (slices === null) return 0;
+      const skipped = this.#held === null ? slices.skip(ranges, hasExpired) : null;
+      if (skipped !== 0) return skipped ?? skipOf(this.hold());
+    }
+  }
+
+  seek(target: Uint8Array): void {
+    const { ranges, version } = this.#deps;
+    const rest = intervalFrom(this.#interval, target, this.#isReverse);
+    this.#slices = rest && ranges.slices(rest, this.#isReverse, version);
+    this.#target = Uint8Array.from(target);
+    this.#held?.seek(this.#target);
+  }
+
+  /** Continues on a snapshot, from the same position. */
+  hold(): StoreCursor {
+    if (this.#held !== null) return this.#held;
+    this.#leave();
+    const { from, to } = this.#interval;
+    this.#held = this.#deps.open({ gte: from, ...(to && { lt: to }), reverse: this.#isReverse });
+    const next = this.#slices?.next ?? null;
+    const target = next === null ? this.#target : toUserKey(bufferOf(next));
+    if (target !== null) this.#held.seek(target);
+    return this.#held;
+  }
+
+  close(): Promise<void> {
+    if (this.#held === null && !this.#isClosed) this.#leave();
+    this.#isClosed = true;
+    return this.#held?.close() ?? Promise.resolve();
+  }
+
+  /** Null at the end. Throws THEMIS_CLOSED. */
+  #unread(): RangeSlices | null {
+    if (this.#isClosed) throw cursorClosed();
+    return this.#slices?.isDone === false ? this.#slices : null;
+  }
+
+  #leave(): void {
+    const { unheld } = this.#deps;
+    const last = unheld.pop() as NewestCursor;
+    if (last !== this) unheld[unheld.indexOf(this)] = last;
+  }
+}

@@ -1,0 +1,136 @@
+/**
+ * Reads ranges at the committed version, on the event loop: the pending writes over the state. Such
+ * a read takes no snapshot, and does not wait until the state has applied that version.
+ */
+import { type KeyInterval, keyAfter } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import type { Kernel } from '../../../runtime/kernel/index.js';
+import type { PendingIndex } from '../apply/pending-index.js';
+import type { KeyGap } from '../cache/key-gaps.js';
+import type { ReadCache } from '../cache/read-cache.js';
+import type { LoopReader, RangeJoin, SliceQuery, SliceSource } from '../kv/loop-reader.js';
+import { answer, type QueryAnswer, queryKinds, queryStops } from '../kv/query-memory.js';
+import { valueKinds } from '../records/state-record.js';
+import type { HasExpired } from '../records/stored-value.js';
+import type { LoopBudget } from './loop-budget.js';
+import { PendingOverlay } from './pending-overlay.js';
+import { expiryInAnswer, RangeSlices, type SliceContext, storedInterval } from './range-slices.js';
+
+/** The first entries of a range. */
+export interface RangeQuery {
+  readonly gte: Uint8Array;
+  readonly lt: Uint8Array;
+  readonly reverse: boolean;
+  readonly limit: number;
+  /** Also reads the record that each entry points to. The prefix begins below the byte FE. */
+  readonly join?: RangeJoin | undefined;
+  /** The query gives up unless this holds. Pass the same object each time. */
+  readonly condition?: QueryCondition | undefined;
+}
+
+/** The key has this value, which does not expire. */
+export interface QueryCondition {
+  readonly key: Uint8Array;
+  readonly value: Uint8Array;
+}
+
+export interface EntryVisitor {
+  /**
+   * Returns false to give up. With a join, the entry's record is the next entry of the answer. The
+   * visitor must copy what it keeps, and must not read any store.
+   */
+  visit(answer: QueryAnswer, entry: number): boolean;
+}
+
+export interface NewestRangesDeps {
+  readonly pending: PendingIndex;
+  readonly memory: Uint8Array;
+  readonly kernel: Kernel;
+  readonly cache: ReadCache;
+  readonly budget: LoopBudget;
+  /** Returns none unless the pending index has all writes that the state lacks. */
+  readonly reader: () => LoopReader | undefined;
+}
+
+/** Every version that these methods get is the committed one. */
+export class NewestRanges implements SliceSource {
+  readonly #deps: NewestRangesDeps;
+  readonly #overlay: PendingOverlay;
+  readonly #context: SliceContext;
+  /** The version at which each condition was last found to hold. */
+  readonly #heldAt = new WeakMap<QueryCondition, number>();
+
+  constructor(deps: NewestRangesDeps) {
+    const { pending, memory, kernel, cache, budget } = deps;
+    this.#deps = deps;
+    this.#overlay = new PendingOverlay(pending, memory, kernel);
+    this.#context = { budget, cache, foundGap: (gap) => this.#addGap(gap) };
+  }
+
+  /** While false, every read gives up. */
+  get areReadable(): boolean {
+    return this.#deps.reader() !== undefined;
+  }
+
+  /** A reader awaits this before it answers; see LoopBudget. */
+  get turn(): Promise<void> | null {
+    return this.#deps.budget.turn;
+  }
+
+  slices(interval: KeyInterval, isReverse: boolean, version: number): RangeSlices {
+    return new RangeSlices(this.#context, storedInterval(interval), isReverse, version);
+  }
+
+  slice(query: SliceQuery): number {
+    const reader = this.#deps.reader();
+    const isReady = reader !== undefined && this.#overlay.update(reader, query.version);
+    return isReady ? reader.slice(query) : queryStops.gaveUp;
+  }
+
+  /**
+   * Visits the entries within this tick. False, perhaps after some visits, if memory cannot answer,
+   * a value is large, or an entry points to no record.
+   */
+  query(
+    query: RangeQuery,
+    version: number,
+    hasExpired: HasExpired,
+    visitor: EntryVisitor,
+  ): boolean {
+    const { gte, lt, reverse, join, condition } = query;
+    if (query.limit > limits.tickEntriesMax || !this.areReadable) return false;
+    if (condition !== undefined && !this.#holds(condition, version)) return false;
+    const slices = this.slices({ from: gte, to: lt }, reverse, version);
+    const kind = join === undefined ? queryKinds.records : queryKinds.joined;
+    const isOver = expiryInAnswer(hasExpired);
+    for (let left = query.limit; left > 0 && !slices.isDone; ) {
+      if (!slices.read(this, kind, left, join)) return false;
+      for (let at = 0; at < answer.count; at += join === undefined ? 1 : 2) {
+        if (isOver(at)) continue;
+        if (join !== undefined && (!answer.isInline(at + 1) || isOver(at + 1))) return false;
+        if (!answer.isInline(at) || !visitor.visit(answer, at)) return false;
+        left--;
+      }
+    }
+    return true;
+  }
+
+  #holds(condition: QueryCondition, version: number): boolean {
+    if (this.#heldAt.get(condition) === version) return true;
+    const { key, value } = condition;
+    const slices = this.slices({ from: key, to: keyAfter(key) }, false, version);
+    if (!slices.read(this, queryKinds.records, 1) || answer.count === 0) return false;
+    if (answer.kind(0) !== valueKinds.inline || !answer.value(0).equals(value)) return false;
+    this.#heldAt.set(condition, version);
+    return true;
+  }
+
+  #addGap(gap: KeyGap): void {
+    const { pending, memory, cache } = this.#deps;
+    const committed = pending.countUpTo(gap.version);
+    if (pending.size - committed > limits.overlayStepOperationsMax) return;
+    cache.gaps.add(gap);
+    for (let age = committed; age < pending.size; age++)
+      cache.gaps.proposed(memory, pending.offsetAt(age));
+  }
+}
