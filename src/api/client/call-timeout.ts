@@ -1,7 +1,7 @@
 /** The option `timeoutMs`: a call ends by then, whatever its retries and the nodes do. */
 import { harmless, ThemisError } from '../../runtime/base/index.js';
 import type { Timers } from '../../runtime/io/index.js';
-import type { StoreCursor } from '../../storage/state/index.js';
+import { readThrough, type StoreCursor } from '../../storage/state/index.js';
 
 const advice = {
   read: 'Read again, or raise timeoutMs.',
@@ -44,8 +44,9 @@ export class CallTimeout {
       failure = error;
     };
     return {
-      nextv: (count) =>
-        failure === null ? this.of(cursor.nextv(count), 'read', late) : Promise.reject(failure),
+      ...readThrough(cursor, (step) =>
+        failure === null ? this.of(step(), 'read', late) : Promise.reject(failure),
+      ),
       seek: (target) => {
         if (failure === null) cursor.seek(target);
       },

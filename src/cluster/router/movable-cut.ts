@@ -5,9 +5,15 @@
 import { keyOf, nameOf } from '../../protocols/transaction/index.js';
 import type { KeyRange } from '../../runtime/base/index.js';
 import { compareBytes, harmless, inLanes, must, SerialQueue } from '../../runtime/base/index.js';
-import { asInternal, type StoreCursor, type StoreEntry } from '../../storage/state/index.js';
+import {
+  asInternal,
+  type StoreCursor,
+  type StoreEntry,
+  skipByReading,
+  skipOf,
+} from '../../storage/state/index.js';
 import type { Cut, ShardCut } from '../../store/contract/index.js';
-import { snapshotClosed } from './cut-errors.js';
+import { scanLost, snapshotClosed } from './cut-errors.js';
 import type { LaterWrites } from './later-writes.js';
 
 /** Gets a key's name and its entry, if it has one. The entry may be a view of a whole page. */
@@ -128,6 +134,7 @@ class MovableCursor implements StoreCursor {
   /** The target of a seek, or the key that was returned last. Null at the start of the range. */
   #position: { readonly key: Uint8Array; readonly isReturned: boolean } | null = null;
   #isPositioned = true;
+  #hasSkipped = false;
   #isClosed = false;
 
   constructor(open: () => StoreCursor, closed: () => void) {
@@ -153,6 +160,19 @@ class MovableCursor implements StoreCursor {
       if (last !== undefined) this.#position = { key: new Uint8Array(last), isReturned: true };
       return page;
     });
+  }
+
+  /** A count has no position, so it fails at a move, and its caller counts again. */
+  async skip(): Promise<number> {
+    const skipped = await this.#reads.take(async () => {
+      if (this.#isClosed) return 0;
+      if (this.#hasSkipped && !this.#isPositioned) throw scanLost(undefined);
+      if (this.#position !== null || !this.#isPositioned) return null;
+      this.#hasSkipped = true;
+      this.#inner ??= this.#open();
+      return skipOf(this.#inner);
+    });
+    return skipped ?? skipByReading(this);
   }
 
   seek(key: Uint8Array): void {
@@ -198,7 +218,7 @@ class MovableCursor implements StoreCursor {
     if (this.#isClosed) throw snapshotClosed();
     this.#inner ??= this.#open();
     const inner = this.#inner;
-    if (this.#position === null) {
+    if (this.#position === null && !this.#hasSkipped) {
       // No seek returns to the start of a range with an exclusive bound, except by its first key.
       const key = (await inner.nextv(1))[0]?.[0];
       if (key !== undefined) this.#position ??= { key, isReturned: false };

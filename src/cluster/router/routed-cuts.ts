@@ -1,7 +1,6 @@
 /** A router's scans and snapshots. Each reads a cut, and none shows a write called after it. */
 
 import { isLeaderLost, type KeyRange, must } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
 import { type StoreCursor, skipOf } from '../../storage/state/index.js';
 import type { Cut } from '../../store/contract/index.js';
 import { scanLost, snapshotClosed } from './cut-errors.js';
@@ -10,6 +9,9 @@ import { CutTaker, type CutTakerDeps, type ScanOfCut } from './cut-taker.js';
 import type { ReadOrder } from './read-order.js';
 import { RetriedCut } from './retried-cut.js';
 import { ScanPoints } from './unchanged-range.js';
+
+/** A count gets so many keys with its first answer, so that a short one takes one round trip. */
+const firstCountedEntries = 64;
 
 export interface RoutedCutsDeps extends CutTakerDeps, Omit<CutMoverDeps, 'take'> {
   readonly order: ReadOrder;
@@ -102,7 +104,7 @@ export class RoutedCuts {
     };
     return {
       nextv: (count) => read(count, () => cursor.nextv(count)),
-      skip: () => read(limits.skippedEntriesMax, () => skipOf(cursor)),
+      skip: () => read(firstCountedEntries, () => skipOf(cursor)),
       seek: (key) => {
         target = key;
         cursor.seek(key);

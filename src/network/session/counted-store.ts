@@ -1,7 +1,7 @@
 /** Counts the calls that a store serves over connections towards its objectives. */
 
 import { type KindNumber, kinds, unmeasured, untimed } from '../../runtime/slo/index.js';
-import { isReserved, isUserRead, isUserScan, readBy } from '../../storage/state/index.js';
+import { isReserved, isUserRead, isUserScan, readThrough } from '../../storage/state/index.js';
 import type { PublicStore } from '../../store/contract/index.js';
 import type { WriteOperation } from '../../store/writes/index.js';
 
@@ -50,7 +50,7 @@ export function countedStore(store: PublicStore): ServedStore {
     iterate: (range, at) => {
       const cursor = store.iterate(range, at);
       if (!isUserScan(range)) return cursor;
-      return readBy(cursor, (count) => timed(kinds.scan, () => cursor.nextv(count)));
+      return readThrough(cursor, (step) => timed(kinds.scan, step));
     },
     put: (key, value) => timed(kinds.write, () => store.put(key, value), [key]),
     putStream: (...taken) => calls.count(kinds.write, store.putStream(...taken)),

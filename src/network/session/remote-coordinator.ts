@@ -2,7 +2,7 @@
 
 import type { LeaseArbitration } from '../../protocols/leases/index.js';
 import type { KeyRange } from '../../runtime/base/index.js';
-import { readBy } from '../../storage/state/index.js';
+import { readThrough } from '../../storage/state/index.js';
 import type { Cut, NodeCoordinator, TransactionCommit } from '../../store/contract/index.js';
 import type { Caller } from '../frames/index.js';
 import { type Answered, atShard, callOf, keepResource, methods } from './calls/table.js';
@@ -46,7 +46,7 @@ function remoteCut(caller: Caller, answered: Answered, range: KeyRange | null): 
       const number = caller.newResource();
       const opened = answered(() => caller.call(methods.cursorInCut, cut, number, scanned));
       const cursor = new RemoteCursor(caller, number, opened);
-      return readBy(cursor, (count) => answered(() => cursor.nextv(count)));
+      return readThrough(cursor, (step) => answered(step));
     },
     places: () => answered(() => caller.call(methods.cutPlaces, cut)),
     // Not through `answered`, which would replace a lost connection.

@@ -1,12 +1,20 @@
 /** A cursor at the other end of a connection; a scan requests each page ahead of time. */
 
 import { harmless } from '../../runtime/base/index.js';
-import { BlobReference, type StoreCursor, type StoreEntry } from '../../storage/state/index.js';
+import {
+  BlobReference,
+  type StoreCursor,
+  type StoreEntry,
+  skipByReading,
+} from '../../storage/state/index.js';
 import type { Caller } from '../frames/index.js';
 import { keepResource, methods } from './calls/table.js';
+import { isUnknownCall } from './legacy/watches.js';
 
 /** Reads of at least this many entries count as a scan. */
 const scanEntriesMin = 100;
+/** Entries that one call counts. It must end soon, also if they come from a disk. */
+const skippedEntriesMin = 32_768;
 
 /** The connection whose cursor keeps a large value from being deleted. */
 export const holdersOfBlobs = new WeakMap<BlobReference, Caller>();
@@ -23,6 +31,8 @@ export class RemoteCursor implements StoreCursor {
   #entries: StoreEntry[] = [];
   /** The page that is read ahead. */
   #ahead: Promise<StoreEntry[]> | null = null;
+  /** Where entries are counted. Up to 0.3.0, the other end can only send them. */
+  #counts: 'there' | 'here' | 'ended' = 'there';
 
   /** `opened` is the call that opens the cursor under this number. */
   constructor(caller: Caller, number: number, opened: Promise<void>, readsAhead = true) {
@@ -59,6 +69,21 @@ export class RemoteCursor implements StoreCursor {
       return entries;
     }
     return this.#entries.splice(0, count);
+  }
+
+  async skip(): Promise<number> {
+    if (this.#counts === 'ended') return 0;
+    if (this.#counts === 'here' || this.#ahead !== null) return skipByReading(this);
+    const counted = this.#caller.call(methods.skipEntries, this.#number, skippedEntriesMin);
+    try {
+      const [, count] = await Promise.all([this.opened, counted]);
+      if (count < skippedEntriesMin) this.#counts = 'ended';
+      return count + this.#entries.splice(0).length;
+    } catch (error) {
+      if (!isUnknownCall(error)) throw error;
+      this.#counts = 'here';
+      return skipByReading(this);
+    }
   }
 
   seek(target: Uint8Array): void {

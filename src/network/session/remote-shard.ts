@@ -2,7 +2,7 @@
 
 import type { ShardCommits, TransactionShard } from '../../protocols/transaction/index.js';
 import { assert, isThemisError, type KeyRange, ThemisError } from '../../runtime/base/index.js';
-import { readBy, type StoreCursor, type StoreEntry } from '../../storage/state/index.js';
+import { readThrough, type StoreCursor, type StoreEntry } from '../../storage/state/index.js';
 import type {
   NodeCoordinator,
   OpenedRange,
@@ -262,7 +262,7 @@ export class RemoteShard implements ShardService {
   }
 
   #answeredCursor(cursor: StoreCursor): StoreCursor {
-    return readBy(cursor, (count) => this.#answered(() => cursor.nextv(count)));
+    return readThrough(cursor, (step) => this.#answered(step));
   }
 }
 

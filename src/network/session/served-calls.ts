@@ -184,6 +184,7 @@ export class ServedCalls {
       nextEntries: (number, count, target) => {
         return this.resources.get(number, ServedCursor).next(count, target ?? null);
       },
+      skipEntries: (number, least) => this.resources.get(number, ServedCursor).skip(least),
       space: async (shard, request, start, end) => {
         const { space } = shardOf(shard);
         if (request === 'totals') return space.totals();

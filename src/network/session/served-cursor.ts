@@ -42,6 +42,15 @@ export class ServedCursor implements Resource {
     return this.#pages.take(() => this.#admit(read));
   }
 
+  /** Counts at least so many further entries; fewer only at the end. */
+  skip(least: number): Promise<number> {
+    return this.#pages.take(async () => {
+      let count = this.#ahead.splice(0).length;
+      for (let step = 1; count < least && step > 0; count += step) step = await this.#cursor.skip();
+      return count;
+    });
+  }
+
   /** The first page. `isWhole`: it can replace the cursor, which may be closed. */
   async first(count: number): Promise<{ readonly page: Uint8Array; readonly isWhole: boolean }> {
     const page = (await this.next(count, null)) ?? new Uint8Array(0);

@@ -10,6 +10,7 @@ import {
   readBy,
   type StoreCursor,
   type StoreEntry,
+  skipByReading,
   skipOf,
 } from '../../storage/state/index.js';
 import type { ScanMemory } from './scan-memory.js';
@@ -58,7 +59,7 @@ export class BoundedMerge implements StoreCursor {
   }
 
   skip(): Promise<number> {
-    return skipOf(this.#merged);
+    return this.#repeated === null ? skipOf(this.#merged) : skipByReading(this);
   }
 
   seek(target: Uint8Array): void {

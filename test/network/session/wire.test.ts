@@ -340,6 +340,21 @@ const moveSteps: Steps = {
   },
 };
 
+async function count(): Promise<unknown> {
+  const cursor = shard.iterate(range, newest);
+  const counts = [await cursor.skip?.(), await cursor.skip?.()];
+  await cursor.close();
+  return counts;
+}
+
+const countSteps: Steps = {
+  'count at the node': count,
+  'count beside a node of 0.3.0': () => {
+    recorder.lacked.add(methods.skipEntries.number);
+    return count();
+  },
+};
+
 const comparisonSteps: Steps = {
   'compare replicas': () => Promise.all([node.compareReplicas(null), node.compareReplicas(2)]),
   'request of a comparison': () => node.comparisonRequest({ kind: 'digest', group: 2, id: 7 }),
@@ -357,6 +372,7 @@ test('every call and its answer have the recorded bytes, and arrive as sent', as
     ...comparisonSteps,
     ...versionSteps,
     ...moveSteps,
+    ...countSteps,
   };
   const release = holdProcess();
   try {

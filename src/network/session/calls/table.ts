@@ -145,6 +145,8 @@ export const methods = {
   openCursor: row(5, read, [shard, resource, point, range, c.trailing(varint)], done, atPoint(2)),
   /** A count, and a key to seek first. */
   nextEntries: row(20, read, [resource, varint, c.trailing(bytes)], c.cursorPage, usesPin),
+  /** Passes over at least so many entries, and counts them. Fewer mean the end of the cursor. */
+  skipEntries: row(27, read, [resource, varint], aNumber, { ...usesPin, since: 5 }),
   close: row(21, 'peer', [resource], done, { ...usesPin, makesRoom: true }),
   /** A compaction also needs the role `write`. */
   space: row(10, read, [shard, c.spaceRequest, bytes, bytes], c.spaceAnswer),

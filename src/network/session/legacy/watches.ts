@@ -55,7 +55,7 @@ export function orPolling(
 }
 
 /** The process of a store reports an unknown call as an invalid message. */
-function isUnknownCall(error: unknown): boolean {
+export function isUnknownCall(error: unknown): boolean {
   return ['THEMIS_CALL_UNKNOWN', 'THEMIS_MESSAGE_INVALID'].includes(codeOf(error) ?? '');
 }
 

@@ -67,6 +67,8 @@ export class VersionedRecords {
   async skip(): Promise<number> {
     const { budget, hasExpired } = this.#deps;
     const current = this.#current;
+    const ahead = this.#currentAhead.splice(0).length + this.#historyAhead.splice(0).length;
+    if (ahead > 0) return ahead;
     while (!current.isDone) {
       while (budget.turn !== null) await budget.turn;
       const skipped =

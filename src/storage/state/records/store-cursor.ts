@@ -29,8 +29,8 @@ export interface StoreCursor {
   /** Like `nextv`, but skips allocating the Buffers that `form` does not need. */
   nextIn?(form: EntryForm, count: number): Promise<FormedEntry[]>;
   /**
-   * Counts some further entries, in any order; 0 only at the end. A cursor that counts is neither
-   * read nor moved by its user.
+   * Counts some further entries, in any order; 0 only at the end. It may follow reads, but no
+   * seek, and a read may follow it only after a seek.
    */
   skip?(): Promise<number>;
   seek(target: Uint8Array): void;
