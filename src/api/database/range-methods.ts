@@ -6,13 +6,13 @@ import { pagesOf, reservedKeysStart } from '../../storage/state/index.js';
 import {
   type AnyLevel,
   countedRange,
+  EntryTally,
   isOptions,
   type KeyBounds,
   type KeyOptions,
   levelRange,
   type OptionsCheck,
   storedRange,
-  EntryTally,
 } from '../level/index.js';
 
 /** A range of keys, with the options of its call. */

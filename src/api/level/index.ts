@@ -30,11 +30,11 @@ export { parseTupleKey, quotedKey, tupleKeyText } from './key-text.js';
 export { levelManifest } from './level-manifest.js';
 export {
   checkStreamEncoding,
+  EntryTally,
   openVersion,
   type PutStreamOptions,
   readsApart,
   type StreamOptions,
-  EntryTally,
 } from './level-options.js';
 export {
   type AnyLevel,

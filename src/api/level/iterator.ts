@@ -15,7 +15,7 @@ import {
 import type { PublicStore } from '../../store/contract/index.js';
 import { PinnedCursor } from '../../store/scans/index.js';
 import { type Decoder, entryFormOf, keyDecoderIn, valueDecoderIn } from './entry-form.js';
-import { type IteratorOptions, EntryTally } from './level-options.js';
+import { EntryTally, type IteratorOptions } from './level-options.js';
 import { onAbort } from './signals.js';
 
 type EncodedPart = Uint8Array | string | undefined;

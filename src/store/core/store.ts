@@ -564,7 +564,11 @@ function createReader(deps: StoreDeps, { pending }: Committer): VersionedReader 
     },
     wallMs: () => backend.expiryClock.wallMs(),
     endOfTurn: (task: () => void) => backend.endOfTurn(task),
-    defer: backend.isVolatile ? (task: () => void) => backend.timers.defer(task) : undefined,
+    isInMemory: backend.isVolatile,
+    defer:
+      backend.isVolatile || state.store.loopReader !== undefined
+        ? (task: () => void) => backend.timers.defer(task)
+        : undefined,
     clock: backend.clock,
   };
   return backlog === undefined ? new VersionedReader(reading) : new BacklogReader(reading, backlog);
