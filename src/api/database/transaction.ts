@@ -23,7 +23,7 @@ import {
   checkUserKey,
   type EntryVisitor,
   far,
-  type RangeQuery,
+  type StateQuery,
   type StoreCursor,
 } from '../../storage/state/index.js';
 import { WaitingCursor } from '../../store/scans/index.js';
@@ -230,7 +230,7 @@ export class Transaction<K = string, V = string> {
   }
 
   /** @internal For modules; see `PublicStore.query`. The keys are those of the database. */
-  [rangeQuery](query: RangeQuery, visitor: EntryVisitor): boolean | Promise<boolean> {
+  [rangeQuery](query: StateQuery, visitor: EntryVisitor): boolean | Promise<boolean> {
     const level: unknown = this.#level;
     if (!(level instanceof StoreLevel) || !this.#run.writes.order.isIdle) return false;
     return level[rangeQuery](query, visitor, this.#attempt);

@@ -27,7 +27,7 @@ import { type ByteRange, namingKey } from '../../storage/blob/index.js';
 import {
   BlobReference,
   type EntryVisitor,
-  type RangeQuery,
+  type StateQuery,
   type StoreCursor,
   versionFloorKey,
 } from '../../storage/state/index.js';
@@ -339,7 +339,7 @@ export class RoutedStore implements DataStore {
    * After the loss of a leader the caller reads again, and may then see its own later writes. The
    * two reads that replace a join can see them anyway. A scan cannot, so only joins are answered.
    */
-  query(query: RangeQuery, visitor: EntryVisitor): boolean | Promise<boolean> {
+  query(query: StateQuery, visitor: EntryVisitor): boolean | Promise<boolean> {
     const { only } = this.#slots;
     if (only === null || query.join === undefined) return false;
     const confirmed = this.routeTo(only).leader.current?.query?.(query, visitor);

@@ -15,7 +15,7 @@
 import { randomFillSync } from 'node:crypto';
 import { encodeTuple, quotedKey } from '../../api/level/index.js';
 import { copyBytes, KiB, MiB, messageOf, ThemisError } from '../../runtime/base/index.js';
-import type { RangeQuery } from '../../storage/state/index.js';
+import type { StateQuery } from '../../storage/state/index.js';
 import { cborEncoding } from '../common/index.js';
 
 export type Fields = Readonly<Record<string, unknown>>;
@@ -66,7 +66,7 @@ export class CollectionLayout {
   readonly definitionKey: Buffer;
   readonly records: Buffer;
   /** Leads from entries to their records. */
-  readonly join: RangeQuery['join'];
+  readonly join: StateQuery['join'];
   readonly #prefixes = new Map<string, Buffer>();
 
   constructor(name: string, key: readonly string[]) {

@@ -1,5 +1,5 @@
 /** Records the keys and the span that a query reads, while it passes the entries on. */
-import type { EntryVisitor, QueryAnswer, RangeQuery } from '../../storage/state/index.js';
+import type { EntryVisitor, QueryAnswer, StateQuery } from '../../storage/state/index.js';
 import { type KeySpan, nameOf, spanOf } from './common/key-span.js';
 import type { Reads } from './common/recent-writes.js';
 
@@ -9,11 +9,11 @@ export class QueryReads implements EntryVisitor, Reads {
   /** Up to the entry at the limit, or else the whole range. */
   readonly spans: readonly [KeySpan];
   readonly whole: KeySpan;
-  readonly #query: RangeQuery;
+  readonly #query: StateQuery;
   readonly #visitor: EntryVisitor;
   #entries = 0;
 
-  constructor(query: RangeQuery, visitor: EntryVisitor) {
+  constructor(query: StateQuery, visitor: EntryVisitor) {
     this.keys = query.condition === undefined ? [] : [nameOf(query.condition.key)];
     this.whole = spanOf(query);
     this.spans = [{ ...this.whole }];

@@ -21,7 +21,7 @@ import { queueMicrotask } from '../../runtime/io/index.js';
 import {
   type EntryVisitor,
   far,
-  type RangeQuery,
+  type StateQuery,
   type StoreCursor,
 } from '../../storage/state/index.js';
 import { type AttemptDeps, AttemptShell, noDeadlines } from './attempt-shell.js';
@@ -148,7 +148,7 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
   }
 
   /** Leaves own writes and conflicts to `iterate`, and tracks only a query that it answers. */
-  query(query: RangeQuery, visitor: EntryVisitor): boolean | Promise<boolean> {
+  query(query: StateQuery, visitor: EntryVisitor): boolean | Promise<boolean> {
     const [number = onlyShard, second] = this.#shards.several?.shardsOf({}) ?? [];
     if (!this.isOpen || this.conflict !== null || second !== undefined) return false;
     const begun = this.#begin(number);

@@ -5,7 +5,7 @@ import type {
   EntryVisitor,
   far,
   HasExpired,
-  RangeQuery,
+  StateQuery,
   StoreCursor,
 } from '../../storage/state/index.js';
 import type { KeyLocks } from './common/key-locks.js';
@@ -69,7 +69,7 @@ export interface TransactionShard {
   iterate(range: KeyRange, hasExpired: HasExpired): StoreCursor;
   /** Reads the committed state; see `PublicStore.query`. It gives up while keys are locked. */
   query(
-    query: RangeQuery,
+    query: StateQuery,
     visitor: EntryVisitor,
     hasExpired: HasExpired,
   ): boolean | Promise<boolean>;

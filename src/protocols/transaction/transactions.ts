@@ -2,7 +2,7 @@
 
 import type { KeyRange } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import type { EntryVisitor, far, RangeQuery, StoreCursor } from '../../storage/state/index.js';
+import type { EntryVisitor, far, StateQuery, StoreCursor } from '../../storage/state/index.js';
 import type { ProtocolName } from './common/cross-shard-commit.js';
 import type { Reads } from './common/recent-writes.js';
 import type { OnVersion } from './common/write-check.js';
@@ -26,7 +26,7 @@ export interface Attempt {
   /** Entries as of this call, including the transaction's own writes. */
   iterate(range: KeyRange): StoreCursor;
   /** Local attempts only: see `PublicStore.query`. */
-  query?(query: RangeQuery, visitor: EntryVisitor): boolean | Promise<boolean>;
+  query?(query: StateQuery, visitor: EntryVisitor): boolean | Promise<boolean>;
   write(operations: readonly TransactionOperation[]): void;
   /** The keys and ranges that it has read or written, by shard. */
   touched?(): Map<number, Reads>;

@@ -16,7 +16,7 @@ import type {
 import type { KeyRange } from '../../runtime/base/index.js';
 import type {
   EntryVisitor,
-  RangeQuery,
+  StateQuery,
   StoreCursor,
   StoreEntry,
 } from '../../storage/state/index.js';
@@ -149,7 +149,7 @@ export interface ShardService {
    * `PublicStore.query` at a shard that has all slots; only within a process. Null if it gives up.
    * Resolves when the node has confirmed its leadership.
    */
-  query?(query: RangeQuery, visitor: EntryVisitor): Promise<void> | null;
+  query?(query: StateQuery, visitor: EntryVisitor): Promise<void> | null;
   openRange(request: RangeRequest): Promise<OpenedRange>;
   /** Behind a connection: the function `openRanges`, run by this shard's node in one call. */
   openRanges?(request: RangesRequest): Promise<OpenedRanges>;

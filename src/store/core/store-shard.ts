@@ -26,7 +26,7 @@ import {
   isReserved,
   omittedValues,
   type PendingIndex,
-  type RangeQuery,
+  type StateQuery,
   type StoreCursor,
   type VersionedReader,
   versionFloorKey,
@@ -265,7 +265,7 @@ export class StoreShard implements TransactionShard {
   }
 
   query(
-    query: RangeQuery,
+    query: StateQuery,
     visitor: EntryVisitor,
     hasExpired: HasExpired,
   ): boolean | Promise<boolean> {

@@ -22,8 +22,8 @@ import {
   type EntryVisitor,
   type HasExpired,
   NewestCursor,
-  type RangeQuery,
   type ReadCache,
+  type StateQuery,
   type StoreCursor,
   type StoredValue,
   type ValueOrPromise,
@@ -406,7 +406,7 @@ export class Store {
 
   /** See PublicStore. A replica's caller checks its territory, and confirms its leadership. */
   query(
-    query: RangeQuery,
+    query: StateQuery,
     visitor: EntryVisitor,
     hasExpired?: HasExpired,
   ): boolean | Promise<boolean> {

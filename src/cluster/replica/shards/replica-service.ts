@@ -31,8 +31,8 @@ import {
   isUserScan,
   isUserWrite,
   omittedValues,
-  type RangeQuery,
   readThrough,
+  type StateQuery,
   type StoreCursor,
   transactionKeysStart,
 } from '../../../storage/state/index.js';
@@ -184,7 +184,7 @@ export class ReplicaService implements ShardService {
     }
   }
 
-  query(query: RangeQuery, visitor: EntryVisitor): Promise<void> | null {
+  query(query: StateQuery, visitor: EntryVisitor): Promise<void> | null {
     const replica = this.#host.isServing ? this.#host.replica : null;
     if (replica?.territory.generation !== this.#generation) return null;
     const { barriers, store } = replica;

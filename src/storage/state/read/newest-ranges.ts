@@ -17,7 +17,7 @@ import { PendingOverlay } from './pending-overlay.js';
 import { expiryInAnswer, RangeSlices, type SliceContext, storedInterval } from './range-slices.js';
 
 /** The first entries of a range. */
-export interface RangeQuery {
+export interface StateQuery {
   readonly gte: Uint8Array;
   readonly lt: Uint8Array;
   readonly reverse: boolean;
@@ -92,7 +92,7 @@ export class NewestRanges implements SliceSource {
    * a value is large, or an entry points to no record.
    */
   query(
-    query: RangeQuery,
+    query: StateQuery,
     version: number,
     hasExpired: HasExpired,
     visitor: EntryVisitor,
