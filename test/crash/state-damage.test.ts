@@ -204,8 +204,8 @@ test('compactRange rejects if its flush fails, and no write is lost', async () =
   let db = await open(folder, options);
   const writer = new Writer(db);
   await writer.writeAll();
-  // A scan waits until the state has all writes, so that only the flush meets the fault.
-  await db.keys({ limit: 1 }).all();
+  // A size waits until the state has all writes, so that only the flush meets the fault.
+  await db.approximateSize('', '~');
   renameSync(join(folder, 'state'), join(folder, 'away'));
   assert.is(await db.compactRange(first, last).then(() => 'resolved', codeOf), 'THEMIS_IO');
   renameSync(join(folder, 'away'), join(folder, 'state'));

@@ -292,7 +292,7 @@ test('a compute thread killed while it takes a snapshot: typed, and the next one
     const db = await opened(folder);
     const busy = codeAfter('the snapshot', db.takeSnapshot());
     // Applied first, so that the task is under way or about to start when its thread ends.
-    await db.iterator({ limit: 1 }).all();
+    await db.approximateSize('', '~');
     const death = kill('compute');
     const code = await busy;
     await death;
