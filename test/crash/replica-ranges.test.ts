@@ -87,6 +87,8 @@ class Trial {
   readonly folder: string;
   readonly contents: Contents;
   readonly events: string[] = [];
+  /** The message that names the discarded ranges. */
+  discarded = '';
 
   constructor(replicas: 1 | 3) {
     const { folder, contents } = must(sound, 'there is the addon')[replicas];
@@ -110,7 +112,10 @@ class Trial {
   }
 
   async opened(work: (db: Themis) => Promise<void>, more: ThemisOptions = {}): Promise<void> {
-    const onEvent = ({ event }: { event: string }) => void this.events.push(event);
+    const onEvent = ({ event, message }: { event: string; message: string }) => {
+      this.events.push(event);
+      if (event === 'ranges discarded') this.discarded = message;
+    };
     const db = await open(this.folder, { ...options, onEvent, ...more });
     await work(db).finally(() => db.close());
   }
@@ -120,7 +125,7 @@ class Trial {
     const damaged: string[] = [];
     const read = ([key, value]: [string, string | undefined]) =>
       db.get(key).then(
-        (found) => assert.ok(found === value, `${key} is right`),
+        (found) => assert.ok(found === value, `${key} is not ${found?.slice(0, 20)}`),
         (error: unknown) => {
           if (codeOf(error) !== 'THEMIS_RANGE_DAMAGED') throw error;
           assert.match(String(error), /keys from "key-/);
@@ -191,7 +196,6 @@ for (const [how, harm] of Object.entries(harms)) {
     testAddon(`a range that none of ${replicas} has fails alone: ${how}`, async () => {
       const trial = new Trial(replicas);
       for (let node = 1; node <= replicas; node++) harm(trial.linksOf(node, 3_001));
-      let lost: string[] = [];
       await trial.opened(async (db) => {
         await until('the loss is known', async () => trial.events.includes('ranges lost'));
         await until('health fails', async () => /damaged keys/.test((await db.health()).sentence));
@@ -202,12 +206,18 @@ for (const [how, harm] of Object.entries(harms)) {
         trial.contents.set(key, 'anew');
       });
       await trial.opened(async (db) => {
-        lost = await trial.damagedKeys(db);
+        const lost = await trial.damagedKeys(db);
         assert.ok(lost.length > 0, 'the doubts outlast a restart');
       });
       await trial.opened(whenHealthy, { recovery: 'accept-loss' });
       await trial.opened(async (db) => {
-        for (const key of lost) if (!(await db.has(key))) trial.contents.set(key, undefined);
+        // The replica that discards may have lost a key at the border that the leader could read.
+        const bounds = trial.discarded.match(/key-\d+/g)?.sort() ?? [];
+        const [first = '', last = ''] = [bounds[0], bounds.at(-1)];
+        for (const [key, value] of trial.contents) {
+          const mayBeGone = first <= key && key <= last && value !== 'anew';
+          if (mayBeGone && !(await db.has(key))) trial.contents.set(key, undefined);
+        }
         assert.deepEqual(await trial.damagedKeys(db), []);
       });
       if (replicas > 1) await trial.assertEqualStates();
