@@ -58,7 +58,7 @@ async function openBlobs(folder: string): Promise<BlobPeer> {
     queueMax: limits.computeQueueMax,
   });
   const devices = await DeviceSet.open({
-    user: { kind: 'store', namedBlobMax: async () => 0 },
+    user: 'store',
     fileSystem,
     directory: folder,
     paths: null,

@@ -88,7 +88,7 @@ export async function openWorld(
   const ports = { fileSystem, clock, timers: memoryTimers(clock), kernel, defer: setImmediate };
   const random = seededRandom(++seed);
   const devices = await DeviceSet.open({
-    user: { kind: 'store', namedBlobMax: async () => 0 },
+    user: 'store',
     ...ports,
     random,
     directory: '/data',

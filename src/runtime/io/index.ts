@@ -45,6 +45,7 @@ export {
   leadsElsewhere,
   markFolder,
   othersWithMark,
+  siblingsOf,
 } from './files/folder-mark.js';
 export { giveToOwner, otherUserOf } from './files/folder-owner.js';
 export { folderBytes } from './files/folder-size.js';

@@ -16,11 +16,8 @@ import { faultError } from './device-fault.js';
 import type { DeviceIdentity } from './device-identity.js';
 import type { DeviceSetDeps } from './device-set-deps.js';
 import type { DeviceTable } from './device-table.js';
-import { type KeptBlobs, type OwnerRecord, ownerName } from './owner-record.js';
+import { type OwnerRecord, ownerName } from './owner-record.js';
 import { type ExaminedOwner, notOwner, type OwnerVerdict } from './owner-verdict.js';
-
-/** A record with more ranges than this keeps all earlier blobs instead. */
-const keptRangesMax = 16;
 
 export class DeviceOwnership {
   /** The data folder at the open. */
@@ -33,7 +30,7 @@ export class DeviceOwnership {
   readonly #renewals = new Map<Device, Promise<void>>();
   /** Devices whose damaged record the next renewal replaces. */
   readonly #damaged = new WeakSet<Device>();
-  #kept: readonly KeptBlobs[] = [];
+  #keptUpTo = 0;
   /** A device has proved that this folder is no older copy. */
   #isProven = false;
 
@@ -50,7 +47,7 @@ export class DeviceOwnership {
 
   /** Whether another copy of the data folder may need the blob. */
   isKept(blob: number): boolean {
-    return this.#kept.some(({ after, last }) => blob > after && blob <= last);
+    return blob <= this.#keptUpTo;
   }
 
   /** Examines locked devices, and returns the error for each one that must not be changed. */
@@ -70,10 +67,10 @@ export class DeviceOwnership {
       }
     }
     for (const [device, examined] of admitted) {
-      for (const range of examined.record?.kept ?? []) this.#keep(range);
+      this.#keepUpTo(examined.record?.keptUpTo ?? 0);
       if (examined.isDamaged) this.#damaged.add(device);
       const identity = must(found.get(device), 'its identity');
-      await this.#keepForOthers(examined.verdict, identity);
+      this.#keepForOthers(examined.verdict, identity);
       this.#own(device, identity.deviceId, examined);
     }
     return refusals;
@@ -128,7 +125,7 @@ export class DeviceOwnership {
     if ((await table) !== null) return;
     const isOwned = () => this.#records.get(device) === before && device.state !== 'failed';
     if (!isOwned()) return;
-    const record = { ...before, sequence: before.sequence + 1, kept: this.#kept };
+    const record = { ...before, sequence: before.sequence + 1, keptUpTo: this.#keptUpTo };
     const written = await device.call.run('write-owner', { record });
     if (written.kind === 'fault' || !isOwned()) return;
     this.#records.set(device, record);
@@ -149,7 +146,7 @@ export class DeviceOwnership {
   #own(device: Device, deviceId: Uint8Array, { record, owned }: ExaminedOwner): void {
     // The table never falls: a record that is old or unreadable now may return as it was.
     const sequence = Math.max(record?.sequence ?? 0, this.sequenceOf(deviceId) - 1);
-    this.#records.set(device, { owner: this.folder, owned, sequence, kept: this.#kept });
+    this.#records.set(device, { owner: this.folder, owned, sequence, keptUpTo: this.#keptUpTo });
   }
 
   #refusalOf({ path }: Device, verdict: OwnerVerdict): ThemisError | null {
@@ -167,19 +164,14 @@ export class DeviceOwnership {
     );
   }
 
-  async #keepForOthers({ kind }: OwnerVerdict, { generation }: DeviceIdentity): Promise<void> {
-    const { user } = this.#deps;
-    if (user.kind === 'node' || kind === 'owner') return;
-    const last = (generation + 1) * 2 ** 32 - 1;
-    if (kind !== 'unproven') this.#keep({ after: 0, last });
-    else if (!this.#isProven) this.#keep({ after: await user.namedBlobMax(), last });
+  #keepForOthers({ kind }: OwnerVerdict, { generation }: DeviceIdentity): void {
+    const isOwner = kind === 'owner' || (kind === 'unproven' && this.#isProven);
+    if (this.#deps.user === 'node' || isOwner) return;
+    this.#keepUpTo((generation + 1) * 2 ** 32 - 1);
   }
 
-  #keep(range: KeptBlobs): void {
-    if (this.#kept.some(({ after, last }) => after <= range.after && last >= range.last)) return;
-    this.#kept = [...this.#kept, range];
-    if (this.#kept.length <= keptRangesMax) return;
-    this.#kept = [{ after: 0, last: Math.max(...this.#kept.map(({ last }) => last)) }];
+  #keepUpTo(blob: number): void {
+    this.#keptUpTo = Math.max(this.#keptUpTo, blob);
   }
 }
 

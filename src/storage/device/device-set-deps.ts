@@ -8,10 +8,10 @@ import type { LockFolder } from './device-locks.js';
 import type { DeviceThreads } from './device-tasks.js';
 
 export type DeviceUser =
-  /** Does not open with a device of another copy. `namedBlobMax`: the highest blob of its state. */
-  | { readonly kind: 'store'; readonly namedBlobMax: () => Promise<number> }
+  /** Does not open with a device of another copy. */
+  | 'store'
   /** Starts with such a device failed, since its cluster decides which copy and blobs count. */
-  | { readonly kind: 'node' };
+  | 'node';
 
 export interface DeviceSetDeps extends Owner, Omit<Runtime, 'hold'> {
   readonly user: DeviceUser;

@@ -366,7 +366,7 @@ export class DeviceSet {
     const found = new Map(known.map((device) => [device, must(device.identity, 'it is known')]));
     const refusals = await this.#register.ownership.admit(found);
     const foreign = [...refusals.values()].find(({ code }) => code === 'THEMIS_FOLDER_FOREIGN');
-    if (foreign !== undefined && this.#deps.user.kind === 'store') this.#refuse(foreign);
+    if (foreign !== undefined && this.#deps.user === 'store') this.#refuse(foreign);
     if (this.#deps.isReadOnly === true) return known;
     for (const [device, refusal] of refusals) device.keepAway(refusal);
     return known.filter((device) => !refusals.has(device));

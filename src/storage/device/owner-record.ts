@@ -27,12 +27,6 @@ export interface OwnerFiles {
   readonly kernel: Kernel;
 }
 
-/** The blobs above `after`, up to and including `last`. */
-export interface KeptBlobs {
-  readonly after: number;
-  readonly last: number;
-}
-
 export interface OwnerRecord {
   readonly owner: FolderMark;
   /** The folder that has this record. */
@@ -42,8 +36,8 @@ export interface OwnerRecord {
    * is an outdated copy. 0 in the target of a link.
    */
   readonly sequence: number;
-  /** Another copy of the data folder may need these blobs, so only a takeover frees them. */
-  readonly kept: readonly KeptBlobs[];
+  /** Another copy of the data folder may need the blobs up to this one, until a takeover. */
+  readonly keptUpTo: number;
 }
 
 /** Null if it is missing or damaged. Writes nothing. Throws THEMIS_FORMAT_NEWER, system errors. */

@@ -14,9 +14,8 @@
  *   -                  current             no            moved      mv to another file system
  *   -                  current             yes           owner      mv, a remount, a container
  *
- * `copy` and `outdated` are refused. A `moved` folder may also be a copy whose original is out of
- * sight, so it keeps all blobs that exist by then. An `unproven` folder may be an older copy, so it
- * keeps the blobs that are newer than its state.
+ * `copy` and `outdated` are refused. A `moved` or `unproven` folder may be a copy whose original is
+ * out of sight, so it keeps all blobs that exist by then.
  */
 import { ThemisError } from '../../runtime/base/index.js';
 import {

@@ -67,7 +67,7 @@ export async function takeOverDevices(
     const owner = markFolder(fileSystem, directory);
     for (const { path, sequence } of taken) {
       const owned = markFolder(fileSystem, path);
-      writeOwner(files, `${path}/${ownerName}`, { owner, owned, sequence, kept: [] });
+      writeOwner(files, `${path}/${ownerName}`, { owner, owned, sequence, keptUpTo: 0 });
     }
   } finally {
     await locks.close();

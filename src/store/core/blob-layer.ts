@@ -272,7 +272,7 @@ export class BlobLayer implements BlobSource, StoreBlobs {
       random,
       kernel: backend.kernel.kernel,
       directory: options.location,
-      user: { kind: 'store', namedBlobMax: () => this.#namedBlobMax() },
+      user: 'store',
       paths: options.devices ?? null,
       defaultPaths: this.#defaultPaths(width),
       spares: options.spares ?? [],
@@ -285,14 +285,6 @@ export class BlobLayer implements BlobSource, StoreBlobs {
       isReadOnly: options.readOnly,
       acceptLoss: options.recovery === 'accept-loss',
     });
-  }
-
-  /** May be too low while the log cannot be applied. */
-  async #namedBlobMax(): Promise<number> {
-    // A reader frees nothing, so its open need not wait for the log.
-    if (this.#deps.options.readOnly) return Number.POSITIVE_INFINITY;
-    await this.#deps.state.client.applyForRead(this.#openedIndex);
-    return this.#catalog.highest();
   }
 
   #createBlobs(classes: BlobClasses, devices: DeviceSet, rules: RedundancyRules): BlobStore {

@@ -157,6 +157,9 @@ for (const { name, options, links } of forms) {
       fs.renameSync(`${data}/${link}`, `${drives}/${link}`);
       fs.symlinkSync(`${drives}/${link}`, `${data}/${link}`);
     }
+    cp('-a', data, copy);
+    assert.is(await clear(copy).catch(codeOf), refused, 'before any open has seen the links');
+    fs.rmSync(copy, { recursive: true });
     await holds(data, ['a']);
     cp('-a', data, copy);
     cp('-aL', data, `${copy}-whole`);

@@ -45,7 +45,7 @@ async function open(fileSystem: FileSystem, seed: number, knownBlobMax = 0) {
   const timers = memoryTimers(clock);
   const threads = inlineThreads(fileSystem);
   const devices = await DeviceSet.open({
-    user: { kind: 'store', namedBlobMax: async () => 0 },
+    user: 'store',
     fileSystem,
     directory: '/data',
     paths,

@@ -120,7 +120,7 @@ export async function openSet(
     directory,
     paths: ['/dev/a', '/dev/b'],
     defaultPaths: ['/dev/a', '/dev/b'],
-    user: { kind: 'store', namedBlobMax: async () => 0 },
+    user: 'store',
     spares: [],
     redundancy: '',
     clusterId,

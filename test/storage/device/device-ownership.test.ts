@@ -150,7 +150,7 @@ for (const [name, isAway] of [
     if (isAway) fs.rename('/dev', '/away');
     const { set } = await openSet(fs, {
       directory: '/copy',
-      ...(!isAway && { user: { kind: 'node' } }),
+      ...(!isAway && { user: 'node' }),
     });
     if (isAway) fs.rename('/away', '/dev');
     await set.probe();
@@ -162,18 +162,16 @@ for (const [name, isAway] of [
   });
 }
 
-test('devices without a record keep the blobs that are newer than the state', async () => {
+test('devices without a record keep all earlier blobs', async () => {
   const fs = await closedStore();
   for (const device of ['a', 'b']) fs.unlink(`/dev/${device}/owner`);
   const kept = async () => {
-    const { set } = await openSet(fs, {
-      user: { kind: 'store', namedBlobMax: async () => first.blob },
-    });
+    const { set } = await openSet(fs);
     await set.close();
     return [first.blob, second.blob, 2 * 2 ** 32 + 1].filter((blob) => set.isKept(blob));
   };
-  assert.equal(await kept(), [second.blob]);
-  assert.equal(await kept(), [second.blob], 'also at the next open');
+  assert.equal(await kept(), [first.blob, second.blob]);
+  assert.equal(await kept(), [first.blob, second.blob], 'also at the next open');
   await takeOver(fs, '/data');
   assert.equal(await kept(), []);
 });

@@ -327,7 +327,7 @@ export class LocalFragments implements FragmentNode {
       random,
       kernel: backend.kernel.kernel,
       directory,
-      user: { kind: 'node' },
+      user: 'node',
       paths: null,
       defaultPaths: [`${directory}/device-0`],
       spares: [],

@@ -37,14 +37,17 @@ export function isSameFolder(fileSystem: FileSystem, path: string, otherPath: st
   return one.fileSystemId === other.fileSystemId && one.number === other.number;
 }
 
+/** The entries of a path's parent, the path itself included. */
+export function siblingsOf(fileSystem: FileSystem, path: string): string[] {
+  const parent = parentOf(path);
+  const names = ifReachable(() => fileSystem.list(parent)) ?? [];
+  return names.slice(0, siblingsMax).map((name) => `${parent}/${name}`);
+}
+
 /** Folders other than `own` that have the mark: at its path, or under a new name beside that. */
 export function othersWithMark(fileSystem: FileSystem, own: string, mark: FolderMark): string[] {
-  const paths = new Set([mark.path]);
-  if (!hasMark(fileSystem, own, mark)) {
-    const parent = parentOf(mark.path);
-    const names = ifReachable(() => fileSystem.list(parent)) ?? [];
-    for (const name of names.slice(0, siblingsMax)) paths.add(`${parent}/${name}`);
-  }
+  const renamed = hasMark(fileSystem, own, mark) ? [] : siblingsOf(fileSystem, mark.path);
+  const paths = new Set([mark.path, ...renamed]);
   return [...paths].filter((path) => {
     // A sibling is any file of any program, and may fail in any way.
     const attempt = path === mark.path ? ifReachable : unlessRefused;

@@ -19,6 +19,7 @@ import {
   markFolder,
   othersWithMark,
   replaceByCopy,
+  siblingsOf,
   systemFailure,
   unlessRefused,
 } from '../../../runtime/io/index.js';
@@ -116,9 +117,19 @@ function otherOwner(files: OwnerFiles, directory: string, link: string): string 
   const { fileSystem } = files;
   const path = `${directory}/${link}`;
   const record = unlessRefused(() => readOwner(files, `${path}/${linkOwnerName}`), ...ofDrive);
-  if (record === null) return undefined;
+  if (record === null) return copyBeside(fileSystem, directory, link);
   const others = othersWithMark(fileSystem, directory, record.owner);
   return others.find((other) => isSameFolder(fileSystem, `${other}/${link}`, path));
+}
+
+/** A link that no open has seen has no owner, so neither of two stores that share it may write. */
+function copyBeside(fileSystem: FileSystem, directory: string, link: string): string | undefined {
+  const sharesLink = (other: string): boolean =>
+    isSameFolder(fileSystem, `${other}/${link}`, `${directory}/${link}`) &&
+    leadsElsewhere(fileSystem, `${other}/${link}`) &&
+    !isSameFolder(fileSystem, other, directory) &&
+    fileSystem.list(other).some(completesStore);
+  return siblingsOf(fileSystem, directory).find((other) => unlessRefused(() => sharesLink(other)));
 }
 
 function ownLink(files: OwnerFiles, directory: string, link: string): void {
@@ -127,7 +138,7 @@ function ownLink(files: OwnerFiles, directory: string, link: string): void {
   // In a store that exists, an empty target may be the mount point of a drive that is away.
   if (isEmptyFolder(fileSystem, path) && fileSystem.list(directory).some(completesStore)) return;
   const marks = { owner: markFolder(fileSystem, directory), owned: markFolder(fileSystem, path) };
-  writeOwner(files, `${path}/${linkOwnerName}`, { ...marks, sequence: 0, kept: [] });
+  writeOwner(files, `${path}/${linkOwnerName}`, { ...marks, sequence: 0, keptUpTo: 0 });
 }
 
 function findShared(fileSystem: FileSystem, directory: string): SharedEntries {
