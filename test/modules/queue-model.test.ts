@@ -21,6 +21,7 @@ const action = fc.oneof(
   { arbitrary: addition, weight: 6 },
   { arbitrary: fc.record({ type: fc.constant('pass'), ms: fc.nat(claimMs) }), weight: 3 },
   fc.record({ type: fc.constant('remove'), id }),
+  fc.record({ type: fc.constant('replaceAsOld'), id }),
   fc.record({ type: fc.constant('kill'), worker }),
   fc.record({ type: fc.constant('lose'), worker }),
   fc.record({ type: fc.constant('jump'), ms: fc.constantFrom(-claimMs, claimMs, 3_600_000) }),
@@ -40,6 +41,8 @@ class Model {
   readonly jobs: ModelJob[] = [];
   /** By id, the number of the last job that was accepted and not removed. */
   readonly owed = new Map<string, number>();
+  /** The ids that 0.3.0 has added, which does not wait for a removed run. */
+  readonly mayOverlap = new Set<string>();
   readonly faults: string[] = [];
   readonly processes = [this.spawn(), this.spawn(), this.spawn()];
 
@@ -66,7 +69,8 @@ class Model {
   }
 
   #checkStart(id: string, job: ModelJob): void {
-    if (this.processes.some(({ running }) => running.has(id))) this.faults.push(`${id} overlaps`);
+    const overlaps = this.processes.some(({ running }) => running.has(id));
+    if (overlaps && !this.mayOverlap.has(id)) this.faults.push(`${id} overlaps`);
     if (job.successes > 0 && !job.wasKilled) this.faults.push(`${id} runs after its success`);
     if (this.world.clock.monotonicMs() < job.dueMs) this.faults.push(`${id} runs early`);
   }
@@ -88,6 +92,12 @@ test('no change is lost, no runs of an id overlap, and nothing is left', async (
       } else if (one.type === 'remove') {
         await world.queue.remove(one.id);
         owed.delete(one.id);
+      } else if (one.type === 'replaceAsOld') {
+        await world.queue.remove(one.id);
+        model.mayOverlap.add(one.id);
+        owed.set(one.id, jobs.length);
+        jobs.push({ runMs: 1, failures: 0, dueMs: 0, runs: 0, successes: 0, wasKilled: false });
+        assert.ok(await world.addAsOld(one.id, jobs.length - 1));
       } else if (one.type === 'pass') await world.pass(one.ms);
       else if (one.type === 'jump') {
         // A process that starts after the step cannot notice it.

@@ -6,7 +6,7 @@ import { setImmediate } from 'node:timers/promises';
 import { Dispatcher } from '../../src/modules/queue/dispatcher.js';
 import { queueCalls } from '../../src/modules/queue/job-calls.js';
 import { JobStore } from '../../src/modules/queue/job-store.js';
-import type { QueuePolicy } from '../../src/modules/queue/job-table.js';
+import type { JobState, QueuePolicy } from '../../src/modules/queue/job-table.js';
 import { RunMeter } from '../../src/modules/queue/metrics.js';
 import { compareSlots, type JobSlot } from '../../src/modules/queue/slots.js';
 import type { FailedJob, QueueJob } from '../../src/modules/queue/types.js';
@@ -17,6 +17,7 @@ type Part = 'states' | 'data' | 'slots' | 'failed';
 type SlotChange = { readonly type: 'put' | 'del'; readonly key: JobSlot };
 
 const never = new Promise<never>(() => undefined);
+const noFaults = () => ({ isDead: false, lostAnswers: 0, commitMs: 0, commitsLeft: Infinity });
 
 export class QueueWorld {
   readonly clock = new ManualClock();
@@ -31,7 +32,7 @@ export class QueueWorld {
   readonly #changes: SlotChange[] = [];
   readonly #onCommit = new Waiters();
   #last: Promise<unknown> = Promise.resolve();
-  readonly store = this.#open({ isDead: false, lostAnswers: 0 });
+  readonly store = this.#open(noFaults());
   readonly queue = queueCalls<unknown>(this.store, this.clock, async (_, prepare) => {
     return this.store.states.transaction(prepare());
   });
@@ -44,7 +45,7 @@ export class QueueWorld {
 
   spawn(given: Partial<QueuePolicy> = {}) {
     const policy = { attemptsMax: 3, retryMs: 10, claimMs: 6_000, timeoutMs: Infinity, ...given };
-    const faults = { isDead: false, lostAnswers: 0 };
+    const faults = noFaults();
     const { clock, timers } = this;
     const own = { store: this.#open(faults), meter: new RunMeter(), quarantine: { owner: null } };
     const dispatcher = new Dispatcher({ ...own, clock, timers, policy });
@@ -54,6 +55,21 @@ export class QueueWorld {
       return dispatcher.work({ handle, ...defaults, ...options });
     };
     return { faults, work };
+  }
+
+  /** Writes a job as 0.3.0 does. False if that release finds the id taken. */
+  addAsOld(id: string, data: unknown, fields: Partial<JobState> = {}): Promise<boolean> {
+    const { store, clock } = this;
+    return store.states.transaction(async () => {
+      if (await store.states.has([id])) return false;
+      const dueMs = clock.wallMs();
+      const slot = ['ready', 0, dueMs, 0, id];
+      const state = { token: `old ${data}`, slot, dueMs, priority: 0, attempts: 0, ...fields };
+      await store.states.put([id], JSON.stringify(state));
+      await store.data.put([id], [state.token, data]);
+      await store.slots.put(state.slot, '');
+      return true;
+    });
   }
 
   sleep(ms: number): Promise<void> {
@@ -68,13 +84,15 @@ export class QueueWorld {
     }
   }
 
-  #open(faults: { isDead: boolean; lostAnswers: number }): JobStore {
+  #open(faults: ReturnType<typeof noFaults>): JobStore {
     const transaction = async (run: (tx: object) => Promise<unknown>) => {
+      if (faults.commitMs > 0) await this.sleep(faults.commitMs);
       if (faults.isDead) return never;
       const done = this.#last.then(() => run({ in: (level: object) => level }));
       this.#last = Promise.allSettled([done]);
       const result = await done;
       this.commits++;
+      faults.isDead ||= --faults.commitsLeft === 0;
       this.#onCommit.wake();
       if (faults.lostAnswers === 0) return result;
       faults.lostAnswers--;

@@ -8,6 +8,17 @@ const claimMs = 6_000;
 const hang = () => new Promise(() => undefined);
 const numbers = (count: number) => Array.from({ length: count }, (_, at) => at);
 
+/** Kills workers as they begin their jobs. The claims of the last one are fresh. */
+async function interrupt(world: QueueWorld, times: number): Promise<void> {
+  for (const at of numbers(times)) {
+    if (at > 0) await world.pass(claimMs);
+    const { faults, work } = world.spawn();
+    void work(hang, { concurrency: 8 });
+    await world.pass(0);
+    faults.isDead = true;
+  }
+}
+
 for (const attemptsMax of [1, 3]) {
   test(`only the jobs that kill their process fail, with ${attemptsMax} attempts`, async () => {
     const world = new QueueWorld();
@@ -32,10 +43,7 @@ for (const attemptsMax of [1, 3]) {
 test('a job that hangs holds up a suspect for claimMs at most', async () => {
   const world = new QueueWorld();
   await world.queue.add('suspect');
-  const killed = world.spawn();
-  void killed.work(hang);
-  await world.pass(0);
-  killed.faults.isDead = true;
+  await interrupt(world, 2);
   await world.pass(claimMs / 2);
   await world.queue.add('long');
   const begun: unknown[] = [];
@@ -44,6 +52,88 @@ test('a job that hangs holds up a suspect for claimMs at most', async () => {
   assert.equal(begun, ['long']);
   await world.pass(claimMs / 6);
   assert.equal(begun, ['long', 'suspect']);
+});
+
+for (const [kills, together] of [
+  [1, 8],
+  [2, 1],
+] as const) {
+  test(`after ${kills} kills, ${together} jobs run at once`, async () => {
+    const world = new QueueWorld();
+    for (const data of numbers(8)) await world.queue.add(data);
+    await interrupt(world, kills);
+    let begun = 0;
+    void world.spawn().work(() => ++begun && hang(), { concurrency: 8 });
+    await world.pass(1.5 * claimMs);
+    assert.is(begun, together);
+  });
+}
+
+test('a suspect that outlasts a worker does not hold up the next', async () => {
+  const world = new QueueWorld();
+  await world.queue.add('long');
+  await interrupt(world, 2);
+  await world.pass(claimMs + 1);
+  await world.queue.add('other');
+  for (const expected of [['long'], ['long', 'other']]) {
+    const begun: unknown[] = [];
+    const stop = new AbortController();
+    const options = { concurrency: 2, signal: stop.signal, shutdownMs: 1 };
+    void world.spawn().work(({ data }) => begun.push(data) && hang(), options);
+    await world.pass(100);
+    stop.abort();
+    await world.pass(100);
+    assert.equal(begun, expected);
+  }
+});
+
+test('workers that die between the claim and the run do not fail a job', async () => {
+  const world = new QueueWorld();
+  await world.queue.add('healthy');
+  for (const _ of numbers(10)) {
+    const { faults, work } = world.spawn();
+    faults.commitsLeft = 1;
+    void work(hang);
+    await world.pass(claimMs);
+  }
+  const done: unknown[] = [];
+  void world.spawn().work(({ data }) => done.push(data));
+  await world.pass(claimMs);
+  assert.equal([done, world.failed], [['healthy'], []]);
+});
+
+for (const [commitMs, expected] of [
+  [claimMs / 2, '0 left'],
+  [2 * claimMs, 'THEMIS_DEADLINE_EXCEEDED'],
+] as const) {
+  test(`a shutdown stores a success or rejects, with commits of ${commitMs} ms`, async () => {
+    const world = new QueueWorld();
+    await world.queue.add('done');
+    const stop = new AbortController();
+    const { faults, work } = world.spawn();
+    const handle = () => {
+      faults.commitMs = commitMs;
+      stop.abort();
+    };
+    const ending = work(handle, { signal: stop.signal, shutdownMs: 1 }).then(
+      () => `${world.parts.states.size} left`,
+      ({ code }) => code,
+    );
+    await world.pass(3 * claimMs);
+    assert.is(await ending, expected);
+  });
+}
+
+test('a claim of 0.3.0 stays where that release finds it, and ends with its job', async () => {
+  for (const rerun of [false, true]) {
+    const world = new QueueWorld();
+    const slot = ['at', world.clock.wallMs() + claimMs, 0, 'a'];
+    await world.addAsOld('a', 1, { slot, claim: 'old', attempts: 1 });
+    await world.queue.add(2, { id: 'a', rerun });
+    assert.ok(await world.store.slots.has(slot));
+    await world.queue.remove('a');
+    assert.equal([world.parts.states.size, world.parts.slots.size], [0, 0]);
+  }
 });
 
 test('a retry goes to the end', async () => {

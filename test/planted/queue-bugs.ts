@@ -29,7 +29,7 @@ export const queueBugs: readonly PlantedBug[] = [
   {
     name: 'a crash counts against every job of the process',
     file,
-    find: 'old.isSuspect && countedAttempts',
+    find: 'isSuspect(old) && countedAttempts',
     replace: 'countedAttempts',
     test: 'test/modules/queue.test.js',
     expects: 'only the jobs that kill their process fail',

@@ -20,10 +20,16 @@ export class Agenda {
   /** The caller has started the watch. */
   static async read(scan: SlotScan): Promise<Agenda> {
     const agenda = new Agenda(scan);
+    const windows = [agenda.ready, agenda.#delays, ...agenda.#claims];
+    await Promise.all([agenda.#findTiers(), ...windows.map((window) => window.fill(1))]);
+    return agenda;
+  }
+
+  async #findTiers(): Promise<void> {
     for (let from: JobSlot = ['tier']; ; ) {
-      const [slot] = await scan(['tier'], from, 1);
-      if (slot === undefined) return agenda;
-      agenda.windowFor(slot);
+      const [slot] = await this.#scan(['tier'], from, 1);
+      if (slot === undefined) return;
+      this.windowFor(slot);
       from = ['tier', Number(slot[1]) + 1];
     }
   }

@@ -2,7 +2,7 @@
  * The loop that serves all workers of a queue on one handle, so that they share a watch and their
  * commits. It sleeps until a run ends, a time comes, or the watch shows a change.
  *
- * A *suspect* is a job whose last run ended with its process. It waits for the running jobs, and no
+ * A *suspect* is a job whose last runs ended with their process. It waits for the running jobs; no
  * job starts beside it. A run that has lasted `claimMs` holds up no other in this way, since it may
  * last for hours. Two suspects never run in one process, whatever their queues.
  */
@@ -19,7 +19,7 @@ import {
   type WorkerStepResult,
 } from './job-step.js';
 import { isValueUnreadable, type JobPayload, type JobStore, parseState } from './job-store.js';
-import type { JobState } from './job-table.js';
+import { isSuspect, type JobState } from './job-table.js';
 import { RunningJob, type RunSetting } from './running-job.js';
 import type { SlotScan } from './slot-window.js';
 import { alertSerial, idIn, type JobSlot, serialIn } from './slots.js';
@@ -127,7 +127,7 @@ export class Dispatcher {
     const { clock, policy } = this.#setting;
     const sinceMs = clock.monotonicMs() - policy.claimMs;
     return [...this.#runs.values()].some(({ outcome, claimedMs, job }) => {
-      return outcome === null && claimedMs > sinceMs && (job.state.isSuspect || !ofSuspect);
+      return outcome === null && claimedMs > sinceMs && (isSuspect(job.state) || !ofSuspect);
     });
   }
 
@@ -212,7 +212,7 @@ export class Dispatcher {
   }
 
   #runsSuspect(ended: readonly RunningJob[]): boolean {
-    return [...this.#runs.values()].some((run) => run.job.state.isSuspect && !ended.includes(run));
+    return [...this.#runs.values()].some((run) => isSuspect(run.job.state) && !ended.includes(run));
   }
 
   #admit(id: string, state: JobState, ended: readonly RunningJob[]): 'run' | 'wait' | 'postpone' {
@@ -220,7 +220,7 @@ export class Dispatcher {
     // A run that has lost its claim may still go on.
     const earlier = this.#runs.get(id);
     if (earlier !== undefined && !ended.includes(earlier)) return 'postpone';
-    if (!state.isSuspect) return 'run';
+    if (!isSuspect(state)) return 'run';
     if ((quarantine.owner ?? this) !== this || this.#runsSuspect(ended)) return 'postpone';
     if (this.#hasYoungRun(false)) return 'wait';
     quarantine.owner = this;
@@ -267,8 +267,8 @@ export class Dispatcher {
     const { store, clock, policy } = this.#setting;
     const keys = claimed.map(({ id }): [string] => [id]);
     const payloads = await this.#readPayloads(keys);
+    let states = await this.#confirm(claimed);
     const runs = claimed.map((job) => this.#assign(job));
-    let states = claimed.map(({ state }): JobState | undefined => state);
     let checkedMs = claimedMs;
     for (const [at, run] of runs.entries()) {
       // A job may block the event loop as it begins, and others may then have taken the rest.
@@ -288,6 +288,30 @@ export class Dispatcher {
       else if (payload?.[0] !== state.token) run.fail('The stored job cannot be read.', true);
       else if (run.outcome === null) void run.start(worker.handle, payload[1]);
     }
+  }
+
+  /**
+   * Stores that a suspect, which is claimed alone, begins now: only then can it lose an attempt.
+   * Returns the state of each job that may begin.
+   */
+  async #confirm(claimed: readonly ClaimedJob[]): Promise<(JobState | undefined)[]> {
+    const { clock, policy } = this.#setting;
+    const states = claimed.map(({ state }) => state);
+    if (!states.some(isSuspect)) return states;
+    if (this.#isStopping) return [];
+    const { areWanted } = await this.#commit({
+      policy,
+      claim: randomUUID(),
+      nowMs: clock.wallMs(),
+      renewed: claimed,
+      ended: [],
+      due: [],
+      ready: [],
+      wanted: 0,
+      admit: () => 'wait',
+      tried: new Map(),
+    });
+    return states.map((state, at) => (areWanted[at] ? state : undefined));
   }
 
   async #readPayloads(keys: [string][]): Promise<(JobPayload | undefined)[]> {

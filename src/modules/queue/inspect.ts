@@ -1,6 +1,6 @@
 /** Reads of queues for operators. They change nothing. */
 import type { Themis } from '../../api/database/index.js';
-import { type JobStore, parseState } from './job-store.js';
+import { type JobStore, jobStateKey, parseState } from './job-store.js';
 import { type JobState, jobPhase } from './job-table.js';
 import { compareSlots, idIn, type JobSlot, timeIn } from './slots.js';
 import type { JobInfo, JobStatus, QueueStats } from './types.js';
@@ -22,13 +22,21 @@ export async function listQueues(db: Pick<Themis, 'keys'>): Promise<string[]> {
   return names.sort();
 }
 
-/** A delayed job whose time has come is waiting, whether or not a worker has noticed. */
+/** A job whose delay or claim has ended is waiting, whether or not a worker has noticed. */
 function slotRanges(nowMs: number) {
   const later = ['at', nowMs + 1];
+  const claimed = ['run', nowMs + 1];
   return {
-    waiting: [{ prefix: ['ready'] }, { prefix: ['at'], lt: later }],
+    waiting: [
+      { prefix: ['ready'] },
+      { prefix: ['at'], lt: later },
+      { prefix: ['run'], lt: claimed },
+    ],
     delayed: [{ prefix: ['at'], gte: later }],
-    running: [{ prefix: ['run'] }, { prefix: ['stop'] }],
+    running: [
+      { prefix: ['run'], gte: claimed },
+      { prefix: ['stop'], gte: ['stop', nowMs + 1] },
+    ],
   };
 }
 
@@ -47,14 +55,14 @@ export async function readStats(store: JobStore, nowMs: number): Promise<QueueSt
   return { waiting, delayed, running, failed, longestWaitMs: Math.max(0, nowMs - oldestMs) };
 }
 
-/** Reads the first delays, and the first slots of each priority. */
+/** Reads the first delays and claims, and the first slots of each priority. */
 async function oldestSlotMs({ slots }: JobStore): Promise<number> {
   let oldestMs = Infinity;
   for (let gte: JobSlot = ['at']; ; ) {
-    const page: JobSlot[] = await slots.keys({ gte, lt: ['run'], limit: pageJobs }).all();
+    const page: JobSlot[] = await slots.keys({ gte, lt: ['stop'], limit: pageJobs }).all();
     oldestMs = Math.min(oldestMs, ...page.map(timeIn));
     const last = page[pageJobs - 1];
-    if (last === undefined) return oldestMs;
+    if (last === undefined || last[0] === 'run') return oldestMs;
     gte = last[0] === 'at' ? ['ready'] : ['ready', Number(last[1]) + 1];
   }
 }
@@ -74,7 +82,7 @@ export async function* readJobs(
   for (const range of slotRanges(nowMs)[status]) {
     await using slots = store.slots.keys(range);
     for (let page = await slots.nextv(pageJobs); page.length > 0; ) {
-      const texts = await store.states.getMany(page.map((slot): [string] => [idIn(slot)]));
+      const texts = await store.states.getMany(page.map((slot) => jobStateKey(idIn(slot), slot)));
       for (const [at, slot] of page.entries()) {
         const state = parseState(texts[at], slot);
         if (state && compareSlots(state.slot, slot) === 0) yield jobInfo(state, nowMs);
@@ -87,19 +95,24 @@ export async function* readJobs(
 export async function readJob(store: JobStore, id: string, nowMs: number) {
   const [text, payload] = await Promise.all([store.states.get([id]), store.data.get([id])]);
   const state = parseState(text);
-  return state && payload && { ...jobInfo(state, nowMs), data: payload[1] };
+  if (state === undefined || payload === undefined) return undefined;
+  // The claim is that of an earlier job, and the data is not.
+  const isBehind = jobPhase(state) === 'followed';
+  const own = isBehind ? { ...state, claim: undefined, slot: ['at', state.dueMs, 0, id] } : state;
+  return { ...jobInfo(own, nowMs), data: payload[1] };
 }
 
 function jobInfo(state: JobState, nowMs: number): JobInfo {
   const { slot, attempts, priority, error, schedule, claim, startedMs } = state;
   const isDelayed = jobPhase(state) === 'delayed' && timeIn(slot) > nowMs;
+  const isRunning = claim !== undefined && timeIn(slot) > nowMs;
   const unclaimed = isDelayed ? 'delayed' : 'waiting';
   return {
     id: idIn(slot),
-    status: claim === undefined ? unclaimed : 'running',
+    status: isRunning ? 'running' : unclaimed,
     attempts,
     priority,
-    timeMs: startedMs ?? timeIn(slot),
+    timeMs: isRunning ? (startedMs ?? timeIn(slot)) : timeIn(slot),
     ...(error !== undefined && { error }),
     ...(schedule !== undefined && { schedule }),
   };

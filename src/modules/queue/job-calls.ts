@@ -6,7 +6,7 @@ import { limits } from '../../runtime/config/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import { isTime } from '../../store/writes/index.js';
 import { cborEncoding, optionsAmong, wholeNumber } from '../common/index.js';
-import { type JobStore, type JobTransaction, parseState } from './job-store.js';
+import type { JobStore, JobTransaction } from './job-store.js';
 import { type JobEvent, type JobState, jobChange, jobPhase } from './job-table.js';
 import { checkedSchedule } from './schedule.js';
 import type { AddOptions, QueueCalls } from './types.js';
@@ -82,7 +82,8 @@ export function queueCalls<Data>(
 }
 
 async function read(store: JobStore, tx: JobTransaction, id: string) {
-  return parseState(await tx.in(store.states).get([id]));
+  const [state] = await store.read(tx, [id]);
+  return state;
 }
 
 /** False if the table ignores the event. Throws THEMIS_CONFIG_INVALID. */
@@ -98,7 +99,9 @@ async function apply(
   if (change.kind === 'ignore') return false;
   if (change.kind === 'refuse') {
     const owner = old?.schedule === undefined ? 'job' : 'schedule';
-    throw invalid(`A ${owner} has the id ${shown(id)}; give another, or remove the ${owner}.`);
+    throw invalid(
+      `A ${owner} has the id ${JSON.stringify(id)}; give another, or remove the ${owner}.`,
+    );
   }
   const { state } = change;
   await Promise.all([

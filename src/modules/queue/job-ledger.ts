@@ -8,7 +8,6 @@ import {
   type JobMove,
   type JobStore,
   type JobTransaction,
-  parseState,
 } from './job-store.js';
 import { type JobEvent, type JobState, jobChange } from './job-table.js';
 import { idIn, type JobSlot, originalSlot } from './slots.js';
@@ -46,11 +45,10 @@ export class JobLedger {
   async load(slots: readonly JobSlot[]): Promise<void> {
     const unread = slots.filter((slot) => !this.#jobs.has(idIn(slot)));
     if (unread.length === 0) return;
-    const keys = unread.map((slot): [string] => [idIn(slot)]);
-    const texts = await this.#tx.in(this.#store.states).getMany(keys);
+    const states = await this.#store.read(this.#tx, unread.map(idIn), unread.map(originalSlot));
     for (const [at, slot] of unread.entries()) {
       const id = idIn(slot);
-      const old = parseState(texts[at], originalSlot(slot));
+      const old = states[at];
       this.#jobs.set(id, { id, old, state: old });
     }
   }

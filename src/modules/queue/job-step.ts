@@ -2,7 +2,13 @@
 import { must } from '../../runtime/base/index.js';
 import { JobLedger } from './job-ledger.js';
 import { type JobStore, type JobTransaction, jobSlots } from './job-store.js';
-import { type JobState, jobPhase, type QueuePolicy, type RunOutcome } from './job-table.js';
+import {
+  isSuspect,
+  type JobState,
+  jobPhase,
+  type QueuePolicy,
+  type RunOutcome,
+} from './job-table.js';
 import { compareSlots, idIn, type JobSlot, originalSlot } from './slots.js';
 import type { FailedJob } from './types.js';
 
@@ -142,7 +148,7 @@ async function claimJobs(ledger: JobLedger, step: WorkerStep, result: WorkerStep
       result.isContended = true;
       continue;
     }
-    const verdict = old.isSuspect && claimed.length > 0 ? 'wait' : step.admit(id, old);
+    const verdict = isSuspect(old) && claimed.length > 0 ? 'wait' : step.admit(id, old);
     if (verdict === 'wait') {
       result.isBlocked = true;
       result.slots.push(from);
@@ -157,7 +163,7 @@ async function claimJobs(ledger: JobLedger, step: WorkerStep, result: WorkerStep
       ledger.apply({ type: 'claim', id, nowMs, claim, serial: at, policy });
       claimed.push({ id, state: must(ledger.state(id), 'a claimed job has a state'), from });
       tried.set(id, from);
-      wanted = old.isSuspect ? 0 : wanted - 1;
+      wanted = isSuspect(old) ? 0 : wanted - 1;
     }
   }
 }

@@ -3,6 +3,7 @@
  *
  *   sublevel  key            value
  *   states    [id]           JobState, as JSON
+ *   states    [id, 'stop']   that of a removed job, whose id 0.3.0 must find free
  *   data      [id]           CBOR: [token, data]
  *   slots     see slots.ts   empty
  *   failed    id             FailedJob, as CBOR
@@ -19,6 +20,8 @@ import type { FailedJob } from './types.js';
 export type JobTransaction = Pick<Transaction<unknown, unknown>, 'in'>;
 export type JobPayload = readonly [token: string, data: unknown];
 
+type JobStateKey = [id: string] | [id: string, 'stop'];
+
 export interface JobMove {
   readonly id: string;
   readonly old: JobState | undefined;
@@ -26,7 +29,7 @@ export interface JobMove {
 }
 
 export class JobStore {
-  readonly states: SublevelOf<unknown, [string], string>;
+  readonly states: SublevelOf<unknown, JobStateKey, string>;
   readonly data: SublevelOf<unknown, [string], JobPayload>;
   readonly slots: SublevelOf<unknown, JobSlot, string>;
   readonly failed: SublevelOf<unknown, string, FailedJob<unknown>>;
@@ -44,6 +47,29 @@ export class JobStore {
     this.failed = level('failed', 'utf8', cborEncoding);
   }
 
+  /**
+   * The states of these ids; `slots` have led to them. A job that 0.3.0 has added beside a removed
+   * one takes its place.
+   */
+  async read(
+    tx: JobTransaction,
+    ids: readonly string[],
+    slots: readonly JobSlot[] = [],
+  ): Promise<(JobState | undefined)[]> {
+    const states = tx.in(this.states);
+    const texts = await states.getMany(ids.flatMap((id): JobStateKey[] => [[id], [id, 'stop']]));
+    const found: (JobState | undefined)[] = [];
+    for (const [at, id] of ids.entries()) {
+      const state = parseState(texts[2 * at], slots[at]);
+      const removed = parseState(texts[2 * at + 1]);
+      if (state && removed) {
+        await Promise.all([states.del([id, 'stop']), tx.in(this.slots).del(removed.slot)]);
+      }
+      found.push(state ?? removed);
+    }
+    return found;
+  }
+
   /** Writes the states and slots of different jobs, and deletes the data of those that are gone. */
   move(tx: JobTransaction, moves: readonly JobMove[]): Promise<unknown> {
     const states = tx.in(this.states);
@@ -53,11 +79,18 @@ export class JobStore {
     for (const { id, old, state } of moves) {
       for (const slot of jobSlots(old)) writes.push(slots.del(slot));
       for (const slot of jobSlots(state)) writes.push(slots.put(slot, ''));
-      writes.push(state === undefined ? states.del([id]) : states.put([id], JSON.stringify(state)));
+      const oldKey = old && jobStateKey(id, old.slot);
+      const key = state && jobStateKey(id, state.slot);
+      if (oldKey && oldKey.length !== key?.length) writes.push(states.del(oldKey));
+      if (key) writes.push(states.put(key, JSON.stringify(state)));
       if (state === undefined || jobPhase(state) === 'removed') writes.push(data.del([id]));
     }
     return Promise.all(writes);
   }
+}
+
+export function jobStateKey(id: string, slot: JobSlot): JobStateKey {
+  return slot[0] === 'stop' ? [id, 'stop'] : [id];
 }
 
 export function jobSlots(state: JobState | undefined): JobSlot[] {

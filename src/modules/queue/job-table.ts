@@ -9,8 +9,9 @@
  *   followed   it waits for the run of an earlier job with its id, which still has the claim
  *
  * Invariants: an id has one claim at most, and only the end of its run or its expiry frees it; an
- * expired claim counts against a job only if it ran as a suspect; an event of a worker changes
- * nothing when it is repeated.
+ * expired claim counts against a job only if it began as a suspect; an event of a worker changes
+ * nothing when it is repeated. A claim of 0.3.0 stays in a slot `at`, where that release finds it,
+ * and ends with the removal of its job, which is the only abort that its worker knows.
  */
 import { messageOf } from '../../runtime/base/index.js';
 import type { RunFailure } from './failure.js';
@@ -37,8 +38,10 @@ export interface JobState {
   readonly startedMs?: number | undefined;
   /** The run that has the claim is to be aborted. */
   readonly isAborted?: true | undefined;
-  /** Its last run ended with its worker, so the next one runs alone. */
-  readonly isSuspect?: true | undefined;
+  /** The claim has been renewed. That of a suspect is, just before its handler is called. */
+  readonly isRenewed?: true | undefined;
+  /** So many runs in a row have ended with their worker. */
+  readonly interruptions?: number | undefined;
   /** Attempts that do not count, because another job may have killed the worker. */
   readonly excused?: number | undefined;
   /** Of the last attempt. */
@@ -91,6 +94,8 @@ type JobRow<State> = {
 const retryMsMax = 3_600_000;
 /** Another worker, or a later Node.js, may know the time zone. */
 const planAgainMs = 60_000;
+/** One interruption is most often a deploy, or the loss of a machine. */
+const suspectInterruptions = 2;
 const workerLost = 'Its worker has exited or stalled.';
 
 const ignore = (): JobChange => ({ kind: 'ignore' });
@@ -160,8 +165,8 @@ const table: { [Phase in JobPhase]: JobRow<Phase extends 'absent' ? undefined : 
     claim: ignore,
     postpone: ignore,
     renew: underClaim(renew),
-    end: underClaim((old, event) => write(freed(old, event))),
-    expire: inSlot((old, event) => write({ ...freed(old, event), isSuspect: true })),
+    end: underClaim((old, event) => write({ ...freed(old, event), interruptions: undefined })),
+    expire: inSlot((old, event) => write(interrupted(freed(old, event)))),
   },
 };
 
@@ -170,6 +175,11 @@ export function jobPhase(state: JobState | undefined): JobPhase {
   if (state.claim === undefined) return state.slot[0] === 'ready' ? 'waiting' : 'delayed';
   if (state.slot[0] === 'stop') return 'removed';
   return state.attempts === 0 ? 'followed' : 'running';
+}
+
+/** A suspect may have killed its workers, so it runs alone. */
+export function isSuspect({ interruptions = 0 }: JobState): boolean {
+  return interruptions >= suspectInterruptions;
 }
 
 export function jobChange(old: JobState | undefined, event: JobEvent): JobChange {
@@ -197,17 +207,25 @@ function onRerun(merge: (old: JobState, job: JobState) => JobState): JobCell<Job
 
 /** The earlier of the two times counts, so that constant changes cannot starve a job. */
 function replaced(old: JobState, job: JobState): JobState {
-  const own = { ...job, isSuspect: old.isSuspect };
+  const own = { ...job, interruptions: old.interruptions };
   const earlier = { ...own, slot: old.slot, dueMs: old.dueMs };
   if (old.slot[0] === 'ready') return ready(earlier);
   return timeIn(old.slot) < timeIn(job.slot) ? earlier : own;
 }
 
-function behind({ claim, startedMs, isAborted, slot }: JobState, job: JobState): JobState {
-  return { ...job, claim, startedMs, isAborted, slot: ['run', ...slot.slice(-3)] };
+/** Of a job with a claim: whether a worker of 0.3.0 has it. */
+function hasOldClaim({ slot }: JobState): boolean {
+  return slot[0] === 'at';
 }
 
-function aborted(old: JobState, { id }: JobMoment): JobState {
+function behind(old: JobState, job: JobState): JobState {
+  const { claim, startedMs, isAborted, interruptions } = old;
+  const slot = hasOldClaim(old) ? old.slot : ['run', ...old.slot.slice(-3)];
+  return { ...job, claim, startedMs, isAborted, interruptions, slot };
+}
+
+function aborted(old: JobState, { id }: JobMoment): JobState | undefined {
+  if (hasOldClaim(old)) return undefined;
   return { ...old, isAborted: true, slot: ['stop', timeIn(old.slot), alertSerial, id] };
 }
 
@@ -217,7 +235,14 @@ function ready(old: JobState): JobState {
 }
 
 function unclaimed(old: JobState, slot: JobSlot): JobState {
-  return { ...old, slot, claim: undefined, startedMs: undefined, isAborted: undefined };
+  return {
+    ...old,
+    slot,
+    claim: undefined,
+    startedMs: undefined,
+    isAborted: undefined,
+    isRenewed: undefined,
+  };
 }
 
 function freed(old: JobState, { id, nowMs }: JobMoment): JobState {
@@ -249,14 +274,17 @@ function beginRun(old: JobState, event: JobEventOf<'claim'>): JobChange {
 }
 
 function renew(old: JobState, { id, nowMs, serial, policy }: JobEventOf<'renew'>): JobChange {
-  return write({ ...old, slot: [String(old.slot[0]), nowMs + policy.claimMs, serial, id] });
+  const slot = [String(old.slot[0]), nowMs + policy.claimMs, serial, id];
+  return write({ ...old, slot, isRenewed: true });
 }
 
 function endRun(old: JobState, event: JobEventOf<'end'>): JobChange {
   const { id, nowMs, outcome, policy } = event;
   if (outcome.kind === 'succeeded') return { kind: 'write', ...successor(old, event) };
   if (outcome.kind === 'released') {
-    return write({ ...unclaimed(old, outcome.slot), attempts: old.attempts - 1 });
+    // Its worker has survived it. As a suspect, it would hold up each worker that it outlasts.
+    const interruptions = hasBegun(old) ? undefined : old.interruptions;
+    return write({ ...unclaimed(old, outcome.slot), attempts: old.attempts - 1, interruptions });
   }
   const { failure, isFinal } = outcome;
   const counted = countedAttempts(old);
@@ -264,7 +292,7 @@ function endRun(old: JobState, event: JobEventOf<'end'>): JobChange {
   const doubledMs = policy.retryMs * 2 ** Math.min(counted - 1, 32);
   const delayMs = Math.min(doubledMs, Math.max(policy.retryMs, retryMsMax));
   const delayed = unclaimed(old, ['at', nowMs + delayMs, 0, id]);
-  return write({ ...delayed, isSuspect: undefined, error: failure.error });
+  return write({ ...delayed, interruptions: undefined, error: failure.error });
 }
 
 /** A success counts even if its claim has expired. */
@@ -273,17 +301,27 @@ function endLate(old: JobState, event: JobEventOf<'end'>): JobChange {
   const isSameJob = old.token === run.token && old.dueMs === run.dueMs && !old.isUnplanned;
   if (outcome.kind !== 'succeeded' || !isSameJob) return ignore();
   const next = successor(old, event);
-  if (old.claim === undefined) return { kind: 'write', ...next };
-  const needless = aborted(old, event);
+  const needless = old.claim === undefined ? undefined : aborted(old, event);
+  if (needless === undefined) return { kind: 'write', ...next };
   return { kind: 'write', ...next, state: next.state ? behind(needless, next.state) : needless };
 }
 
 function loseRun(old: JobState, event: JobEventOf<'expire'>): JobChange {
-  if (old.isSuspect && countedAttempts(old) >= event.policy.attemptsMax) {
+  if (!hasBegun(old)) return write({ ...ready(old), attempts: old.attempts - 1 });
+  if (isSuspect(old) && countedAttempts(old) >= event.policy.attemptsMax) {
     return fail(old, event, { error: workerLost });
   }
-  const excused = (old.excused ?? 0) + (old.isSuspect ? 0 : 1);
-  return write({ ...ready(old), isSuspect: true, excused, error: workerLost });
+  const excused = (old.excused ?? 0) + (isSuspect(old) ? 0 : 1);
+  return write({ ...interrupted(ready(old)), excused, error: workerLost });
+}
+
+/** False if the handler cannot have been called under this claim. */
+function hasBegun(old: JobState): boolean {
+  return !isSuspect(old) || old.isRenewed === true || hasOldClaim(old);
+}
+
+function interrupted(old: JobState): JobState {
+  return { ...old, interruptions: (old.interruptions ?? 0) + 1 };
 }
 
 function countedAttempts({ attempts, excused = 0 }: JobState): number {

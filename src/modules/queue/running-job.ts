@@ -47,7 +47,7 @@ export class RunningJob {
       this.#timer = timers.after(policy.timeoutMs, () => this.#timeOut());
     }
     try {
-      await handle({
+      const job = {
         id,
         data: data as never,
         attempts: state.attempts,
@@ -58,7 +58,9 @@ export class RunningJob {
         get signal() {
           return controller.signal;
         },
-      });
+      };
+      // A handler may clone all fields but the signal, to send them to a thread.
+      await handle(Object.defineProperty(job, 'skipRetries', { enumerable: false }));
       // A handler may return early because of its signal.
       if (this.#timeout === null) this.#end({ kind: 'succeeded' }, 'succeeded');
       else this.fail(this.#timeout);

@@ -49,10 +49,15 @@ export class SlotWindow {
 
   /** Removes and returns the first slots, up to a time. One call at a time. */
   async take(count: number, untilMs = Infinity): Promise<JobSlot[]> {
-    const from = this.#unread;
-    if (from !== null && this.#slots.length < count) await this.#read(from, count + readAhead);
+    await this.fill(count);
     const end = this.#slots.findIndex((slot, at) => at >= count || timeIn(slot) > untilMs);
     return this.#slots.splice(0, end < 0 ? count : end);
+  }
+
+  /** Scans if it has fewer slots than this. */
+  async fill(count: number): Promise<void> {
+    const from = this.#unread;
+    if (from !== null && this.#slots.length < count) await this.#read(from, count + readAhead);
   }
 
   async #read(from: JobSlot, limit: number): Promise<void> {

@@ -2,6 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { openQueue } from '../../../src/modules/queue/index.js';
+import { JobStore } from '../../../src/modules/queue/job-store.js';
 import { Machine } from './in-process.js';
 
 test('an operator finds, reads, retries and removes jobs', async () => {
@@ -34,6 +35,17 @@ test('an operator finds, reads, retries and removes jobs', async () => {
     left.map(({ id, status }) => `${id} ${status}`),
     ['a waiting'],
   );
+});
+
+test('the job of a dead worker waits from the end of its claim', async () => {
+  await new Machine().use(async (db) => {
+    const store = new JobStore(db, 'mails');
+    const slot = ['run', Date.now() - 5_000, 0, 'a'];
+    const state = { token: 't', slot, dueMs: 0, priority: 0, attempts: 1, claim: 'dead' };
+    await store.states.transaction((tx) => store.move(tx, [{ id: 'a', old: undefined, state }]));
+    const { waiting, running, longestWaitMs } = await openQueue(db, 'mails').stats();
+    assert.equal([waiting, running, longestWaitMs >= 5_000], [1, 0, true]);
+  });
 });
 
 test.run();
