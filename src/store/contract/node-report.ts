@@ -85,6 +85,8 @@ export interface ReplicaReport extends Omit<ReplicaStatus, 'node' | 'lag'> {
   readonly isCaughtUp?: boolean | undefined;
   /** The replica has lost its leader, or its leadership, within the last `leaderChangeMs`. */
   readonly hasLeftLeader?: boolean;
+  /** The replica votes, but its state lacks keys or entries, so it cannot stand in for another. */
+  readonly isRestoring?: boolean;
   /** Its state has ranges in doubt that no other replica can give. */
   readonly hasLostKeys?: boolean;
   /** The replica leads and serves calls; only then does it report its shard's large values. */

@@ -168,5 +168,5 @@ function problemOf(
   const isNear = leading === own || committed - own.commit <= ignored;
   if (own.isCaughtUp !== true && !isNear) return 'behind';
   if (own.report.notStoring !== undefined) return 'not storing';
-  return own.dropsEntries === true ? 'behind' : null;
+  return own.dropsEntries || own.isRestoring ? 'behind' : null;
 }

@@ -61,7 +61,7 @@ test('every type announces its size, and no two share a number', () => {
 });
 
 test('an unknown type is refused', () => {
-  for (const type of [0, 14, 255]) {
+  for (const type of [0, 16, 255]) {
     assert.throws(() => decode(new Uint8Array(0), type), isRefused('type is unknown'));
   }
 });

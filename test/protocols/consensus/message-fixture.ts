@@ -28,6 +28,8 @@ export const messageTypes = [
   'snapshot',
   'snapshotProgress',
   'stateHash',
+  'rangeQuery',
+  'rangeAnswer',
 ] as const satisfies readonly Message['type'][];
 
 /** Small numbers, and ones that need all 53 bits. */

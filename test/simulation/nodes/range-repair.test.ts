@@ -91,9 +91,13 @@ class DamagedShard {
 }
 
 /** Every fourth seed has no tables, and so nothing to salvage. */
-function withShard(seed: number, script: (shard: DamagedShard) => void): Promise<void> {
+function withShard(
+  seed: number,
+  script: (shard: DamagedShard) => void,
+  engine = {},
+): Promise<void> {
   const run = (cluster: DirectedCluster) => script(new DamagedShard(cluster));
-  return DirectedCluster.with(4 * seed + 1, run, {}, { layout: { shards: 1 } });
+  return DirectedCluster.with(4 * seed + 1, run, engine, { layout: { shards: 1 } });
 }
 
 const seeds = Number(process.argv[2]) || 6;
@@ -140,6 +144,25 @@ test('a range fails while its only copy is down, and returns with it', () =>
     shard.assertWhole();
   }));
 
+test('accept-loss does not wait for a replica that the log no longer continues', () => {
+  const script = (shard: DamagedShard): void => {
+    const { cluster } = shard;
+    const [absent, ...damaged] = cluster.machines as [SimMachine, SimMachine, SimMachine];
+    absent.end('killed');
+    for (let put = 0; put < 100; put++) cluster.wait(cluster.db.put('other', 'x'.repeat(40_000)));
+    cluster.pass(1_000);
+    for (const machine of damaged) {
+      machine.end('killed');
+      shard.lose(machine, 50, 52);
+    }
+    for (const machine of cluster.machines) machine.start();
+    cluster.run.until(60_000, 'all have everything', () => whyNotWhole(cluster.machines));
+    const found = cluster.wait(cluster.db.hasMany([49, 50, 52, 53].map(keyAt)));
+    assert.deepEqual(found, [true, false, false, true]);
+  };
+  return withShard(0, script, { recovery: 'accept-loss' });
+});
+
 test('two replicas without a state keep voting, and catch up from their own logs', () =>
   withShard(0, (shard) => {
     const { cluster } = shard;
@@ -149,6 +172,8 @@ test('two replicas without a state keep voting, and catch up from their own logs
     for (const { disk } of followers) disk.failState(`${folder}/state`, noMemory, false);
     // More than their memory keeps.
     for (let put = 0; put < 100; put++) cluster.wait(cluster.db.put('other', 'x'.repeat(40_000)));
+    const { verdict, mayFail } = cluster.wait(cluster.db.health());
+    assert.deepEqual([verdict, mayFail], ['degraded', 0]);
     for (const { disk } of followers) disk.mend();
     shard.assertWhole();
     assert.ok(!leader.events.some(({ event }) => event === 'copy started'));

@@ -465,7 +465,6 @@ export class NodeObserver {
         snapshotIndex: this.#node.engine?.node.hosts[group]?.replica?.checkpoint.index,
         incarnation: incarnation ?? 0,
         voters: voters.map(({ node }) => node),
-        ...(this.#node.engine?.node.hosts[group]?.hasLostKeys && { hasLostKeys: true }),
         isCaughtUp: isMeasured ? isCaughtUp === true : undefined,
         hasLeftLeader: nowMs - leftMs < limits.leaderChangeMs,
         ...this.#replicas.signsOf(group),

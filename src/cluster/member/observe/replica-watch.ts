@@ -3,13 +3,16 @@ import type { NodeReport } from '../../../store/contract/index.js';
 import { WriteStall } from '../../../store/health/index.js';
 import type { NodeEngine } from '../../replica/index.js';
 
-type WriteSigns = Pick<NodeReport['groups'][number], 'isStalled' | 'dropsEntries'>;
+type WriteSigns = Pick<
+  NodeReport['groups'][number],
+  'isStalled' | 'dropsEntries' | 'isRestoring' | 'hasLostKeys'
+>;
 
 export class ReplicaWatch {
   readonly #stalls = new Map<number, WriteStall>();
   readonly #signs = new Map<number, WriteSigns>();
 
-  /** As of the last sample. Empty for a replica that takes writes, which keeps reports short. */
+  /** As of the last sample. Empty for a whole replica that takes writes, to keep reports short. */
   signsOf(group: number): WriteSigns {
     return this.#signs.get(group) ?? {};
   }
@@ -30,7 +33,9 @@ export class ReplicaWatch {
       const isStalled = stall.sample(paxos.commitIndex, isWaiting, nowMs);
       // Under load a sound replica is busy for milliseconds at a time.
       const dropsEntries = host.isRestoring && host.isBusy;
-      if (isStalled || dropsEntries) this.#signs.set(group, { isStalled, dropsEntries });
+      const isRestoring = host.isRestoring && !host.isServing;
+      const signs = { isStalled, dropsEntries, isRestoring, hasLostKeys: host.hasLostKeys };
+      if (Object.values(signs).includes(true)) this.#signs.set(group, signs);
     }
   }
 }

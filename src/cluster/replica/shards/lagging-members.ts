@@ -32,6 +32,8 @@ export interface LaggingMembersDeps {
   readonly snapshotLogBytes: number;
   readonly node: () => ReplicaNode;
   readonly stateBytes: () => number;
+  /** False while the state has doubts. The member may then have the only copy of those keys. */
+  readonly canCopy: () => boolean;
   readonly isSending: (to: number) => boolean;
   /** The member needs its copy no more. */
   readonly released: (to: number) => void;
@@ -166,6 +168,7 @@ export class LaggingMembers {
 
   /** Both estimates of the missing bytes may be far too high, so the lower one counts. */
   #isCopyCheaper({ block, leftBytes }: ReadEntries): boolean {
+    if (!this.#deps.canCopy()) return false;
     const entries = (this.#replica?.commitIndex ?? 0) - block.firstIndex;
     const bytes = Math.min(leftBytes, (entries * block.bytes) / block.count);
     const shortBytes = Math.min(limits.windowBytesMax, this.#deps.snapshotLogBytes);

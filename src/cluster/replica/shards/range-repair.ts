@@ -26,6 +26,7 @@ import {
 import type { PeerCondition } from '../../../storage/tables/index.js';
 import { stateDirectory } from '../../../store/core/index.js';
 import { groupName } from '../../../store/health/index.js';
+import type { LaggingMembers } from './lagging-members.js';
 import type { RangeExchange } from './range-exchange.js';
 import type { RangeAnswer } from './range-messages.js';
 import type { HostedDeps, ShardReplica } from './shard-replica.js';
@@ -34,6 +35,7 @@ import { lostKeys } from './state-failure.js';
 export interface RangeRepairDeps extends Pick<HostedDeps, 'backend' | 'setting' | 'metrics'> {
   readonly replica: ShardReplica;
   readonly exchange: RangeExchange;
+  readonly lagging: Pick<LaggingMembers, 'nameAt'>;
   /** Whether to discard the ranges that no peer has. */
   readonly acceptsLoss: boolean;
   /** False while a peer may be of a release that would drop the whole packet of a query. */
@@ -47,7 +49,7 @@ export interface RangeRepairDeps extends Pick<HostedDeps, 'backend' | 'setting' 
 interface SurveyedPeer {
   readonly node: number;
   readonly condition: PeerCondition;
-  /** The ranges in doubt here that are not in doubt there; null without an open state. */
+  /** The ranges in doubt here that are not in doubt there; null without a usable state. */
   readonly offered: readonly StoredRange[] | null;
 }
 
@@ -128,10 +130,15 @@ export class RangeRepair {
     return peers;
   }
 
-  #judge(node: number, answer: RangeAnswer | null): SurveyedPeer {
+  async #judge(node: number, answer: RangeAnswer | null): Promise<SurveyedPeer> {
     const unready = this.#isPatient ? 'busy' : 'unreachable';
     if (answer?.kind === 'stateless') return { node, condition: 'damaged', offered: null };
     if (answer?.kind !== 'doubts') return { node, condition: unready, offered: null };
+    // A peer that the log no longer continues needs a whole copy, and never reaches this index.
+    const lags = answer.index > 0 && answer.index < this.#surveyedIndex && !this.#isPatient;
+    if (lags && (await this.#deps.lagging.nameAt(answer.index)) === null) {
+      return { node, condition: 'damaged', offered: null };
+    }
     let offered: readonly StoredRange[] = this.#deps.replica.doubts.ranges;
     for (const range of answer.ranges) offered = withoutRange(offered, range);
     if (offered.length === 0) return { node, condition: 'damaged', offered };

@@ -132,6 +132,7 @@ export class ReplicaHost implements GroupListener {
     this.lagging = new LaggingMembers({
       ...deps,
       stateBytes: () => this.#replica?.checkpoint.newest?.bytes ?? 0,
+      canCopy: () => this.#replica?.isWhole === true,
       isSending: (to) => this.#sender.isSending(to),
       released: (to) => {
         const removed = options.backend.compute('remove-outgoing', { ...options.setting, to });
@@ -651,6 +652,7 @@ export class ReplicaHost implements GroupListener {
         ...this.#options,
         replica,
         exchange: this.#exchange,
+        lagging: this.lagging,
         acceptsLoss: acceptsLoss && this.#hasOldDoubts,
         mayAsk: peersGiveRanges,
         surveyed: () => {
