@@ -53,6 +53,7 @@ export async function restore<K, V>(
   given: RestoreOptions = {},
 ): Promise<RestoreReport> {
   checkTarget(target, given);
+  refuseMisplaced(given);
   const into = typeof target === 'string' ? wholePath(target) : target;
   const own = typeof into === 'string' && given.store && ownStoreOptions(into, given.store);
   const options = own ? { ...given, store: own } : { ...given };
@@ -69,6 +70,14 @@ export async function restore<K, V>(
     return { ...report, findings: (await store.health()).findings };
   } finally {
     await store.close();
+  }
+}
+
+/** Ignoring these would give the new store less protection than the caller asked for. */
+function refuseMisplaced(given: RestoreOptions): void {
+  for (const name of ['devices', 'spares', 'redundancy', 'redundancyByPrefix', 'replicas']) {
+    if (Reflect.get(given, name) === undefined) continue;
+    throw invalid(`${name} is an option of the new store: give it as { store: { ${name} } }.`);
   }
 }
 

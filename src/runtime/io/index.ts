@@ -31,6 +31,7 @@ export { nodeFileSystem } from './files/file-system-node.js';
 export { volatileFileSystem } from './files/file-system-volatile.js';
 export {
   copyFolder,
+  makeScratchFolder,
   makeTemporaryFolder,
   removeFolder,
   replaceByCopy,
@@ -57,6 +58,7 @@ export {
   makeWithParents,
   parentOf,
 } from './files/make-folder.js';
+export { SpoolFile } from './files/spool-file.js';
 export { spaceOf, stateSpaceOf } from './files/state-space.js';
 export {
   appender,

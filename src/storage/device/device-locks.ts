@@ -86,18 +86,17 @@ export class DeviceLocks {
       keep(await this.#lockFolder(path));
       return null;
     } catch (error) {
-      if (isThemisError(error, 'LEVEL_LOCKED')) return inUse(path, error);
+      if (isThemisError(error, 'LEVEL_LOCKED')) return inUse(path);
       if (isThemisError(error, 'THEMIS_IO')) return null;
       throw error;
     }
   }
 }
 
-function inUse(path: string, cause: ThemisError): ThemisError {
+function inUse(path: string): ThemisError {
   return new ThemisError(
     'LEVEL_LOCKED',
     `The device ${path} is in use, by another process or by another handle of this one. Close it ` +
       'there first; a copy of a store needs devices of its own, copied to other folders.',
-    cause,
   );
 }

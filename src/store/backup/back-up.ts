@@ -176,7 +176,10 @@ async function copyTo(
   const { fileSystem } = ports;
   const { source, target, isBackup: replaces } = plan;
   const { folder } = target;
-  const where = { fileSystem, source: source.location, folder, replaces, storeId: plan.storeId };
+  // A restored store has a new id, and continues the backups of its original.
+  const isRestored = replaces && (await source.floorRecord()) !== undefined;
+  const storeId = isRestored ? null : plan.storeId;
+  const where = { fileSystem, source: source.location, folder, replaces, storeId };
   let place: BackupFolder | null = null;
   try {
     place = await BackupFolder.take(where);
@@ -260,10 +263,13 @@ class Copy {
       };
       const source = onLost === undefined ? whole : withoutLost(whole, onLost, isCopied);
       await this.#refuseOthersWrites(target, copied);
-      if (storeId !== null) copied.nameStore(storeId);
+      const sourceFloor = await source.floorRecord();
+      // After a restored store, its original may still back up here.
+      const keepsName = sourceFloor !== undefined && copied.storeId !== null;
+      if (storeId !== null && !keepsName) copied.nameStore(storeId);
       copied.complete(null);
       const own = { record: await target.get(versionFloorKey), splits: false };
-      const floor = floorAbove(await source.floorRecord(), own, this.#ports.clock.wallMs());
+      const floor = floorAbove(sourceFloor, own, this.#ports.clock.wallMs());
       await writeVersionFloor(target, floor);
       const counts = { entries: 0, bytes: 0, written: 0, deleted: 0 };
       await new Mirror({

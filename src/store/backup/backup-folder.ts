@@ -41,7 +41,7 @@ export interface BackupFolderOptions {
   readonly folder: string;
   /** Whether an earlier backup is replaced; otherwise the folder must be new or empty. */
   readonly replaces: boolean;
-  /** The id of the source store, if it is known. */
+  /** If given, an earlier backup must be of this store. */
   readonly storeId?: string | null;
 }
 
@@ -241,7 +241,7 @@ function refuseOtherStore({ fileSystem, folder, storeId = null }: BackupFolderOp
   const earlier = CopiedValues.open(fileSystem, folder).storeId;
   if (earlier === null || earlier === storeId) return;
   const what = `holds the backup of the store ${earlier}, and this is the store ${storeId}`;
-  throw invalid(folder, `${what}; a restored store is a new one`);
+  throw invalid(folder, what);
 }
 
 function invalid(folder: string, what: string): ThemisError {

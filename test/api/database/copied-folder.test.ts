@@ -2,15 +2,16 @@
 /** Copies and moves of real folders cost the original nothing. */
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
+import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open, restore, type Themis } from '../../../src/api/database/index.js';
-import { codeOf, MiB } from '../../../src/runtime/base/index.js';
+import { codeOf, MiB, must } from '../../../src/runtime/base/index.js';
 import type { ThemisOptions } from '../../../src/runtime/config/index.js';
 import { takeOverFolder } from '../../../src/store/core/index.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { runCli } from '../../tools/cli/spawn-cli.js';
+import { finished, runCli, startCli } from '../../tools/cli/spawn-cli.js';
 
 /** Large also with replicas, and large enough for its deletion to free a volume. */
 const large = (key: string): string => key.padEnd(3 * MiB, key);
@@ -82,9 +83,11 @@ test('a copy is only read until the takeover that its refusal names', async () =
   const { err } = await runCli(['delete', 'a', '--dir', copy], { cwd: root });
   await holds(copy, ['a'], { readOnly: true });
   assert.equal(digestsIn(drives), before);
-  await use(data, async () =>
-    assert.is(await takeOverFolder(copy, []).catch(codeOf), 'LEVEL_LOCKED'),
+  const locked = await use(data, () =>
+    runCli(['device', 'take-over', '--dir', copy], { cwd: root }),
   );
+  assert.match(locked.err, 'LEVEL_LOCKED');
+  assert.is(locked.err.match(/another\shandle/g)?.length, 1);
   const [, advice = ''] = /"themis\s([^"]+)"/.exec(err) ?? [];
   assert.is((await runCli(advice.split(/\s+/), { cwd: root })).exit, 0, err);
   assert.is(await clear(data).catch(codeOf), refused);
@@ -172,6 +175,16 @@ for (const { name, options, links } of forms) {
     await holds(copy, ['a']);
   });
 
+  test(`${name} is read without TMPDIR`, async () => {
+    const { root, data } = newPaths();
+    await use(data, (db) => db.put('a', 'small'), options);
+    const before = digestsIn(data);
+    const env = { TMPDIR: `${root}/none` };
+    const { out, err } = await runCli(['get', 'a', '--dir', data], { cwd: root, env });
+    assert.match(out, 'small', err);
+    assert.equal(digestsIn(data), before);
+  });
+
   test(`commands that read ${name} change no file, and no file has a hole`, async () => {
     const { root, data, copy } = newPaths();
     for (const key of ['a', 'b']) await put(data, key, options);
@@ -209,7 +222,7 @@ test('a reading command without the addon still asks the process that has the st
   assert.match((await get()).out, 'small');
 });
 
-test('a restored store owns its devices, and does not replace the backup of another', async () => {
+test('a restored store owns its devices, and continues a backup unlike a new one', async () => {
   const { root, data, copy, outside } = newPaths();
   const backUp = (folder: string) => use(folder, (db) => db.backup(`${root}/backup`));
   await put(data, 'a');
@@ -218,8 +231,31 @@ test('a restored store owns its devices, and does not replace the backup of anot
   await restore(`${root}/backup`, copy, { store: { ...outside, segmentBytes } });
   await clear(copy);
   assert.not(await keepsValues(copy));
-  assert.is(await backUp(copy).catch(codeOf), 'THEMIS_FOLDER_INVALID');
-  assert.is((await backUp(data)).written, 0);
+  assert.is((await backUp(copy)).deleted, 1);
+  assert.is(await backUp(`${root}/new`).catch(codeOf), 'THEMIS_FOLDER_INVALID');
+  assert.is((await backUp(data)).written, 1);
+});
+
+test('a restore refuses devices outside its option store', async () => {
+  const { data, copy, outside } = newPaths();
+  const misplaced = { store: {}, ...outside };
+  assert.match(
+    String(await restore(data, copy, misplaced).catch(String)),
+    '{ store: { devices } }',
+  );
+});
+
+test('a scan whose reader stalls lets a command write, and loses no output', async () => {
+  const { root, data } = newPaths();
+  const keys = Array.from({ length: 5000 }, (_, i) => `k${i}`).sort();
+  const value = 'v'.repeat(200);
+  await use(data, (db) => db.batch(keys.map((key) => ({ type: 'put', key, value }))));
+  const scan = startCli(['scan', '--limit', '5000', '--dir', data], { cwd: root });
+  await once(must(scan.stdout, 'a pipe'), 'readable');
+  const deleted = await runCli(['delete', 'k0', '--dir', data], { cwd: root });
+  const { exit, out } = await finished(scan);
+  assert.equal([deleted.exit, exit], [0, 0], deleted.err);
+  assert.ok(out === keys.map((key) => `${key}\t${value}\n`).join(''));
 });
 
 test('a restore without --copy leaves the archive to a store that writes to it', async () => {

@@ -5,7 +5,7 @@
  */
 
 import { isThemisError, ThemisError, type Undo } from '../../../runtime/base/index.js';
-import { makeTemporaryFolder, removeFolder, shadowFolder } from '../../../runtime/io/index.js';
+import { makeScratchFolder, removeFolder, shadowFolder } from '../../../runtime/io/index.js';
 import {
   acquireReadLock,
   type Backend,
@@ -28,7 +28,7 @@ export class ScratchFolders {
   async create(original: string, kernel?: string): Promise<string> {
     const lock = acquireReadLock(original, kernel);
     this.#undo.add(() => lock.release());
-    const copy = await makeTemporaryFolder();
+    const copy = await makeScratchFolder(original);
     this.#undo.add(() => removeFolder(copy));
     this.#originals.set(copy, original);
     return copy;

@@ -16,7 +16,7 @@ import {
 } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { harmless, KiB, MiB } from '../../base/index.js';
+import { harmless, KiB, MiB, messageOf, ThemisError } from '../../base/index.js';
 import { syncPath, withHandle } from './background-files-node.js';
 import { giveEntry, otherOwnerOf } from './folder-owner.js';
 import { heldRetries, isWindows, withSlashes } from './windows-files.js';
@@ -99,6 +99,21 @@ export async function replaceByCopy(path: string): Promise<void> {
 /** Creates a folder in the system's temporary directory. The caller removes it. */
 export async function makeTemporaryFolder(): Promise<string> {
   return withSlashes(await mkdtemp(join(tmpdir(), 'themis-')));
+}
+
+/**
+ * A temporary folder for a reader of `store`. Where the system has none, as in a container with a
+ * read-only root, it lies in the store's folder `lock`, which holds no data. Throws THEMIS_IO.
+ */
+export async function makeScratchFolder(store: string): Promise<string> {
+  try {
+    return await makeTemporaryFolder();
+  } catch (error) {
+    const inside = await mkdtemp(`${store}/lock/themis-`).catch(harmless('TMPDIR is reported'));
+    if (inside) return withSlashes(inside);
+    const what = `Reading ${store} needs a temporary folder (${messageOf(error)})`;
+    throw new ThemisError('THEMIS_IO', `${what}; set TMPDIR to a writable folder.`, error);
+  }
 }
 
 /** Creates a hard link; false where the file system has none, as on FAT. */

@@ -6,7 +6,7 @@
 import {
   type FileSystem,
   hardLinks,
-  makeTemporaryFolder,
+  makeScratchFolder,
   nodeFileSystem,
   removeFolder,
   shadowFolder,
@@ -36,7 +36,7 @@ export class ScratchState {
 
   /** Makes the copy; no process may write to the folder until it is closed. */
   async open(directory: string): Promise<void> {
-    this.#path = await makeTemporaryFolder();
+    this.#path = await makeScratchFolder(directory);
     this.#statePath = stateDirectory(directory);
     const source = findState(this.#files, directory);
     if (this.#files.stat(source) === null) return;

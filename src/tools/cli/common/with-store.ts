@@ -55,7 +55,7 @@ export async function withStore<T>(
     // The engine's message names an option that the command line does not have.
     throw isInvalid && isEmpty(fileSystem, folder) ? noStore(folder, 'is empty') : error;
   });
-  return withHandle(opening, use);
+  return withHandle(opening, use).finally(() => context.terminal.endSpooling());
 }
 
 /** For commands that change nothing, unless `--recovery` asks them to. */
@@ -170,9 +170,16 @@ const readerFlags = engineFlags.filter(
   ({ key }) => !archiveOptionNames.some((name) => name === key),
 );
 
-function openedToRead({ environment, settings }: CommandContext, folder: string): Promise<Themis> {
+async function openedToRead(context: CommandContext, folder: string): Promise<Themis> {
+  const { environment, settings, terminal, signal } = context;
   const options = engineOptions(settings, readerFlags);
-  return environment.openStore(folder, { ...options, createIfMissing: false, readOnly: true });
+  const store = await environment.openStore(folder, {
+    ...options,
+    createIfMissing: false,
+    readOnly: true,
+  });
+  terminal.startSpooling({ folder, signal, timers: environment.timers });
+  return store;
 }
 
 function unanswered(folder: string, { code, message }: ThemisError): ThemisError {

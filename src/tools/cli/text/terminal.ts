@@ -13,6 +13,7 @@ import type { Writable } from 'node:stream';
 import { StringDecoder } from 'node:string_decoder';
 import { codeOf } from '../../../runtime/base/index.js';
 import { escapedStyledText, escapedText } from './escapes.js';
+import { SpooledOutput, type SpoolOptions } from './spooled-output.js';
 import { createStyle } from './style.js';
 
 /**
@@ -45,6 +46,7 @@ export function createTerminal(streams: TerminalStreams, color: boolean) {
     if (typeof data === 'string') return decoder.end() + escaped(data);
     return stdout.isTTY === true ? escapedText(decoder.write(data)) : data;
   };
+  let spooled: SpooledOutput | null = null;
   return {
     isTty,
     /** Columns of the terminal; Infinity when there is none, because then nothing must be cut. */
@@ -52,7 +54,17 @@ export function createTerminal(streams: TerminalStreams, color: boolean) {
     /** Columns for progress on stderr; 0 when stderr is no terminal: then nothing is drawn. */
     noteColumns: stderr.isTTY === true && !isDumb ? Math.max(20, stderr.columns ?? 80) : 0,
     style: createStyle(isColored),
-    write: (data: string | Uint8Array) => writeTo(stdout, shown(data)),
+    write: (data: string | Uint8Array) =>
+      spooled?.write(shown(data)) ?? writeTo(stdout, shown(data)),
+    /** Until `endSpooling`, `write` does not wait for a reader that has stalled. */
+    startSpooling(options: SpoolOptions): void {
+      spooled ??= new SpooledOutput((data) => writeTo(stdout, data), options);
+    },
+    async endSpooling(): Promise<void> {
+      const ended = spooled;
+      spooled = null;
+      await ended?.flush();
+    },
     /** Resolves when the system has the bytes: they arrive even if this process is then killed. */
     writeThrough: (data: string | Uint8Array) => writeThroughTo(stdout, shown(data)),
     /** Writes to stdout without waiting. Drops the text if the reader is gone, or far behind. */

@@ -89,15 +89,27 @@ test('there are many readers or one writer', async () => {
   await (await open(folder)).close();
 });
 
-test('an open that cannot make its scratch folder leaves no lock', async () => {
+test('an open that cannot fill its scratch folder leaves no lock', async () => {
   const folder = temporaryFolder();
   killWriter(folder);
+  const [state, aside] = [join(folder, 'state'), join(temporaryFolder(), 'state')];
+  fs.renameSync(state, aside);
+  fs.writeFileSync(state, '');
+  assert.match(`${await codeOfFailure(open(folder, { readOnly: true }))}`, /^THEMIS_/);
+  fs.rmSync(state);
+  fs.renameSync(aside, state);
+  await (await open(folder)).close();
+});
+
+test('an open without any place for its scratch folder names TMPDIR', async () => {
+  const folder = temporaryFolder();
+  killWriter(folder);
+  fs.rmSync(join(folder, 'lock'), { recursive: true });
   const usual = tmpdir();
   process.env['TMPDIR'] = join(folder, 'identity');
-  const code = await codeOfFailure(open(folder, { readOnly: true }));
+  const failure = await open(folder, { readOnly: true }).catch(String);
   process.env['TMPDIR'] = usual;
-  assert.match(`${code}`, /^THEMIS_/);
-  await (await open(folder)).close();
+  assert.match(String(failure), 'set TMPDIR');
 });
 
 test('what cannot be only read is refused, and not made', async () => {
