@@ -194,8 +194,8 @@ const expiry: readonly ChaosBug[] = [
   {
     name: 'chaos: a scan finds an expired value until it is deleted',
     file: 'src/storage/state/read/versioned-reader.js',
-    find: 'return expiresMs !== 0 && this.#isOver(key, expiresMs, this.#wallMs());',
-    replace: 'return false;',
+    find: 'expiresMs !== 0 && this.#isOver(key, expiresMs, wallMs());',
+    replace: 'false;',
     words: 'no-faults',
     checks: ['expiry'],
   },
@@ -259,8 +259,8 @@ const collections: readonly ChaosBug[] = [
   {
     name: 'chaos: a replaced record keeps its old index entries',
     file: 'src/modules/collection/writes.js',
-    find: 'if (isOwn && !kept.has(nameOfKey(key)))',
-    replace: 'if (isOwn && index.unique && !kept.has(nameOfKey(key)))',
+    find: 'if (isOwn && !isKept(key))',
+    replace: 'if (isOwn && index.unique && !isKept(key))',
     words: 'no-faults',
     checks: ['collections'],
   },

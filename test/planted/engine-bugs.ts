@@ -43,7 +43,7 @@ export const engineBugs: readonly SimulatedBug[] = [
   bug(
     'a state is left as it is when a snapshot is installed',
     'src/cluster/replica/shards/replica-host.js',
-    `this.#prepared = await prepareReplicaState(backend, setting, logStart);`,
+    `this.#prepared = await prepare(backend, setting, logStart);`,
     ``,
   ),
   bug(

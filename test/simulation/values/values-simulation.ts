@@ -4,7 +4,8 @@
  * other devices do, so that this one has fragments of the same names with other contents. Every
  * read gives the right bytes or a typed error, and in the end all is whole.
  */
-import { KiB } from '../../../src/runtime/base/index.js';
+
+import { codeOf, KiB, must } from '../../../src/runtime/base/index.js';
 import { validateOptions } from '../../../src/runtime/config/index.js';
 import { type RandomStream, seededRandom } from '../../../src/runtime/io/index.js';
 import {
@@ -12,11 +13,14 @@ import {
   type LoadedKernel,
   loadCodingKernel,
 } from '../../../src/runtime/kernel/index.js';
+import { takeOverDevices } from '../../../src/storage/device/index.js';
 import { createMemoryBackend } from '../../../src/store/core/backend/backend-memory.js';
+import { identityIn } from '../../../src/store/core/folder/folder.js';
 import { openStoreOn } from '../../../src/store/core/open-store.js';
 import type { PlainStore } from '../../../src/store/core/plain-store.js';
 import { MemoryFileSystem, MemoryStores } from '../../doubles/index.js';
 import { copyFolder, rot } from '../../storage/device/device-damage.js';
+import { FolderLocks } from '../../storage/device/device-fixture.js';
 import { Scheduler } from '../scheduler.js';
 import { SimClock } from '../sim-clock.js';
 import type { SimulationOptions, SimulationResult } from '../simulation-result.js';
@@ -61,6 +65,7 @@ export class ValuesSimulation {
   #operations = 0;
   #opens = 0;
   #isAlive = true;
+  #hasGoneBack = false;
 
   constructor(options: SimulationOptions, kernel: LoadedKernel) {
     this.#options = options;
@@ -115,7 +120,27 @@ export class ValuesSimulation {
     await this.#close(store);
   }
 
+  /** A store that went back in time is refused a newer device until it takes that over. */
   async #open(): Promise<PlainStore> {
+    try {
+      return await this.#openAsOwner();
+    } catch (error) {
+      if (codeOf(error) !== 'THEMIS_FOLDER_FOREIGN' || !this.#hasGoneBack) throw error;
+      await this.#takeOver();
+      return this.#openAsOwner();
+    }
+  }
+
+  async #takeOver(): Promise<void> {
+    this.#note('the store takes over its devices');
+    const { kernel } = this.#kernel;
+    const identity = must(identityIn(this.#files, location, kernel), 'the store has an identity');
+    const lockFolder = new FolderLocks().lock;
+    const request = { ...identity, directory: location, paths: [], lockFolder };
+    await takeOverDevices({ fileSystem: this.#files, kernel }, request);
+  }
+
+  async #openAsOwner(): Promise<PlainStore> {
     coding ??= loadCodingKernel();
     this.#isAlive = true;
     this.#opens += 1;
@@ -226,6 +251,7 @@ export class ValuesSimulation {
     copyFolder(this.#files, files, this.#victim);
     files.rename(this.#victim, this.#aside);
     this.#files = files;
+    this.#hasGoneBack = true;
     this.#stores = older.stores.crashed((_path, unsynced) => unsynced);
     this.#values = new Map(older.values);
   }

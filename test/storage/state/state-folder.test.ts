@@ -13,9 +13,9 @@ import {
 } from '../../../src/storage/state/index.js';
 import { metaKey, versionsKey } from '../../../src/storage/state/records/state-key.js';
 import {
+  doubtedStateFormat,
   encodeCurrent,
   encodeMeta,
-  expiringStateFormat,
   stateFormat,
 } from '../../../src/storage/state/records/state-record.js';
 import type { OpenedState } from '../../../src/storage/state/state-folder.js';
@@ -127,7 +127,7 @@ test('a state that ends where the log begins is usable', async () => {
 
 test('a newer format and a lock are refused', async () => {
   const stores = await builtStores();
-  await withMeta(stores, encodeMeta(kernel, { ...meta, format: expiringStateFormat + 1 }));
+  await withMeta(stores, encodeMeta(kernel, { ...meta, format: doubtedStateFormat + 1 }));
   await rejects(stores, 'THEMIS_FORMAT_NEWER');
   stores.refuse(path, new ThemisError('LEVEL_LOCKED', 'open elsewhere'));
   await rejects(stores, 'LEVEL_LOCKED');

@@ -36,6 +36,7 @@ test('every metric has its name, its kind and base units', () => {
     'themis_health_nodes_may_fail gauge',
     'themis_snapshot_taken_total counter',
     'themis_state_rebuilds_total counter',
+    'themis_state_fetched_bytes_total counter',
     'themis_state_divergences_total counter',
     'themis_replica_comparisons_total counter',
     'themis_state_cache_reads_total counter',
@@ -120,6 +121,7 @@ test('each instrument moves the metric of its name', () => {
   metrics.showPins({ agesMs });
   metrics.snapshotsTaken.add(11);
   metrics.stateRebuilds.add(12);
+  metrics.rangeRepairBytes.add(12.5);
   metrics.stateDivergences.add(13);
   metrics.comparisons.equal.add(13.5);
   metrics.checksumFailures.add(14);
@@ -132,7 +134,7 @@ test('each instrument moves the metric of its name', () => {
         ),
     )
     .map((name) => readValue(arena, name));
-  assert.equal(values, [0.5, 4096, 3, 4, 5, 6, 7, 7.5, 8, 9, 10, 10.5, 11, 12, 13, 13.5, 14]);
+  assert.equal(values, [0.5, 4096, 3, 4, 5, 6, 7, 7.5, 8, 9, 10, 10.5, 11, 12, 12.5, 13, 13.5, 14]);
 });
 
 test('reads of the cache are counted by result', () => {
