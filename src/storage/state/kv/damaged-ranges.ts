@@ -80,7 +80,7 @@ export function rangesText(ranges: readonly DamagedKeyRange[]): string {
   const rest = sorted.slice(namedMax);
   const [end] = rest.map(({ last }) => last).sort((a, b) => compareKeys(b, a));
   if (end !== undefined) named.push(`in ${rest.length} more ranges up to ${keyText(end)}`);
-  return `keys ${named.join(', ')}`;
+  return `keys ${[...new Set(named)].join(', ')}`;
 }
 
 function keyText(stored: Uint8Array): string {
