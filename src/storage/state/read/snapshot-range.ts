@@ -6,16 +6,20 @@ import { keyAfter } from '../../../runtime/base/index.js';
 import type { KeyValueIterator, KeyValueSnapshot } from '../kv/key-value-store.js';
 import type { SliceSource } from '../kv/loop-reader.js';
 import { lastKeyOf, nextPacked } from '../kv/packed-entries.js';
+import { costOfValue, type LoopBudget } from './loop-budget.js';
 import type { RangeSlices } from './range-slices.js';
 
 export class SnapshotRange {
   readonly #snapshot: KeyValueSnapshot;
   readonly #slices: RangeSlices;
+  readonly #budget: LoopBudget | null;
   #iterator: KeyValueIterator | null = null;
 
-  constructor(snapshot: KeyValueSnapshot, slices: RangeSlices) {
+  /** `budget` is for a store in memory, whose iterator answers without a turn of the loop. */
+  constructor(snapshot: KeyValueSnapshot, slices: RangeSlices, budget: LoopBudget | null) {
     this.#snapshot = snapshot;
     this.#slices = slices;
+    this.#budget = budget;
   }
 
   get isDone(): boolean {
@@ -33,7 +37,7 @@ export class SnapshotRange {
     this.#iterator ??= this.#snapshot.iterate(this.#slices.rest);
     const packed = await nextPacked(this.#iterator, count);
     this.#slices.isDone = packed.length === 0;
-    return packed;
+    return this.#budget?.spend(costOfValue(packed), packed) ?? packed;
   }
 
   /** Like `inThread`, but lets the event loop try again, which counts many times as fast. */

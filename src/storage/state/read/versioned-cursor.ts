@@ -22,6 +22,7 @@ export interface VersionedCursorDeps extends SliceContext {
   readonly live: LiveSnapshots;
   readonly range: KeyRange;
   readonly version: number;
+  readonly isInMemory: boolean;
   /** Called with the error of a failed read. */
   readonly failed: (error: unknown) => void;
   readonly hasExpired: HasExpired;
@@ -98,10 +99,11 @@ export class VersionedCursor {
   }
 
   #open(interval: KeyInterval): VersionedRecords {
-    const { kernel, version, hasExpired, budget, cache } = this.#deps;
+    const { kernel, version, hasExpired, budget, cache, isInMemory } = this.#deps;
     return new VersionedRecords({
       budget,
       cache,
+      isInMemory,
       snapshot: this.#snapshot,
       kernel,
       interval,

@@ -33,6 +33,7 @@ export interface VersionedRecordsDeps extends SliceContext {
   readonly interval: KeyInterval;
   readonly isReverse: boolean;
   readonly version: number;
+  readonly isInMemory: boolean;
   /** Whether the snapshot may have history that the version needs. */
   readonly hasHistory: boolean;
   readonly hasExpired: HasExpired;
@@ -48,9 +49,10 @@ export class VersionedRecords {
 
   constructor(deps: VersionedRecordsDeps) {
     const { snapshot, interval, isReverse, version, hasHistory } = deps;
+    const budget = deps.isInMemory ? deps.budget : null;
     const { from, to } = interval;
     const open = (stored: StoredInterval) =>
-      new SnapshotRange(snapshot, new RangeSlices(deps, stored, isReverse, version));
+      new SnapshotRange(snapshot, new RangeSlices(deps, stored, isReverse, version), budget);
     this.#deps = deps;
     this.#current = open(storedInterval(interval));
     this.#history = hasHistory
