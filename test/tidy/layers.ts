@@ -34,6 +34,7 @@ export const groups: readonly Group[] = [
         { folder: 'pool', what: 'threads, and the typed protocol with their workers' },
         { folder: 'events', what: 'rare things that happened, for logs and operators' },
         { folder: 'slo', what: 'sliding windows, objectives, error budgets, capacity' },
+        { folder: 'background', what: 'one budget for all background work' },
       ],
     ],
   },

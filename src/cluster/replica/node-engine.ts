@@ -86,7 +86,7 @@ export class NodeEngine {
       const node = await openClusterNode({
         ...options,
         ...telemetry,
-        backend: { ...machine.member(events), events },
+        backend: { ...machine.member(events), events, background: machine.own.background },
         options: machine.options,
         clusterId: Buffer.from(clusterId, 'hex'),
         changed: (group) => {

@@ -1,5 +1,6 @@
 /** Every bound of Themis, named once. Each file asserts the relations that other code relies on. */
 export * from './archive-limits.js';
+export * from './background-limits.js';
 export * from './blob-limits.js';
 export * from './call-limits.js';
 export * from './cluster-limits.js';

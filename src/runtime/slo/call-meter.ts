@@ -88,6 +88,8 @@ export const unmeasured: CallTimer = {
 export interface CallMeterDeps {
   readonly clock: Pick<Clock, 'monotonicMs'>;
   readonly timers: Pick<Timers, 'after'>;
+  /** Its work yields to the timed calls. */
+  readonly background?: { readonly load: { observe(ms: number, calls: number): void } };
 }
 
 export class CallMeter {
@@ -97,6 +99,7 @@ export class CallMeter {
   client: string | null = null;
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   readonly #timers: Pick<Timers, 'after'>;
+  readonly #background: CallMeterDeps['background'];
   readonly #followsAll: boolean;
   readonly #excused = new WeakSet<object>();
   /** Cumulative, without the calls in `#skipped`. */
@@ -112,9 +115,10 @@ export class CallMeter {
   readonly #weights = new Int32Array(kindCount);
 
   /** With `failures: 'reported'` the store calls `failed` itself, so successes cost nothing. */
-  constructor({ clock, timers }: CallMeterDeps, failures: 'followed' | 'reported') {
+  constructor({ clock, timers, background }: CallMeterDeps, failures: 'followed' | 'reported') {
     this.#clock = clock;
     this.#timers = timers;
+    this.#background = background;
     this.#followsAll = failures === 'followed';
   }
 
@@ -273,5 +277,8 @@ export class CallMeter {
   #observe(kind: KindNumber, ms: number, weight: number): void {
     this.#tally.observe(kind, ms, weight);
     (this.#sumsMs[kind] as number) += ms * weight;
+    // The caller decides how long a scan or a transaction takes.
+    const isShort = kind === kinds.read || kind === kinds.write;
+    if (kind !== kinds.election) this.#background?.load.observe(isShort ? ms : 0, weight);
   }
 }

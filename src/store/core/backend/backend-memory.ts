@@ -7,6 +7,7 @@
  * for space on a full disk).
  */
 
+import { BackgroundScheduler } from '../../../runtime/background/index.js';
 import { KiB, ThemisError } from '../../../runtime/base/index.js';
 import { limits, type MemoryPlan } from '../../../runtime/config/index.js';
 import { EventLog } from '../../../runtime/events/index.js';
@@ -82,11 +83,13 @@ const memoryPlan: MemoryPlan = {
   scansBytes: 512 * KiB,
 };
 
+const hold: Runtime['hold'] = () => () => undefined;
+
 /** The locked folders of each simulated disk. */
 const locked = new WeakMap<RepairableStores, Set<string>>();
 
 export function createMemoryBackend(options: MemoryBackendOptions): MemoryBackend {
-  const { fileSystem, stores, clock, random } = options;
+  const { fileSystem, stores, clock, timers, random } = options;
   const defer = options.defer ?? queueMicrotask;
   const { kernel } = options.kernel;
   const deps: ComputeTaskDeps = {
@@ -102,7 +105,8 @@ export function createMemoryBackend(options: MemoryBackendOptions): MemoryBacken
     clock,
     expiryClock: clock,
     events: new EventLog(clock),
-    timers: options.timers,
+    background: new BackgroundScheduler({ clock, timers, hold }, 'inline'),
+    timers,
     random,
     kernel: options.kernel,
     ...blobDepsOf(options),
@@ -112,7 +116,7 @@ export function createMemoryBackend(options: MemoryBackendOptions): MemoryBacken
     computeQueued: () => 0,
     defer,
     endOfTurn: queueMicrotask,
-    hold: () => () => undefined,
+    hold,
     eventLoopDelay: () => new EventLoopDelay(punctualLoop),
     lock: async (directory) => lock(stores, directory),
     startLog: async (start, shared) => {

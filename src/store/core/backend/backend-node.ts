@@ -1,5 +1,6 @@
 /** The production backend: a log thread, a state thread, compute threads, real files. */
 
+import { BackgroundScheduler } from '../../../runtime/background/index.js';
 import { limits, type MemoryPlan, planMemory } from '../../../runtime/config/index.js';
 import { EventLog } from '../../../runtime/events/index.js';
 import {
@@ -7,16 +8,15 @@ import {
   atEndOfTick,
   type BackgroundFiles,
   type Clock,
-  holdProcess,
   MemoryNetwork,
   type Network,
   nodeBackgroundFiles,
   nodeClock,
   nodeFileSystem,
   nodeHostMeter,
+  nodeRuntime,
   nodeTimers,
   setImmediate,
-  systemRandom,
 } from '../../../runtime/io/index.js';
 import {
   type LoadedCodingKernel,
@@ -79,6 +79,7 @@ const sharedQueueMax = 64 * limits.computeQueueMax;
 interface SharedThreads {
   readonly compute: ThreadPool;
   readonly opening: Opening;
+  readonly background: BackgroundScheduler;
 }
 
 /**
@@ -113,6 +114,7 @@ export function createNodeBackend(options: NodeBackendOptions): Backend {
   keepLevelDbLoaded(kernel);
   const isAlone = threads === undefined;
   const compute = threads?.compute ?? shareOfCompute(options.computeThreads);
+  const background = threads?.background ?? new BackgroundScheduler(nodeRuntime());
   const preparation = createPreparationPool();
   const logs = new LogStarter({ kernel, isNode: !isAlone, prepare: preparation.prepare });
   const devices = deviceThreads.use(options.deviceThreads);
@@ -123,18 +125,16 @@ export function createNodeBackend(options: NodeBackendOptions): Backend {
   const fileSystem = loadFileSystem(kernel);
   const events = options.events ?? new EventLog(nodeClock());
   return {
+    ...nodeRuntime(),
     fileSystem,
-    clock: nodeClock(),
     expiryClock: options.keepsExpired === true ? beforeAllExpiries : nodeClock(),
-    timers: nodeTimers(),
     events,
-    random: systemRandom(),
+    background,
     kernel: loadKernel({ force: kernel }),
     ...blobDepsOf(options, compute, devices),
     blobClasses: () => import('./blob-classes.js'),
     defer: setImmediate,
     endOfTurn: atEndOfTick,
-    hold: holdProcess,
     host: nodeHostMeter(),
     eventLoopDelay: () => new EventLoopDelay(monitorEventLoop()),
     lock: async (directory) => {
@@ -224,12 +224,13 @@ export function createClusterBackends(
   const { cacheBytes } = options.memory;
   // Without the addon an open verifies whole states, which needs all threads.
   const opening = { usesStateThread: tableFiles(options.kernel) !== null };
+  const background = new BackgroundScheduler(nodeRuntime());
   const member = (events?: EventLog): Backend => {
     const backend = createNodeBackend({
       ...options,
       cacheBytes,
       events,
-      shared: { compute, opening },
+      shared: { compute, opening, background },
     });
     return Object.assign(backend, { timers: alignedTimers(backend.timers, backend.clock) });
   };

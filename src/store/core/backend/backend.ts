@@ -3,6 +3,7 @@
  * tests and in the simulator. open-store.ts runs the same steps on both.
  */
 
+import type { BackgroundScheduler } from '../../../runtime/background/index.js';
 import type { ThemisError } from '../../../runtime/base/index.js';
 import type { MemoryPlan } from '../../../runtime/config/index.js';
 import type { EventLog } from '../../../runtime/events/index.js';
@@ -38,6 +39,8 @@ export interface Backend extends Runtime {
   readonly isVolatile?: boolean;
   /** The event log of the store or node. */
   readonly events: EventLog;
+  /** Paces all background work. The nodes of an embedded cluster share one. */
+  readonly background: BackgroundScheduler;
   readonly kernel: LoadedKernel;
   /** Loaded at the first call: only large values need it. */
   coding(): LoadedCodingKernel;

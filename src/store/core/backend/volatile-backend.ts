@@ -2,6 +2,8 @@
  * The backend of `openMemory`: that of the simulator, over files and states that model no crash.
  * Its checksums and coding are in TypeScript, so it loads no addon.
  */
+
+import { BackgroundScheduler } from '../../../runtime/background/index.js';
 import { limits, planMemory, type ValidatedOptions } from '../../../runtime/config/index.js';
 import {
   eagerDefer,
@@ -49,6 +51,7 @@ export function volatileBackends(callTiming: Timing): (options: ValidatedOptions
       callTiming,
       expiryClock: callTiming.clock,
       hold: holdProcess,
+      background: new BackgroundScheduler({ ...inline, hold: holdProcess }, 'inline'),
       cacheBytes,
       memory: planMemory({ cacheBytes, ringBytes }),
       discard: () => undefined,

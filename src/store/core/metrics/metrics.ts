@@ -26,7 +26,7 @@ import { nextTick, scrapeOf, scrapeText } from './metric-export.js';
 
 export interface MetricsOptions {
   readonly arena: MetricsArena;
-  readonly backend: Pick<Backend, 'kernel' | 'eventLoopDelay' | 'host'>;
+  readonly backend: Pick<Backend, 'kernel' | 'eventLoopDelay' | 'host' | 'background'>;
   readonly monitor: SloMonitor;
   /** Called before each scrape: sets the gauges of numbers that are kept elsewhere. */
   readonly sample: () => void;
@@ -73,6 +73,7 @@ export class Metrics {
     const scrape = scrapeOf(arena, [
       ...sampled,
       ...measured,
+      backend.background.family(),
       ...(use === undefined ? [] : processFamilies(use)),
       familyOf('themis_build_info', 'Version and kernel in use; always 1.', [[build, 1]]),
       gaugeOf('themis_eventloop_delay_max_seconds', longest, delay.maxSeconds),

@@ -3,6 +3,8 @@
 import { spawnSync } from 'node:child_process';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { BackgroundScheduler } from '../../../../src/runtime/background/index.js';
+import { nodeRuntime } from '../../../../src/runtime/io/index.js';
 import { loadKernel } from '../../../../src/runtime/kernel/index.js';
 import { MetricsArena } from '../../../../src/runtime/telemetry/index.js';
 import {
@@ -14,6 +16,7 @@ import { Metrics } from '../../../../src/store/core/metrics/metrics.js';
 import { monitored } from '../../../runtime/slo/monitored.js';
 
 const backend = {
+  background: new BackgroundScheduler(nodeRuntime()),
   kernel: loadKernel({ force: 'portable' }),
   eventLoopDelay: () => new EventLoopDelay(monitorEventLoop()),
 };

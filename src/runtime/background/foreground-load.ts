@@ -1,0 +1,47 @@
+/** Judges from the recent calls whether background work has to yield. It needs no timer. */
+import { limits } from '../config/index.js';
+import type { Clock } from '../io/index.js';
+
+export type LoadLevel = 'idle' | 'busy' | 'slow';
+
+class LoadWindow {
+  calls = 0;
+  delayedCalls = 0;
+  sumMs = 0;
+}
+
+export class ForegroundLoad {
+  readonly #clock: Pick<Clock, 'monotonicMs'>;
+  #previous = new LoadWindow();
+  #current = new LoadWindow();
+  #endMs = Number.NEGATIVE_INFINITY;
+
+  constructor(clock: Pick<Clock, 'monotonicMs'>) {
+    this.#clock = clock;
+  }
+
+  /** Reports `calls` calls that have just ended, and took `ms` each. */
+  observe(ms: number, calls: number): void {
+    this.#slide();
+    const current = this.#current;
+    current.calls += calls;
+    current.sumMs += ms * calls;
+    if (ms > limits.delayedCallMs) current.delayedCalls += calls;
+  }
+
+  get level(): LoadLevel {
+    this.#slide();
+    const sum = (field: keyof LoadWindow): number => this.#previous[field] + this.#current[field];
+    if (sum('calls') < limits.busyCallsMin && sum('sumMs') < limits.busyCallsMsMin) return 'idle';
+    return sum('delayedCalls') > limits.delayedCallsShare * sum('calls') ? 'slow' : 'busy';
+  }
+
+  #slide(): void {
+    const nowMs = this.#clock.monotonicMs();
+    if (nowMs < this.#endMs) return;
+    const isAdjacent = nowMs < this.#endMs + limits.loadWindowMs;
+    this.#previous = isAdjacent ? this.#current : new LoadWindow();
+    this.#current = new LoadWindow();
+    this.#endMs = (isAdjacent ? this.#endMs : nowMs) + limits.loadWindowMs;
+  }
+}

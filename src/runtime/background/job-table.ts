@@ -1,0 +1,43 @@
+/** The policy of the scheduler. docs/internals/BACKGROUND.md prints these tables. */
+import { limits } from '../config/index.js';
+
+/** `urgent`: repairs, and an operator's requests. `needed`: work that writes cause. */
+export type JobPriority = 'urgent' | 'needed' | 'routine';
+
+export interface JobPolicy {
+  readonly priority: JobPriority;
+  /** The time in which a pass must end. */
+  readonly passMs: number;
+  /** Steps that count as one, because they mostly wait for the same syncs. Default 1. */
+  readonly overlap?: number;
+}
+
+const minuteMs = 60_000;
+const hourMs = 60 * minuteMs;
+
+const policies = {
+  repair: { priority: 'urgent', passMs: hourMs, overlap: limits.busyRepairsMax },
+  copy: { priority: 'urgent', passMs: hourMs },
+  split: { priority: 'urgent', passMs: 12 * hourMs },
+  backup: { priority: 'urgent', passMs: 12 * hourMs },
+  expiry: { priority: 'needed', passMs: minuteMs },
+  snapshot: { priority: 'needed', passMs: minuteMs },
+  history: { priority: 'needed', passMs: minuteMs },
+  tombstones: { priority: 'needed', passMs: hourMs },
+  comparison: { priority: 'routine', passMs: limits.comparisonIntervalMs },
+  audit: { priority: 'routine', passMs: limits.scrubPassMs },
+  scrub: { priority: 'routine', passMs: limits.scrubPassMs },
+} satisfies Record<string, JobPolicy>;
+
+export type BackgroundJob = keyof typeof policies;
+
+export const backgroundJobs: Readonly<Record<BackgroundJob, JobPolicy>> = policies;
+
+/**
+ * The share of the time in which one job may work, by the load. Jobs that together exceed `total`
+ * are scaled down alike. A job that is `behind` its deadline is not. An idle store limits no job.
+ */
+export const jobShares = {
+  busy: { urgent: 0.5, needed: 0.25, routine: 0.05, total: 0.5, behind: 0.5 },
+  slow: { urgent: 0.25, needed: 0.1, routine: 0.01, total: 0.25, behind: 0.5 },
+} as const;

@@ -1,0 +1,114 @@
+/** One pass of a job, as its code sees the scheduler. Between steps it holds no resource. */
+import { ThemisError } from '../base/index.js';
+import type { Clock } from '../io/index.js';
+import { type BackgroundJob, backgroundJobs, type JobPriority } from './job-table.js';
+import type { RateLimit } from './rate-limit.js';
+import type { ThreadThrottle } from './thread-throttle.js';
+
+export interface PassOptions {
+  /** Holds at every load, and also after the deadline. */
+  readonly rate?: RateLimit | undefined;
+  /** A caller awaits the pass: it is urgent, and its rests keep the process alive. */
+  readonly isRequested?: boolean;
+  /** While this is true, calls wait for the pass, so it does not yield to them. */
+  readonly isBlocking?: () => boolean;
+  /** Replaces the job's time for a pass, as for a resumed one. */
+  readonly passMs?: number;
+}
+
+/** Ends a step, and charges its time. */
+export type EndStep = () => void;
+
+/** The scheduler's side of a pass. */
+export interface StepGate {
+  readonly clock: Clock;
+  /** Resolves when a step may begin; with null if the pass has ended first. */
+  admit(pass: BackgroundPass, bytes: number): Promise<EndStep | null>;
+  throttle<T>(pass: BackgroundPass, work: (throttle: ThreadThrottle) => Promise<T>): Promise<T>;
+  /** Decides anew about the waiting steps. */
+  review(): void;
+}
+
+export class BackgroundPass {
+  readonly job: BackgroundJob;
+  readonly options: PassOptions;
+  /** The part of the pass that is done, from 0 to 1. A job sets it if it can tell. */
+  progress = 0;
+  readonly #gate: StepGate;
+  readonly #beganMs: number;
+  /** Ends the step that `next` has begun. */
+  #endStep: EndStep | null = null;
+  #isEnded = false;
+
+  constructor(gate: StepGate, job: BackgroundJob, options: PassOptions) {
+    this.job = job;
+    this.options = options;
+    this.#gate = gate;
+    this.#beganMs = gate.clock.monotonicMs();
+  }
+
+  get isEnded(): boolean {
+    return this.#isEnded;
+  }
+
+  /**
+   * The claim of the pass on the budget. From a quarter of its time on, it is `behind` while its
+   * progress lies below a line that reaches the end at three quarters.
+   */
+  standing(nowMs: number): JobPriority | 'behind' | 'unlimited' {
+    const policy = backgroundJobs[this.job];
+    const { isRequested, isBlocking, passMs = policy.passMs } = this.options;
+    const elapsedMs = nowMs - this.#beganMs;
+    if (this.#isEnded || elapsedMs >= passMs || isBlocking?.() === true) return 'unlimited';
+    if (elapsedMs / passMs > 1 / 4 + this.progress / 2) return 'behind';
+    return isRequested === true ? 'urgent' : policy.priority;
+  }
+
+  /**
+   * Runs `work` when budget and rate allow it, and counts `bytes` against the rate. Steps may run
+   * concurrently. Throws THEMIS_CLOSED if the pass ends before the step begins.
+   */
+  async step<T>(work: () => T | Promise<T>, bytes = 0): Promise<T> {
+    const endStep = await this.#gate.admit(this, bytes);
+    try {
+      if (!this.#isEnded) return await work();
+      throw new ThemisError('THEMIS_CLOSED', `The ${this.job} was stopped before it was done.`);
+    } finally {
+      endStep?.();
+    }
+  }
+
+  /**
+   * For a loop: ends the current step, which has read `bytes`, and resolves when the next may
+   * begin, or the pass has ended. Never rejects. The loop must call `end`.
+   */
+  async next(bytes = 0): Promise<void> {
+    this.spend(bytes);
+    this.#replaceStep(null);
+    this.#replaceStep(await this.#gate.admit(this, 0));
+    if (this.#isEnded) this.#replaceStep(null);
+  }
+
+  /** Begins a task in another thread at once. The task passes the throttle to `restsOf`. */
+  inThread<T>(work: (throttle: ThreadThrottle) => Promise<T>): Promise<T> {
+    return this.#gate.throttle(this, work);
+  }
+
+  /** Counts bytes against the rate; negative ones are refunded. */
+  spend(bytes: number): void {
+    this.options.rate?.spend(bytes, this.#gate.clock.monotonicMs());
+  }
+
+  /** Ends all waits and rests of the pass. Running steps go on. */
+  end(): void {
+    this.#isEnded = true;
+    this.#replaceStep(null);
+    this.#gate.review();
+  }
+
+  #replaceStep(endStep: EndStep | null): void {
+    const former = this.#endStep;
+    this.#endStep = endStep;
+    former?.();
+  }
+}

@@ -1,0 +1,239 @@
+/**
+ * Divides one budget of time among the background jobs of a store or node.
+ *
+ * A job works in passes, and a pass in short steps. Each job has an account: the time of a step is
+ * added to its debt, and the debt shrinks by the job's share of the time that goes by. A step
+ * begins when its job has no debt. With a share of 5 %, a step of 1 ms is thus followed by a rest
+ * of 19 ms, however many shards run that job. job-table.ts has the shares.
+ *
+ * A step holds no lock, so steps may nest, and one that hangs stops no other. To keep concurrent
+ * passes from beginning together, a step is charged in advance with the time of the previous one.
+ *
+ * Invariants: every job with work has a share above 0; the steps that wait for one account or one
+ * rate begin in the order of their arrival; without work there is no timer; all
+ * decisions follow from the injected clock and timers, so a seed repeats them.
+ */
+import { limits } from '../config/index.js';
+import type { Runtime, TimerHandle } from '../io/index.js';
+import { familyOf, type MetricFamily } from '../telemetry/index.js';
+import { ForegroundLoad } from './foreground-load.js';
+import { type BackgroundJob, backgroundJobs, jobShares } from './job-table.js';
+import { BackgroundPass, type EndStep, type PassOptions, type StepGate } from './pass.js';
+import {
+  createThrottle,
+  setThrottle,
+  type ThreadThrottle,
+  takeWorkedMs,
+} from './thread-throttle.js';
+
+interface WaitingStep {
+  readonly pass: BackgroundPass;
+  readonly account: JobAccount;
+  readonly bytes: number;
+  readonly resolve: (endStep: EndStep | null) => void;
+}
+
+interface RunningStep {
+  readonly pass: BackgroundPass;
+  readonly throttle: ThreadThrottle;
+}
+
+class JobAccount {
+  readonly running = new Set<RunningStep>();
+  /** The rate at which the debt shrinks. It stays as it is while the job has no work. */
+  share = 1;
+  debtMs = 0;
+  lastStepMs: number = limits.backgroundStepMs;
+  workedMs = 0;
+}
+
+/** A timer cannot be much longer. */
+const timerMsMax = 24 * 86_400_000;
+
+export class BackgroundScheduler {
+  readonly load: ForegroundLoad;
+  readonly #runtime: Omit<Runtime, 'random'>;
+  readonly #gate: StepGate;
+  readonly #accounts = new Map<BackgroundJob, JobAccount>();
+  /** Oldest first, so that jobs which share a rate alternate. */
+  #waiting: WaitingStep[] = [];
+  /** The time up to which the debts are repaid. */
+  #repaidMs: number;
+  #timer: { readonly handle: TimerHandle; readonly atMs: number } | null = null;
+  #releaseProcess: (() => void) | null = null;
+
+  /** `tasks` is `inline` where the tasks of threads run on the event loop, as in the simulator. */
+  constructor(runtime: Omit<Runtime, 'random'>, tasks: 'threads' | 'inline' = 'threads') {
+    const { clock } = runtime;
+    this.#runtime = runtime;
+    this.load = new ForegroundLoad(clock);
+    this.#repaidMs = clock.monotonicMs();
+    this.#gate = {
+      clock,
+      admit: (pass, bytes) => this.#admit(pass, bytes),
+      throttle: (pass, work) => (tasks === 'inline' ? work(null) : this.#throttle(pass, work)),
+      review: () => this.#review(),
+    };
+  }
+
+  /** The time of the pass runs from this call. */
+  begin(job: BackgroundJob, options: PassOptions = {}): BackgroundPass {
+    return new BackgroundPass(this.#gate, job, options);
+  }
+
+  /** The label is not `job`, which Prometheus sets itself. */
+  family(): MetricFamily {
+    const series = (Object.keys(backgroundJobs) as BackgroundJob[]).map((work) => {
+      return [{ work }, (this.#accounts.get(work)?.workedMs ?? 0) / 1000] as const;
+    });
+    const help = 'Time that a background job has worked; its rate is the share of the job.';
+    return familyOf('themis_background_seconds_total', help, series);
+  }
+
+  #accountOf({ job }: BackgroundPass): JobAccount {
+    const account = this.#accounts.get(job) ?? new JobAccount();
+    this.#accounts.set(job, account);
+    return account;
+  }
+
+  #admit(pass: BackgroundPass, bytes: number): Promise<EndStep | null> {
+    return new Promise((resolve) => {
+      this.#waiting.push({ pass, account: this.#accountOf(pass), bytes, resolve });
+      this.#review();
+    });
+  }
+
+  async #throttle<T>(pass: BackgroundPass, work: (throttle: ThreadThrottle) => Promise<T>) {
+    const account = this.#accountOf(pass);
+    const step = { pass, throttle: createThrottle() };
+    account.running.add(step);
+    this.#review();
+    try {
+      return await work(step.throttle);
+    } finally {
+      this.#chargeThreads(account);
+      account.running.delete(step);
+      this.#review();
+    }
+  }
+
+  /** Brings accounts and shares up to date, begins the steps that may, and sets the timer. */
+  #review(): void {
+    const nowMs = this.#runtime.clock.monotonicMs();
+    const { level } = this.load;
+    const accounts = [...this.#accounts.values()];
+    for (const account of accounts) {
+      this.#chargeThreads(account);
+      const debtMs = account.debtMs - account.share * (nowMs - this.#repaidMs);
+      account.debtMs = level === 'idle' ? 0 : Math.max(debtMs, -limits.backgroundCreditMs);
+    }
+    this.#repaidMs = nowMs;
+    if (level !== 'idle') divide(accounts, this.#waiting, jobShares[level], nowMs);
+    const isLimited = (pass: BackgroundPass): boolean =>
+      level !== 'idle' && pass.standing(nowMs) !== 'unlimited';
+    const stepDelayMs = this.#beginSteps(isLimited, nowMs);
+    const threadDelaysMs = accounts.map((account) => setThrottles(account, isLimited));
+    this.#wakeAfter(Math.min(stepDelayMs, ...threadDelaysMs), nowMs);
+    this.#holdProcess(this.#waiting.some(({ pass }) => pass.options.isRequested));
+  }
+
+  #chargeThreads(account: JobAccount): void {
+    for (const { throttle } of account.running) {
+      if (throttle === null) continue;
+      const workedMs = takeWorkedMs(throttle);
+      account.workedMs += workedMs;
+      account.debtMs = Math.min(account.debtMs + workedMs, limits.backgroundStepMsMax);
+    }
+  }
+
+  /** Returns the time until a step that still waits may begin. */
+  #beginSteps(isLimited: (pass: BackgroundPass) => boolean, nowMs: number): number {
+    let delayMs = Number.POSITIVE_INFINITY;
+    const waiting = this.#waiting;
+    this.#waiting = [];
+    for (const step of waiting) {
+      const { pass, account } = step;
+      const isCharged = isLimited(pass);
+      const restMs = isCharged ? account.debtMs / account.share : 0;
+      const rateMs = pass.options.rate?.waitMs(nowMs) ?? 0;
+      const waitMs = Math.max(rateMs, Math.min(restMs, limits.backgroundPollMs));
+      if (pass.isEnded) step.resolve(null);
+      else if (waitMs === 0) step.resolve(this.#beginStep(step, isCharged, nowMs));
+      else {
+        this.#waiting.push(step);
+        delayMs = Math.min(delayMs, waitMs);
+      }
+    }
+    return delayMs;
+  }
+
+  #beginStep({ pass, account, bytes }: WaitingStep, isCharged: boolean, nowMs: number): EndStep {
+    const { overlap = 1 } = backgroundJobs[pass.job];
+    const step = { pass, throttle: null };
+    const advanceMs = account.lastStepMs;
+    pass.spend(bytes);
+    account.running.add(step);
+    if (isCharged) account.debtMs += advanceMs;
+    return () => {
+      const workedMs = (this.#runtime.clock.monotonicMs() - nowMs) / overlap;
+      account.running.delete(step);
+      account.workedMs += workedMs;
+      account.lastStepMs = Math.min(workedMs, limits.backgroundStepMsMax);
+      if (isCharged) account.debtMs += account.lastStepMs - advanceMs;
+      this.#review();
+    };
+  }
+
+  #wakeAfter(delayMs: number, nowMs: number): void {
+    const isNeeded = Number.isFinite(delayMs);
+    const boundedMs = Math.min(Math.ceil(delayMs), timerMsMax);
+    if (isNeeded && this.#timer !== null && this.#timer.atMs <= nowMs + boundedMs) return;
+    this.#timer?.handle.cancel();
+    this.#timer = null;
+    if (!isNeeded) return;
+    const handle = this.#runtime.timers.after(boundedMs, () => {
+      this.#timer = null;
+      this.#review();
+    });
+    this.#timer = { handle, atMs: nowMs + boundedMs };
+  }
+
+  #holdProcess(isHeld: boolean): void {
+    if (isHeld) this.#releaseProcess ??= this.#runtime.hold();
+    else {
+      this.#releaseProcess?.();
+      this.#releaseProcess = null;
+    }
+  }
+}
+
+/** Sets the share of each job that has work, by the strongest claim among its passes. */
+function divide(
+  accounts: readonly JobAccount[],
+  waiting: readonly WaitingStep[],
+  shares: (typeof jobShares)[keyof typeof jobShares],
+  nowMs: number,
+): void {
+  const onTime: JobAccount[] = [];
+  for (const account of accounts) {
+    const standings = [...waiting.filter((step) => step.account === account), ...account.running]
+      .map(({ pass }) => pass.standing(nowMs))
+      .filter((standing) => standing !== 'unlimited');
+    if (standings.length === 0) continue;
+    account.share = Math.max(...standings.map((standing) => shares[standing]));
+    if (!standings.includes('behind')) onTime.push(account);
+  }
+  const claimed = onTime.reduce((sum, { share }) => sum + share, 0);
+  for (const account of onTime) account.share *= Math.min(1, shares.total / claimed);
+}
+
+/** Divides a job's share among its threads. Returns the time until that must be repeated. */
+function setThrottles(account: JobAccount, isLimited: (pass: BackgroundPass) => boolean): number {
+  let delayMs = Number.POSITIVE_INFINITY;
+  for (const { pass, throttle } of account.running) {
+    if (throttle === null) continue;
+    setThrottle(throttle, isLimited(pass) ? account.share / account.running.size : 1);
+    delayMs = limits.backgroundPollMs;
+  }
+  return delayMs;
+}

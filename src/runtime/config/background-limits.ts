@@ -1,0 +1,20 @@
+/** Bounds of the scheduler of background work. runtime/background/job-table.ts has its policy. */
+
+/** The work between two rests that a job aims at. */
+export const backgroundStepMs = 1;
+/** A step is charged this much at most: a longer one waits for a disk or a peer that hangs. */
+export const backgroundStepMsMax = 250;
+/** A job may save up this much work, because timers are too coarse for shorter rests. */
+export const backgroundCreditMs = 1;
+/** Interval at which resting jobs follow a change of the load. */
+export const backgroundPollMs = 20;
+/** A task in a thread gets at least this share, because it occupies the thread while it rests. */
+export const threadShareMin = 1 / 8;
+/** The load is judged by the current window of this length and the previous one. */
+export const loadWindowMs = 250;
+/** A store is busy from this many calls in those windows, or from this sum of their durations. */
+export const busyCallsMin = 10;
+export const busyCallsMsMin = 100;
+/** Calls are slow while more than `delayedCallsShare` of them take longer than `delayedCallMs`. */
+export const delayedCallMs = 10;
+export const delayedCallsShare = 0.01;
