@@ -44,6 +44,7 @@ export type {
   KeyOptions,
   KeyPart,
   LevelOperations,
+  OptionalBounds,
   PutStreamOptions,
   SignalOptions,
   StreamOptions,

@@ -70,6 +70,7 @@ const plumbing = new Set([
   'Beginning',
   ...['EachOperation', 'KeyBounds', 'LevelOperation', 'TypedOperation'],
   ...['Fields', 'FieldWith', 'IndexedValue', 'IndexFields', 'PartOf', 'Parts'],
+  ...['ListElement', 'ValueAtPath'],
   ...['SchemaIssue', 'SchemaResult'],
   'AnyDatabase',
   'Results',

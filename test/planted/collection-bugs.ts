@@ -23,4 +23,22 @@ export const collectionBugs: readonly PlantedBug[] = [
     filter,
     expects: 'collections: a page sees one point in time',
   },
+  {
+    name: 'a page keeps a record that expired while it was read',
+    file: 'src/modules/collection/filled-page.js',
+    find: 'expiresMs > expiredMs',
+    replace: 'true',
+    test,
+    filter: '^expiry: a page',
+    expects: 'expiry: a page has all or none of the records that expire together',
+  },
+  {
+    name: 'a cursor leads below a bound that has moved',
+    file: 'src/modules/collection/cursors.js',
+    find: 'higher(span.gte, edge)',
+    replace: 'edge',
+    test,
+    filter: '^pages: a cursor',
+    expects: 'pages: a cursor outlasts a moving bound',
+  },
 ];

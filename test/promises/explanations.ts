@@ -9,7 +9,7 @@ const messageOf = (work: Promise<unknown>) =>
   );
 
 /** The messages of the warnings with this code that the work causes. */
-async function warningsOf(code: string, work: () => Promise<unknown>): Promise<string[]> {
+export async function warningsOf(code: string, work: () => Promise<unknown>): Promise<string[]> {
   const messages: string[] = [];
   const listen = (warning: Error & { code?: string }) =>
     warning.code === code && messages.push(warning.message);

@@ -5,6 +5,7 @@ import { backup } from './backup.js';
 import { badInput } from './bad-input.js';
 import { callOrder } from './call-order.js';
 import { client, outages } from './client.js';
+import { collectionPages, expiringPages } from './collection-pages.js';
 import { collections } from './collections.js';
 import { counted } from './counted.js';
 import { differences } from './differences.js';
@@ -37,6 +38,7 @@ const sideBySide = [
   'options',
   'mistakes',
   'collections',
+  'pages',
   'queues',
   'adapters',
 ];
@@ -68,12 +70,13 @@ export const topics = Object.entries({
   ranges,
   patterns,
   collections,
+  pages: collectionPages,
   queues,
   adapters,
   durability,
   client,
   outages,
-  expiry: { ...expiry, ...shortLived },
+  expiry: { ...expiry, ...shortLived, ...expiringPages },
 }).map(([topic, checks]) => {
   return Object.entries(checks).map(([name, check]) => {
     return [`${topic}: ${name}`, sideBySide.includes(topic) ? check : alone(check)] as const;

@@ -122,7 +122,7 @@ const records = `
   import fastifySession from '@fastify/session';
   import fastify from 'fastify';
   import { Keyv } from 'keyv';
-  import { open, typed } from 'themis-engine';
+  import { type Collection, open, typed } from 'themis-engine';
   import { KeyvThemis } from 'themis-engine/keyv';
   import { openQueue } from 'themis-engine/queue';
   import { sessionStore } from 'themis-engine/session';
@@ -169,9 +169,46 @@ const records = `
   await users.put({ id: 'ada' });
   (await users.get(['ada']))?.age.toFixed();
 
+  type Post = { id: string; author?: { mail: string }; replies: Post[] }
+    & ({ kind: 'review'; stars: number } | { kind: 'photo'; url: string });
+  export const posts = await db.collection('posts', { schema: typed<Post>(), key: ['id'],
+    indexes: { byStars: ['stars'], byReplier: ['replies.author.mail'],
+      byMail: { fields: ['kind', 'author.mail'], nulls: 'last' } } });
+  await posts.by('byStars').page({ gte: [4], cursor: null, filter: ({ id }) => id.length });
+  await posts.by('byMail').count({ prefix: ['photo', null] });
+  await posts.by('byReplier').get(['ada']);
+  // @ts-expect-error Stars are numbers.
+  await posts.by('byStars').get(['4']);
+  // @ts-expect-error This index leaves out null.
+  await posts.by('byReplier').get([null]);
+  // @ts-expect-error No such path.
+  await db.collection('a', { schema: typed<Post>(), key: ['id'], indexes: { a: ['author.name'] } });
+  // @ts-expect-error Not every record has it.
+  await db.collection('a', { schema: typed<Post>(), key: ['stars'] });
+  async function latest(from: Collection<Order>) {
+    (await from.get([7]))?.placed.getTime();
+    return (await from.by('byCustomer').page({ prefix: ['ada'] })).records[0]?.placed.getTime();
+  }
+  await latest(orders);
+  await latest(loose);
+  // @ts-expect-error Other records.
+  await latest(posts);
+  export const named: [Collection<Post>, Collection<{ id: string; age: number }>,
+    Collection<Order, readonly [number]>] = [posts, users, orders];
+
   export const pairs = db.sublevel<[user: string, id: number], Order>('pairs',
     { keyEncoding: 'tuple', valueEncoding: 'json' });
   export const names = db.sublevel('names');
+  export async function resume(gt?: string, lt?: [string, number], lte: string | null = null) {
+    for await (const key of db.keys({ gt })) key.length;
+    for await (const [key] of names.iterator({ gt, lte, valueEncoding: 'utf8' })) key.length;
+    for await (const [key] of names.sublevel('old').iterator({ prefix: 'a', gt })) key.length;
+    for await (const key of names.keys({ gt: undefined })) key.length;
+    for await (const [, id] of pairs.keys({ lt })) id.toFixed();
+    for await (const key of db.keys({ gt: Buffer.of(1), keyEncoding: 'buffer' })) key.readInt8();
+    await db.transaction(async (tx) => (await tx.keys({ gt }).all()).map((key) => key.length));
+    await orders.by('byTag').page({ gt: gt === undefined ? gt : [gt], startsWith: gt });
+  }
   for await (const [, id] of pairs.keys({ gte: ['ada', 1], lt: ['b'] })) id.toFixed();
   for await (const [[, id], order] of pairs.iterator({ prefix: ['ada'] })) id.toFixed(order.id);
   await pairs.transaction(async (tx) => (await tx.keys({ lt: ['b'] }).all())[0]?.[1].toFixed());

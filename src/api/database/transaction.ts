@@ -34,6 +34,7 @@ import {
   isHooked,
   keptKey,
   levelIn,
+  type OptionalBounds,
   type OptionsCheck,
   optionsOf,
   ownLevel,
@@ -209,21 +210,21 @@ export class Transaction<K = string, V = string> {
 
   /** Entries as of the call, including the transaction's own writes. */
   iterator(
-    options: AbstractIteratorOptions<K, V> | TupleScanOptions<K, V> = {},
+    options: OptionalBounds<AbstractIteratorOptions<K, V>, K> | TupleScanOptions<K, V> = {},
   ): AbstractIterator<TransactionLevel<K, V>, K, V> {
     const own = this.#scanning(options as AbstractIteratorOptions<K, V>);
     return this.#run.scope.track(this.#level.iterator(own));
   }
 
   keys(
-    options: AbstractKeyIteratorOptions<K> | TupleScanOptions<K, V> = {},
+    options: OptionalBounds<AbstractKeyIteratorOptions<K>, K> | TupleScanOptions<K, V> = {},
   ): AbstractKeyIterator<TransactionLevel<K, V>, K> {
     const own = this.#scanning(options as AbstractKeyIteratorOptions<K>);
     return this.#run.scope.track(this.#level.keys(own));
   }
 
   values(
-    options: AbstractValueIteratorOptions<K, V> | TupleScanOptions<K, V> = {},
+    options: OptionalBounds<AbstractValueIteratorOptions<K, V>, K> | TupleScanOptions<K, V> = {},
   ): AbstractValueIterator<TransactionLevel<K, V>, K, V> {
     const own = this.#scanning(options as AbstractValueIteratorOptions<K, V>);
     return this.#run.scope.track(this.#level.values(own));

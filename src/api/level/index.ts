@@ -94,5 +94,13 @@ export {
   runningCalls,
   StoreLevel,
 } from './store-level.js';
-export { decodeTuple, encodeTuple, type KeyPart, type Tuple, tuplesFrom } from './tuple-keys.js';
-export type { LevelOperations, TupleScanOptions } from './typed-calls.js';
+export {
+  decodeTuple,
+  encodeTuple,
+  type KeyPart,
+  type NullOrder,
+  type Tuple,
+  tuplesFrom,
+  tuplesWithNext,
+} from './tuple-keys.js';
+export type { LevelOperations, OptionalBounds, TupleScanOptions } from './typed-calls.js';

@@ -14,6 +14,11 @@ export type Tuple = readonly (Uint8Array | string | number | boolean)[];
 /** An element of a key. Values of different types never sort together: `7n` is not `7`. */
 export type KeyPart = Tuple[number] | bigint | Date;
 
+/** The position of null among the values of an index. Other tuples have no null. */
+export type NullOrder = 'first' | 'last';
+
+const nullCodes = { first: 0x00, last: 0xfe } as const;
+
 const codes = {
   bytes: 0x01,
   string: 0x02,
@@ -34,25 +39,50 @@ let scratch = Buffer.allocUnsafeSlow(1024);
 const double = Buffer.alloc(8);
 
 /** The bytes of a tuple, after those of `start`. Throws THEMIS_CONFIG_INVALID. */
-export function encodeTuple(tuple: unknown, start?: Uint8Array): Buffer {
+export function encodeTuple(tuple: unknown, start?: Uint8Array, nulls?: NullOrder): Buffer {
   if (!Array.isArray(tuple)) {
     throw invalid(`The encoding tuple takes an array such as ['user', 7], not ${shown(tuple)}.`);
   }
   let at = start?.length ?? 0;
   reserve(0, at);
   if (start !== undefined) copyBytes(scratch, 0, start, 0, at);
-  for (const element of tuple) at = writeElement(at, element);
+  for (const element of tuple) at = writeElement(at, element, nulls);
   return copiedPart(scratch, 0, at);
 }
 
 /** The bounds [low, high) of the tuples that begin with these elements. */
-export function tuplesFrom(prefix: unknown, start?: Uint8Array): readonly [Buffer, Buffer] {
-  const low = encodeTuple(prefix, start);
+export function tuplesFrom(
+  prefix: unknown,
+  start?: Uint8Array,
+  nulls?: NullOrder,
+): readonly [Buffer, Buffer] {
+  const low = encodeTuple(prefix, start, nulls);
   const high = Buffer.allocUnsafe(low.length + 1);
   copyBytes(high, 0, low, 0, low.length);
   // No element begins with that byte, while a longer string may continue with it.
   high[low.length] = escaped;
   return [low, high];
+}
+
+/** The same for tuples whose next element has the type of `like`; without `like`, is not null. */
+export function tuplesWithNext(
+  prefix: unknown,
+  like: unknown,
+  start: Uint8Array,
+  nulls?: NullOrder,
+): readonly [Buffer, Buffer] {
+  const head = encodeTuple(prefix, start, nulls);
+  const [first, last] = codesOfType(like);
+  return [Buffer.concat([head, Buffer.of(first)]), Buffer.concat([head, Buffer.of(last + 1)])];
+}
+
+function codesOfType(like: unknown): readonly [first: number, last: number] {
+  if (like === undefined) return [codes.bytes, codes.date];
+  if (typeof like === 'boolean') return [codes.false, codes.true];
+  if (typeof like === 'bigint')
+    return [codes.zero - longIntegerBytes, codes.zero + longIntegerBytes];
+  const code = encodeTuple([like]).readUInt8(0);
+  return [code, code];
 }
 
 function reserve(at: number, bytes: number): void {
@@ -63,11 +93,12 @@ function reserve(at: number, bytes: number): void {
 }
 
 /** Each of these functions returns the position after its element. */
-function writeElement(at: number, element: unknown): number {
+function writeElement(at: number, element: unknown, nulls: NullOrder | undefined): number {
   reserve(at, 1 + double.length);
   if (typeof element === 'string') return writeString(at, element);
   if (typeof element === 'boolean') return scratch.writeUInt8(codes[`${element}`], at);
   if (typeof element === 'bigint') return writeInteger(at, element);
+  if (element === null && nulls !== undefined) return scratch.writeUInt8(nullCodes[nulls], at);
   if (isBytes(element)) return writeTerminated(at, codes.bytes, element);
   const isDate = typeof element !== 'number' && types.isDate(element);
   const number = isDate ? element.getTime() : element;
@@ -131,8 +162,8 @@ function flipDouble(isNegative: boolean): void {
 }
 
 /** Throws for bytes that are no tuple; its callers report that as LEVEL_DECODE_ERROR. */
-export function decodeTuple(bytes: Buffer): KeyPart[] {
-  const tuple: KeyPart[] = [];
+export function decodeTuple(bytes: Buffer, nulls?: NullOrder): (KeyPart | null)[] {
+  const tuple: (KeyPart | null)[] = [];
   for (let at = 0; at < bytes.length; ) {
     const code = bytes.readUInt8(at++);
     if (code === codes.false || code === codes.true) tuple.push(code === codes.true);
@@ -154,7 +185,8 @@ export function decodeTuple(bytes: Buffer): KeyPart[] {
       let magnitude = 0n;
       while (left-- > 0) magnitude = (magnitude << 8n) | BigInt(bytes.readUInt8(at++) ^ mask);
       tuple.push(mask === 0 ? magnitude : -magnitude);
-    } else throw invalid(`The byte ${code} begins no element of a tuple.`);
+    } else if (nulls !== undefined && code === nullCodes[nulls]) tuple.push(null);
+    else throw invalid(`The byte ${code} begins no element of a tuple.`);
   }
   return tuple;
 }

@@ -18,6 +18,19 @@ export type TupleScanOptions<K, V> = K extends readonly unknown[]
       KeyBounds<K> & { readonly keyEncoding?: undefined; readonly valueEncoding?: undefined }
   : never;
 
+/** The options of a scan whose bounds may be absent. */
+export type OptionalBounds<Options, K> = Omit<Options, 'gt' | 'gte' | 'lt' | 'lte'> & {
+  readonly [Bound in 'gt' | 'gte' | 'lt' | 'lte']?: K | null | undefined;
+};
+
+/** The options of a scan that has the types of its level. An absent bound must not become `K`. */
+type OwnScanOptions<K, V> =
+  | TupleScanOptions<K, V>
+  | (OptionalBounds<AbstractIteratorOptions<K, V>, never> & {
+      readonly keyEncoding?: undefined;
+      readonly valueEncoding?: undefined;
+    });
+
 /** An operation with the types of the sublevel that it names, or else with `K` and `V`. */
 export type LevelOperation<Named, K, V> = { readonly sublevel?: Named } & (Named extends Sublevel<
   infer SubK,
@@ -44,16 +57,25 @@ export type LevelOperations<Levels extends readonly unknown[], K, V> = readonly 
 declare module 'abstract-level' {
   interface AbstractLevel<TFormat, KDefault, VDefault> {
     iterator(
-      options: TupleScanOptions<KDefault, VDefault>,
+      options: OwnScanOptions<KDefault, VDefault>,
     ): AbstractIterator<this, KDefault, VDefault>;
+    iterator<K = KDefault, V = VDefault>(
+      options: OptionalBounds<AbstractIteratorOptions<K, V>, K>,
+    ): AbstractIterator<this, K, V>;
     iterator<K = KDefault, V = VDefault>(
       options: AbstractIteratorOptions<K, V>,
     ): AbstractIterator<this, K, V>;
-    keys(options: TupleScanOptions<KDefault, VDefault>): AbstractKeyIterator<this, KDefault>;
+    keys(options: OwnScanOptions<KDefault, VDefault>): AbstractKeyIterator<this, KDefault>;
+    keys<K = KDefault>(
+      options: OptionalBounds<AbstractKeyIteratorOptions<K>, K>,
+    ): AbstractKeyIterator<this, K>;
     keys<K = KDefault>(options: AbstractKeyIteratorOptions<K>): AbstractKeyIterator<this, K>;
     values(
-      options: TupleScanOptions<KDefault, VDefault>,
+      options: OwnScanOptions<KDefault, VDefault>,
     ): AbstractValueIterator<this, KDefault, VDefault>;
+    values<K = KDefault, V = VDefault>(
+      options: OptionalBounds<AbstractValueIteratorOptions<K, V>, K>,
+    ): AbstractValueIterator<this, K, V>;
     values<K = KDefault, V = VDefault>(
       options: AbstractValueIteratorOptions<K, V>,
     ): AbstractValueIterator<this, K, V>;

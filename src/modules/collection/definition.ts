@@ -4,6 +4,7 @@ import { shown } from '../../api/level/index.js';
 import { invalid, ThemisError } from '../../runtime/base/index.js';
 import type { QueryCondition } from '../../storage/state/index.js';
 import { checkName, optionsAmong } from '../common/index.js';
+import { isPath } from './field-paths.js';
 import { asBuffers, type CollectionLayout, definitionsPrefix, type IndexShape } from './layout.js';
 
 /** Collections give their encodings with each call, whichever the database has. */
@@ -24,8 +25,16 @@ export interface StoredDefinition {
   readonly indexes: readonly StoredIndex[];
 }
 
-export const collectionFormat = 1;
+const newestFormat = 2;
 export const indexesMax = 64;
+
+/**
+ * The oldest format that can describe a collection. 0.3.0 would compute wrong entries for paths and
+ * nulls; it reads the definition in every write, and refuses format 2.
+ */
+export function formatFor({ indexes }: Omit<StoredDefinition, 'format'>): number {
+  return indexes.some(({ nulls, hasPaths }) => nulls !== undefined || hasPaths) ? 2 : 1;
+}
 
 /** Throws THEMIS_CONFIG_INVALID. */
 export function checkedFields(fields: unknown, what: string): readonly string[] {
@@ -40,10 +49,17 @@ export function checkedIndexes(indexes: unknown): IndexShape[] {
   return Object.entries(given).map(([name, index]: [string, unknown]) => {
     checkName(name, 'an index');
     const full = (Array.isArray(index) ? { fields: index } : index) as Partial<IndexShape>;
-    const { fields, unique = false } = optionsAmong(full, ['fields', 'unique']);
+    const {
+      fields: listed,
+      unique = false,
+      nulls,
+    } = optionsAmong(full, ['fields', 'unique', 'nulls']);
     if (typeof unique !== 'boolean')
       throw invalid(`unique is ${shown(unique)}; give true or false.`);
-    return { name, fields: checkedFields(fields, `The index ${name}`), unique };
+    if (nulls !== undefined && nulls !== 'first' && nulls !== 'last')
+      throw invalid(`nulls is ${shown(nulls)}; give 'first' or 'last'.`);
+    const fields = checkedFields(listed, `The index ${name}`);
+    return { name, fields, unique, nulls, hasPaths: fields.some(isPath) || undefined };
   });
 }
 
@@ -54,7 +70,7 @@ export function definitionChanged({ name }: CollectionLayout, what: string): The
 /** Throws THEMIS_FORMAT_NEWER. */
 function parsedDefinition(bytes: Buffer): StoredDefinition {
   const definition: StoredDefinition = JSON.parse(bytes.toString());
-  if (definition.format === collectionFormat) return definition;
+  if (definition.format <= newestFormat) return definition;
   const message = `A collection has format ${definition.format}; upgrade Themis to use it.`;
   throw new ThemisError('THEMIS_FORMAT_NEWER', message);
 }

@@ -9,9 +9,9 @@ import { inFittingBatches } from '../../store/writes/index.js';
 import {
   type ByteDatabase,
   type ByteTransaction,
-  collectionFormat,
   definitionChanged,
   definitionIn,
+  formatFor,
   indexesMax,
   readDefinition,
   type StoredDefinition,
@@ -76,8 +76,8 @@ export class IndexBuilds {
   #matching(indexes: readonly StoredIndex[], shape: IndexShape): StoredIndex | undefined {
     const stored = indexes.find(({ name }) => name === shape.name);
     if (stored === undefined || stored.state === 'dropping') return stored;
-    const [has, wants] = [stored, shape].map(({ fields, unique }) =>
-      JSON.stringify({ fields, unique }),
+    const [has, wants] = [stored, shape].map(({ fields, unique, nulls }) =>
+      JSON.stringify({ fields, unique, nulls }),
     );
     if (has === wants) return stored;
     const advice =
@@ -214,7 +214,7 @@ export class IndexBuilds {
 
   #putDefinition(tx: ByteTransaction, indexes: readonly StoredIndex[]): Promise<void> {
     const { definitionKey, key } = this.#layout;
-    const definition: StoredDefinition = { format: collectionFormat, key, indexes };
+    const definition: StoredDefinition = { format: formatFor({ key, indexes }), key, indexes };
     return tx.put(definitionKey, Buffer.from(JSON.stringify(definition)), asBuffers);
   }
 

@@ -9,14 +9,18 @@
  *   !$c$i!   tuple of the fields, if unique  stamp, tuple of the key
  *   !$c$!i                                   the progress of a build, as JSON
  *
+ * An index with `nulls` writes an empty field as the byte 00 if it sorts first, or else as FE. Such
+ * an entry always ends with the key, so it never conflicts in a unique index.
+ *
  * The stamp is 8 random bytes, new with each write: an entry and a record with one stamp are of one
  * commit, and have one expiry.
  */
 import { randomFillSync } from 'node:crypto';
-import { encodeTuple, quotedKey } from '../../api/level/index.js';
-import { copyBytes, KiB, MiB, messageOf, ThemisError } from '../../runtime/base/index.js';
+import { encodeTuple, type NullOrder, quotedKey } from '../../api/level/index.js';
+import { copyBytes, KiB, MiB, messageOf, ThemisError, warnOnce } from '../../runtime/base/index.js';
 import type { StateQuery } from '../../storage/state/index.js';
 import { cborEncoding } from '../common/index.js';
+import { isList, isPath, ownField, valuesAtPath } from './field-paths.js';
 
 export type Fields = Readonly<Record<string, unknown>>;
 
@@ -24,6 +28,10 @@ export interface IndexShape {
   readonly name: string;
   readonly fields: readonly string[];
   readonly unique: boolean;
+  /** Undefined leaves out a record with an empty field. */
+  readonly nulls?: NullOrder | undefined;
+  /** A field with a dot is a path, unless the record has a field of that name. 0.3.0 lacks this. */
+  readonly hasPaths?: true | undefined;
 }
 
 /** A record as it is stored, and as a read returns it. */
@@ -106,25 +114,39 @@ export class CollectionLayout {
   }
 
   /** The keys of a record's entries in an index. Throws THEMIS_RECORD_INVALID. */
-  entryKeys({ name, fields, unique }: IndexShape, key: Buffer, record: Fields): Buffer[] {
+  entryKeys(index: IndexShape, key: Buffer, record: Fields): Buffer[] {
+    const { name, fields, unique, nulls } = index;
     let tuples: unknown[][] = [[]];
     for (const field of fields) {
-      const value = ownField(record, field);
-      if (value === undefined || value === null) return [];
-      if (!Array.isArray(value) && !(value instanceof Set)) {
+      const value = ownField(record, field) ?? this.#nested(index, record, field);
+      if (value === null && nulls === undefined) return [];
+      if (!isList(value)) {
         for (const tuple of tuples) tuple.push(value);
         continue;
       }
-      const parts = [...value].filter((part) => part !== undefined && part !== null);
+      const parts: unknown[] = [...value].filter((part) => part !== undefined && part !== null);
+      if (parts.length === 0 && nulls !== undefined) parts.push(null);
       if (tuples.length * parts.length > entriesPerIndexMax) {
         throw invalidRecord(`has more than ${entriesPerIndexMax} entries in ${name}.`, fields);
       }
       tuples = tuples.flatMap((tuple) => parts.map((part) => [...tuple, part]));
     }
     return tuples.map((tuple) => {
-      const head = tupleOfFields(tuple, this.entries(name), fields);
-      return unique ? head : followedBy(head, key, this.records.length);
+      const head = tupleOfFields(tuple, this.entries(name), fields, nulls);
+      return unique && !tuple.includes(null) ? head : followedBy(head, key, this.records.length);
     });
+  }
+
+  /** The values of a field that the record itself lacks. */
+  #nested({ name, hasPaths }: IndexShape, record: Fields, field: string): unknown[] | null {
+    const values = isPath(field) ? valuesAtPath(record, field) : [];
+    if (values.length === 0) return null;
+    if (hasPaths) return values;
+    const message =
+      `The index ${name} of ${this.name} is of Themis 0.3.0, and does not follow the path ` +
+      `${field}. Add it again under another name.`;
+    warnOnce('THEMIS_OPTION_IGNORED', message);
+    return null;
   }
 
   /** The value of each of a record's entries. */
@@ -146,19 +168,15 @@ function followedBy(head: Buffer, tail: Buffer, from: number): Buffer {
   return bytes;
 }
 
-/** A record that lacks a field named `constructor` must not inherit it. */
-function ownField(record: Fields, field: string): unknown {
-  return Object.hasOwn(record, field) ? record[field] : undefined;
-}
-
 function tupleOfFields(
   parts: readonly unknown[],
   prefix: Buffer,
   fields: readonly string[],
+  nulls?: NullOrder,
 ): Buffer {
   let why = 'They have more than 4 KiB.';
   try {
-    const bytes = encodeTuple(parts, prefix);
+    const bytes = encodeTuple(parts, prefix, nulls);
     if (bytes.length - prefix.length <= tupleBytesMax) return bytes;
   } catch (error) {
     why = messageOf(error);

@@ -30,23 +30,53 @@ type FieldWith<T, Value> = string &
 export type KeyFields<T> = readonly [FieldWith<T, KeyPart>, ...FieldWith<T, KeyPart>[]];
 
 type IndexedValue = KeyPart | readonly KeyPart[] | ReadonlySet<KeyPart> | null | undefined;
-type IndexFields<T> = readonly [FieldWith<T, IndexedValue>, ...FieldWith<T, IndexedValue>[]];
+type ListElement<Value> = Value extends readonly (infer Element)[] | ReadonlySet<infer Element>
+  ? Element
+  : Value;
 
-/** An array or a set has an entry for each element. A missing or null field has none. */
+/** The fields and paths that sort, in any member of a union. Steps after the third are unchecked. */
+type IndexField<T, Depth extends unknown[] = []> = T extends
+  | IndexedValue
+  | ReadonlyMap<unknown, unknown>
+  ? never
+  : Depth['length'] extends 3
+    ? string
+    :
+        | FieldWith<T, IndexedValue>
+        | {
+            [Field in keyof T &
+              string]: `${Field}.${unknown extends T[Field] ? string : IndexField<ListElement<T[Field]>, [...Depth, Field]>}`;
+          }[keyof T & string];
+
+type IndexPath<T> = FieldWith<T, IndexedValue> | IndexField<T>;
+type IndexFields<T> = readonly [IndexPath<T>, ...IndexPath<T>[]];
+
+/** Fields, or paths such as `contact.mail`. An array or a set has an entry for each element. */
 export type IndexDefinition<T> =
   | IndexFields<T>
-  | { readonly fields: IndexFields<T>; readonly unique?: boolean };
+  | {
+      readonly fields: IndexFields<T>;
+      readonly unique?: boolean;
+      /** Keeps records whose field is missing, null or an empty array, and sorts them there. */
+      readonly nulls?: 'first' | 'last';
+    };
 
-type PartOf<Value> = unknown extends Value
-  ? KeyPart
-  : Value extends readonly (infer Element)[] | ReadonlySet<infer Element>
-    ? Element
-    : NonNullable<Value>;
+type ValueAtPath<T, Path> = unknown extends T
+  ? unknown
+  : T extends unknown
+    ? Path extends keyof T
+      ? T[Path]
+      : Path extends `${infer Field extends keyof T & string}.${infer Rest}`
+        ? ValueAtPath<ListElement<T[Field]>, Rest>
+        : never
+    : never;
+
+type PartOf<Value> = unknown extends Value ? KeyPart : NonNullable<ListElement<Value>>;
 
 /** The values of the fields of a key or an index, as an array. */
-export type PartsOf<T, Fields> = Fields extends { readonly fields: infer Listed }
-  ? PartsOf<T, Listed>
-  : { readonly [At in keyof Fields]: PartOf<T[Fields[At] & keyof T]> };
+export type PartsOf<T, Fields, Empty = never> = Fields extends { readonly fields: infer Listed }
+  ? PartsOf<T, Listed, 'nulls' extends keyof Fields ? null : never>
+  : { readonly [At in keyof Fields]: PartOf<ValueAtPath<T, Fields[At]>> | Empty };
 
 export interface IndexProgress {
   readonly index: string;
@@ -68,6 +98,8 @@ export interface CollectionOptions<T, Key, Indexes, Input> extends SignalOptions
 /** A bound may have only the first fields: `lte: ['ada']` includes every key that begins so. */
 export interface QueryBounds<Parts> {
   readonly prefix?: Partial<Parts>;
+  /** The beginning of the string in the field that follows `prefix`. */
+  readonly startsWith?: string | undefined;
   readonly gt?: Partial<Parts> | undefined;
   readonly gte?: Partial<Parts> | undefined;
   readonly lt?: Partial<Parts> | undefined;
@@ -79,18 +111,24 @@ export interface QueryOptions extends SignalOptions {
   readonly snapshot?: AbstractSnapshot | undefined;
 }
 
-export interface PageOptions<Parts> extends QueryBounds<Parts>, QueryOptions {
+export interface PageOptions<Parts, T = unknown> extends QueryBounds<Parts>, QueryOptions {
   readonly reverse?: boolean | undefined;
   /** From 1 to 10,000. Default 100. */
   readonly limit?: number | undefined;
-  /** The cursor of the page before, which had the same bounds and direction. */
-  readonly cursor?: string | undefined;
+  /** The `cursor` or `previous` of a page with the same prefix and direction. */
+  readonly cursor?: string | null | undefined;
+  /** Keeps the records for which this returns a truthy value. */
+  readonly filter?: ((record: T) => unknown) | undefined;
+  /** The most records to examine; the page may then be short. Default with a filter: 10,000. */
+  readonly scanLimit?: number | undefined;
 }
 
 export interface QueryPage<T> {
   readonly records: T[];
   /** Leads to the next page; undefined on the last. */
   readonly cursor: string | undefined;
+  /** Leads to the page before; absent on the first. */
+  readonly previous?: string;
 }
 
 export interface RecordEntry<T> {
@@ -112,10 +150,12 @@ export interface RecordWriteOptions
 
 /** Reads in the order of a key or an index. Each sees one point in time. */
 export interface RecordQueries<T, Parts> {
-  /** Rejects with THEMIS_CURSOR_INVALID for a cursor of another range. */
-  page(options?: PageOptions<Parts>): Promise<QueryPage<T>>;
+  /** Rejects with THEMIS_CURSOR_INVALID for a cursor of another prefix. */
+  page(options?: PageOptions<Parts, T>): Promise<QueryPage<T>>;
   /** All records of a range, at constant memory, for `for await`. */
-  values(options?: Omit<PageOptions<Parts>, 'cursor' | 'limit'>): AsyncGenerator<T, void>;
+  values(
+    options?: Omit<PageOptions<Parts>, 'cursor' | 'limit' | 'filter' | 'scanLimit'>,
+  ): AsyncGenerator<T, void>;
   /** Reads every key of the range. */
   count(options?: QueryBounds<Parts> & QueryOptions): Promise<number>;
 }
@@ -166,9 +206,16 @@ export interface CollectionWatchOptions<Key> extends QueryBounds<Key>, SignalOpt
   readonly since?: string | AbstractSnapshot;
 }
 
-/** Records of one type, which the store finds by their key and by indexes. */
-export interface Collection<T, Key, Indexes = object, Input = T>
-  extends CollectionCalls<T, Key, Indexes, Input>,
+/**
+ * Records of one type, which the store finds by their key and by indexes. `Collection<Order>` takes
+ * every collection of orders, and checks neither keys nor the names of indexes.
+ */
+export interface Collection<
+  T,
+  Key = readonly KeyPart[],
+  Indexes = Record<string, IndexDefinition<T>>,
+  Input = T,
+> extends CollectionCalls<T, Key, Indexes, Input>,
     Transactional<CollectionCalls<T, Key, Indexes, Input>> {
   readonly name: string;
   /** Yields the commits that change records of a range of keys. */

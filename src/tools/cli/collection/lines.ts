@@ -40,7 +40,10 @@ export function exportLines(context: CommandContext): Promise<void> {
   return readStore(context, async (store) => {
     const { key, indexes } = await storedDefinition(store, name);
     const ready = indexes.filter(({ state }) => state === 'ready');
-    const byName = ready.map(({ name, fields, unique }) => [name, { fields, unique }]);
+    const byName = ready.map(({ name, fields, unique, nulls }) => [
+      name,
+      { fields, unique, nulls },
+    ]);
     await write({ $collection: { key, indexes: Object.fromEntries(byName) } });
     let records = 0;
     for await (const [record, $expiresMs] of recordsWithExpiries(store, name)) {
