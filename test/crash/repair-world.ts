@@ -22,7 +22,12 @@ import {
 import type { Code } from '../../src/storage/blob/redundancy.js';
 import { DeviceSet, FragmentReader } from '../../src/storage/device/index.js';
 import type { BlobEntry } from '../../src/storage/state/index.js';
-import { ManualClock, type MemoryFileSystem, memoryTimers } from '../doubles/index.js';
+import {
+  backgroundOn,
+  ManualClock,
+  type MemoryFileSystem,
+  memoryTimers,
+} from '../doubles/index.js';
 import { randomValue } from '../storage/blob/blob-fixture.js';
 import {
   clusterId,
@@ -85,7 +90,7 @@ export async function openWorld(
   const { paths, spares = [], isOwnFolder = () => false } = options;
   const fileSystem: FileSystem = options.through?.(files) ?? files;
   const clock = new ManualClock();
-  const ports = { fileSystem, clock, timers: memoryTimers(clock), kernel, defer: setImmediate };
+  const ports = portsOf(fileSystem, clock);
   const random = seededRandom(++seed);
   const devices = await DeviceSet.open({
     user: 'store',
@@ -329,4 +334,9 @@ function fragmentOffsets(files: MemoryFileSystem, volume: string): number[] {
     if (bytes.toString('latin1', at, at + 8) === 'THEMISFR') offsets.push(at);
   }
   return offsets;
+}
+
+function portsOf(fileSystem: FileSystem, clock: ManualClock) {
+  const timing = { clock, timers: memoryTimers(clock) };
+  return { ...timing, fileSystem, kernel, defer: setImmediate, background: backgroundOn(timing) };
 }

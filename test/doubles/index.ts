@@ -2,6 +2,8 @@
  * Test doubles in memory: file system, fault injector, LevelDB, clock and timers. They are
  * deterministic: the same calls and seeds give the same results.
  */
+
+export { backgroundOn } from './background.js';
 export { ManualClock } from './clock-memory.js';
 export {
   crashPointOperations,

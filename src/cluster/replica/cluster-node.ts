@@ -271,10 +271,10 @@ export class ClusterNode {
   /** Starts the upkeep of local fragments. `unnamed` finds the values that no shard refers to. */
   keepFragments(unnamed: FragmentUpkeepDeps['unnamed']): void {
     const { backend, options, metrics } = this.#options;
-    const { clock, timers } = backend;
+    const { clock, timers, background } = backend;
     const { fragments } = this.largeValues;
     const { scrubBytesPerSecond } = options;
-    const deps = { fragments, unnamed, clock, timers, scrubBytesPerSecond };
+    const deps = { fragments, unnamed, clock, timers, background, scrubBytesPerSecond };
     const upkeep = new FragmentUpkeep({ ...deps, metrics: metrics.repair, events: backend.events });
     upkeep.start();
     this.#opened.undo.add(() => upkeep.stop());

@@ -10,6 +10,7 @@ import {
   shardTitle,
   type ValueRisk,
 } from '../../protocols/metadata/index.js';
+import type { BackgroundScheduler } from '../../runtime/background/index.js';
 import { ThemisError } from '../../runtime/base/index.js';
 import { limits, type ThemisOptions } from '../../runtime/config/index.js';
 import type { EventLog } from '../../runtime/events/index.js';
@@ -240,6 +241,10 @@ export class NodeEngine {
   /** Takes a snapshot of every local state. */
   async takeSnapshot(): Promise<void> {
     for (const { replica } of this.node.hosts) await replica?.checkpoint.take();
+  }
+
+  get background(): BackgroundScheduler {
+    return this.#machine.own.background;
   }
 
   get kernel(): Kernel {

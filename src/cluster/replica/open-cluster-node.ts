@@ -6,6 +6,7 @@ import {
   type NodeStart,
   replicasWantedIn,
 } from '../../protocols/metadata/index.js';
+import { RateLimit } from '../../runtime/background/index.js';
 import { copyRepair, inLanes, ThemisError, Undo } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { makeSyncedFolder } from '../../runtime/io/index.js';
@@ -21,7 +22,6 @@ import {
 } from '../../storage/wal/index.js';
 import type { FragmentNode } from '../../store/contract/index.js';
 import {
-  AuditPace,
   type Backend,
   type ComputeTarget,
   damageText,
@@ -101,7 +101,7 @@ async function openNode(options: ClusterNodeOptions, undo: Undo): Promise<Cluste
   const shared = {
     values: largeValues.values,
     memory: new NodeMemory(backend.memory),
-    auditPace: auditPaceOf(options),
+    auditRate: auditRateOf(options),
     copyRate: new ByteRate(backend.clock, backend.timers),
   };
   log.limitMemory(backend.memory.logRingBytes, backend.discard);
@@ -169,9 +169,9 @@ function storedStart({ self, starts }: NodeMembership): NodeStart {
   return starts.find((start) => isSameMember(start, self)) ?? self;
 }
 
-function auditPaceOf({ backend, options }: ClusterNodeOptions): AuditPace | null {
+function auditRateOf({ backend, options }: ClusterNodeOptions): RateLimit | null {
   if (!backend.repairsTables || options.readOnly) return null;
-  return new AuditPace(backend.clock, options.scrubBytesPerSecond);
+  return new RateLimit(() => options.scrubBytesPerSecond);
 }
 
 /** Refuses before an empty state is created, so that the missing folder can still be put back. */
@@ -310,7 +310,7 @@ function startLog(
 
 function createHost(
   node: ClusterNodeOptions,
-  shared: Pick<ReplicaHostOptions, 'values' | 'memory' | 'auditPace' | 'copyRate'>,
+  shared: Pick<ReplicaHostOptions, 'values' | 'memory' | 'auditRate' | 'copyRate'>,
   { setting, prepared }: { setting: ComputeTarget; prepared: PreparedReplica | null },
   group: number,
   { log, report }: Pick<OpenedNode, 'log' | 'report'>,

@@ -29,6 +29,11 @@ export class ForegroundLoad {
     if (ms > limits.delayedCallMs) current.delayedCalls += calls;
   }
 
+  /** Reports a long call that is under way, such as a stream. */
+  markBusy(): void {
+    if (this.level === 'idle') this.observe(0, limits.busyCallsMin);
+  }
+
   get level(): LoadLevel {
     this.#slide();
     const sum = (field: keyof LoadWindow): number => this.#previous[field] + this.#current[field];

@@ -16,11 +16,12 @@ const minuteMs = 60_000;
 const hourMs = 60 * minuteMs;
 
 const policies = {
-  repair: { priority: 'urgent', passMs: hourMs, overlap: limits.busyRepairsMax },
+  repair: { priority: 'urgent', passMs: hourMs, overlap: limits.stripesAtOnce },
+  survey: { priority: 'urgent', passMs: limits.surveyIntervalMs },
   copy: { priority: 'urgent', passMs: hourMs },
   split: { priority: 'urgent', passMs: 12 * hourMs },
   backup: { priority: 'urgent', passMs: 12 * hourMs },
-  expiry: { priority: 'needed', passMs: minuteMs },
+  expiry: { priority: 'needed', passMs: 10_000, overlap: 4 },
   snapshot: { priority: 'needed', passMs: minuteMs },
   history: { priority: 'needed', passMs: minuteMs },
   tombstones: { priority: 'needed', passMs: hourMs },

@@ -51,6 +51,11 @@ export class BackgroundPass {
     return this.#isEnded;
   }
 
+  get isLate(): boolean {
+    const standing = this.standing(this.#gate.clock.monotonicMs());
+    return standing === 'behind' || standing === 'unlimited';
+  }
+
   /**
    * The claim of the pass on the budget. From a quarter of its time on, it is `behind` while its
    * progress lies below a line that reaches the end at three quarters.
@@ -87,6 +92,12 @@ export class BackgroundPass {
     this.#replaceStep(null);
     this.#replaceStep(await this.#gate.admit(this, 0));
     if (this.#isEnded) this.#replaceStep(null);
+  }
+
+  /** Like `next`, but begins no step: for a loop whose tasks are charged by `inThread`. */
+  async rest(bytes: number): Promise<void> {
+    await this.next(bytes);
+    this.#replaceStep(null);
   }
 
   /** Begins a task in another thread at once. The task passes the throttle to `restsOf`. */

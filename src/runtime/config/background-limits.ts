@@ -1,7 +1,10 @@
 /** Bounds of the scheduler of background work. runtime/background/job-table.ts has its policy. */
+import { KiB } from '../base/index.js';
 
 /** The work between two rests that a job aims at. */
 export const backgroundStepMs = 1;
+/** Bytes of entries that one step of the audit of the order of keys reads. */
+export const orderStepBytes = 512 * KiB;
 /** A step is charged this much at most: a longer one waits for a disk or a peer that hangs. */
 export const backgroundStepMsMax = 250;
 /** A job may save up this much work, because timers are too coarse for shorter rests. */

@@ -72,13 +72,6 @@ export const scrubSaveMs = 10_000;
 export const scrubPauseMs = 24 * 3_600_000;
 /** How long a device may be unavailable before a spare replaces it. */
 export const spareGraceMs = 30_000;
-/**
- * Longest time that repair yields to foreground work before each stripe. On two cores, the 99th
- * percentile of 1 MiB reads and writes grows by up to half during repair.
- */
-export const repairYieldMs = 5;
-/** Concurrent repairs, and stripes started per yield, while the foreground is busy. */
-export const busyRepairsMax = 4;
 /** Concurrent jobs of the repair engine. */
 export const repairJobsMax = 64;
 /** Interval between checks of devices. */

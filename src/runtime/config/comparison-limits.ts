@@ -11,8 +11,10 @@ export const comparisonDelayMs = 60_000;
 export const comparisonRepeatMs = 3_600_000;
 /** A restart repeats at most this much of a pass. */
 export const comparisonSaveMs = 10_000;
-/** The daily pass pauses this many times as long as each step took. */
-export const comparisonPauseFactor = 4;
+/** The daily pass reads no faster, unless it is behind its deadline. */
+export const comparisonBytesPerSecond = 32 * MiB;
+/** Time in which a replica hashes a range at any load: well before its leader stops waiting. */
+export const comparisonDigestMs = 4_000;
 /** A step ends after this many keys, or bytes of keys and values. */
 export const comparisonStepKeys = 32_768;
 export const comparisonStepBytes = 8 * MiB;

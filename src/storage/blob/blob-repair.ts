@@ -20,9 +20,9 @@ import { chooseTargets, planStripe, type StripePlan } from './stripe-plan.js';
 import { asThemisError } from './task-error.js';
 
 export interface BlobRepairDeps {
-  readonly places: Pick<FragmentHosts, 'slab' | 'stripesAtOnce' | 'tooFew'>;
-  /** Awaited before each stripe; rejects when repair has stopped. */
-  readonly pace: () => Promise<void>;
+  readonly places: Pick<FragmentHosts, 'slab' | 'isSlabShared' | 'stripesAtOnce' | 'tooFew'>;
+  /** Runs the work on a stripe when the budget allows it; rejects when repair has stopped. */
+  readonly step: <T>(work: () => Promise<T>) => Promise<T>;
   /** Called for each rebuilt fragment, once it is verified. */
   readonly rebuilt: () => void;
 }
@@ -91,15 +91,14 @@ interface WrittenStripe {
 }
 
 async function writeMissing(
-  { places: { slab }, pace }: BlobRepairDeps,
+  { places: { slab, isSlabShared }, step }: BlobRepairDeps,
   value: LocatedValue,
   stripe: number,
 ): Promise<WrittenStripe> {
   const { manifest } = value;
   const length = stripeLength(manifest, stripe);
-  return slab.withSlot(slotBytes(manifest, length), async (offset) => {
-    // The wait for memory can be long, so check the foreground load and the copies after it.
-    await pace();
+  const bytes = slotBytes(manifest, length);
+  const write = async (offset: number): Promise<WrittenStripe> => {
     const plan = planStripe(value, stripe);
     const targets = chooseTargets(plan, value.targets(), value.zones);
     const wanted = [...targets.keys()];
@@ -112,7 +111,11 @@ async function writeMissing(
     }
     await Promise.allSettled(appends.values());
     return { plan, appends };
-  });
+  };
+  // A resting stripe must not hold memory that reads need.
+  if (isSlabShared === true) return step(() => slab.withSlot(bytes, write));
+  // The wait for memory can be long, and the load may change meanwhile.
+  return slab.withSlot(bytes, (offset) => step(() => write(offset)));
 }
 
 function notReadBack({ blob, stripe, number }: FragmentName, defect: string): ThemisError {

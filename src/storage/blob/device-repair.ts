@@ -14,7 +14,7 @@ import { type JobProgress, type RepairJob, RepairJobs, type RepairRequest } from
 import { shardId, showRedundancy } from './repair-metrics.js';
 import type { BlobListing, RepairDeviceView } from './repair-ports.js';
 import { allBlobs, type RepairOutcomes } from './repair-watch.js';
-import { Scrub, type ScrubStep } from './scrub.js';
+import { Scrub, type ScrubStep, scheduled } from './scrub.js';
 import type { ScrubNote } from './scrub-note.js';
 import type { ShardHealthReport } from './shard-health-report.js';
 import { ShardRepair, type ShardRepairDeps } from './shard-repair.js';
@@ -169,7 +169,7 @@ export class DeviceRepair {
     if (kind === 'survey') return progress({ documentsScanned: scanned, documentsTotal: scanned });
     progress({ documentsTotal: scanned, bytesTotal });
     let [documentsScanned, bytes, after] = [0, 0, 0];
-    for await (const step of this.#scrubFrom(0)) {
+    for await (const step of this.#requested(this.#scrubFrom(0))) {
       bytes += step.bytes;
       if (step.after === after) continue;
       after = step.after;
@@ -180,9 +180,13 @@ export class DeviceRepair {
 
   async #findIn(entry: BlobEntry, progress: ProgressListener): Promise<void> {
     let bytes = 0;
-    for await (const step of this.#scrubValue(entry, 0)) bytes += step.bytes;
+    for await (const step of this.#requested(this.#scrubValue(entry, 0))) bytes += step.bytes;
     await this.#repair.inspect([entry]);
     progress({ documentsScanned: 1, documentsTotal: 1, bytes, bytesTotal: bytes });
+  }
+
+  #requested(steps: AsyncIterable<ScrubStep>): AsyncIterable<ScrubStep> {
+    return scheduled(this.#deps.background.begin('scrub', { isRequested: true }), steps);
   }
 
   async *#scrubFrom(first: number): AsyncGenerator<ScrubStep> {
@@ -205,7 +209,7 @@ export class DeviceRepair {
     blobs.pin(entry.blob);
     try {
       for (let stripe = 0; stripe < stripeCount(value.manifest); stripe++) {
-        await this.#repair.pace.admit();
+        this.#repair.beforeStripe();
         const { bytes, damaged, parityDiffers } = await this.#places.scrub(value.manifest, stripe);
         if (parityDiffers) this.#repair.note(parityError(entry.blob, stripe));
         isDamaged ||= damaged > 0;

@@ -61,6 +61,8 @@ export interface FragmentHosts {
   /** Limits on concurrent repair: values at once, and stripes per value. */
   readonly valuesAtOnce: number;
   readonly stripesAtOnce: number;
+  /** Reads of users take their memory from `slab` too. */
+  readonly isSlabShared?: boolean;
   /** Why no repair may start now, or null. */
   readonly blocker: ThemisError | null;
   /** True in a one-node cluster, where a readable value has all the redundancy possible. */

@@ -6,10 +6,15 @@
  * in clusters (Schroeder, Damouras, Gill: "Understanding latent sector errors and how to protect
  * against them", FAST 2010).
  */
+
+import {
+  type BackgroundPass,
+  type BackgroundScheduler,
+  RateLimit,
+} from '../../runtime/background/index.js';
 import type { ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { TimerHandle, Timing } from '../../runtime/io/index.js';
-import { ByteRate } from './byte-rate.js';
 import type { ScrubNote } from './scrub-note.js';
 import { asThemisError } from './task-error.js';
 
@@ -30,6 +35,7 @@ export interface ScrubDeps extends Timing {
     write(note: ScrubNote): Promise<unknown>;
   } | null;
   readonly devices: { readonly devices: readonly { readonly liveBytes: number }[] };
+  readonly background: BackgroundScheduler;
   readonly scrubBytesPerSecond: number;
   /** A pass failed; it resumes after `repairRetryMs`. */
   readonly failed: (error: ThemisError) => void;
@@ -39,7 +45,8 @@ const fresh: ScrubNote = { passMs: 0, after: 0, found: 0, completedMs: 0 };
 
 export class Scrub {
   readonly #deps: ScrubDeps;
-  readonly #rate: ByteRate;
+  readonly #rate = new RateLimit(() => this.#bytesPerSecond);
+  #current: BackgroundPass | null = null;
   #note: ScrubNote = fresh;
   #notedMs = 0;
   /** The last write of the note; null until the note is read. */
@@ -50,7 +57,6 @@ export class Scrub {
 
   constructor(deps: ScrubDeps) {
     this.#deps = deps;
-    this.#rate = new ByteRate(deps.clock, deps.timers);
   }
 
   /** Seconds since the last complete pass began. */
@@ -68,7 +74,7 @@ export class Scrub {
 
   async stop(): Promise<void> {
     this.#isStopped = true;
-    this.#rate.release();
+    this.#current?.end();
     this.#pause?.timer.cancel();
     this.#pause?.end();
     await this.#background;
@@ -110,13 +116,14 @@ export class Scrub {
   }
 
   async #pass(): Promise<void> {
-    const { steps, clock } = this.#deps;
-    for await (const { after, bytes, damaged } of steps(this.#note.after)) {
+    const { steps, clock, background } = this.#deps;
+    const pass = background.begin('scrub', { rate: this.#rate });
+    this.#current = pass;
+    for await (const { after, bytes, damaged } of scheduled(pass, steps(this.#note.after))) {
       if (this.#isStopped) return;
       const hasMoved = after !== this.#note.after;
       this.#note = { ...this.#note, after, found: this.#note.found + damaged };
-      await this.#rate.take(bytes, this.#bytesPerSecond);
-      if (this.#isStopped) return;
+      pass.progress += bytes / Math.max(1, this.#liveBytes);
       if (hasMoved && clock.monotonicMs() - this.#notedMs >= limits.scrubSaveMs) await this.#save();
     }
     if (this.#isStopped) return;
@@ -135,9 +142,28 @@ export class Scrub {
 
   /** The configured rate, or more if a pass would take longer than `scrubPassMs`. */
   get #bytesPerSecond(): number {
-    const { devices, scrubBytesPerSecond } = this.#deps;
-    const live = devices.devices.reduce((sum, { liveBytes }) => sum + liveBytes, 0);
     const speedup = this.#note.found > 0 ? limits.scrubSpeedup : 1;
-    return speedup * Math.max(scrubBytesPerSecond, (live * 1000) / limits.scrubPassMs);
+    const inTime = (this.#liveBytes * 1000) / limits.scrubPassMs;
+    return speedup * Math.max(this.#deps.scrubBytesPerSecond, inTime);
+  }
+
+  get #liveBytes(): number {
+    return this.#deps.devices.devices.reduce((sum, { liveBytes }) => sum + liveBytes, 0);
+  }
+}
+
+/** Takes each step when the scheduler allows it, until the steps or the pass end. */
+export async function* scheduled(
+  pass: BackgroundPass,
+  steps: AsyncIterable<ScrubStep>,
+): AsyncGenerator<ScrubStep> {
+  try {
+    for await (const step of steps) {
+      yield step;
+      await pass.next(step.bytes);
+      if (pass.isEnded) return;
+    }
+  } finally {
+    pass.end();
   }
 }

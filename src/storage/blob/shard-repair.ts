@@ -9,6 +9,7 @@
  * no durable state: after a restart or a change of leader, the first survey finds what is left.
  */
 
+import type { BackgroundPass, BackgroundScheduler } from '../../runtime/background/index.js';
 import { harmless, isThemisError, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { EventRecorder } from '../../runtime/events/index.js';
@@ -22,7 +23,6 @@ import { namingKey } from './lost-value.js';
 import { decodeManifest, type Manifest } from './manifest.js';
 import { RepairEvents } from './repair-events.js';
 import type { RepairMetrics } from './repair-metrics.js';
-import { RepairPace, stoppedError } from './repair-pace.js';
 import type { BlobListing, RepairBlobs } from './repair-ports.js';
 import { RepairQueue } from './repair-queue.js';
 import { type BlobRange, isInRange, type RepairOutcomes, RepairWatch } from './repair-watch.js';
@@ -43,7 +43,8 @@ export interface ShardRepairDeps extends Timing {
   readonly namesKeys?: boolean;
   /** Surveys, and repairs nothing. */
   readonly isReadOnly?: boolean;
-  /** True while the foreground has work that repair should not compete with. */
+  readonly background: BackgroundScheduler;
+  /** True while users read or write large values. The scheduler does not see their streams. */
   readonly isBusy: () => boolean;
   readonly listener: RepairListener;
 }
@@ -70,7 +71,6 @@ export interface SurveyCounts {
 }
 
 export class ShardRepair {
-  readonly pace: RepairPace;
   readonly #deps: ShardRepairDeps;
   readonly #queue = new RepairQueue();
   readonly #events: RepairEvents;
@@ -83,6 +83,9 @@ export class ShardRepair {
   readonly #watches = new Set<RepairWatch>();
   readonly #timers: TimerHandle[] = [];
   #surveying: Promise<SurveyCounts> | null = null;
+  #surveyPass: BackgroundPass | null = null;
+  /** Lasts for as long as any value is being repaired. */
+  #repairPass: BackgroundPass | null = null;
   #isSurveyWanted = false;
   #counts: SurveyCounts | null = null;
   /**
@@ -103,7 +106,6 @@ export class ShardRepair {
 
   constructor(deps: ShardRepairDeps) {
     this.#deps = deps;
-    this.pace = new RepairPace(deps);
     this.#events = new RepairEvents(deps.events, deps.shardId);
     this.#lookup = new CatalogLookup(deps.catalog);
   }
@@ -112,7 +114,6 @@ export class ShardRepair {
   start(): void {
     if (this.#isRunning) return;
     this.#isRunning = true;
-    this.pace.start();
     const { timers } = this.#deps;
     this.#timers.push(timers.every(limits.surveyIntervalMs, () => this.#wantSurvey()));
     this.#timers.push(timers.every(limits.repairPollMs, () => this.#work()));
@@ -123,7 +124,9 @@ export class ShardRepair {
   async stop(): Promise<void> {
     this.#isRunning = false;
     for (const timer of this.#timers.splice(0)) timer.cancel();
-    this.pace.stop();
+    this.#surveyPass?.end();
+    this.#repairPass?.end();
+    this.#repairPass = null;
     for (const watch of this.#watches) watch.abort();
     await Promise.allSettled([...this.#running.values(), this.#surveying]);
   }
@@ -265,6 +268,19 @@ export class ShardRepair {
     });
   }
 
+  /** Call before the work on each stripe. Throws THEMIS_CLOSED after `stop`. */
+  beforeStripe(): void {
+    const { isBusy, background } = this.#deps;
+    this.#requireRunning();
+    if (isBusy()) background.load.markBusy();
+  }
+
+  readonly #step = async <T>(work: () => Promise<T>): Promise<T> => {
+    this.beforeStripe();
+    this.#repairPass ??= this.#deps.background.begin('repair');
+    return this.#repairPass.step(work);
+  };
+
   get #now(): number {
     return this.#deps.clock.monotonicMs();
   }
@@ -287,6 +303,8 @@ export class ShardRepair {
     const ended = listener.surveying?.();
     const unseen = new Set(this.#incomplete.keys());
     const counts = { scanned: 0, unreadable: 0, bytes: 0, widthMax: 0, parityMin: Infinity };
+    const pass = this.#deps.background.begin('survey');
+    this.#surveyPass = pass;
     let isWhole = true;
     try {
       for await (const entries of catalogPages(catalog, 0)) {
@@ -300,7 +318,7 @@ export class ShardRepair {
           counts.widthMax = Math.max(counts.widthMax, manifest.data + manifest.parity);
           counts.parityMin = Math.min(counts.parityMin, this.#parityOf(manifest));
         }
-        if (!(await this.#inspect(values))) isWhole = false;
+        if (!(await pass.step(() => this.#inspect(values)))) isWhole = false;
       }
     } catch (error) {
       this.#counts = null;
@@ -390,10 +408,11 @@ export class ShardRepair {
   /** Starts as many repairs as may run. */
   #work(): void {
     if (!this.#isRunning || this.#deps.isReadOnly === true) return;
-    const most = this.pace.concurrency(this.#deps.places.valuesAtOnce);
+    const most = this.#deps.places.valuesAtOnce;
     for (const blob of this.#queue.take(this.#now, most - this.#running.size)) {
       const ended = this.#attempt(blob).finally(() => {
         this.#work();
+        if (this.#running.size === 0) this.#repairPass = null;
         // Only a survey after the last repair proves that nothing is missing.
         if (this.#running.size === 0 && !this.#queue.hasReady(this.#now)) this.#wantSurvey();
       });
@@ -437,7 +456,7 @@ export class ShardRepair {
     };
     const stripes = plans.map(({ stripe }) => stripe);
     try {
-      await repairStripes({ places, pace: () => this.pace.admit(), rebuilt }, value, stripes);
+      await repairStripes({ places, step: this.#step, rebuilt }, value, stripes);
     } catch (error) {
       if (isThemisError(error, 'THEMIS_BLOB_LOST')) this.#events.unreadable(blob, entry.key);
       throw this.#deps.namesKeys === true ? namingKey(entry.key, error) : error;
@@ -477,6 +496,10 @@ export class ShardRepair {
     if (this.#reportedAgain.has(blob)) this.#forgetIfDeleted(blob);
     for (const watch of this.#watches) watch.settled(blob, isIncomplete ? error : null);
   }
+}
+
+function stoppedError(): ThemisError {
+  return new ThemisError('THEMIS_CLOSED', 'The repair engine was stopped before the job was done.');
 }
 
 const queueFull = new ThemisError(

@@ -30,14 +30,15 @@ export interface RangeDigest {
 
 export type DigestedKey = readonly [key: string, hash: string, isMisread: boolean];
 
-const readAhead = 1000;
+/** Keys between two calls of `check`, which may rest. */
+const readAhead = 128;
 /** Bytes of a listed key's hash. */
 const hashBytes = 8;
 
 /** Throws THEMIS_STATE_CORRUPT when a record fails its checks. */
 export async function digestRange(
   { from, listsKeys }: DigestQuery,
-  { store, kernel, begun }: Pick<SnapshotTaskDeps, 'store' | 'kernel' | 'begun'>,
+  { store, kernel, begun, check }: Pick<SnapshotTaskDeps, 'store' | 'kernel' | 'begun' | 'check'>,
 ): Promise<RangeDigest> {
   const state = store.snapshot();
   begun?.();
@@ -58,6 +59,7 @@ export async function digestRange(
       keys,
     });
     for (;;) {
+      check?.();
       const entries = await iterator.nextv(readAhead);
       if (entries.length === 0) return upTo(null);
       const gotten = await state.getMany?.(entries.map(([stored]) => stored));

@@ -32,7 +32,13 @@ export interface ShardComparison {
 export type ComparisonRequest = { readonly group: number } & (
   | { readonly kind: 'pass' }
   /** The replica hashes a range when it reaches the mark with this id. */
-  | { readonly kind: 'expect'; readonly id: number; readonly query: DigestQuery }
+  | {
+      readonly kind: 'expect';
+      readonly id: number;
+      readonly query: DigestQuery;
+      /** See PassOptions. Releases up to 0.3.0 neither send nor read it. */
+      readonly isRequested?: boolean;
+    }
   | { readonly kind: 'digest'; readonly id: number }
   | { readonly kind: 'rebuild'; readonly index: number }
 );

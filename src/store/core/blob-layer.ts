@@ -337,6 +337,7 @@ export class BlobLayer implements BlobSource, StoreBlobs {
       metrics,
       scrubBytesPerSecond: options.scrubBytesPerSecond,
       isReadOnly: options.readOnly,
+      background: backend.background,
       isBusy: () => blobs.active > 0,
       isOwnFolder: (path) => path.startsWith(`${directory}/device-`),
     });

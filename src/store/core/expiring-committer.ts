@@ -16,7 +16,10 @@ import type { StateClient } from './state/state-client.js';
 
 export interface ExpiringCommitterDeps
   extends Omit<CommitterOptions, 'expiring' | 'timers' | 'isStalled'> {
-  readonly backend: Pick<Backend, 'expiryClock' | 'callTiming' | 'timers' | 'kernel' | 'events'>;
+  readonly backend: Pick<
+    Backend,
+    'expiryClock' | 'callTiming' | 'timers' | 'kernel' | 'events' | 'background'
+  >;
   readonly state: Pick<OpenState, 'store'> & {
     readonly client: Pick<StateClient, 'whenApplied' | 'isStalled'>;
   };
@@ -38,6 +41,8 @@ export function createExpiringCommitter(deps: ExpiringCommitterDeps): {
   const expiries: ExpirySweeper = new ExpirySweeper({
     clock: backend.expiryClock,
     timers: (backend.callTiming ?? backend).timers,
+    background: backend.background,
+    isOnCallerTime: backend.callTiming !== undefined,
     whenApplied: async () => {
       await committer.whenCommitted(log.proposedIndex);
       await state.client.whenApplied(log.committedIndex);

@@ -10,6 +10,7 @@
  * a TTL and the close each run a bounded *share*. It grows with the values that the program writes.
  */
 
+import type { BackgroundPass, BackgroundScheduler } from '../../runtime/background/index.js';
 import { limits } from '../../runtime/config/index.js';
 import {
   type Clock,
@@ -21,6 +22,9 @@ import {
 import type { Expiry } from '../../storage/state/index.js';
 
 export interface ExpirySweeperDeps extends Timing {
+  readonly background: BackgroundScheduler;
+  /** `timers` may be faked by the caller's tests, which cannot advance the scheduler's rests. */
+  readonly isOnCallerTime: boolean;
   /** Resolves when everything proposed so far is applied. */
   readonly whenApplied: () => Promise<void>;
   /** Reads the expiry list of the applied state after an entry. */
@@ -53,6 +57,7 @@ export class ExpirySweeper {
   #sweeping: Promise<void> | null = null;
   /** The values that shares may still delete; null once a sweep has caught up. */
   #share: number | null = sweepKeysMax;
+  #pass: BackgroundPass | null = null;
   #hasWritten = false;
   #isRunning = false;
 
@@ -80,6 +85,8 @@ export class ExpirySweeper {
   /** Runs the rest of the share before a close. `timers` bound the wait. Never rejects. */
   async finish(timers: Timers): Promise<void> {
     if (this.#share === null || !this.#isRunning) return;
+    // The close waits for the running sweep, so that must not rest.
+    this.#pass?.end();
     const swept = Promise.resolve(this.#sweeping).then(() => this.#sweep('share'));
     await within(timers, limits.closeSweepMs, swept);
     this.stop();
@@ -88,6 +95,7 @@ export class ExpirySweeper {
   /** A running round writes nothing after this. */
   stop(): void {
     this.#isRunning = false;
+    this.#pass?.end();
     this.#timer?.cancel();
     this.#timer = null;
   }
@@ -115,6 +123,8 @@ export class ExpirySweeper {
         this.#wakeAfter(retryMs);
       })
       .finally(() => {
+        this.#pass?.end();
+        this.#pass = null;
         this.#sweeping = null;
       });
     return this.#sweeping;
@@ -125,7 +135,11 @@ export class ExpirySweeper {
     // meanwhile.
     let last: Expiry | null = null;
     let count = sweepKeysMax;
+    const { background, isOnCallerTime } = this.#deps;
+    if (extent === 'all' && !isOnCallerTime) this.#pass = background.begin('expiry');
     while (this.#isRunning && (extent === 'all' || (this.#share ?? 0) > 0)) {
+      if (this.#pass !== null) await this.#pass.next();
+      if (!this.#isRunning) return;
       // A share looks for the values of earlier programs, and need not wait for the state.
       if (extent === 'all') await this.#deps.whenApplied();
       const earliest: readonly Expiry[] = await this.#deps.earliest(count, last);

@@ -103,7 +103,6 @@ export {
 export { Store, type StoreBlobs, type StoreReplica, stateListenerOf } from './store.js';
 export { inWords } from './store-redundancy.js';
 export { unchangingStore } from './unchanging-store.js';
-export { AuditPace } from './upkeep/audit-loop.js';
 export { Checkpoint, type CheckpointOptions, type CheckpointResult } from './upkeep/checkpoint.js';
 export { DiskWatch } from './upkeep/disk-watch.js';
 export { StateAudit } from './upkeep/state-audit.js';

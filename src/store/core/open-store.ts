@@ -10,6 +10,7 @@
  */
 
 import { type ReplicatedLog, SingleVoter } from '../../protocols/consensus/index.js';
+import { RateLimit } from '../../runtime/background/index.js';
 import {
   bufferOf,
   copyRepair,
@@ -70,7 +71,6 @@ import type { LoneStore, PreparedState } from './state/state-prepare.js';
 import type { StateServe } from './state/state-service.js';
 import { stateListenerOf } from './store.js';
 import type { ReadChanges } from './store-changes.js';
-import { AuditPace } from './upkeep/audit-loop.js';
 import { Checkpoint } from './upkeep/checkpoint.js';
 import { DiskWatch } from './upkeep/disk-watch.js';
 import { FileConditions } from './upkeep/file-conditions.js';
@@ -637,7 +637,7 @@ function createAudit(
   const audit = new StateAudit({
     backend,
     state,
-    pace: isAudited ? new AuditPace(backend.clock, options.scrubBytesPerSecond) : null,
+    rate: isAudited ? new RateLimit(() => options.scrubBytesPerSecond) : null,
     checkpoint,
     segmentBytes: report.segmentBytes,
     opened: { repairs, unreadBytes: unreadBytes + report.unreadBytes },

@@ -45,6 +45,13 @@ export class ShardSpace implements StoreSpace {
     return stateBytes + (await this.#large(isInside)).bytes;
   }
 
+  /** The part of the bytes in the tables that lies before a key, from 0 to 1. */
+  async partBefore(key: Uint8Array): Promise<number> {
+    const { store } = this.#deps.state;
+    const before = await store.approximateBytes(firstKey, toStoredKey(key));
+    return before / Math.max(1, before, await store.approximateBytes(firstKey, keysEnd));
+  }
+
   async compact(start: Uint8Array, end: Uint8Array): Promise<void> {
     const { log, checkpoint } = this.#deps;
     const { client, store, liveSnapshots } = this.#deps.state;

@@ -69,7 +69,7 @@ function assertNear(actual: number, expected: number, what = 'the value'): void 
   assert.ok(Math.abs(actual / expected - 1) < 0.1, `${what} is ${actual}, not ${expected}`);
 }
 
-for (const job of ['split', 'expiry', 'audit'] as const) {
+for (const job of ['backup', 'tombstones', 'audit'] as const) {
   const { priority } = backgroundJobs[job];
   test(`the share of ${priority} work follows the load`, async () => {
     const rig = new Rig();
@@ -92,7 +92,7 @@ test('the passes of many shards divide one share evenly', async () => {
 
 test('jobs stay within the total, by priority, and none starves', async () => {
   const rig = new Rig();
-  const jobs = ['split', 'copy', 'expiry', 'audit'] as const;
+  const jobs = ['backup', 'copy', 'tombstones', 'audit'] as const;
   for (const job of jobs) rig.work(rig.scheduler.begin(job));
   const shareOf = await rig.shares('busy');
   const claimOf = (job: BackgroundJob): number => jobShares.busy[backgroundJobs[job].priority];
@@ -138,11 +138,11 @@ test('passes share a rate, also when idle and overdue', async () => {
 test('a step that hangs or throws stops no other', async () => {
   const rig = new Rig();
   await rig.run('busy', 1);
-  const pass = rig.scheduler.begin('expiry');
+  const pass = rig.scheduler.begin('tombstones');
   void pass.step(() => new Promise(() => undefined));
   const failed = pass.step(() => Promise.reject(new RangeError())).catch((error) => error);
   rig.work(pass);
-  assertNear((await rig.shares('busy'))('expiry'), jobShares.busy.needed);
+  assertNear((await rig.shares('busy'))('tombstones'), jobShares.busy.needed);
   assert.instance(await failed, RangeError);
 });
 

@@ -134,8 +134,9 @@ function played(plan: Plan) {
   const deps = {
     places,
     rebuilt: () => heard.push('rebuilt'),
-    pace: async () => {
+    step: <T>(work: () => Promise<T>) => {
       pace.turns += 1;
+      return work();
     },
   };
   const run = async () => {

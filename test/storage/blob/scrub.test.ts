@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import { limits } from '../../../src/runtime/config/index.js';
 import { Scrub } from '../../../src/storage/blob/scrub.js';
 import type { ScrubNote } from '../../../src/storage/blob/scrub-note.js';
-import { ManualClock, memoryTimers } from '../../doubles/index.js';
+import { backgroundOn, ManualClock, memoryTimers } from '../../doubles/index.js';
 
 const blobs = [1, 2, 3, 4, 5, 6].map((n) => 2 ** 32 + n);
 const stripeBytes = 100_000;
@@ -32,6 +32,7 @@ function played({ note, damaged = [], liveBytes = 0 }: Plan = {}) {
     devices: { devices: [{ liveBytes }, { liveBytes }] },
     clock,
     timers: memoryTimers(clock),
+    background: backgroundOn({ clock, timers: memoryTimers(clock) }),
     scrubBytesPerSecond: stripeBytes,
     failed: ({ message }) => assert.unreachable(message),
   });

@@ -16,7 +16,7 @@ import {
   SharedSlab,
 } from '../../../src/storage/blob/index.js';
 import { allBlobs } from '../../../src/storage/blob/repair-watch.js';
-import { ManualClock, memoryTimers } from '../../doubles/index.js';
+import { backgroundOn, ManualClock, memoryTimers } from '../../doubles/index.js';
 import { listBlobs } from './catalog-twin.js';
 
 /** Values of 1+1 with the numbers 1 to `count`; fragment n lies on place n. */
@@ -74,6 +74,7 @@ function shardOf(count: number) {
     clock,
     timers: memoryTimers(clock),
     metrics: defineRepairMetrics(arena, '3'),
+    background: backgroundOn({ clock, timers: memoryTimers(clock) }),
     isBusy: () => false,
     listener: {},
     events,

@@ -6,7 +6,7 @@ import { EventLog } from '../../../src/runtime/events/index.js';
 import { loadKernel } from '../../../src/runtime/kernel/index.js';
 import { expiryKey } from '../../../src/storage/state/records/state-key.js';
 import { createExpiringCommitter } from '../../../src/store/core/expiring-committer.js';
-import { ManualClock, MemoryStores, memoryTimers } from '../../doubles/index.js';
+import { backgroundOn, ManualClock, MemoryStores, memoryTimers } from '../../doubles/index.js';
 import { LogInMemory } from './log-in-memory.js';
 
 test('a value whose write takes longer than it lives is deleted, too', async () => {
@@ -16,6 +16,7 @@ test('a value whose write takes longer than it lives is deleted, too', async () 
   const { committer, expiries } = createExpiringCommitter({
     backend: {
       expiryClock: clock,
+      background: backgroundOn({ clock, timers: memoryTimers(clock) }),
       timers: memoryTimers(clock),
       kernel: loadKernel(),
       events: new EventLog(clock),

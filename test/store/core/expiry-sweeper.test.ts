@@ -3,7 +3,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Expiry } from '../../../src/storage/state/index.js';
 import { ExpirySweeper, steadyMs, sweepKeysMax } from '../../../src/store/core/expiry-sweeper.js';
-import { ManualClock, memoryTimers } from '../../doubles/index.js';
+import { backgroundOn, ManualClock, memoryTimers } from '../../doubles/index.js';
 
 /** A list of expiries, and a sweeper over it. */
 class World {
@@ -15,9 +15,12 @@ class World {
   entriesRead = 0;
   failure: Error | null = null;
   readonly reported: unknown[] = [];
+  readonly background = backgroundOn({ clock: this.clock, timers: memoryTimers(this.clock) });
   readonly sweeper = new ExpirySweeper({
     clock: this.clock,
     timers: memoryTimers(this.clock),
+    background: this.background,
+    isOnCallerTime: false,
     whenApplied: async () => undefined,
     earliest: async (count) => {
       this.looks++;

@@ -22,6 +22,8 @@ export interface ComparedGroup {
   readonly group: number;
   readonly voters: readonly number[];
   readonly timers: Timers;
+  /** Whether the replicas should hash with the priority of an operator's request. */
+  isUrgent(): boolean;
   /** Rejects if the node does not answer in time. */
   ask(node: number, request: ComparisonRequest): Promise<unknown>;
   nextId(): number;
@@ -59,6 +61,10 @@ export class ComparisonPass {
 
   get hasDifferences(): boolean {
     return this.#differences.length > 0;
+  }
+
+  get isAtEnd(): boolean {
+    return this.#from === null;
   }
 
   /** Compares the next range. Returns false if none was left. */
@@ -119,7 +125,8 @@ export class ComparisonPass {
         const nodes = this.#present.filter((node) => !failures.has(node));
         return Promise.all(nodes.map((node) => this.#attempt(node, failures, work)));
       };
-      await atEach((node) => ask(node, { kind: 'expect', group, id, query }));
+      const isRequested = this.hasDifferences || this.#group.isUrgent();
+      await atEach((node) => ask(node, { kind: 'expect', group, id, query, isRequested }));
       this.#index = await this.#group.mark(id);
       await atEach(async (node) => {
         const digest = (await ask(node, { kind: 'digest', group, id })) as RangeDigest;

@@ -4,6 +4,7 @@
  */
 import { lacksComparisons } from '../../../network/session/index.js';
 import { votersOf } from '../../../protocols/consensus/index.js';
+import { type BackgroundPass, RateLimit } from '../../../runtime/background/index.js';
 import { harmless, isThemisError, SerialQueue, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { pause, within } from '../../../runtime/io/index.js';
@@ -43,6 +44,7 @@ export class ReplicaComparisons {
   /** By group: a difference that no rebuild repairs. */
   readonly #findings = new Map<number, string>();
   #demands = 0;
+  #dailyPass: BackgroundPass | null = null;
 
   constructor(node: NodeContext, peers: NodePeers) {
     this.#node = node;
@@ -65,7 +67,9 @@ export class ReplicaComparisons {
         const dueMs = this.#dueMs.get(group) ?? this.#firstDueMs;
         const isDue = environment.clock.monotonicMs() >= dueMs || digests?.isDue === true;
         if (!this.#leads(group)) this.#forget(group);
-        else if (isDue) await this.#passes.take(() => this.#daily(group, digests?.isDue === true));
+        else if (isDue && this.#hasPeers(group)) {
+          await this.#passes.take(() => this.#daily(group, digests?.isDue === true));
+        }
       }
     });
   }
@@ -90,7 +94,9 @@ export class ReplicaComparisons {
       throw new ThemisError('THEMIS_UNAVAILABLE', 'Its state is not open, or is being rebuilt.');
     }
     if (request.kind === 'digest') return host.digests.digest(request.id);
-    if (request.kind === 'expect') host.digests.expect(request.id, request.query);
+    if (request.kind === 'expect') {
+      host.digests.expect(request.id, request.query, request.isRequested);
+    }
     if (request.kind === 'rebuild') host.node.stateDiverged(group, request.index);
     return null;
   }
@@ -122,13 +128,14 @@ export class ReplicaComparisons {
   async #demanded(group: number): Promise<ShardComparison> {
     if (!this.#leads(group)) throw notLeader(null);
     this.#demands++;
-    const run = () => this.#run(group, this.#newProgress(), async () => undefined);
+    this.#dailyPass?.end();
+    const run = () => this.#run(group, this.#newProgress(), null);
     return this.#passes.take(run).finally(() => this.#demands--);
   }
 
   /** `isEarly` begins a pass although the last one is recent. */
   async #daily(group: number, isEarly: boolean): Promise<void> {
-    const { clock, timers } = this.#node.environment;
+    const { clock } = this.#node.environment;
     this.#dueIn(group, limits.comparisonDelayMs);
     const stored = await this.#node.store().get(progressKey(group));
     const last = JSON.parse(stored?.toString() ?? 'null') as PassProgress | null;
@@ -137,26 +144,52 @@ export class ReplicaComparisons {
     const isRecent = Math.abs(ageMs) < limits.comparisonIntervalMs;
     if (last?.agreedUpTo === null && isRecent && !isEarly) return;
     const progress = last !== null && last.agreedUpTo !== null ? last : this.#newProgress();
-    await this.#run(group, progress, async (stepMs) => {
-      await pause(timers, Math.ceil(stepMs * limits.comparisonPauseFactor));
-      if (this.#demands === 0) return;
-      throw new ThemisError('THEMIS_ABORTED', 'A demanded comparison goes first.');
-    });
+    this.#dailyPass = this.#beginDaily(group, progress);
+    await this.#run(group, progress, this.#dailyPass);
   }
 
+  /** The groups that a node leads are compared in turn, so each gets a part of the day's rest. */
+  #beginDaily(group: number, { beganMs }: PassProgress): BackgroundPass {
+    const { startedEngine: engine, environment } = this.#node;
+    if (engine === null || !this.#leads(group)) throw notLeader(null);
+    const leftMs = limits.comparisonIntervalMs - Math.abs(environment.clock.wallMs() - beganMs);
+    const led = engine.node.hosts.filter((host) => this.#leads(host.group));
+    const pass: BackgroundPass = engine.background.begin('comparison', {
+      passMs: Math.max(leftMs, limits.comparisonRepeatMs) / led.length,
+      rate: new RateLimit(() => (pass.isLate ? Infinity : limits.comparisonBytesPerSecond)),
+    });
+    return pass;
+  }
+
+  /** The thread that hashes is charged for a range (range-digests.ts); the leader only waits. */
+  async #rest(daily: BackgroundPass): Promise<void> {
+    if (this.#demands > 0) daily.end();
+    await daily.rest(limits.comparisonStepBytes);
+    if (daily.isEnded) throw new ThemisError('THEMIS_ABORTED', 'A demanded comparison goes first.');
+  }
+
+  /** The part of a group's bytes that lies before a key in hexadecimal. */
+  async #partBefore(group: number, key: string | null): Promise<number> {
+    const space = this.#node.startedEngine?.node.hosts[group]?.replica?.store.space;
+    if (key === null || space === undefined) return 1;
+    return space.partBefore(Buffer.from(key, 'hex'));
+  }
+
+  /** `daily` is null for a demanded pass. */
   async #run(
     group: number,
     { beganMs, agreedUpTo }: PassProgress,
-    rest: (stepMs: number) => Promise<void>,
+    daily: BackgroundPass | null,
   ): Promise<ShardComparison> {
     const { clock } = this.#node.environment;
-    const pass = new ComparisonPass(this.#compared(group), agreedUpTo ?? '');
+    const pass = new ComparisonPass(this.#compared(group, daily), agreedUpTo ?? '');
     let savedMs = clock.monotonicMs();
-    for (let fromMs = savedMs; await pass.step(); fromMs = clock.monotonicMs()) {
+    while (await pass.step()) {
       // A wrong replica serves until the pass ends, so the rest of it does not pause.
-      if (!pass.hasDifferences) await rest(clock.monotonicMs() - fromMs);
+      if (daily !== null && !pass.hasDifferences && !pass.isAtEnd) await this.#rest(daily);
       if (clock.monotonicMs() - savedMs < limits.comparisonSaveMs) continue;
       await this.#save(group, { beganMs, agreedUpTo: pass.agreedUpTo });
+      if (daily !== null) daily.progress = await this.#partBefore(group, pass.agreedUpTo);
       savedMs = clock.monotonicMs();
     }
     await this.#save(group, { beganMs, agreedUpTo: pass.agreedUpTo });
@@ -168,7 +201,7 @@ export class ReplicaComparisons {
   }
 
   /** Throws THEMIS_NOT_LEADER. */
-  #compared(group: number): ComparedGroup {
+  #compared(group: number, daily: BackgroundPass | null): ComparedGroup {
     const { startedEngine: engine, environment } = this.#node;
     const { timers } = environment;
     const host = engine?.node.hosts[group];
@@ -182,6 +215,7 @@ export class ReplicaComparisons {
     return {
       group,
       timers,
+      isUrgent: () => daily === null || daily.isLate,
       voters: votersOf(membership).map(({ node }) => node),
       ask: (node, request) => within(timers, limits.leaderWaitMs, this.#ask(node, request), late),
       nextId: () => (replica.nextIndex % (2 ** 32 - 1)) + 1,
@@ -248,6 +282,11 @@ export class ReplicaComparisons {
   #leads(group: number): boolean {
     const { startedEngine: engine, record } = this.#node;
     return engine !== null && engine.node.hosts[group]?.leader === record.membership.self.node;
+  }
+
+  #hasPeers(group: number): boolean {
+    const replica = this.#node.startedEngine?.running?.replica(group);
+    return replica !== undefined && votersOf(replica.membership).length > 1;
   }
 
   #dueIn(group: number, delayMs: number): void {

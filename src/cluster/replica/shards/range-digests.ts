@@ -1,5 +1,6 @@
 /** A replica's part in a comparison (comparison-pass.ts): it hashes a range at a mark of the log. */
 import { type EntryBlock, markIn, rangeMark, splitAt } from '../../../protocols/consensus/index.js';
+import type { BackgroundPass } from '../../../runtime/background/index.js';
 import {
   Deferred,
   isThemisError,
@@ -23,6 +24,7 @@ export class RangeDigests {
   query: DigestQuery | null = null;
   #expected: { readonly id: number; readonly digest: Deferred<RangeDigest | ThemisError> } | null =
     null;
+  #pass: BackgroundPass | null = null;
   #running: Promise<void> | null = null;
   /** Bytes of log when a comparison last reached the end of the keys. */
   #comparedAtBytes = 0;
@@ -41,7 +43,15 @@ export class RangeDigests {
     return log.takenBytes - this.#comparedAtBytes >= interval;
   }
 
-  expect(id: number, query: DigestQuery): void {
+  expect(id: number, query: DigestQuery, isRequested = false): void {
+    const { backend } = this.#deps;
+    // The leader no longer awaits the previous range.
+    this.#pass?.end();
+    this.#pass = backend.background.begin('comparison', {
+      isRequested,
+      passMs: limits.comparisonDigestMs,
+      isBlocking: () => backend.computeQueued() > 0,
+    });
     this.#expected?.digest.resolve(missed());
     this.query = query;
     this.#expected = { id, digest: new Deferred() };
@@ -87,17 +97,21 @@ export class RangeDigests {
   async close(): Promise<void> {
     this.#expected?.digest.resolve(missed());
     this.query = null;
+    this.#pass?.end();
     await this.#running;
   }
 
   /** Never rejects. */
   async #hash(mark: number, query: DigestQuery): Promise<RangeDigest | ThemisError> {
     const { backend, setting, log, state, stateFailed } = this.#deps;
+    const pass = must(this.#pass, 'a mark was expected');
     const held = new HeldState(state, backend.timers);
     const read = { ...query, statePath: stateDirectory(setting.directory), begun: held.begun };
     try {
       await state.whenApplied(mark);
-      const digest = await backend.compute('digest-range', { ...read, ...setting });
+      const digest = await pass.inThread((throttle) =>
+        backend.compute('digest-range', { ...read, ...setting, throttle }),
+      );
       if (digest.next === null) this.#comparedAtBytes = log.takenBytes;
       return digest;
     } catch (error) {

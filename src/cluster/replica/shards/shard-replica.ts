@@ -10,11 +10,13 @@ import {
   type WriteSessionTable,
 } from '../../../protocols/consensus/index.js';
 import type { SlotMap } from '../../../protocols/metadata/index.js';
+import { groupOf } from '../../../protocols/metadata/index.js';
 import {
   type Participant,
   recordKeys,
   type TransactionPeer,
 } from '../../../protocols/transaction/index.js';
+import type { RateLimit } from '../../../runtime/background/index.js';
 import type { ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { pause } from '../../../runtime/io/index.js';
@@ -44,7 +46,6 @@ import {
   type WriteSessionPosition,
 } from '../../../store/contract/index.js';
 import {
-  type AuditPace,
   BlobCatalog,
   type Checkpoint,
   type OperationKind,
@@ -75,7 +76,7 @@ export interface HostedDeps
   /** Shared by all replicas of the node. */
   readonly values: ClusterValues;
   readonly memory: NodeMemory;
-  readonly auditPace: AuditPace | null;
+  readonly auditRate: RateLimit | null;
   readonly commandBytesMax: number;
   readonly blockBytesMax: number;
   readonly snapshotLogBytes: number;
@@ -131,6 +132,7 @@ export class ShardReplica implements StoreReplica {
   /** The applied index at which the doubts end; 0 once they have. */
   #wholeFrom: number;
   #isClosed = false;
+  #wasInSlotMap = false;
 
   constructor(deps: ShardReplicaDeps) {
     const { backend, node, group, metrics, state, opened, blockBytesMax } = deps;
@@ -165,7 +167,7 @@ export class ShardReplica implements StoreReplica {
       backend,
       state,
       opened,
-      pace: deps.auditPace,
+      rate: deps.auditRate,
       checkpoint: this.checkpoint,
       stateDamaged: stateFailed,
     });
@@ -346,8 +348,17 @@ export class ShardReplica implements StoreReplica {
 
   committed(blocks: readonly EntryBlock[], index: number): void {
     const { snapshots, digests } = this;
+    // A follower serves no calls, but those of its leader wait for it.
+    if (!this.isServing && this.#hasSlots) this.#deps.backend.background.load.observe(0, 1);
     if (digests.query === null) snapshots.committed(blocks, index);
     else digests.committed(blocks, index, (...part) => snapshots.committed(...part));
+  }
+
+  /** False for the metadata shard, and for the new shard of a split while it is being filled. */
+  get #hasSlots(): boolean {
+    const { slots, group } = this.#deps;
+    this.#wasInSlotMap ||= slots()?.shards.some((shard) => groupOf(shard) === group) === true;
+    return this.#wasInSlotMap;
   }
 
   roleChanged(role: GroupRole): void {
@@ -523,6 +534,7 @@ export class ShardReplica implements StoreReplica {
       fence: () => ({ group, ballot: this.log.ballot }),
       clock: backend.clock,
       timers: backend.timers,
+      background: backend.background,
       events: backend.events,
       metrics: metrics.repair,
       isWhole: () => this.territory.isWhole,

@@ -40,6 +40,7 @@ export class ClusterFragmentHosts implements FragmentHosts {
   /** Repair shares the memory of reads, and a node may lead many shards. */
   readonly valuesAtOnce = 1;
   readonly stripesAtOnce = 1;
+  readonly isSlabShared = true;
   readonly #deps: ClusterFragmentHostsDeps;
   /** Nodes whose device refused the last fragment; the next attempt prefers others. */
   readonly #refusing = new Set<number>();

@@ -6,6 +6,8 @@
  * A node need not have a replica of a fragment's shard, so it scrubs in the order of its index, not
  * of a catalog. Positions in the index do not survive a restart.
  */
+
+import type { BackgroundScheduler } from '../../../runtime/background/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { EventLog } from '../../../runtime/events/index.js';
 import { pause, type TimerHandle, type Timing } from '../../../runtime/io/index.js';
@@ -19,6 +21,7 @@ export interface FragmentUpkeepDeps extends Timing {
   readonly unnamed: (values: readonly number[]) => Promise<readonly number[]>;
   readonly metrics: RepairMetrics;
   readonly events: EventLog;
+  readonly background: BackgroundScheduler;
   readonly scrubBytesPerSecond: number;
 }
 
@@ -114,12 +117,16 @@ export class FragmentUpkeep {
 
   /** Visits the value of each fragment, with a function that deletes the fragment. */
   async #visitAll(visit: (value: number, remove: () => void) => void): Promise<void> {
-    const { fragments, timers } = this.#deps;
+    const { fragments, timers, background } = this.#deps;
     const devices: DeviceSet | null = fragments.opened;
+    const pass = background.begin('survey');
     for (let cursor: number | null = 0; cursor !== null && devices !== null; ) {
-      cursor = devices.visit(cursor, limits.garbageStepEntries, (name, place) => {
-        visit(name.blob, () => devices.forgetFragment(name, place));
-      });
+      const from: number = cursor;
+      cursor = await pass.step(() =>
+        devices.visit(from, limits.garbageStepEntries, (name, place) => {
+          visit(name.blob, () => devices.forgetFragment(name, place));
+        }),
+      );
       // Yields to the event loop.
       if (cursor !== null) await pause(timers, 0);
     }

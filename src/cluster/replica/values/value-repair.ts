@@ -4,6 +4,7 @@
  */
 
 import type { ValueRisk } from '../../../protocols/metadata/index.js';
+import type { BackgroundScheduler } from '../../../runtime/background/index.js';
 import { isLeaderLost } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { EventRecorder } from '../../../runtime/events/index.js';
@@ -35,6 +36,7 @@ export interface ValueRepairDeps extends Timing {
   /** Resolves when the catalog has everything that is committed now. */
   readonly applied: () => Promise<void>;
   readonly values: ClusterValues;
+  readonly background: BackgroundScheduler;
   readonly kernel: Kernel;
   /** The current leadership; ballot 0 while another replica leads. */
   readonly fence: () => RepairFence;
@@ -161,7 +163,8 @@ export class ValueRepair {
     // The value of the last step may have been deleted.
     const first = blob === value ? stripes : 0;
     const end = Math.min(first + limits.verifiedStripesMax, count);
-    const bytes = await this.#deps.values.verify(manifest, first, end);
+    const pass = this.#deps.background.begin('scrub', { isRequested: true });
+    const bytes = await pass.step(() => this.#deps.values.verify(manifest, first, end));
     return { bytes, next: end < count ? { after, value: blob, stripes: end } : null };
   }
 }

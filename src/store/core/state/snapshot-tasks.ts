@@ -5,6 +5,8 @@
  *           where there is no addon or no hard links
  *   links   the state's own tables (linked-snapshot.ts): of a large state
  */
+
+import { restsOf, type ThreadThrottle } from '../../../runtime/background/index.js';
 import { codeOf, messageOf, ThemisError } from '../../../runtime/base/index.js';
 import { bodyOf } from '../../../runtime/codec/index.js';
 import { limits } from '../../../runtime/config/index.js';
@@ -70,6 +72,8 @@ export interface StateRead extends SnapshotOwner {
   readonly begun?: Int32Array;
   /** Its first word is set to 1 when the store closes; a long task then throws THEMIS_CLOSED. */
   readonly stop?: Int32Array;
+  /** Absent: the task does not rest. */
+  readonly throttle?: ThreadThrottle;
 }
 
 export interface SnapshotOrder extends StateRead {
@@ -189,15 +193,19 @@ function kindFor(statePath: string, { fileSystem, kernel }: SnapshotFolderDeps):
 }
 
 export async function readingState<T>(
-  { statePath, begun, stop }: Omit<StateRead, keyof SnapshotOwner>,
+  { statePath, begun, stop, throttle }: Omit<StateRead, keyof SnapshotOwner>,
   { stores }: StateReadDeps,
   read: (store: KeyValueStore, hooks: { begun(): void; check(): void }) => Promise<T>,
 ): Promise<T> {
   const store = await stores.open(statePath);
+  const rest = restsOf(throttle);
   try {
     return await read(store, {
       begun: () => void (begun && Atomics.store(begun, 0, 1)),
-      check: () => checkStop(stop),
+      check: () => {
+        rest();
+        checkStop(stop);
+      },
     });
   } finally {
     await store.close();

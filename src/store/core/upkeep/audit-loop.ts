@@ -1,45 +1,39 @@
-/** Runs the steps of a background audit, pass after pass, at a limited rate. */
+/** Runs the steps of a background job over a state's files, pass after pass. */
+import type {
+  BackgroundJob,
+  BackgroundPass,
+  RateLimit,
+} from '../../../runtime/background/index.js';
 import { messageOf } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import type { Clock, TimerHandle, Timers } from '../../../runtime/io/index.js';
-
-/** Limits the combined read rate of all audits of a store or node. */
-export class AuditPace {
-  readonly #clock: Clock;
-  readonly #bytesPerMs: number;
-  #freeAtMs = 0;
-
-  constructor(clock: Clock, bytesPerSecond: number) {
-    this.#clock = clock;
-    this.#bytesPerMs = bytesPerSecond / 1000;
-  }
-
-  /** Milliseconds until the rate allows the next read. */
-  get waitMs(): number {
-    return Math.max(0, Math.ceil(this.#freeAtMs - this.#clock.monotonicMs()));
-  }
-
-  /** `bytes` is negative to refund bytes that were reserved and not read. */
-  spend(bytes: number): void {
-    this.#freeAtMs = Math.max(this.#freeAtMs, this.#clock.monotonicMs()) + bytes / this.#bytesPerMs;
-  }
-}
+import type { TimerHandle } from '../../../runtime/io/index.js';
+import type { Backend } from '../backend/backend.js';
 
 export interface AuditLoopDeps {
-  readonly backend: { readonly timers: Timers };
-  /** Null where there is no background audit: without the addon, and in a read-only store. */
-  readonly pace: AuditPace | null;
+  readonly backend: Pick<Backend, 'timers' | 'background'>;
+  /**
+   * Shared by all loops of a store or node. Null where none runs: without the addon, and in a
+   * read-only store.
+   */
+  readonly rate: RateLimit | null;
 }
 
 export interface AuditLoopStep {
   readonly bytes: number;
   readonly endsPass: boolean;
+  /** See BackgroundPass. */
+  readonly progress?: number;
   /** The pause after a pass. Default limits.scrubPauseMs. */
   readonly pauseMs?: number;
 }
 
-/** Reads about one table's size. */
-type AuditWork = () => Promise<AuditLoopStep>;
+interface AuditWork {
+  readonly job: BackgroundJob;
+  readonly firstDelayMs: number;
+  /** Reserved before each step, so that the other loops wait. */
+  readonly stepBytes: number;
+  readonly step: () => Promise<AuditLoopStep>;
+}
 
 /** Delay after a failed step, for example on an unmounted disk. */
 const retryMs = 60_000;
@@ -47,15 +41,16 @@ const retryMs = 60_000;
 /** Invariant: one step runs at a time. */
 export class AuditLoop {
   readonly #deps: AuditLoopDeps;
-  readonly #step: AuditWork;
+  readonly #work: AuditWork;
   #timer: TimerHandle | null = null;
+  #pass: BackgroundPass | null = null;
   #isClosed = false;
   #failure: string | null = null;
 
-  constructor(deps: AuditLoopDeps, firstDelayMs: number, step: AuditWork) {
+  constructor(deps: AuditLoopDeps, work: AuditWork) {
     this.#deps = deps;
-    this.#step = step;
-    this.#schedule(firstDelayMs);
+    this.#work = work;
+    this.#schedule(work.firstDelayMs);
   }
 
   get isClosed(): boolean {
@@ -71,28 +66,35 @@ export class AuditLoop {
   close(): void {
     this.#isClosed = true;
     this.#timer?.cancel();
+    this.#pass?.end();
   }
 
+  /** Each step follows a timer, so that a pass does not keep the process alive. */
   #schedule(delayMs: number): void {
-    const { backend, pace } = this.#deps;
-    if (pace === null || this.#isClosed) return;
+    const { backend, rate } = this.#deps;
+    if (rate === null || this.#isClosed) return;
     this.#timer = backend.timers.after(delayMs, () => {
-      if (pace.waitMs > 0) this.#schedule(pace.waitMs);
-      else void this.#run(pace).then((nextMs) => this.#schedule(nextMs));
+      this.#pass ??= backend.background.begin(this.#work.job, { rate });
+      void this.#run(this.#pass).then((nextMs) => this.#schedule(nextMs));
     });
   }
 
   /** Returns the time until the next step; never rejects. */
-  async #run(pace: AuditPace): Promise<number> {
-    // Reserve the bytes before the read, so that the other audits of a store or node wait.
-    pace.spend(limits.stateFileBytes);
+  async #run(pass: BackgroundPass): Promise<number> {
+    const { step, stepBytes } = this.#work;
     try {
-      const { bytes, endsPass, pauseMs = limits.scrubPauseMs } = await this.#step();
-      pace.spend(bytes - limits.stateFileBytes);
+      const done = await pass.step(async () => {
+        const result = await step();
+        pass.spend(result.bytes - stepBytes);
+        return result;
+      }, stepBytes);
       this.#failure = null;
-      return endsPass ? pauseMs : pace.waitMs;
+      pass.progress = done.progress ?? 0;
+      if (!done.endsPass) return 0;
+      this.#pass = null;
+      return done.pauseMs ?? limits.scrubPauseMs;
     } catch (error) {
-      this.#failure = messageOf(error);
+      if (!this.#isClosed) this.#failure = messageOf(error);
       return retryMs;
     }
   }

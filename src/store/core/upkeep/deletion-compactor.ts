@@ -18,7 +18,12 @@ export class DeletionCompactor {
 
   constructor(deps: DeletionCompactorDeps) {
     this.#deps = deps;
-    this.#loop = new AuditLoop(deps, limits.deletionPauseMs, () => this.#step());
+    this.#loop = new AuditLoop(deps, {
+      job: 'tombstones',
+      firstDelayMs: limits.deletionPauseMs,
+      stepBytes: limits.stateFileBytes,
+      step: () => this.#step(),
+    });
   }
 
   /** Does not wait for a running step; closing the state does. */

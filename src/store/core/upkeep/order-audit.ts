@@ -30,7 +30,12 @@ export class OrderAudit {
 
   constructor(deps: OrderAuditDeps) {
     this.#deps = deps;
-    this.#loop = new AuditLoop(deps, limits.auditDelayMs, () => this.#step());
+    this.#loop = new AuditLoop(deps, {
+      job: 'audit',
+      firstDelayMs: limits.auditDelayMs,
+      stepBytes: limits.orderStepBytes,
+      step: () => this.#step(),
+    });
   }
 
   /** Sentences for health(). */
@@ -51,7 +56,7 @@ export class OrderAudit {
 
   async #step(): Promise<{ readonly bytes: number; readonly endsPass: boolean }> {
     try {
-      const step = await this.#deps.state.store.tables?.checkOrder(limits.stateFileBytes);
+      const step = await this.#deps.state.store.tables?.checkOrder(limits.orderStepBytes);
       if (step === undefined) return { bytes: limits.stateFileBytes, endsPass: false };
       if (step.fixed !== null) this.#report(step.fixed);
       return step;

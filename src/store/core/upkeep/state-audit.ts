@@ -9,7 +9,7 @@ import { limits } from '../../../runtime/config/index.js';
 import type { TimerHandle } from '../../../runtime/io/index.js';
 import type { AuditProgress } from '../../contract/index.js';
 import type { AuditFinding, AuditPosition, TableFault } from '../state/audit-step.js';
-import { AuditLoop } from './audit-loop.js';
+import { AuditLoop, type AuditLoopStep } from './audit-loop.js';
 import type { Checkpoint } from './checkpoint.js';
 import { DeletionCompactor } from './deletion-compactor.js';
 import { OrderAudit, type OrderAuditDeps } from './order-audit.js';
@@ -46,10 +46,14 @@ export class StateAudit {
     const { repairs = 0, unreadBytes = 0 } = deps.opened;
     this.#deps = deps;
     this.#repairs = repairs;
-    const isRunning = unreadBytes > 0 && deps.pace !== null;
+    const isRunning = unreadBytes > 0 && deps.rate !== null;
     this.#progress = { isRunning, checkedBytes: 0, totalBytes: unreadBytes };
-    const delayMs = isRunning ? limits.auditDelayMs : limits.scrubPauseMs;
-    this.#loop = new AuditLoop(deps, delayMs, () => this.#step());
+    this.#loop = new AuditLoop(deps, {
+      job: 'audit',
+      firstDelayMs: isRunning ? limits.auditDelayMs : limits.scrubPauseMs,
+      stepBytes: limits.stateFileBytes,
+      step: () => this.#step(),
+    });
     this.#order = new OrderAudit(deps);
     this.#deletions = new DeletionCompactor(deps);
     deps.checkpoint.conditions.onChange = () => this.#protectLater(limits.repairRetryMsMin);
@@ -116,7 +120,7 @@ export class StateAudit {
     });
   }
 
-  async #step(): Promise<{ readonly bytes: number; readonly endsPass: boolean }> {
+  async #step(): Promise<AuditLoopStep> {
     const { backend, state, checkpoint, segmentBytes } = this.#deps;
     const done = await checkpoint.alone(() => {
       const step = { statePath: state.path, segmentBytes, position: this.#position };
@@ -130,7 +134,11 @@ export class StateAudit {
       totalBytes,
     };
     if (!this.#loop.isClosed) this.#act(done.findings);
-    return { bytes, endsPass: position === null };
+    return {
+      bytes,
+      endsPass: position === null,
+      progress: 1 - leftBytes / Math.max(1, totalBytes),
+    };
   }
 
   #act(findings: readonly AuditFinding[]): void {

@@ -315,16 +315,18 @@ test('the daily pass rests between its steps, and a restart resumes it', async (
   const trial = await Trial.filled(12_000, 'v'.repeat(1_500));
   const { clock } = world;
   const reads: { key: string; atMs: number }[] = [];
-  const pageMs = 500;
+  // The keys of a step of 8 MiB, in pages of 128.
+  const pagesOfStep = 44;
   trial.disk.stores.read = (path, [key = []]) => {
     if (path !== stateOf(1)) return;
     reads.push({ key: Buffer.from(key).toString(), atMs: clock.monotonicMs() });
-    clock.advance(pageMs);
+    // The first step lasts until its position is due to be saved.
+    if (reads.length < pagesOfStep) clock.advance(limits.comparisonSaveMs / pagesOfStep);
   };
-  // A step of 8 MiB has six pages.
-  while (reads.length <= 6) await world.idle(1_000);
-  const [lastPage, secondStep] = reads.slice(5);
-  assert.ok(lastPage && secondStep && secondStep.atMs - lastPage.atMs > 3 * 6 * pageMs);
+  while (reads.length <= pagesOfStep) await world.idle(100);
+  const [lastPage, secondStep] = reads.slice(pagesOfStep - 1);
+  const restMs = (1_000 * limits.comparisonStepBytes) / limits.comparisonBytesPerSecond;
+  assert.ok(lastPage && secondStep && secondStep.atMs - lastPage.atMs >= restMs - 1);
   await trial.reopen();
   reads.length = 0;
   while ((await trial.passes('equal')) === 0) await world.idle(1_000);

@@ -52,7 +52,7 @@ function clusterWith(second: Partial<FragmentNode> = {}, parity = 1) {
   });
   const repair = async (): Promise<void> => {
     const [value] = await places.locate([{ manifest: decodeManifest(kernel, encoded), encoded }]);
-    const deps = { places, pace: async () => undefined, rebuilt: () => undefined };
+    const deps = { places, step: <T>(work: () => Promise<T>) => work(), rebuilt: () => undefined };
     await repairStripes(deps, must(value, 'it is located'), [0]);
   };
   return { places, calls, run: () => repair().then(() => 'ok', codeOf) };

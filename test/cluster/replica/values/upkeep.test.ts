@@ -18,6 +18,7 @@ import {
 import { MetricsArena } from '../../../../src/runtime/telemetry/index.js';
 import { defineRepairMetrics } from '../../../../src/storage/blob/index.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../api/database/cluster-world.js';
+import { backgroundOn } from '../../../doubles/index.js';
 
 const release = holdProcess();
 test.after(release);
@@ -41,6 +42,7 @@ function upkeepOf(store: ClusterStore, fragments: LocalFragments, clock: Clock):
     events: new EventLog(clock),
     timers: nodeTimers(),
     metrics: defineRepairMetrics(new MetricsArena(), 'test'),
+    background: backgroundOn({ clock, timers: nodeTimers() }),
     scrubBytesPerSecond: MiB,
   });
 }
