@@ -256,6 +256,7 @@ export function nightlySuites(histories: string | undefined): Suite[] {
     { name: 'whole-chaos', parts: playedScenarios.map((one) => chaosPart('whole-chaos', one, [])) },
     { name: 'operations', parts: operationParts(), needs: [needs.prometheus] },
     single('archive', 120, ['store/backup/archive/on-nodes.js'], uvuHeavy),
+    single('archive-load', 150, ['store/backup/archive/under-load.js'], heavy),
     single('bench', 180, ['bench/long-suites.js'], uvuHeavy, { uses: [etcd, h2load] }),
     single('fuzz', 120, ['network/rpc/bare-server.test.js'], fuzz),
     single('scale', 240, ['simulation/nodes/scale.js'], scale),

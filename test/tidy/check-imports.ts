@@ -124,6 +124,7 @@ export function checkDeadFiles(tree: Tree): string[] {
     'test/crash/full-cluster.ts',
     'test/histories.ts',
     'test/store/backup/archive/on-nodes.ts',
+    'test/store/backup/archive/under-load.ts',
     'test/release/main.ts',
     'test/simulation/main.ts',
     'test/simulation/nodes/counts.ts',

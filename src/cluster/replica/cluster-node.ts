@@ -46,6 +46,7 @@ import {
   logRepair,
   stateDirectory,
 } from '../../store/core/index.js';
+import type { WriteThrottle } from '../../store/writes/index.js';
 import { markDiverged } from './last-copy.js';
 import { endsAfter, type LogEnd, unknownEnd, writeLogEnds } from './log-ends.js';
 import { blockBytesMaxOf, keptBytesMaxOf, segmentLimitsOf } from './log-limits.js';
@@ -79,6 +80,8 @@ export interface ClusterNodeDeps {
   readonly reserveBytes?: number | undefined;
   /** Absent: the disks of other nodes count as having room. */
   readonly disks?: PeerDisks | undefined;
+  /** Present at a node with an archive. */
+  readonly throttle?: WriteThrottle | undefined;
   /** Election timeouts for this network. Default: consensusTiming. */
   readonly timing?: ConsensusTiming | undefined;
   /** The shards of the cluster, for transactions over several. */

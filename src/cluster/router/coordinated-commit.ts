@@ -24,6 +24,7 @@ import {
   type ShardService,
   type TransactionCommit,
 } from '../../store/contract/index.js';
+import { throttledBytes, type WriteLimits } from '../../store/writes/index.js';
 import { commitAtOneLeader, type NodeCommitDeps, type NumberedPart } from './one-round-commit.js';
 import type { Route } from './shard-route.js';
 
@@ -35,12 +36,40 @@ const unchecked: WriteCheck = { check: () => undefined };
 export function coordinate(
   transaction: TransactionCommit,
   deps: NodeCommitDeps,
+  writeLimits?: WriteLimits,
+): Promise<ThemisError | null> {
+  const { parts } = transaction;
+  const [first, second] = parts;
+  const commit = () => coordinateNow(transaction, deps);
+  if (writeLimits === undefined || first === undefined) return commit();
+  const bytes = parts.reduce((sum, { operations }) => sum + throttledBytes(operations), 0);
+  if (second === undefined || bytes < limits.archiveLargeWriteBytes) {
+    return writeLimits.throttle.delayAnswer(bytes, commit());
+  }
+  // A follower refuses at once, so that the commit waits at one node only.
+  ownReplica(first.shard, deps.routeTo).transactionShard();
+  return writeLimits.commits.run(bytes, commit).catch(asRefusal);
+}
+
+function ownReplica(shard: number, routeTo: RouteTo): ShardService {
+  const own = routeTo(shard).leader.services.find(({ isRemote }) => !isRemote);
+  if (own === undefined) throw notLeader(null);
+  return own;
+}
+
+function asRefusal(error: unknown): ThemisError {
+  if (isThemisError(error)) return error;
+  throw error;
+}
+
+function coordinateNow(
+  transaction: TransactionCommit,
+  deps: NodeCommitDeps,
 ): Promise<ThemisError | null> {
   const { routeTo } = deps;
   const [first, second] = transaction.parts;
   if (first === undefined) return Promise.resolve(null);
-  const home = routeTo(first.shard).leader.services.find(({ isRemote }) => !isRemote);
-  if (home === undefined) throw notLeader(null);
+  const home = ownReplica(first.shard, routeTo);
   // Throws unless this replica leads.
   const { ballot, participant } = home.transactionShard();
   if (ballot !== (transaction.ballot ?? ballot)) return Promise.resolve(notLeader(null));
@@ -48,13 +77,7 @@ export function coordinate(
   const isStaged = second !== undefined && transaction.deadlines === undefined && !graceMs;
   const inOneRound = isStaged ? commitAtOneLeader(transaction, deps) : null;
   const commit = inOneRound ?? commitAtHome(withDeadlines(transaction), home, deps, graceMs);
-  return (graceMs ? participant.grace.observe(commit) : commit).then(
-    () => null,
-    (error: unknown) => {
-      if (isThemisError(error)) return error;
-      throw error;
-    },
-  );
+  return (graceMs ? participant.grace.observe(commit) : commit).then(() => null, asRefusal);
 }
 
 function weightOfPart({ operations, reads }: NumberedPart): number {

@@ -50,6 +50,7 @@ import {
   type StreamExpiry,
   type StreamSource,
   type WriteHooks,
+  type WriteLimits,
   type WriteOperation,
 } from '../../store/writes/index.js';
 import { coordinate, timedCommit } from './coordinated-commit.js';
@@ -91,6 +92,8 @@ export interface RoutedStoreDeps extends RouteDeps {
   readonly commitCalls?: CallMeter;
   /** At a node: see NodeCommitDeps. */
   readonly isEarlier?: (node: number) => boolean;
+  /** At a node with an archive. */
+  readonly writeLimits?: WriteLimits | undefined;
   readonly inlineBytesMax?: number | undefined;
   readonly conflicted?: () => void;
 }
@@ -129,9 +132,9 @@ export class RoutedStore implements DataStore {
   readonly coordinator: NodeCoordinator = {
     cut: (range) => this.#cuts.take(range),
     commit: async (transaction) => {
-      const { isEarlier = () => false, timers } = this.#deps;
+      const { isEarlier = () => false, timers, writeLimits } = this.#deps;
       const commit = () =>
-        coordinate(transaction, { routeTo: this.#shards.routeTo, isEarlier, timers });
+        coordinate(transaction, { routeTo: this.#shards.routeTo, isEarlier, timers }, writeLimits);
       const timed = () => timedCommit(this.#deps.commitCalls, transaction, commit);
       return this.#recentCommits.once(transaction.name, timed);
     },

@@ -43,6 +43,7 @@ export class RemoteNode {
   readonly takeSnapshot = callOf(this.#answered, methods.takeSnapshot);
   readonly compareReplicas = callOf(this.#answered, methods.compareReplicas);
   readonly comparisonRequest = callOf(this.#answered, methods.comparisonRequest);
+  readonly archiveProgress = callOf(this.#answered, methods.archiveProgress);
   readonly countSagas = callOf(this.#answered, methods.countSagas);
   readonly countGivenUp = callOf(this.#answered, methods.countGivenUp);
 

@@ -21,6 +21,7 @@ import {
   type Observable,
 } from '../../runtime/slo/index.js';
 import type {
+  ArchiveProgress,
   ComparisonRequest,
   NodeCoordinator,
   NodeReport,
@@ -63,6 +64,7 @@ export interface ServedNodeDeps extends Pick<Runtime, 'timers' | 'hold'> {
   /** Absent: no node drains. */
   readonly drains?: Drains;
   readonly report: () => NodeReport | Promise<NodeReport>;
+  readonly archiveProgress?: () => ArchiveProgress | null;
   readonly comparisons: () => {
     compare(shard: number | null): Promise<ShardComparison[]>;
     answer(request: ComparisonRequest): Promise<unknown>;
@@ -198,6 +200,7 @@ export class ServedNode {
     };
     return handlersOf({
       report: () => deps.report(),
+      archiveProgress: () => deps.archiveProgress?.() ?? null,
       events: (query) => selectEvents(deps.events?.all ?? [], checkEventQuery({ ...query })),
       wallClock: () => (deps.clock ?? nodeClock()).wallMs(),
       takeSnapshot: () => audited('takeSnapshot', () => deps.engine().takeSnapshot()),

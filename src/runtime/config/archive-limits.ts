@@ -1,5 +1,5 @@
 /** Bounds of the archive. */
-import { GiB, MiB } from '../base/index.js';
+import { GiB, KiB, MiB } from '../base/index.js';
 import { shareOfMemory } from './memory.js';
 
 /** Interval between two moments that can be restored. */
@@ -58,9 +58,28 @@ export const archiveObjectBytes = 4 * MiB;
 export const archiveTailBytes = 48 * MiB;
 /** Shards whose logs the writer reads at the same time. */
 export const archiveShardsAtOnce = 32;
-/** Cuts that wait for the archive; beyond that every second one is dropped. */
+/** Cuts that wait for the archive; beyond that some are dropped. */
 export const archiveCutsMax = 4_096;
-/** Bytes of transactions in doubt that those cuts hold. */
-export const archiveCutBytesMax = 32 * MiB;
+/** Bytes of transactions in doubt that those cuts hold: before any is dropped, and at most. */
+export const archiveCutBytes = 16 * MiB;
+export const archiveCutBytesMax = shareOfMemory(1 / 16, { least: 32 * MiB, most: 512 * MiB });
+/** Waiting cuts that keep their snapshots, in a store with large values. */
+export const archiveSnapshotsMax = 16;
+/** Pages that the writer reads ahead, in all shards together. */
+export const archiveAheadBytes = shareOfMemory(1 / 128, { least: 4 * MiB, most: 32 * MiB });
+/** The lag from which writes are slowed; more if even the fastest round takes long. */
+export const archiveTargetMs = 4_000;
+export const archiveTargetMsMax = 7_000;
+/** An archive without progress for this long has an outage, and slows no write. */
+export const archiveStallMs = 8_000;
+/** No process is slowed below this rate. */
+export const archiveBytesPerSecondMin = 256 * KiB;
+/** Smaller writes do not queue behind larger writes that wait for the archive. */
+export const archiveLargeWriteBytes = 16 * KiB;
+/** Bytes of large cross-shard commits that a node with an archive runs at a time. */
+export const archiveCommitBytesMin = 1 * MiB;
+export const archiveCommitBytesMax = 8 * MiB;
+/** A cut that takes longer halves those bytes. */
+export const archiveSlowCutMs = 500;
 /** Memory in which a restore sorts the log; the rest goes to temporary files. */
 export const archiveSortBytes = shareOfMemory(1 / 16, { least: 8 * MiB, most: 192 * MiB });

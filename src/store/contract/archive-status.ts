@@ -23,6 +23,15 @@ export interface ArchiveStatus {
   readonly problem: string | null;
 }
 
+/** The writer's measurements, by which every node limits its writes. In milliseconds. */
+export interface ArchiveProgress {
+  /** The age of the newest restore point that is shipped, and the age to stay below. */
+  readonly lagMs: number;
+  readonly targetMs: number;
+  /** The duration of the last cut, or of the running cut if that is longer. */
+  readonly cutMs: number;
+}
+
 export interface RunningArchive {
   status(): ArchiveStatus;
   /** With `restore: 'if-missing'`: writes wait or fail until the archive has caught up. */

@@ -3,7 +3,12 @@
  * Invariants: no file here opens a folder, a thread or a connection.
  */
 
-export { ArchiveBinding, type ArchiveStatus, type RunningArchive } from './archive-status.js';
+export {
+  ArchiveBinding,
+  type ArchiveProgress,
+  type ArchiveStatus,
+  type RunningArchive,
+} from './archive-status.js';
 export type { BlobSource } from './blob-source.js';
 export type {
   CommitOutcome,

@@ -29,6 +29,7 @@ import {
   type OrderedWritesDeps,
   type StreamExpiry,
   type StreamSource,
+  throttledBytes,
   type WriteHooks,
   type WriteOperation,
 } from '../writes/index.js';
@@ -90,7 +91,10 @@ export class ValueWriter {
   put(key: Uint8Array, value: Uint8Array, hooks?: WriteHooks): Promise<void> {
     const { committer, inlineBytesMax } = this.#deps;
     const isSmall = value.length <= inlineBytesMax;
-    if (isSmall && this.order.mayBypass(hooks)) return committer.put(key, value);
+    const isNext = isSmall && this.order.mayBypass(hooks);
+    if (isNext && (this.order.throttle?.tryAdmit(key.length + value.length) ?? true)) {
+      return committer.put(key, value);
+    }
     return this.write([{ type: 'put', key, value }], hooks);
   }
 
@@ -102,7 +106,9 @@ export class ValueWriter {
     for (const operation of operations) {
       if (this.#isLarge(operation)) return this.#writeLarge(operations, hooks, check);
     }
-    if (this.order.mayBypass(hooks)) return this.#toLog(operations, check);
+    if (this.order.mayBypass(hooks) && this.order.passesThrottle(operations, modeOf(check))) {
+      return this.#toLog(operations, check);
+    }
     return this.order.write({ operations, hooks }, modeOf(check), (own) => this.#toLog(own, check));
   }
 
@@ -131,6 +137,8 @@ export class ValueWriter {
         withValue({ type: 'blob', key: ownKey, value: noManifest, expiresMs }, value),
       ];
       if (source.restoreOwner === undefined) {
+        const admitted = this.order.throttle?.admit(throttledBytes(operations));
+        if (admitted) await admitted;
         return {
           write: (queued) => this.#propose(queued, queued.ready(operations), drafts),
           drop: () => this.#abandon(drafts),

@@ -3,6 +3,7 @@
  * Invariants: no write overtakes an earlier call on one of its keys.
  */
 
+export { CommitWindow, type WriteLimits } from './commit-window.js';
 export { isKeyList, Latch, Latches } from './latches.js';
 export {
   type LatchedWrite,
@@ -29,3 +30,4 @@ export {
   type WriteOperation,
   type WriteSize,
 } from './write-operation.js';
+export { throttledBytes, WriteThrottle } from './write-throttle.js';

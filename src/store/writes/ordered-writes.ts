@@ -20,6 +20,7 @@ import { type Runtime, type Timers, within } from '../../runtime/io/index.js';
 import { type Latch, Latches, type LatchMode } from './latches.js';
 import { StreamedValues } from './streamed-values.js';
 import { copyOf, keysOf, payloadBytes, type WriteOperation } from './write-operation.js';
+import { throttledBytes, type WriteThrottle } from './write-throttle.js';
 
 type Changeset = readonly WriteOperation[];
 type SendWrite = (operations: Changeset) => Promise<void>;
@@ -79,13 +80,15 @@ const working: readonly LatchMode[] = ['write', 'checked', 'clear'];
 /** The order as the API uses it. Latches and their modes stay inside the stores. */
 export type WriteOrder = Pick<
   OrderedWrites,
-  'writeIf' | 'commit' | 'retry' | 'hold' | 'drain' | 'whenSent'
+  'writeIf' | 'commit' | 'retry' | 'hold' | 'throttle' | 'drain' | 'whenSent'
 >;
 
 export class OrderedWrites {
   readonly latches = new Latches();
   /** Rises whenever a write is called. */
   writesCalled = 0;
+  /** Set by the archive of an embedded store, which starts after the store has opened. */
+  throttle: WriteThrottle | null = null;
   readonly #deps: OrderedWritesDeps;
   readonly #streams = new StreamedValues();
   /** The keys of each commit that a clear has refused, by its error. */
@@ -111,11 +114,17 @@ export class OrderedWrites {
     return this.#waiting === 0 && this.latches.writeBlockers === 0 && hooks === undefined;
   }
 
+  /** Counts a write that is sent at once; false if it must queue. `commit` counts checked writes. */
+  passesThrottle(operations: Changeset, mode: 'write' | 'checked'): boolean {
+    return mode === 'checked' || (this.throttle?.tryAdmit(throttledBytes(operations)) ?? true);
+  }
+
   /** Sends a small write now, or a copy of it after the earlier calls on its keys. */
   write(call: WriteCall, mode: 'write' | 'checked', send: SendWrite): Promise<void> {
     const { operations, hooks } = call;
     const keys = keysOf(operations);
-    if (this.latches.isFree(mode, keys) && !hooks?.notBefore) {
+    const isNext = this.latches.isFree(mode, keys) && !hooks?.notBefore;
+    if (isNext && this.passesThrottle(operations, mode)) {
       return this.#replacing(call, keys, send(hooks?.beforeSend(operations) ?? operations));
     }
     return this.queue(call, mode, async (queued) => {
@@ -148,12 +157,10 @@ export class OrderedWrites {
     work: (queued: LatchedWrite) => Promise<void>,
   ): Promise<void> {
     const keys = keysOf(call.operations);
-    const queued = this.#enqueue(
-      mode,
-      keys,
-      this.#admit(payloadBytes(call.operations)),
-      call.hooks,
-    );
+    const leave = this.#admit(payloadBytes(call.operations));
+    const admitted =
+      mode === 'write' ? this.throttle?.admit(throttledBytes(call.operations)) : null;
+    const queued = this.#enqueue(mode, keys, leave, call.hooks, admitted);
     const written = work(queued).finally(queued.release);
     // A moved write may be older than the running streams.
     return mode === 'moved' ? written : this.#replacing(call, keys, written);
@@ -213,7 +220,7 @@ export class OrderedWrites {
     const latch = this.latches.acquire('commit', keys);
     const release = (): void => latch.release();
     committed.then(release, release);
-    return committed;
+    return this.throttle?.delayAnswer(throttledBytes(operations), committed) ?? committed;
   }
 
   /**
@@ -301,11 +308,13 @@ export class OrderedWrites {
     keys: readonly Uint8Array[],
     leave: () => void,
     hooks?: WriteHooks,
+    admitted?: Promise<void> | null,
   ): LatchedWrite {
     const latch = this.latches.acquire(mode, keys);
     return {
       ready: async (own) => {
         if (latch.granted !== null) await latch.granted;
+        if (admitted) await admitted;
         if (hooks?.notBefore) await hooks.notBefore;
         return hooks?.beforeSend(own) ?? own;
       },
@@ -331,8 +340,8 @@ export class OrderedWrites {
     const memory = bytes + limits.writerWaitingBytes;
     if (this.#waiting > 0 && this.#waitingBytes + memory > limits.writersWaitingBytesMax) {
       const message =
-        `${this.#waiting} writes of ${this.#waitingBytes} bytes wait for the devices already; ` +
-        'await some of them before you write more.';
+        `${this.#waiting} writes of ${this.#waitingBytes} bytes wait for the devices or the ` +
+        'archive already; await some of them before you write more.';
       throw new ThemisError('THEMIS_OVERLOADED', message);
     }
     this.writesCalled++;

@@ -111,6 +111,7 @@ test('clients need the role of a method, and never those between nodes', () => {
     [`${service}/Session/takeSnapshot`]: 'admin',
     [`${service}/Session/compareReplicas`]: 'admin',
     [`${service}/Session/comparisonRequest`]: 'none',
+    [`${service}/Session/archiveProgress`]: 'none',
     [`${service}/Session/changeMetadata`]: 'none',
     '/themis.v1.TransactionService/Read': 'read',
     '/themis.v1.TransactionService/Write': 'none',

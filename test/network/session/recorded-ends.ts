@@ -282,6 +282,7 @@ export function stubbedNode(recorder: Recorder): (port: FramePort) => void {
     serviceOf: (group) => (group === 9 ? undefined : service),
     engine: () => served as never,
     coordinator: () => coordinating as never,
+    archiveProgress: () => ({ lagMs: 1_500, targetMs: 4_000, cutMs: 20 }),
     comparisons: () => ({ compare: async () => [], answer: async () => null }),
     report: () => ({ kernel: 'portable', findings: [], groups: [] }),
     openPeer,

@@ -373,6 +373,7 @@ test('every call and its answer have the recorded bytes, and arrive as sent', as
     ...versionSteps,
     ...moveSteps,
     ...countSteps,
+    'progress of the archive': () => node.archiveProgress(),
   };
   const release = holdProcess();
   try {

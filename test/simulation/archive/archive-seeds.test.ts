@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'uvu';
 import { readinessOf } from '../../../src/cluster/member/index.js';
-import { must } from '../../../src/runtime/base/index.js';
+import { MiB, must } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import { seededRandom } from '../../../src/runtime/io/index.js';
 import { loadKernel } from '../../../src/runtime/kernel/index.js';
@@ -101,6 +101,40 @@ test('the lag does not grow with the number of shards behind slow links', () => 
   };
   const layout = { shards: 16, areBusy: true };
   return DirectedCluster.with(1, script, {}, { archiverFor, layout });
+});
+
+test('every loaded node limits its writes while the archive lags, and none in its outage', () => {
+  const { archivers, archiverFor, bucketOf } = simulatedArchive();
+  const script = (cluster: DirectedCluster): void => {
+    const { db } = cluster;
+    const throttles = [...archivers.values()].map(({ backpressure }) => backpressure.throttle);
+    const limited = () => throttles.filter(({ bytesPerMs }) => bytesPerMs !== Infinity).length;
+    // The bytes are only counted: long segments would be compressed outside virtual time.
+    const loadUntil = (holds: () => boolean): void => {
+      for (let second = 0; !holds(); second++) {
+        assert.ok(second < 60, `${limited()} nodes have a limit`);
+        for (const throttle of throttles) throttle.admit(4 * MiB);
+        cluster.wait(db.put('small', `${second}`));
+        cluster.pass(1_000);
+      }
+    };
+    bucketOf().delayMaxMs = 3_500;
+    loadUntil(() => limited() === 3 && throttles.every(({ hasWaiters }) => hasWaiters));
+    const value = 'v'.repeat(limits.archiveLargeWriteBytes);
+    const others = [...'bcdefg'].map((key) => ({ type: 'del', key }) as const);
+    const calls = [
+      db.put('put', value),
+      db.batch([{ type: 'put', key: 'batch', value }, ...others]),
+      db.transaction((tx) => tx.put('transaction', value)),
+    ];
+    let ended = 0;
+    for (const call of calls) void call.then(() => ended++);
+    cluster.pass(300);
+    assert.equal(ended, 0);
+    bucketOf().awaySinceMs = cluster.nowMs;
+    loadUntil(() => limited() === 0 && ended === calls.length);
+  };
+  return DirectedCluster.with(1, script, {}, { archiverFor });
 });
 
 test('nodes that have lost their disks serve nobody until they get another archive', () => {

@@ -289,10 +289,11 @@ export class NodeObserver {
   }
 
   /** Call it when the node is ready. The leader of the metadata shard writes the archive. */
-  startArchive(): void {
+  startArchive(peers: NodePeers): void {
     const store = () => this.#node.store();
     const { archiver, events } = this.#node.environment;
-    archiver?.start({ events, store, term: () => this.#node.engine?.metadataBallot ?? null });
+    const term = () => this.#node.engine?.metadataBallot ?? null;
+    archiver?.start({ events, store, term, askWriter: () => peers.archiveProgress() });
   }
 
   directoryChanged(): void {

@@ -13,6 +13,7 @@ import {
 import { isPresent, type NodeRecord } from '../../../protocols/metadata/index.js';
 import { ThemisError } from '../../../runtime/base/index.js';
 import type { FramePort } from '../../../runtime/io/index.js';
+import type { ArchiveProgress } from '../../../store/contract/index.js';
 import { otherNodes, sharesShard } from '../directory/known-nodes.js';
 import type { NodeContext } from '../directory/node-context.js';
 import { heldByServer } from '../node-links.js';
@@ -63,6 +64,17 @@ export class NodePeers {
     this.#incarnation = incarnation;
     const members = this.#others.filter(({ state }) => state !== 'LEFT');
     return members.map((peer) => this.#table.session(peer, 'direct'));
+  }
+
+  /** Asks the leader of the metadata shard. Gossip names it to a node without that replica. */
+  async archiveProgress(): Promise<ArchiveProgress | null> {
+    const { engine, gossip } = this.#node;
+    const leader = engine?.node.hosts[0]?.leader ?? null;
+    const writer = this.#others.find(({ node, address }) => {
+      if (leader !== null) return node === leader;
+      return gossip.answers.get(address)?.led.some(({ group }) => group === 0);
+    });
+    return writer === undefined ? null : this.#table.session(writer, 'calls').archiveProgress();
   }
 
   /** The onward connection of a relay. Throws THEMIS_UNAVAILABLE for an unknown node. */

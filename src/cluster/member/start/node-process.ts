@@ -171,6 +171,7 @@ export class NodeProcess implements RunningNode, NodeContext {
         hasHandedOver: () => this.#isDraining() && this.#engine?.servesData === false,
       },
       report: () => this.observer.currentReport(),
+      archiveProgress: () => environment.archiver?.progress() ?? null,
       comparisons: () => this.comparisons,
       openPeer: (node) => this.#peers.openRelayed(node),
     });
@@ -224,6 +225,7 @@ export class NodeProcess implements RunningNode, NodeContext {
     this.#setPhase('draining');
     await this.environment.archiver?.flush();
     await Promise.all([this.#engine?.resign(), this.#failover.announce()]);
+    this.environment.archiver?.backpressure.end();
     await this.#served.answered();
     await this.#engine?.node.shortenLog();
     await this.#whenRead(readersMs);
@@ -381,6 +383,7 @@ export class NodeProcess implements RunningNode, NodeContext {
       directory: this.#folder.directory,
       options: this.options.engine ?? {},
       disks: this.gossip,
+      throttle: this.environment.archiver?.backpressure.throttle,
       others: () => this.#peers.fragments(),
       topology: () => this.record.membership,
       wanted: (group) => wantedMembers(this.record.membership, group),
@@ -405,7 +408,7 @@ export class NodeProcess implements RunningNode, NodeContext {
     engine.node.giveUpMissing();
     this.#setPhase('ready');
     engine.node.keepFragments((values) => this.store().unnamed(values));
-    this.observer.startArchive();
+    this.observer.startArchive(this.#peers);
     void this.gate.run();
     this.#ready.resolve();
   }

@@ -2,12 +2,22 @@
  * Reads the changes of a replicated shard: from the entries that its replica keeps in memory, and
  * older ones from the node's log. A short command is made whole from the entry that it refers to,
  * so the history of a replica that lacks that entry begins after the short command.
+ *
+ * A reader of the whole log, such as the archive, must keep up with the writers. So the leader
+ * keeps that reader's entries within its budget of memory, and reads older entries from disk once.
  */
 
 import type { GroupReplica } from '../../../protocols/consensus/index.js';
 import { recordKeys } from '../../../protocols/transaction/index.js';
-import { isThemisError, type KeyRange, must, ThemisError } from '../../../runtime/base/index.js';
+import {
+  isThemisError,
+  type KeyRange,
+  MiB,
+  must,
+  ThemisError,
+} from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
+import type { Clock } from '../../../runtime/io/index.js';
 import {
   isShortCommand,
   recordIn,
@@ -21,6 +31,7 @@ import {
   ChangePageBuilder,
   changesGone,
   commandsIn,
+  isChangeOf,
 } from '../../../store/watch/index.js';
 
 export type ReadJournalChanges = (
@@ -31,10 +42,15 @@ export interface GroupChangesDeps {
   /** Returns undefined once the node has stopped. */
   readonly replica: () => Pick<GroupReplica, 'firstIndex' | 'blocksBetween' | 'nameAt'> | undefined;
   readonly readJournalChanges: ReadJournalChanges;
+  readonly clock: Pick<Clock, 'monotonicMs'>;
 }
 
 /** Maximum log positions that are cached. */
 const positionsMax = 256;
+/** Entries are kept this long after they were read, since later commits refer to prepares. */
+const keptReadMs = 4_000;
+/** Maximum bytes of prepares that are carried from one page on disk to the next. */
+const carriedBytesMax = 4 * MiB;
 
 export class GroupChanges {
   readonly #deps: GroupChangesDeps;
@@ -43,19 +59,36 @@ export class GroupChanges {
    * position is valid only at this node.
    */
   readonly #positions = new Map<number, number>();
+  /** The lowest position of the whole-log reads in each of the last seconds, oldest first. */
+  #reads: { readonly second: number; after: number }[] = [];
+  /** Prepares from disk whose commits were not read yet, by index. */
+  readonly #carried = new Map<number, Uint8Array>();
 
   constructor(deps: GroupChangesDeps) {
     this.#deps = deps;
   }
 
+  /** The index after which a reader of the whole log will need the entries; infinite for none. */
+  get wantedAfter(): number {
+    const idleMs = this.#deps.clock.monotonicMs() - 1_000 * (this.#reads.at(-1)?.second ?? 0);
+    if (idleMs > limits.archiveStallMs) return Infinity;
+    return Math.min(...this.#reads.map(({ after }) => after));
+  }
+
   /** Throws THEMIS_REVISION_COMPACTED. */
   async read(after: number, range: KeyRange, upTo: number): Promise<ChangePage> {
-    const logged = await this.#readLogged(after, range, upTo);
-    if (!hasShortCommand(logged)) return logged;
+    const isWholeLog = range.gte === undefined && range.gt === undefined;
+    if (isWholeLog) this.#noteRead(after);
+    const carries = isWholeLog && after + 1 < (this.#deps.replica()?.firstIndex ?? 0);
+    const logged = await this.#readLogged(after, carries ? {} : range, upTo);
+    if (isWholeLog && !carries) this.#carried.clear();
+    if (!carries && !hasShortCommand(logged)) return logged;
     const page = new ChangePageBuilder(range, after);
     const prepares = new Map<number, Uint8Array>();
     for (const [version, command] of commandsIn(logged)) {
-      if (page.isFull) return page.build(null);
+      // The rest of a page from disk would have to be read again.
+      if (page.isFull && !carries) return page.build(null);
+      if (carries) this.#carry(version, command);
       const whole = isShortCommand(command)
         ? await this.#whole(command, logged.upTo, prepares)
         : command;
@@ -67,6 +100,38 @@ export class GroupChanges {
     return page.build(null);
   }
 
+  #noteRead(after: number): void {
+    const second = Math.floor(this.#deps.clock.monotonicMs() / 1_000);
+    const last = this.#reads.at(-1);
+    if (last?.second === second) last.after = Math.min(last.after, after);
+    else this.#reads.push({ second, after });
+    this.#reads = this.#reads.filter((read) => 1_000 * (second - read.second) < keptReadMs);
+  }
+
+  #carry(index: number, command: Uint8Array): void {
+    if (command.length < limits.referencedBytesMin || command.length > carriedBytesMax) return;
+    if (!isShortCommand(command) && !isChangeOf(command, 0, recordKeys)) return;
+    // A copy, since a view would retain its whole page.
+    this.#carried.set(index, new Uint8Array(command));
+    let bytes = 0;
+    for (const { length } of this.#carried.values()) bytes += length;
+    for (const [oldest, { length }] of this.#carried) {
+      if (bytes <= carriedBytesMax) return;
+      this.#carried.delete(oldest);
+      bytes -= length;
+    }
+  }
+
+  /** The entry of a prepare, unless it must be read from disk. */
+  #takePrepare(index: number): Uint8Array | undefined {
+    const carried = this.#carried.get(index);
+    this.#carried.delete(index);
+    const replica = this.#deps.replica();
+    if (replica === undefined || index < replica.firstIndex) return carried;
+    const [entry] = replica.blocksBetween(index, index)[0]?.entries() ?? [];
+    return entry?.payload;
+  }
+
   /** Null if a prepare is gone. `prepares` caches entries: one read finds those of many commits. */
   async #whole(
     short: Uint8Array,
@@ -75,7 +140,9 @@ export class GroupChanges {
   ): Promise<Uint8Array | null> {
     const records: Uint8Array[] = [];
     for (const { index, key } of referencesIn(short)) {
-      if (!prepares.has(index)) {
+      const known = prepares.get(index) ?? this.#takePrepare(index);
+      if (known !== undefined) prepares.set(index, known);
+      else {
         try {
           const page = await this.#readLogged(index - 1, recordKeys, upTo);
           for (const entry of commandsIn(page)) prepares.set(...entry);

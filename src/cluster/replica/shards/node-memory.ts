@@ -11,6 +11,7 @@ import type { PaxosGroup } from '../../../protocols/consensus/index.js';
 import { assert } from '../../../runtime/base/index.js';
 import { limits, type MemoryPlan } from '../../../runtime/config/index.js';
 import type { ReadCacheMeter } from '../../../storage/state/index.js';
+import type { GroupChanges } from './group-changes.js';
 import type { ReplicaNode } from './replica-node.js';
 import type { ReplicaState } from './replica-state.js';
 
@@ -27,7 +28,7 @@ export interface KeptEntries {
   readonly isSpare: boolean;
   /** Discards the oldest ones, down to `bytesMax`. */
   trim(bytesMax: number): void;
-  /** Like `trim`, but only at a leader, and only entries that every member has stored. */
+  /** Like `trim`, but only at a leader, and only entries that no member or archive needs. */
   trimSettled(bytesMax: number): void;
 }
 
@@ -266,6 +267,7 @@ interface GroupBuffersDeps {
   readonly group: number;
   readonly node: ReplicaNode;
   readonly state: ReplicaState;
+  readonly changes: GroupChanges;
   readonly metrics: { readonly countFailure: (error: unknown) => void };
 }
 
@@ -274,7 +276,7 @@ const noKey = Uint8Array.of(0xff, 0xff);
 
 /** The buffers of one replica, as the memory of its node sees them. */
 export function groupBuffers(
-  { group, node, state, metrics }: GroupBuffersDeps,
+  { group, node, state, changes, metrics }: GroupBuffersDeps,
   { ring, cache }: Pick<GroupBuffers, 'ring' | 'cache'>,
 ): GroupBuffers {
   return {
@@ -290,7 +292,7 @@ export function groupBuffers(
     cache,
     entries: () => {
       const replica = node.runningReplica(group);
-      return replica && keptEntries(node, replica, state.client.appliedIndex);
+      return replica && keptEntries(node, replica, state.client.appliedIndex, changes);
     },
     // A failure of LevelDB also fails its next write, which restores the state.
     flush: () => state.store.compact(noKey, noKey).catch(metrics.countFailure),
@@ -316,7 +318,12 @@ export function usingMemory(meter: ReadCacheMeter, memory: () => GroupMemory): R
   return { values: both(meter.values), ranges: both(meter.ranges) };
 }
 
-function keptEntries(node: ReplicaNode, replica: PaxosGroup, appliedIndex: number): KeptEntries {
+function keptEntries(
+  node: ReplicaNode,
+  replica: PaxosGroup,
+  appliedIndex: number,
+  changes: GroupChanges,
+): KeptEntries {
   return {
     get bytes() {
       return replica.memoryBytes;
@@ -331,7 +338,8 @@ function keptEntries(node: ReplicaNode, replica: PaxosGroup, appliedIndex: numbe
       if (replica.memoryBytes <= bytesMax) return;
       // `storedBy` is 0 at a follower, so only a leader trims here.
       const stored = replica.membership.members.map((member) => replica.storedBy(member.node));
-      if (stored.length > 0) replica.trim(Math.min(appliedIndex, ...stored), bytesMax);
+      const settled = Math.min(appliedIndex, changes.wantedAfter, ...stored);
+      if (stored.length > 0) replica.trim(settled, bytesMax);
     },
   };
 }

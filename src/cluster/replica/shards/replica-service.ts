@@ -61,9 +61,14 @@ import {
 import { recordedClear, type Store } from '../../../store/core/index.js';
 import { HoldingCursor } from '../../../store/scans/index.js';
 import { type ChangeFeed, type ChangePage, ChangePageBuilder } from '../../../store/watch/index.js';
+import { throttledBytes, type WriteThrottle } from '../../../store/writes/index.js';
 import { replicaCommits } from './replica-commits.js';
 import type { ReplicaHost } from './replica-host.js';
 import type { ShardReplica } from './shard-replica.js';
+
+interface ReplicaServiceDeps extends ServedCallMeterDeps {
+  readonly throttle?: WriteThrottle | undefined;
+}
 
 /**
  * Invariants: a linearizable read returns only after leadership was confirmed; a pinned version is
@@ -79,10 +84,13 @@ export class ReplicaService implements ShardService {
   /** The replicas that pin each version; a rebuild of the state replaces the replica. */
   readonly #held = new Map<number, ShardReplica[]>();
   readonly #calls: ServedCallMeter;
+  readonly #throttle: WriteThrottle | undefined;
 
   /** `generation` is the shard's generation in the callers' slot map. */
-  constructor(host: ReplicaHost, node: number, generation = 0, meter?: ServedCallMeterDeps) {
-    this.#calls = new ServedCallMeter(host.group, meter);
+  constructor(host: ReplicaHost, node: number, generation = 0, deps?: ReplicaServiceDeps) {
+    this.#calls = new ServedCallMeter(host.group, deps);
+    // The metadata shard is not archived.
+    this.#throttle = host.group === 0 ? undefined : deps?.throttle;
     this.#host = host;
     this.node = node;
     this.#generation = generation;
@@ -112,7 +120,9 @@ export class ReplicaService implements ShardService {
       const replica = this.#owning();
       if (!isCall) return replica.write(write);
       const beganMs = this.#calls.begin(kinds.write);
-      return this.#calls.end(kinds.write, beganMs, replica.write(write), write.operations);
+      const written = replica.write(write);
+      const answer = this.#throttle?.delayAnswer(throttledBytes(write.operations), written);
+      return this.#calls.end(kinds.write, beganMs, answer ?? written, write.operations);
     } catch (error) {
       if (isCall) this.#calls.refused(kinds.write, error);
       return Promise.reject(error);

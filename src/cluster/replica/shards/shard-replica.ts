@@ -152,8 +152,13 @@ export class ShardReplica implements StoreReplica {
     this.#cache = new ReadCache(backend.cacheBytes, meter);
     this.#cache.pause();
     this.log.ring.discard = backend.discard;
+    const changes = new GroupChanges({
+      replica: () => node.runningReplica(group),
+      readJournalChanges: deps.readJournalChanges,
+      clock: backend.clock,
+    });
     this.#memory = deps.memory.join(
-      groupBuffers(deps, { ring: this.log.ring, cache: this.#cache }),
+      groupBuffers({ ...deps, changes }, { ring: this.log.ring, cache: this.#cache }),
     );
     this.#sessions = new WriteSessions(deps.sessions);
     this.#values = this.#createValues();
@@ -171,7 +176,7 @@ export class ShardReplica implements StoreReplica {
       checkpoint: this.checkpoint,
       stateDamaged: stateFailed,
     });
-    this.store = this.#createStore();
+    this.store = this.#createStore(changes);
     const { log, store } = this;
     store.committer.locks.expectStalls = (graceMs) => node.expectStalls(graceMs);
     this.territory = new ShardTerritory({ ...deps, log, store, confirm: () => this.confirm() });
@@ -186,12 +191,8 @@ export class ShardReplica implements StoreReplica {
     conditions.peersAre('busy');
   }
 
-  #createStore(): Store {
-    const { backend, group, node, state, metrics, values, commandBytesMax } = this.#deps;
-    const changes = new GroupChanges({
-      replica: () => node.runningReplica(group),
-      readJournalChanges: this.#deps.readJournalChanges,
-    });
+  #createStore(changes: GroupChanges): Store {
+    const { backend, state, metrics, values, commandBytesMax } = this.#deps;
     return new Store({
       backend,
       metrics,

@@ -30,6 +30,7 @@ import type { ThemisEvent } from '../../../runtime/events/index.js';
 import type { Measurements } from '../../../runtime/slo/index.js';
 import type { RepairJob } from '../../../storage/blob/index.js';
 import type {
+  ArchiveProgress,
   ComparisonRequest,
   NodeReport,
   ReadPoint,
@@ -326,6 +327,8 @@ export const methods = {
   comparisonRequest: row(211, 'node', [json<ComparisonRequest>()], jsonAnswer<unknown>(), {
     since: 3,
   }),
+  /** Null unless the node writes the archive, and makes progress. */
+  archiveProgress: row(220, 'node', [], jsonAnswer<ArchiveProgress | null>(), { since: 5 }),
 };
 
 export type NamedMethod = SessionMethod & { readonly name: string };

@@ -17,6 +17,10 @@ export class ArchiveMetrics {
     'themis_archive_gaps_total',
     'Intervals without a restore point, including those that a new base has ended.',
   );
+  readonly #limit = this.#arena.gauge(
+    'themis_archive_write_limit_bytes_per_second',
+    'Rate to which this process slows writes, so that the archive keeps up; 0 without a limit.',
+  );
   readonly #lag = this.#arena.gauge(
     'themis_archive_lag_seconds',
     'Time since the newest time up to which all writes can be restored.',
@@ -34,7 +38,12 @@ export class ArchiveMetrics {
     '1 once the archive was restored into another store, or taken over.',
   );
 
-  sampled({ lagMs, baseMs, state }: ArchiveStatus, wallMs: number): MetricsArena {
+  sampled(
+    { lagMs, baseMs, state }: ArchiveStatus,
+    wallMs: number,
+    bytesPerMs: number,
+  ): MetricsArena {
+    this.#limit.set(bytesPerMs === Infinity ? 0 : Math.round(bytesPerMs * 1_000));
     this.#lag.set(lagMs / 1_000);
     this.#baseAge.set(Math.max(0, wallMs - (baseMs ?? wallMs)) / 1_000);
     this.#writer.set(Number(state === 'shipping'));

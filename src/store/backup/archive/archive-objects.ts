@@ -36,6 +36,15 @@ export interface AccessDeps extends Runtime {
   readonly objects?: ObjectStore;
 }
 
+export interface ObjectWrite {
+  /** Reused memory for the sealed object. */
+  readonly room?: ReusedBytes;
+  /** The object is sealed meanwhile, and written only if this resolves. */
+  readonly notBefore?: Promise<void>;
+  /** Whether 0.1.0c must refuse the object. */
+  readonly isNew?: boolean;
+}
+
 /** An archive before it is opened. */
 export interface ArchiveAccess {
   readonly location: string;
@@ -209,10 +218,11 @@ export class ArchiveObjects {
   async write(
     name: string,
     contents: readonly Uint8Array[],
-    { room, isNew = false }: { room?: ReusedBytes | undefined; isNew?: boolean } = {},
+    { room, notBefore, isNew = false }: ObjectWrite = {},
   ): Promise<string | null> {
     const version = isNew || this.#format > 1 ? 2 : 1;
-    const sealed = await this.#envelope.seal(name, contents, version, room);
+    const sealing = this.#envelope.seal(name, contents, version, room);
+    const [sealed] = await Promise.all([sealing, notBefore]);
     // After a lost answer, the retry finds its own object.
     const isOwn =
       (await this.store.create(name, sealed)) || (await this.store.get(name))?.equals(sealed);

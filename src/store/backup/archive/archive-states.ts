@@ -10,6 +10,7 @@
  * 4. A time is restored as it was, or lies in a gap and is refused (timeline.ts). The writer
  *    that leaves or finds a gap counts it, and records an event.
  * 5. A state that ships nothing has a problem and an event, which name the cause.
+ * 6. While the archive makes progress, writes are slowed to its rate (backpressure.ts).
  */
 import { codeOf } from '../../../runtime/base/index.js';
 import type { EventLevel } from '../../../runtime/events/index.js';
@@ -21,16 +22,18 @@ interface StateRule {
   readonly ticks: number;
   /** Whether it takes a cut each tick, and runs a last round before it stops. */
   readonly ships: boolean;
+  /** Whether its lag may slow the writes of users. */
+  readonly slows?: true;
   /** Recorded on entering the state, with the error. */
   readonly event?: readonly [EventLevel, string];
 }
 
 const rules = {
   /** The writer has no base for its newest segment yet. */
-  starting: { shown: 'starting', ticks: 1, ships: true },
-  shipping: { shown: 'shipping', ticks: 1, ships: true },
+  starting: { shown: 'starting', ticks: 1, ships: true, slows: true },
+  shipping: { shown: 'shipping', ticks: 1, ships: true, slows: true },
   /** One round has failed, as in a leader change. */
-  retrying: { shown: 'failing', ticks: 1, ships: true },
+  retrying: { shown: 'failing', ticks: 1, ships: true, slows: true },
   failing: { shown: 'failing', ticks: 3, ships: true, event: ['warn', 'archive failing'] },
   /** No retry helps until an operator has acted. */
   refused: { shown: 'failing', ticks: 3, ships: false, event: ['error', 'archive failing'] },

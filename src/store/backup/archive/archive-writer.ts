@@ -1,6 +1,6 @@
 /** Writes a store's archive. A writer lives for one `open`, or one term of the metadata leader. */
+
 import { randomUUID } from 'node:crypto';
-import { commandOperationBytes } from '../../../protocols/transaction/index.js';
 import { harmless, isThemisError, must, SerialQueue } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
@@ -8,6 +8,7 @@ import { floorOf, versionFloorKey } from '../../../storage/state/index.js';
 import { type ArchiveObjects, archiveAway, archiveCorrupt } from './archive-objects.js';
 import { BaseKeeper } from './base-keeper.js';
 import { listBases } from './bases.js';
+import { CutQueue } from './cut-queue.js';
 import { isBlank, type Standing, StoreHistories } from './histories.js';
 import { type ChainBreak, ChainWatch } from './holes.js';
 import type { JobDeps } from './lacking-values.js';
@@ -22,6 +23,7 @@ import {
 import { Shipper } from './shipper.js';
 import { type ArchivedStore, type CutVersions, HeldCut, logsOf } from './store-cuts.js';
 import { gapsSince, type TimeSpan } from './timeline.js';
+import { OwnProgress } from './writer-progress.js';
 
 export interface ArchiveWriterDeps extends JobDeps {
   readonly store: ArchivedStore;
@@ -40,12 +42,19 @@ export interface ArchiveWriterDeps extends JobDeps {
   readonly skipped: (times: TimeSpan) => void;
   /** Called after each cut, which proves that no restore is filling the store. */
   readonly cutTaken: () => void;
+  /** Called within a long round, with the monotonic time of a cut that has become durable. */
+  readonly advanced: (cutMs: number) => void;
   /** Called when data that was shipped turns out to be missing from the archive. */
   readonly broken: (found: ChainBreak) => void;
 }
 
-/** Only a `tick` may end without a segment. After `close` the writer adds no more. */
-export type RoundKind = 'tick' | 'flush' | 'close';
+/**
+ *   tick     takes a cut; may end without a segment
+ *   backlog  the same, but needs no new cut if it can ship the queued cuts
+ *   flush    takes a cut, and writes a segment
+ *   close    the same; the writer adds no more afterwards
+ */
+export type RoundKind = 'tick' | 'backlog' | 'flush' | 'close';
 
 interface ArchiveLink {
   readonly archive: ArchiveObjects;
@@ -66,11 +75,12 @@ const endIsLost = 'the newest segments of its log are missing';
 /**
  * Invariants:
  * - The caller runs one round at a time.
- * - `#cuts` is in the order in which the cuts were taken.
+ * - `#queue` is in the order in which the cuts were taken.
  * - Any failure drops `#link`, so the next round starts from the archive's real head.
  */
 export class ArchiveWriter {
   readonly keeper: BaseKeeper;
+  readonly progress: OwnProgress;
   readonly term: number;
   /** The check for missing objects, which runs concurrently with the rounds. */
   looking: Promise<void> | null = null;
@@ -79,8 +89,8 @@ export class ArchiveWriter {
   readonly #deps: ArchiveWriterDeps;
   readonly #id = randomUUID();
   readonly #cutting = new SerialQueue();
-  /** Cuts that are not durable in the archive, oldest first. Of idle cuts only the last stays. */
-  #cuts: CutVersions[] = [];
+  /** Of idle cuts only the last stays. */
+  readonly #queue = new CutQueue();
   #link: ArchiveLink | null = null;
   /** A job of the first or last round. Unless `close` waits for it, short processes finish none. */
   #overdueJob: Promise<void> | null | undefined;
@@ -99,7 +109,7 @@ export class ArchiveWriter {
   /** The monotonic times of the last cut, and of the last one with changes. */
   #cutMs: number;
   #changedMs: number;
-  #isCutting = false;
+  #isClosed = false;
   /**
    * Whether a round holds its snapshot. That slows writes, so it starts with the first large value.
    */
@@ -109,6 +119,7 @@ export class ArchiveWriter {
     this.#deps = deps;
     this.term = deps.term;
     this.keeper = new BaseKeeper(deps);
+    this.progress = new OwnProgress(deps.clock);
     this.#watch = new ChainWatch(deps.clock);
     this.#cutMs = this.#changedMs = deps.clock.monotonicMs();
   }
@@ -137,15 +148,35 @@ export class ArchiveWriter {
    * Queues a cut for a later round, so that each second stays restorable while the archive is slow.
    */
   cutAside(): void {
-    if (this.#isCutting || this.#link?.shipper.isBegun === false) return;
-    this.#cut().then(
-      (held) => held.release(),
-      harmless('the next round reports why there is no cut'),
-    );
+    if (this.progress.isCutting || this.#link?.shipper.isBegun === false) return;
+    this.#cut().then((held) => {
+      // Without a link the archive fails, and snapshots would hold on to replaced values for long.
+      const hasLarge =
+        this.#link !== null && (this.#keepsSnapshot || this.#link.shipper.hasMetLarge);
+      if (hasLarge && !this.#isClosed) {
+        this.#queue.keepSnapshot(held);
+      }
+      held.release();
+    }, harmless('the next round reports why there is no cut'));
   }
 
-  /** Ships everything up to a new cut, and returns its monotonic time. */
+  /** Whether cuts were queued during the last round. */
+  get hasBacklog(): boolean {
+    return this.#backlog.length > 0;
+  }
+
+  get #backlog(): CutVersions[] {
+    return this.#queue.cuts.filter(({ takenMs }) => takenMs > this.#cutMs);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#queue.releaseSnapshots();
+  }
+
+  /** Ships everything up to a cut, and returns its monotonic time. */
   async round(kind: RoundKind): Promise<number> {
+    const beganMs = this.#deps.clock.monotonicMs();
     try {
       if (this.#link !== null && !(await this.#isCurrent(this.#link, kind))) this.#link = null;
       this.#link ??= await this.#attach();
@@ -154,10 +185,12 @@ export class ArchiveWriter {
       if (kind === 'close') await this.looking;
       this.#checkIfDue(this.#link, kind);
       if (kind === 'close') await this.#finishCheck(this.#link);
+      if (kind === 'tick') this.progress.roundTook(this.#deps.clock.monotonicMs() - beganMs);
       return this.#cutMs;
     } catch (error) {
       const chain = this.#link?.shipper.chain ?? null;
       this.#link = null;
+      this.#queue.releaseSnapshots();
       if (!isThemisError(error, 'THEMIS_REVISION_COMPACTED') || chain === this.#brokenChain) {
         throw error;
       }
@@ -252,11 +285,19 @@ export class ArchiveWriter {
     const last = head?.header;
     const continues = standing === 'continues' && last?.chain !== this.#brokenChain;
     const sharesWrites = standing !== 'lacks';
-    this.#cuts = this.#cuts.filter(({ timeMs }) => continues && timeMs > (last?.timeMs ?? 0));
+    this.#queue.keep(({ timeMs }) => continues && timeMs > (last?.timeMs ?? 0));
     const { lacking } = this.keeper;
     const retentionMs = this.#deps.retentionMs ?? retentionIn(last, bases);
     const deps = { archive, logs, lacking, histories, sharesWrites, author, retentionMs, shipped };
-    const shipper = new Shipper({ ...deps, hasBase: () => this.hasBase }, head, continues);
+    const advanced = (cut: CutVersions): void => {
+      this.#dequeueUpTo(cut, true);
+      this.#deps.advanced(cut.takenMs);
+    };
+    const shipper = new Shipper(
+      { ...deps, advanced, hasBase: () => this.hasBase },
+      head,
+      continues,
+    );
     if (retentionMs < (last?.retentionMs ?? 0)) {
       const [from, to] = [last?.retentionMs ?? 0, retentionMs].map((ms) => Math.ceil(ms / 1_000));
       const message = `archiveRetentionSeconds shortens the retention from ${from} s to ${to} s.`;
@@ -335,25 +376,58 @@ export class ArchiveWriter {
     const { keeper } = this;
     const due = keeper.due(shipper.isBegun ? shipper.head : null, this.#changedMs < this.#cutMs);
     const isOwed = !this.hasBase || (kind === 'close' && due === 'expiry');
-    const job = kind === 'tick' || isOwed ? due : null;
+    const job = isRoutine(kind) || isOwed ? due : null;
+    if (kind === 'backlog' && job === null && (await this.#shipBacklog(shipper))) return;
     const held = await this.#cut();
     const { cut } = held;
-    const kept = job !== null || this.#keepsSnapshot || this.#cuts.length > 2 ? held : null;
+    const kept = job !== null || this.#keepsSnapshot || this.#queue.cuts.length > 2 ? held : null;
     if (kept === null) held.release();
     try {
       const isMoment = await this.#add(shipper, cut, kept);
       this.#keepsSnapshot ||= shipper.hasMetLarge;
       if (!isMoment && kept === null && this.#keepsSnapshot) return await this.#ship(link, kind);
       if (!isMoment) throw archiveAway(archive.location, 'it is ahead of this node');
-      this.#cutMs = cut.takenMs;
-      if (shipper.hasChanges) this.#changedMs = cut.takenMs;
-      const written = await this.#flushIfDue(shipper, kind, job !== null);
-      this.#cuts = this.#cuts.slice(this.#cuts.indexOf(cut) + (written === null ? 0 : 1));
+      const written = await this.#endAt(shipper, cut, kind, job !== null);
       if (job !== null && written !== null) keeper.begin(job, archive, held.share(), written);
       if (this.#overdueJob === undefined || (isOwed && job !== null))
         this.#overdueJob = keeper.running;
     } finally {
       kept?.release();
+    }
+  }
+
+  /** Returns false if that needs a new cut, whose snapshot may have the missing large values. */
+  async #shipBacklog(shipper: Shipper): Promise<boolean> {
+    const cuts = this.#backlog;
+    const last = cuts.at(-1);
+    if (last === undefined || !shipper.isBegun) return false;
+    for (const cut of cuts) if (!(await this.#addQueued(shipper, cut, null))) return false;
+    await this.#endAt(shipper, last, 'backlog', false);
+    return true;
+  }
+
+  /** Ends a round whose newest moment is `cut`. Returns the segment, if one was due. */
+  async #endAt(shipper: Shipper, cut: CutVersions, kind: RoundKind, isForced: boolean) {
+    this.#cutMs = cut.takenMs;
+    if (shipper.hasChanges) this.#changedMs = cut.takenMs;
+    const written = await this.#flushIfDue(shipper, kind, isForced);
+    this.#dequeueUpTo(cut, written !== null);
+    return written;
+  }
+
+  #dequeueUpTo(last: CutVersions, isDurable: boolean): void {
+    const end = this.#queue.cuts.indexOf(last) + (isDurable ? 1 : 0);
+    // The queue may have dropped `last` meanwhile.
+    this.#queue.keep(({ takenMs }, at) => at >= end && takenMs >= last.takenMs);
+    this.progress.shippedMs = last.takenMs;
+  }
+
+  async #addQueued(shipper: Shipper, cut: CutVersions, later: HeldCut | null): Promise<boolean> {
+    const own = this.#queue.takeSnapshot(cut);
+    try {
+      return await shipper.add(cut, own ?? later);
+    } finally {
+      own?.release();
     }
   }
 
@@ -364,8 +438,9 @@ export class ArchiveWriter {
       await shipper.begin(cut, isNew && (await isBlank(this.#deps.store)));
       return true;
     }
-    for (const earlier of this.#cuts.slice(0, Math.max(0, this.#cuts.indexOf(cut)))) {
-      await shipper.add(earlier, held);
+    const { cuts } = this.#queue;
+    for (const earlier of cuts.slice(0, Math.max(0, cuts.indexOf(cut)))) {
+      await this.#addQueued(shipper, earlier, held);
     }
     return shipper.add(cut, held);
   }
@@ -382,7 +457,7 @@ export class ArchiveWriter {
     const isSame = isOwn && last.check === shipper.check && last.span === line?.span;
     const isRecent = isSame && (line?.timeMs ?? 0) - last.timeMs < Math.min(dueMs, last.dueMs ?? 0);
     const isDue = isForced || shipper.hasChanges || (last?.unused === 'opening' && this.hasBase);
-    if (kind === 'tick' && !isDue && isRecent) return null;
+    if (isRoutine(kind) && !isDue && isRecent) return null;
     const written = await shipper.flush(kind === 'close' ? 0 : dueMs);
     if (last !== undefined && last.writer !== this.#id && !this.#followed.includes(last.writer)) {
       this.#followed = [...this.#followed, last.writer].slice(-followedMax);
@@ -393,18 +468,18 @@ export class ArchiveWriter {
   }
 
   #cut(): Promise<HeldCut> {
+    const { store, clock } = this.#deps;
     return this.#cutting.take(async () => {
-      this.#isCutting = true;
-      try {
-        const held = await HeldCut.take(this.#deps.store, this.#deps.clock);
-        this.#cuts = [...thinned(this.#cuts), held.cut];
-        this.#deps.cutTaken();
-        return held;
-      } finally {
-        this.#isCutting = false;
-      }
+      const held = await this.progress.timeCut(() => HeldCut.take(store, clock));
+      this.#queue.add(held.cut);
+      this.#deps.cutTaken();
+      return held;
     });
   }
+}
+
+function isRoutine(kind: RoundKind): boolean {
+  return kind === 'tick' || kind === 'backlog';
 }
 
 /** 0.1.0c records no retention, but would have removed the first base once the second was past it. */
@@ -434,12 +509,4 @@ function standInFor(
     unused: undefined,
   };
   return { number: segment, header, fingerprint: '' };
-}
-
-/** Drops every second cut when there are too many, or when their transactions are too large. */
-function thinned(cuts: CutVersions[]): CutVersions[] {
-  let bytes = 0;
-  for (const { later } of cuts) for (const one of later) bytes += commandOperationBytes(one);
-  if (cuts.length < limits.archiveCutsMax && bytes < limits.archiveCutBytesMax) return cuts;
-  return cuts.filter((_, at) => at % 2 === 1);
 }

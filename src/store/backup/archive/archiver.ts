@@ -1,7 +1,8 @@
 /**
  * Runs the archive of a store or a node, by the table in archive-states.ts. The leader of the
  * metadata shard writes it; the other nodes take its lag from that node's reports. User writes
- * wait for the archive only in an embedded store with `restore: 'if-missing'`.
+ * are slowed to the rate of a working archive. A failing archive stops them only in an embedded
+ * store with `restore: 'if-missing'`.
  */
 
 import {
@@ -24,7 +25,13 @@ import { loadKernel } from '../../../runtime/kernel/index.js';
 import { folderOnThread } from '../../../runtime/pool/index.js';
 import type { MetricsArena } from '../../../runtime/telemetry/index.js';
 import { isReserved } from '../../../storage/state/index.js';
-import type { ArchiveStatus, DataStore, NodeReport, RunningArchive } from '../../contract/index.js';
+import type {
+  ArchiveProgress,
+  ArchiveStatus,
+  DataStore,
+  NodeReport,
+  RunningArchive,
+} from '../../contract/index.js';
 import type { Latch, WriteOrder } from '../../writes/index.js';
 import { Pace } from '../pace.js';
 import { ArchiveMetrics } from './archive-metrics.js';
@@ -39,16 +46,23 @@ import {
 import { openArchive, type RestorePoint, restorePointAt } from './archive-reader.js';
 import { type ArchiveState, isLasting, ruleIn, stateAfterFailure } from './archive-states.js';
 import { ArchiveWriter, type RoundKind } from './archive-writer.js';
+import { Backpressure } from './backpressure.js';
 import { isBlank } from './histories.js';
 import type { ChainBreak } from './holes.js';
 import type { ArchiveSegment } from './segments.js';
 import { timeText } from './spans.js';
 import { decideStart, findingOf, inspectArchive, type StoreCondition } from './start-table.js';
 import type { ArchivedStore } from './store-cuts.js';
+import { AskedProgress } from './writer-progress.js';
 
 export type ArchiveOptions = Pick<
   ThemisOptions,
-  'archive' | 'archiveKeyFile' | 'archiveRetentionSeconds' | 'kernel' | 'restore'
+  | 'archive'
+  | 'archiveKeyFile'
+  | 'archiveRetentionSeconds'
+  | 'kernel'
+  | 'restore'
+  | 'snapshotLogBytes'
 >;
 
 /** The store or node whose archive it is. */
@@ -57,6 +71,8 @@ export interface ArchiveSubject {
   readonly store: () => ArchivedStore;
   /** The term in which this node leads the metadata shard; null while it does not lead. */
   readonly term: () => number | null;
+  /** At a node: calls `progress` at the node that writes the archive. */
+  readonly askWriter?: () => Promise<ArchiveProgress | null>;
 }
 
 type KnownTimes = Pick<ArchiveStatus, 'earliestMs' | 'archivedMs' | 'baseMs'>;
@@ -71,6 +87,8 @@ const progressMs = 500;
  * not shown as `standby`. Times are monotonic, except those of `#known`.
  */
 export class Archiver implements RunningArchive {
+  readonly backpressure: Backpressure;
+  readonly #asked: AskedProgress;
   readonly #deps: AccessDeps;
   readonly #options: ArchiveOptions;
   readonly #access: ReturnType<typeof accessTo>;
@@ -83,6 +101,8 @@ export class Archiver implements RunningArchive {
   #timer: TimerHandle | null = null;
   #running: Promise<void> | null = null;
   #waitTicks = 0;
+  /** Calls of `flush` and `close` that wait for the running round. No backlog round precedes them. */
+  #flushes = 0;
   #isLagging = false;
   /** Up to when all writes can be restored; null while that is unknown. */
   #safeMs: number | null = null;
@@ -126,6 +146,8 @@ export class Archiver implements RunningArchive {
   ) {
     this.#deps = deps;
     this.#options = options;
+    this.backpressure = new Backpressure(deps, options.snapshotLogBytes ?? limits.snapshotLogBytes);
+    this.#asked = new AskedProgress(deps.clock);
     this.#access = accessTo(place, secret, deps, this.#stop.signal, folderOnThread);
     this.#startedMs = deps.clock.monotonicMs();
   }
@@ -170,6 +192,7 @@ export class Archiver implements RunningArchive {
   /** Starts for an embedded store. Throws if start-table.ts refuses it, or its first base fails. */
   async startFor(store: DataStore, events: EventRecorder): Promise<void> {
     if (this.#options.restore === 'if-missing') this.#order = store.order;
+    store.order.throttle = this.backpressure.throttle;
     const subject = { events, store: () => store, term: () => 0 };
     if (await isBlank(store)) {
       if (await this.#within(limits.archiveBlankOpenMs, this.#begin(subject))) return;
@@ -212,7 +235,14 @@ export class Archiver implements RunningArchive {
     const status = this.status();
     // Without a restorable time the lag is infinite, or it would hide the lag of other nodes.
     const lagMs = this.#safeMs === null ? Number.POSITIVE_INFINITY : status.lagMs;
-    return this.#metrics.sampled({ ...status, lagMs }, this.#deps.clock.wallMs());
+    const { bytesPerMs } = this.backpressure.throttle;
+    return this.#metrics.sampled({ ...status, lagMs }, this.#deps.clock.wallMs(), bytesPerMs);
+  }
+
+  /** Null unless this process writes the archive, and slower writes would lower its lag. */
+  progress(): ArchiveProgress | null {
+    if (ruleIn(this.#state).slows !== true) return null;
+    return this.#writer?.progress.sample(this.#access.objects.answered) ?? null;
   }
 
   get holdsWrites(): boolean {
@@ -232,6 +262,7 @@ export class Archiver implements RunningArchive {
   /** See RunningArchive. */
   async close(): Promise<ThemisError | null> {
     this.#timer?.cancel();
+    this.backpressure.end();
     const calledMs = this.#deps.clock.monotonicMs();
     await this.#whileProgressing(this.#shipLast('close'));
     const isShipped = this.#state.name === 'shipping' && (this.#safeMs ?? -1) >= calledMs;
@@ -251,6 +282,8 @@ export class Archiver implements RunningArchive {
   async abort(): Promise<void> {
     this.#timer?.cancel();
     this.#stop.abort();
+    this.backpressure.end();
+    this.#writer?.close();
     this.#hold?.refuseWaiters(this.#unshipped('Nothing was written: the store closes.'));
     this.#hold?.release();
     await this.#within(unwindMs, Promise.all([this.#running, this.job]));
@@ -350,16 +383,23 @@ export class Archiver implements RunningArchive {
     this.#hold?.refuseWaiters(this.#unshipped('Nothing was written: the archive takes no writes.'));
   }
 
+  #slowWrites({ askWriter }: ArchiveSubject): void {
+    const asks = this.#writer === null && askWriter !== undefined && this.backpressure.isLoaded;
+    this.backpressure.update(asks ? this.#asked.sample(askWriter) : this.progress());
+  }
+
   #tick(subject: ArchiveSubject): void {
     const term = subject.term();
     if (this.#running === null && term !== (this.#writer?.term ?? null)) this.#lead(subject, term);
     this.#recordLag(subject);
     this.#holdWrites();
+    this.#slowWrites(subject);
     if (this.#running === null && this.#waitTicks-- <= 0) this.#run(subject, 'tick');
     else if (ruleIn(this.#state).ships) this.#writer?.cutAside();
   }
 
   #lead(subject: ArchiveSubject, term: number | null): void {
+    this.#writer?.close();
     this.#writer = term === null ? null : this.#writerFor(subject, term);
     this.#state = { name: term === null ? 'standby' : 'starting' };
     this.#startedMs = this.#deps.clock.monotonicMs();
@@ -376,6 +416,8 @@ export class Archiver implements RunningArchive {
       if (this.#stop.signal.aborted || subject.term() !== (writer?.term ?? null)) return;
       enter();
       this.#waitTicks = ruleIn(this.#state).ticks - 1;
+      const mayGoOn = this.#state.error === undefined && kind !== 'close' && this.#flushes === 0;
+      if (mayGoOn && writer?.hasBacklog) this.#run(subject, 'backlog');
     };
     const work = writer?.round(kind) ?? ArchiveObjects.find(this.#access).then(() => 0);
     this.#running = work.then(
@@ -397,6 +439,15 @@ export class Archiver implements RunningArchive {
     };
     if (writer?.hasBase) shipped();
     else void this.job?.then(shipped);
+  }
+
+  /** `#safeHead` stays: a full segment may have commands beyond its last moment. */
+  #advanced(cutMs: number): void {
+    const writer = this.#writer;
+    if (!writer?.hasBase || this.#subject?.term() !== writer.term) return;
+    const head = this.#safeHead;
+    this.#succeeded(writer, cutMs);
+    this.#safeHead = head;
   }
 
   #failed({ events }: ArchiveSubject, error: unknown): void {
@@ -433,6 +484,7 @@ export class Archiver implements RunningArchive {
       signal: this.#stop.signal,
       retentionMs: seconds === undefined ? null : seconds * 1_000,
       shipped: (bytes) => this.#metrics.shippedBytes.add(bytes),
+      advanced: (cutMs) => this.#advanced(cutMs),
       broken: (found) => this.#broken(found),
       gap: (why) => {
         this.#metrics.gaps.inc();
@@ -484,7 +536,12 @@ export class Archiver implements RunningArchive {
     else events.record('info', 'archive caught up', 'The archive has caught up.');
   }
 
-  async #shipLast(kind: RoundKind): Promise<void> {
+  #shipLast(kind: RoundKind): Promise<void> {
+    this.#flushes++;
+    return this.#runLast(kind).finally(() => this.#flushes--);
+  }
+
+  async #runLast(kind: RoundKind): Promise<void> {
     while (this.#running !== null && this.#writer !== null) await this.#running;
     const [subject, writer] = [this.#subject, this.#writer];
     if (subject === null || writer === null) return;

@@ -13,9 +13,9 @@
  * A *chain* is a run of segments without lost changes between them. 0.1.0c writes none of the
  * optional fields but `restored`.
  */
+import type { ObjectWrite } from './archive-objects.js';
 import { type ArchiveObjects, archiveCorrupt } from './archive-objects.js';
 import type { HistoryPoint } from './history.js';
-import type { ReusedBytes } from './reused-bytes.js';
 import type { Timeline } from './timeline.js';
 
 export interface ArchiveHeader extends Timeline {
@@ -124,7 +124,7 @@ export async function appendSegment(
   head: ArchiveSegment | null,
   fields: Omit<ArchiveHeader, 'previous'>,
   commands: readonly Uint8Array[],
-  room?: ReusedBytes,
+  write: Omit<ObjectWrite, 'isNew'> = {},
 ): Promise<ArchiveSegment | null> {
   const number = (head?.number ?? 0) + 1;
   const header = { ...fields, previous: head?.fingerprint ?? '' };
@@ -134,7 +134,7 @@ export async function appendSegment(
   const isTakeover = header.writer === restoreWriter && header.chain === number;
   const isNew = header.span !== undefined && !isTakeover;
   const name = segmentName(number);
-  const fingerprint = await archive.write(name, [text, ...commands], { room, isNew });
+  const fingerprint = await archive.write(name, [text, ...commands], { ...write, isNew });
   return fingerprint === null ? null : { number, header, fingerprint };
 }
 

@@ -42,6 +42,8 @@ export interface ShipperDeps {
   readonly retentionMs: number;
   /** Called for each object that is durable. */
   readonly shipped: (bytes: number) => void;
+  /** Called when a full segment has made the moment of this cut durable, during `add`. */
+  readonly advanced: (cut: CutVersions) => void;
 }
 
 interface ShippedShard {
@@ -171,14 +173,14 @@ export class Shipper {
       chainBytes: before + this.#commands.length,
     };
     const isStart = head?.header.chain !== chain;
-    await histories.record(head?.number ?? 0, header.shards, { isStart, hasBase: isOpen });
-    const written = await appendSegment(
-      archive,
-      head,
-      header,
-      [this.#commands.bytes],
-      this.#sealed,
-    );
+    const recorded = histories.record(head?.number ?? 0, header.shards, {
+      isStart,
+      hasBase: isOpen,
+    });
+    const written = await appendSegment(archive, head, header, [this.#commands.bytes], {
+      room: this.#sealed,
+      notBefore: recorded,
+    });
     if (written === null) throw archiveAway(archive.location, 'another writer has added to it');
     this.head = written;
     histories.shipped(written);
@@ -200,7 +202,8 @@ export class Shipper {
     return this.head?.header.chain === this.chain ? this.head.header.shards : [];
   }
 
-  #isPast({ versions }: CutVersions): boolean {
+  #isPast({ versions, takenMs }: CutVersions): boolean {
+    if (takenMs < (this.#marked?.takenMs ?? takenMs)) return true;
     return this.#progress().some(
       ({ group, history }) => (versions.get(group) ?? -1) < history.upTo,
     );
@@ -261,7 +264,10 @@ export class Shipper {
   }
 
   async #push(commands: Uint8Array): Promise<void> {
-    if (this.#commands.length >= limits.archiveObjectBytes) await this.flush();
+    if (this.#commands.length >= limits.archiveObjectBytes) {
+      await this.flush();
+      if (this.#marked !== null) this.#deps.advanced(this.#marked);
+    }
     this.#commands.add(commands);
   }
 

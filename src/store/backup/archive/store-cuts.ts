@@ -12,15 +12,11 @@ import {
   versionFloorKey,
 } from '../../../storage/state/index.js';
 import { type PublicStore, refuseHalfRestored, unfinishedRestore } from '../../contract/index.js';
-import {
-  type ChangeFeed,
-  type ChangePage,
-  ChangePageBuilder,
-  type WatchedLogs,
-} from '../../watch/index.js';
+import { type ChangePage, ChangePageBuilder, type WatchedLogs } from '../../watch/index.js';
 import { EntryReader } from '../entry-reader.js';
 import { dataRange } from '../restore-source.js';
 import type { LogHistory } from './history.js';
+import { LogPages } from './log-pages.js';
 import type { Run } from './runs.js';
 
 export type ArchivedStore = Pick<
@@ -156,7 +152,7 @@ export class ShardLogReader {
   readonly #logs: WatchedLogs;
   readonly #group: number;
   readonly history: LogHistory;
-  #feed: ChangeFeed | null = null;
+  readonly #pages: LogPages;
   #page: ChangePage;
   /** The first command of the page that was not returned. */
   #next = 0;
@@ -168,6 +164,7 @@ export class ShardLogReader {
     this.history = history;
     this.#logs = logs;
     this.#group = group;
+    this.#pages = new LogPages(logs, group);
     this.version = after;
     this.#page = new ChangePageBuilder(dataRange, after).build(null);
   }
@@ -191,20 +188,19 @@ export class ShardLogReader {
       this.#reach(Math.min(upTo, this.#page.upTo));
       if (this.version === upTo) break;
       const { upTo: after, position } = this.#page;
-      this.#feed ??= await this.#logs.feedOf(this.#group);
-      const [feed, place, spent] = [this.#feed, { after, position }, this.#page];
+      const spent = this.#page;
       this.#page = new ChangePageBuilder(dataRange, after).build(position);
-      this.#page = await (feed.consume?.(place, dataRange, spent) ?? feed.read(place, dataRange));
+      this.#page = await this.#pages.after(spent);
       this.#next = this.#page.commands.countUpTo(after);
       if (this.#page.upTo > after || this.#page.position !== position) continue;
       if (++stalls === stallsMax) {
         const message = `The log of shard ${this.#group} does not reach version ${upTo}.`;
         throw new ThemisError('THEMIS_UNAVAILABLE', message);
       }
+      // The log of a deposed leader does not grow.
+      this.#pages.forgetLeader();
       await pause(this.#logs.timers, stallMs);
     }
-    // The next step may find another leader.
-    this.#feed = null;
   }
 
   #reach(version: number): void {

@@ -1,4 +1,5 @@
 /** Short commands: whatever a leader omits, followers and readers of the log get the whole. */
+
 import fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -31,6 +32,7 @@ import {
   writeWholeCommand,
 } from '../../../../src/storage/state/index.js';
 import { checkCommand } from '../../../../src/storage/state/records/command.js';
+import { dataRange } from '../../../../src/store/backup/restore-source.js';
 import { addEntries } from '../../../../src/store/core/index.js';
 import { ChangePageBuilder, changesGone, commandsIn } from '../../../../src/store/watch/index.js';
 
@@ -77,6 +79,7 @@ function changesOver(entries: readonly Uint8Array[], gone: number, base: number)
     blocks.push(blockOf(blocks.at(-1)?.last ?? logStart, 1, [draft], portableKernel));
   }
   return new GroupChanges({
+    clock: { monotonicMs: () => 0 },
     replica: () => new GroupLog(blocks[base - 1]?.last ?? logStart, blocks.slice(base)),
     readJournalChanges: async ({ after, range }) => {
       if (after < gone) throw changesGone(after, gone);
@@ -160,6 +163,32 @@ test('history without a prepare begins after its commit, and skips nothing', asy
   assert.equal([...commandsIn(await changes.read(3, {}, 4))], [[4, commandOf(b.commit)]]);
   const other = await changes.read(3, { lt: Buffer.from('key') }, 4);
   assert.equal([other.commands.length, other.upTo], [0, 4]);
+});
+
+test('a reader of the whole log reads each entry once, and holds the newest', async () => {
+  const parts = [0, 1, 2].map((at) => partOf(`t${at}`, 3 * long, at));
+  const steps = [...parts.map(({ prepare }) => prepare), ...parts.map(({ commit }) => commit)];
+  const entries = entriesOf(steps.map(commandOf));
+  const reads: number[] = [];
+  let nowMs = 0;
+  const changes = new GroupChanges({
+    clock: { monotonicMs: () => nowMs },
+    replica: () => new GroupLog({ ...logStart, index: entries.length }, []),
+    readJournalChanges: async ({ after, range }) => {
+      reads.push(after);
+      const page = new ChangePageBuilder(range, after);
+      page.add(after + 1, must(entries[after], 'it is logged'));
+      return page.build(null);
+    },
+  });
+  let commands = 0;
+  for (const after of entries.keys()) {
+    nowMs += 1_000;
+    commands += (await changes.read(after, dataRange, entries.length)).commands.length;
+  }
+  assert.equal([reads, commands, changes.wantedAfter], [[...entries.keys()], parts.length, 2]);
+  nowMs += 2 * limits.archiveStallMs;
+  assert.is(changes.wantedAfter, Infinity);
 });
 
 test.run();

@@ -9,6 +9,7 @@ import {
   holdProcess,
   nodeClock,
   nodeTimers,
+  type ObjectStore,
   systemRandom,
 } from '../../../../src/runtime/io/index.js';
 import { BlobReference, pagesOf, userRange } from '../../../../src/storage/state/index.js';
@@ -61,7 +62,7 @@ export class Stepped {
 
   static async open(
     folder: string,
-    archive: ArchiveOptions,
+    { objects, ...archive }: ArchiveOptions & { readonly objects?: ObjectStore },
     options: ThemisOptions = {},
     nowMs = Date.now(),
     term = 0,
@@ -74,6 +75,7 @@ export class Stepped {
     const archiver = await Archiver.of(folder, archive, {
       clock: { wallMs: () => time.nowMs + time.wrongMs, monotonicMs: () => time.nowMs },
       timers: { ...nodeTimers(), every },
+      ...(objects && { objects }),
       random: systemRandom(),
       hold: () => {
         const release = holdProcess();

@@ -124,7 +124,8 @@ function listOf(all: readonly string[], query: URLSearchParams): string {
   return `<ListBucketResult><Prefix>${prefix}</Prefix>${rows.join('')}${end}</ListBucketResult>`;
 }
 
-async function startWeed(folder: string) {
+/** Has the bucket `backups`, and room for `volumes` of 64 MB. */
+export async function startWeed(folder: string, volumes = 32) {
   mkdirSync(folder);
   const credentials = [{ accessKey: keys.accessKeyId, secretKey: keys.secretAccessKey }];
   const identities = [{ name: 'themis', credentials, actions: ['Admin', 'Read', 'Write', 'List'] }];
@@ -137,7 +138,7 @@ async function startWeed(folder: string) {
   const ports = names.map((name, at) => `-${name}=${addresses[at]?.split(':')[1]}`);
   const flags = [
     ...['-ip=127.0.0.1', '-ip.bind=127.0.0.1', '-master.telemetry=false', '-s3.port.iceberg=0'],
-    ...[`-dir=${folder}`, '-master.volumeSizeLimitMB=64', '-volume.max=32'],
+    ...[`-dir=${folder}`, '-master.volumeSizeLimitMB=64', `-volume.max=${volumes}`],
     ...[`-filer.localSocket=${folder}/filer.sock`, `-s3.localSocket=${folder}/s3.sock`],
     ...['-s3', `-s3.config=${folder}/s3.json`],
   ];
