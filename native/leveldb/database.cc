@@ -8,6 +8,7 @@
 #include "index_tree.h"
 #include "levels.h"
 #include "order.h"
+#include "sorted_input.h"
 #include "table_file.h"
 
 #pragma GCC diagnostic ignored "-Waddress"

@@ -21,6 +21,9 @@
 #else
 #include "util/env_posix.cc"
 #endif
+// Snappy's config.h has these, but also names headers that some of our platforms lack.
+#define HAVE_BUILTIN_CTZ 1
+#define HAVE_BUILTIN_EXPECT 1
 #include "snappy-sinksource.cc"
 #include "snappy-stubs-internal.cc"
 #include "snappy.cc"

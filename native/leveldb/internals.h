@@ -21,6 +21,7 @@ using leveldb::VersionSet;
 
 struct Internals {
   static leveldb::port::Mutex& lock(DBImpl& db) { return db.mutex_; }
+  static const leveldb::Options& options(DBImpl& db) { return db.options_; }
   static leveldb::TableCache& open_tables(DBImpl& db) { return *db.table_cache_; }
   static const std::vector<leveldb::FileMetaData*>& tables(leveldb::Version& version, int level) {
     return version.files_[level];
@@ -47,6 +48,23 @@ struct Internals {
   static VersionSet& versions(DBImpl& db) { return *db.versions_; }
   // Starts the background work that is due.
   static void schedule(DBImpl& db) { db.MaybeScheduleCompaction(); }
+  // The numbers of the tables that are being written.
+  static std::set<uint64_t>& pending_outputs(DBImpl& db) { return db.pending_outputs_; }
+
+  // Waits until no background work is due, and runs `work` in its place: only one thread may edit
+  // the MANIFEST, and not during a compaction. A failure ends all writes, as that of a compaction.
+  template <typename Work>
+  static leveldb::Status as_background_work(DBImpl& db, Work work) {
+    while (db.bg_compaction_scheduled_) db.bg_cv_.Wait();
+    if (!db.bg_error_.ok()) return db.bg_error_;
+    db.bg_compaction_scheduled_ = true;
+    const leveldb::Status status = work();
+    if (!status.ok()) db.RecordBackgroundError(status);
+    db.bg_compaction_scheduled_ = false;
+    db.MaybeScheduleCompaction();
+    db.bg_cv_.SignalAll();
+    return status;
+  }
 };
 
 // Keeps the tables of one moment from being deleted.

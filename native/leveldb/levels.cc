@@ -9,6 +9,7 @@
 
 #include "internals.h"
 #include "order.h"
+#include "state_keys.h"
 // After the header that silences their warnings.
 #include "db/filename.h"
 
@@ -22,8 +23,6 @@ namespace {
 
 // Size of a level to that of the one above. Less takes more space, and more takes more writes.
 constexpr double kLevelRatio = 6;
-// Least limit of a level, in memtables: level 0 is compacted with four.
-constexpr double kLevelMemtables = 4;
 // A level that exceeds its limit by this factor is compacted before level 0,
 constexpr double kLevelExcessMax = 1.5;
 // unless that has this many tables. LevelDB stops all writes at 36.
@@ -44,11 +43,56 @@ Status write_manifest(const std::string& name, const leveldb::VersionEdit& edit)
   return status.ok() ? file->Close() : status;
 }
 
+double bytes_of(const std::vector<FileMetaData*>& tables) {
+  uint64_t bytes = 0;
+  for (const FileMetaData* table : tables) bytes += table->file_size;
+  return static_cast<double>(bytes);
+}
+
+bool ends_before(const FileMetaData& one, const FileMetaData& other) {
+  return one.largest.user_key().compare(other.smallest.user_key()) < 0;
+}
+
+// Whether the last of a level's tables may be a whole memtable. Sorted input may lie before it.
+bool may_end_with_memtable(const std::vector<FileMetaData*>& tables) {
+  if (tables.size() <= 1) return tables.size() == 1;
+  const FileMetaData& last = *tables.back();
+  return !is_reserved(last.smallest.user_key()) && is_reserved(last.largest.user_key());
+}
+
 }  // namespace
+
+double merged_memtables(const std::vector<FileMetaData*>* files, const leveldb::Options* options) {
+  double bytes = 0;
+  for (int level = 1; level < kNumLevels; level += 1) bytes += bytes_of(files[level]);
+  const uint64_t half = static_cast<uint64_t>(bytes) / options->write_buffer_size / 2;
+  const uint64_t least = leveldb::config::kL0_CompactionTrigger;
+  return static_cast<double>(std::clamp(half, least, kMergedMemtablesMax));
+}
+
+FileMetaData* least_overlapping(const std::vector<FileMetaData*>& tables,
+                                const std::vector<FileMetaData*>& below) {
+  FileMetaData* best = nullptr;
+  double least = 0;
+  size_t first = 0;
+  for (FileMetaData* table : tables) {
+    while (first < below.size() && ends_before(*below[first], *table)) first += 1;
+    uint64_t bytes = 0;
+    for (size_t at = first; at < below.size() && !ends_before(*table, *below[at]); at += 1) {
+      bytes += below[at]->file_size;
+    }
+    const double ratio = static_cast<double>(bytes) / static_cast<double>(table->file_size);
+    if (best != nullptr && ratio >= least) continue;
+    best = table;
+    least = ratio;
+  }
+  return best;
+}
 
 double level_bytes_max(const std::vector<FileMetaData*>* files, const leveldb::Options* options,
                        int level) {
-  const double least = kLevelMemtables * static_cast<double>(options->write_buffer_size);
+  const double memtables = merged_memtables(files, options);
+  const double least = memtables * static_cast<double>(options->write_buffer_size);
   int last = kNumLevels - 1;
   while (last > level && files[last].empty()) last -= 1;
   double bytes = 0;
@@ -57,12 +101,12 @@ double level_bytes_max(const std::vector<FileMetaData*>* files, const leveldb::O
     bytes = least;
     for (int above = 1; above < level; above += 1) bytes *= kLevelRatio;
   } else {
-    for (const FileMetaData* file : files[last]) bytes += static_cast<double>(file->file_size);
+    bytes = bytes_of(files[last]);
     for (int below = last; below > level; below -= 1) bytes /= kLevelRatio;
   }
   // LevelDB compacts the level with the highest score, which for the others is size by limit.
   const size_t waiting = files[0].size();
-  const double first_score = static_cast<double>(waiting) / leveldb::config::kL0_CompactionTrigger;
+  const double first_score = static_cast<double>(waiting) / memtables;
   const bool yields = first_score > kLevelExcessMax && waiting < kUrgentTables;
   return std::max(least, bytes) * (yields ? kLevelExcessMax / first_score : 1);
 }
@@ -82,15 +126,16 @@ void compact_range(const Store& store, const leveldb::Slice& from, const leveldb
   const uint64_t first_new = HeldVersion(db).next_file;
   db.CompactRange(&from, &to);
   if (from == to) return;
-  for (int level = 1; level <= leveldb::config::kMaxMemCompactLevel; level += 1) {
-    bool is_left_alone = false;
+  for (int level = 1; level < kNumLevels; level += 1) {
+    std::string first;
     {
       const HeldVersion held(db);
-      std::vector<FileMetaData*> files;
-      held.tables->GetOverlappingInputs(level, nullptr, nullptr, &files);
-      is_left_alone = files.size() == 1 && files[0]->number < first_new;
+      const std::vector<FileMetaData*>& tables = Internals::tables(*held.tables, level);
+      if (!may_end_with_memtable(tables) || tables.back()->number >= first_new) continue;
+      first = std::max(tables.back()->smallest.user_key().ToString(), from.ToString());
     }
-    if (is_left_alone) db.TEST_CompactRange(level, &from, &to);
+    const leveldb::Slice start(first);
+    if (start.compare(to) <= 0) db.TEST_CompactRange(level, &start, &to, /*in_place=*/true);
   }
 }
 

@@ -13,7 +13,19 @@ class VersionSet;
 
 namespace themis::store {
 
-// The size at which a level is compacted into the next; `files` are those of each level.
+inline constexpr uint64_t kMergedMemtablesMax = 8;
+
+// The number of tables at which level 0 is compacted; `files` are those of each level. Each such
+// compaction rewrites level 1, so a large state waits for eight. A small state keeps LevelDB's four:
+// more would hold a multiple of its size in replaced values.
+double merged_memtables(const std::vector<leveldb::FileMetaData*>* files,
+                        const leveldb::Options* options);
+
+// The table of a level above 0 whose compaction rewrites the fewest bytes `below` for each of its own.
+leveldb::FileMetaData* least_overlapping(const std::vector<leveldb::FileMetaData*>& tables,
+                                         const std::vector<leveldb::FileMetaData*>& below);
+
+// The size at which a level is compacted into the next.
 //
 // LevelDB's own limits are fixed: 10 MB, 100 MB, 1 GB, ... A state of 1.2 GB then has 1 GB of
 // replaced values above its last level. These limits follow the size of the last level instead, so
@@ -32,7 +44,7 @@ leveldb::Status flush(const Store& store);
 
 // LevelDB's CompactRange leaves a table of the last level alone unless a newer one overlaps it. The
 // first memtable of a state is written straight to that level, with all its replaced values. So if
-// the range has more than one key, this also rewrites a level's only table that was left alone.
+// the range has more than one key, this also rewrites such a table if it was left alone.
 void compact_range(const Store& store, const leveldb::Slice& from, const leveldb::Slice& to);
 
 // Makes `target` a LevelDB folder with hard links to the current tables and a MANIFEST of them, but

@@ -18,6 +18,17 @@ namespace themis::store {
 inline constexpr uint32_t kNone = UINT32_MAX;
 inline constexpr size_t kHeaderBytes = 8;
 
+inline void append_header(std::string& bytes, uint32_t key_bytes, uint32_t value_bytes) {
+  const uint32_t header[] = {key_bytes, value_bytes};
+  bytes.append(reinterpret_cast<const char*>(header), sizeof header);
+}
+
+inline void append_entry(std::string& bytes, leveldb::Slice key, leveldb::Slice value) {
+  append_header(bytes, static_cast<uint32_t>(key.size()), static_cast<uint32_t>(value.size()));
+  bytes.append(key.data(), key.size());
+  bytes.append(value.data(), value.size());
+}
+
 // Iterates over entries, checking their lengths.
 class Entries {
  public:
@@ -81,10 +92,14 @@ class Store {
 
   // Entries, in the order of the writes; those without a value delete their key.
   leveldb::Status write(leveldb::Slice entries) const;
+  // Its deletions are not offered to deletions.h.
+  leveldb::Status write_batch(leveldb::WriteBatch& batch) const;
   // Tables at level 0: the measure of how far compaction lags.
   uint64_t unmerged_tables() const;
   // Whether a write begins no compaction, and none lags.
   bool has_room() const;
+  // Ends the delay of compactions after the open (scheduler.h), for a caller that waits for them.
+  void begin_compactions() const;
   // Compacts the key range, dropping versions that no snapshot sees.
   void compact(const leveldb::Slice& from, const leveldb::Slice& to) const;
   // Takes the next step of deletions.h.

@@ -69,6 +69,8 @@ class FaultyEnv : public leveldb::EnvWrapper {
   // `call` is create, append, sync, close or rename.
   std::function<Status(const std::string& call, const std::string& name)> fault;
   std::atomic<int> sleeps{0};
+  // Appended to tables, without their parity.
+  std::atomic<uint64_t> table_bytes{0};
 
   Status NewWritableFile(const std::string& name, leveldb::WritableFile** file) override {
     Status status = ask("create", name);
@@ -116,6 +118,7 @@ class FaultyEnv : public leveldb::EnvWrapper {
         : env(env), name(name), file(file) {}
     Status Append(const Slice& bytes) override {
       const Status status = env.ask("append", name);
+      if (contains(name, ".ldb")) env.table_bytes += bytes.size();
       return status.ok() ? file->Append(bytes) : status;
     }
     Status Flush() override { return file->Flush(); }

@@ -176,12 +176,12 @@ CASE(writes_go_on_at_level_0) {
   CHECK(fixture.put("k", "v").ok());
 }
 
-// The least limit is four memtables, 256 KiB; LevelDB's own is 10 MiB.
+// The least limit is eight memtables, 256 KiB; LevelDB's own is 10 MiB.
 CASE(levels_follow_the_last) {
   for (const int below : {1200, 3000}) {
     Fixture fixture;
     fixture.lay_out({table_of(1, 300, 2, 'n'), table_of(2, below, 1, 'o')});
-    fixture.options.write_buffer_size = 64 * KiB;
+    fixture.options.write_buffer_size = 32 * KiB;
     fixture.env.hold();
     fixture.open();
     const leveldb::MutexLock locked(&store::Internals::lock(*fixture.db));
@@ -190,7 +190,7 @@ CASE(levels_follow_the_last) {
   }
   Fixture fixture;
   fixture.lay_out({table_of(2, 400, 2, 'n'), table_of(3, 3000, 1, 'o')});
-  fixture.options.write_buffer_size = 64 * KiB;
+  fixture.options.write_buffer_size = 32 * KiB;
   fixture.open();
   fixture.env.settle();
   CHECK(fixture.tables_at(2).size() == 1);
@@ -207,7 +207,7 @@ CASE(long_level_comes_before_level_0) {
     std::vector<Table> tables{table_of(1, kibibytes, 2, 'n'), table_of(2, 1200, 1, 'o')};
     for (uint64_t i = 1; i <= waiting; i += 1) tables.push_back({0, {{"k", 2 + i, "v"}}});
     fixture.lay_out(tables);
-    fixture.options.write_buffer_size = 64 * KiB;
+    fixture.options.write_buffer_size = 32 * KiB;
     fixture.env.hold();
     fixture.open();
     const leveldb::MutexLock locked(&store::Internals::lock(*fixture.db));

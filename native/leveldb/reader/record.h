@@ -14,23 +14,35 @@ inline Slice without_escape(Slice stored_key) {
   return stored_key;
 }
 
-// The other methods need a record that `is_sound`.
 struct Record {
   static constexpr size_t kCrcBytes = 4, kValueAt = 12, kExpiryBytes = 8;
   static constexpr uint8_t kBlob = 1, kExpiring = 2;
   static constexpr uint64_t kNever = UINT64_MAX;
 
-  bool is_sound(SplitKey stored_key) const {
+  static uint32_t crc(Slice part, uint32_t before) {
+    static const kernel::Crc32c crc32c = kernel::best_crc32c();
+    return crc32c(reinterpret_cast<const uint8_t*>(part.data()), part.size(), before);
+  }
+
+  bool is_well_formed() const {
     if (bytes.size() < kValueAt || kind() > (kBlob | kExpiring)) return false;
-    if (expires() && bytes.size() < kValueAt + kExpiryBytes) return false;
+    return !expires() || bytes.size() >= kValueAt + kExpiryBytes;
+  }
+  bool is_sound(SplitKey stored_key) const {
+    return is_well_formed() && checksum(stored_key) == leveldb::DecodeFixed32(bytes.data());
+  }
+
+  // The other methods need a record that is well formed.
+  uint32_t checksum(SplitKey stored_key) const {
     const auto [prefix, rest] = stored_key;
     const uint32_t of_key =
         prefix.empty() ? crc(without_escape(rest), 0) : crc(rest, crc(without_escape(prefix), 0));
-    return crc(from(kCrcBytes), of_key) == leveldb::DecodeFixed32(bytes.data());
+    return crc(from(kCrcBytes), of_key);
   }
 
   uint64_t version() const { return leveldb::DecodeFixed64(bytes.data() + kCrcBytes) << 8 >> 8; }
   uint8_t kind() const { return static_cast<uint8_t>(bytes[kValueAt - 1]); }
+  bool is_blob() const { return (kind() & kBlob) != 0; }
   bool expires() const { return (kind() & kExpiring) != 0; }
   uint64_t expiry_ms() const {
     return expires() ? leveldb::DecodeFixed64(bytes.data() + kValueAt) : kNever;
@@ -42,11 +54,6 @@ struct Record {
 
  private:
   Slice from(size_t at) const { return Slice(bytes.data() + at, bytes.size() - at); }
-
-  static uint32_t crc(Slice part, uint32_t before) {
-    static const kernel::Crc32c crc32c = kernel::best_crc32c();
-    return crc32c(reinterpret_cast<const uint8_t*>(part.data()), part.size(), before);
-  }
 };
 
 }  // namespace themis::store

@@ -45,7 +45,8 @@ export function planMemory(options: MemorySizes, nodes = 1): MemoryPlan {
     cacheBytes: Math.floor(cacheBytes / nodes),
     blockCacheBytes: Math.floor(rest / 4),
     memtablesBytes: part(6),
-    memtableBytes: Math.max(MiB, Math.min(limits.stateWriteBufferBytes, part(64))),
+    // A fifth of `memtablesBytes`: four shards and the metadata never force each other to flush.
+    memtableBytes: Math.max(MiB, Math.min(limits.stateWriteBufferBytes, part(30))),
     ringsBytes: isRingRaised ? ringBytes : Math.min(ringBytes, part(32)),
     logRingBytes: Math.min(ringBytes, part(96)),
     entriesBytes: part(3),

@@ -8,10 +8,10 @@
  */
 import { MiB } from '../../../runtime/base/index.js';
 
-/** Twice the number of level-0 tables at which LevelDB starts a compaction. */
-const unpacedTables = 8;
+/** Four more than the level-0 tables at which a large state starts a compaction. */
+const unpacedTables = 12;
 const firstMsPerMiB = 2;
-/** Reached at 26 tables; LevelDB stops writes at 36 (native/leveldb/patches). */
+/** Reached at 30 tables; LevelDB stops writes at 36 (native/leveldb/patches). */
 const msPerMiBMax = 1_000;
 
 /** Called after a batch is written; the next one waits for the result. */

@@ -1,0 +1,62 @@
+// Keeps sorted input out of compactions.
+//
+// LevelDB moves a table down without a rewrite if it overlaps no other. But every memtable has the
+// meta record, which sorts last, so every table would overlap the one before. Three rules undo that:
+//
+//   1. A memtable of sorted input becomes two tables: the keys of users, and the reserved keys.
+//   2. A compaction ends a table where sorted input may go on, so that no table spans that gap.
+//   3. Such tables are only as long as a compressed memtable. A state may have a fixed number of
+//      tables more than it needs. Beyond that, neighbours are joined, which rewrites them once.
+#pragma once
+
+#include "leveldb.h"
+
+#ifdef THEMIS_LEVELDB
+#include <string>
+#include <vector>
+
+namespace leveldb {
+class Compaction;
+struct FileMetaData;
+class MemTable;
+class Version;
+}  // namespace leveldb
+
+namespace themis::store {
+
+enum class MemtablePart { kAll, kUsers, kReserved };
+
+// Whether no table begins among the memtable's keys of users, and each of those was put once.
+// Replaced and deleted values need a compaction to drop them. It needs no lock.
+bool is_sorted_input(leveldb::MemTable& memtable, leveldb::Version& tables,
+                     const leveldb::Options& options);
+
+// Takes over `all`, an iterator of a memtable. The result only goes forward from its first entry.
+leveldb::Iterator* part_of(leveldb::Iterator* all, MemtablePart part);
+
+// The gaps among the keys of one compaction.
+class Gaps {
+ public:
+  explicit Gaps(const leveldb::Compaction& compaction);
+  // Takes each internal key in order, with the bytes of the table that is being written.
+  bool ends_table_before(leveldb::Slice internal_key, uint64_t table_bytes);
+
+ private:
+  const uint64_t table_bytes_min_;
+  // The first key after each gap that is still ahead, descending.
+  std::vector<std::string> ends_;
+};
+
+inline constexpr size_t kSurplusTablesMax = 32;
+
+// Neighbours in one level.
+struct Join {
+  int level = 0;
+  size_t first = 0, count = 0;
+};
+
+// The most tables that fit into one; none within the surplus. `files` are those of each level.
+Join next_join(const std::vector<leveldb::FileMetaData*>* files, const leveldb::Options& options);
+
+}  // namespace themis::store
+#endif
