@@ -8,7 +8,7 @@ export interface JobPolicy {
   readonly priority: JobPriority;
   /** The time in which a pass must end. */
   readonly passMs: number;
-  /** Steps that count as one, because they mostly wait for the same syncs. Default 1. */
+  /** Steps that count as one, because they mostly wait for syncs or for peers. Default 1. */
   readonly overlap?: number;
 }
 
@@ -19,7 +19,7 @@ const policies = {
   repair: { priority: 'urgent', passMs: hourMs, overlap: limits.stripesAtOnce },
   survey: { priority: 'urgent', passMs: limits.surveyIntervalMs },
   copy: { priority: 'urgent', passMs: hourMs },
-  split: { priority: 'urgent', passMs: 12 * hourMs },
+  split: { priority: 'urgent', passMs: 12 * hourMs, overlap: 2 },
   backup: { priority: 'urgent', passMs: 12 * hourMs },
   expiry: { priority: 'needed', passMs: 10_000, overlap: 4 },
   snapshot: { priority: 'needed', passMs: minuteMs },

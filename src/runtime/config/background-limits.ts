@@ -1,10 +1,18 @@
 /** Bounds of the scheduler of background work. runtime/background/job-table.ts has its policy. */
-import { KiB } from '../base/index.js';
+import { KiB, MiB } from '../base/index.js';
 
 /** The work between two rests that a job aims at. */
 export const backgroundStepMs = 1;
 /** Bytes of entries that one step of the audit of the order of keys reads. */
 export const orderStepBytes = 512 * KiB;
+/** A page of a split ends after this many keys or bytes. Each page costs several round trips. */
+export const splitPageKeys = 8_000;
+export const splitPageBytes = 4 * MiB;
+/** The same at a leader that serves calls, which wait behind a page. */
+export const busySplitPageKeys = 1_000;
+export const busySplitPageBytes = 256 * KiB;
+/** Bytes of one command of a split: half of the smallest segment. */
+export const splitBatchBytes = 32 * KiB;
 /** A step is charged this much at most: a longer one waits for a disk or a peer that hangs. */
 export const backgroundStepMsMax = 250;
 /** A job may save up this much work, because timers are too coarse for shorter rests. */

@@ -51,7 +51,7 @@ export interface NodeReport {
   /** Size of the files of its log. */
   readonly segmentBytes?: number | undefined;
   readonly directory?: ReportedDirectory | undefined;
-  /** Present while a shard is split. `keys`: those that this node has copied. */
+  /** Present while a shard is split. */
   readonly split?: SplitReport | undefined;
   readonly audit?: AuditProgress | undefined;
   readonly copies?: readonly CopyReport[] | undefined;
@@ -116,7 +116,10 @@ export interface SplitReport {
   readonly from: number;
   readonly to: number;
   readonly phase: 'copying' | 'clearing';
+  /** Keys that this node has copied, or deleted. Up to 0.3.0, always the copied ones. */
   readonly keys: number;
+  /** An estimate until the copy has ended. Null while unknown, and absent up to 0.3.0. */
+  readonly total?: number | null;
   /** Why the last attempt failed. */
   readonly failure: string | null;
 }

@@ -193,7 +193,7 @@ function split({ cluster, groups }: JudgedCluster): Activity[] {
   const mover = cluster.nodes.find(({ node }) => node === groups[0]?.leader)?.report;
   const moving = (mover ?? cluster.nodes.find(({ report }) => report?.split)?.report)?.split;
   if (moving === undefined) return [];
-  const { from, to, phase, keys, failure } = moving;
+  const { from, to, phase, keys, total = null, failure } = moving;
   const stopped = groups
     .filter(({ group, isWritable }) => [0, from, to].includes(group) && !isWritable)
     .map(({ group }) => group);
@@ -205,7 +205,7 @@ function split({ cluster, groups }: JudgedCluster): Activity[] {
       node: null,
       shard: from,
       done: keys,
-      total: null,
+      total,
       unit: 'keys',
       waitsFor: stopped.length > 0 ? `a majority of ${groupsName(stopped)}` : retry,
     }),

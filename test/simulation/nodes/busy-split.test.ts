@@ -1,11 +1,12 @@
-/** A split ends in one attempt, however much is written beside its copy. */
+/** A split beside writers and through a failover: its pages, batches, progress and events. */
 // long: a simulated cluster
 // The diffs of uvu read the clock, which a simulation refuses.
 import assert from 'node:assert/strict';
 import { test } from 'uvu';
+import { ShardReplica } from '../../../src/cluster/replica/shards/shard-replica.js';
 import { ShardTerritory } from '../../../src/cluster/replica/shards/shard-territory.js';
 import { MetadataClient, RpcClient } from '../../../src/network/rpc/index.js';
-import { Deferred, KiB } from '../../../src/runtime/base/index.js';
+import { Deferred, KiB, must } from '../../../src/runtime/base/index.js';
 import { SimClock } from '../sim-clock.js';
 import { DirectedCluster } from './directed-cluster.js';
 import { SimLife } from './sim-life.js';
@@ -13,11 +14,23 @@ import { SimLife } from './sim-life.js';
 const keys = Array.from({ length: 6_000 }, (_, at) => `key ${10_000 + at}`);
 const layout = { shards: 1 };
 
+function split(cluster: DirectedCluster): void {
+  const life = new SimLife('operator', new SimClock(cluster.run.scheduler, 1, 0));
+  const dial = cluster.land.dialOf(life);
+  const rpc = new RpcClient({ certificates: null, timers: life.timers, dial });
+  const metadata = new MetadataClient(rpc.channel(cluster.leaderOf(0).address));
+  cluster.wait(metadata.change({ kind: 'split', shard: 1 }));
+}
+
+function keepBusy(cluster: DirectedCluster): () => number {
+  return cluster.repeat(1, () => cluster.db.get('absent'));
+}
+
 test('a split follows the log while it copies, and reads each page once', () =>
   DirectedCluster.with(
     1,
     (cluster) => {
-      const { db, run, land } = cluster;
+      const { db, run } = cluster;
       const model = new Map<string, string>();
       const write = (some: readonly string[], value: string): void => {
         cluster.wait(db.batch(some.map((key) => ({ type: 'put', key, value }))));
@@ -31,26 +44,26 @@ test('a split follows the log while it copies, and reads each page once', () =>
       const seen = { pages: 0, replayed: 0, isClearing: false, gate: null as Deferred | null };
       ShardTerritory.prototype.entries = async function (...query) {
         const page = await entries.apply(this, query);
-        // Only the log can have brought the new owner a key that no page has reached yet.
-        if (!this.isWhole && !seen.isClearing) seen.replayed += page.entries.length;
         if (!this.isWhole) return page;
         seen.gate = new Deferred();
         await seen.gate.promise;
         return page;
       };
+      const { write: propose } = ShardReplica.prototype;
+      ShardReplica.prototype.write = function (sent) {
+        // Only the log can have brought the new owner a key that no page has reached yet.
+        const isAhead = ({ key }: { key: Uint8Array }) => Buffer.from(key).toString() > 'key 12000';
+        if (this.group === 2 && seen.pages < 3)
+          seen.replayed += sent.operations.filter(isAhead).length;
+        return propose.call(this, sent);
+      };
+      const endReads = keepBusy(cluster);
       ShardTerritory.prototype.clear = function (after) {
         seen.isClearing = true;
         return clear.call(this, after);
       };
       try {
-        const life = new SimLife('operator', new SimClock(run.scheduler, 1, 0));
-        const rpc = new RpcClient({
-          certificates: null,
-          timers: life.timers,
-          dial: land.dialOf(life),
-        });
-        const metadata = new MetadataClient(rpc.channel(cluster.leaderOf(0).address));
-        cluster.wait(metadata.change({ kind: 'split', shard: 1 }));
+        split(cluster);
         for (;;) {
           run.until(60_000, 'the next page', () => (seen.gate || seen.isClearing ? null : 'none'));
           const { gate } = seen;
@@ -63,9 +76,72 @@ test('a split follows the log while it copies, and reads each page once', () =>
         }
       } finally {
         Object.assign(ShardTerritory.prototype, { entries, clear });
+        ShardReplica.prototype.write = propose;
       }
+      endReads();
+      assert.ok(seen.pages >= keys.length / 1_000, 'pages are short while calls are served');
       assert.ok(seen.replayed > 0, 'changes are replayed between the pages');
       assert.deepEqual(cluster.wait(db.getMany(keys)), [...model.values()]);
+    },
+    {},
+    { layout },
+  ));
+
+test('a split moves batches, counts its keys, and its end is recorded after a failover', () =>
+  DirectedCluster.with(
+    1,
+    (cluster) => {
+      const { db, run } = cluster;
+      for (let at = 0; at < keys.length; at += 1_000) {
+        const some = keys.slice(at, at + 1_000);
+        cluster.wait(db.batch(some.map((key) => ({ type: 'put', key, value: 'v' }))));
+      }
+      const activity = () => cluster.wait(db.health()).activities.find((a) => a.kind === 'split');
+      const { entries } = ShardTerritory.prototype;
+      const held: Deferred[] = [];
+      ShardTerritory.prototype.entries = async function (slots, after) {
+        const gate = new Deferred();
+        if (after === null) gate.resolve();
+        else held.push(gate);
+        await gate.promise;
+        return entries.call(this, slots, after);
+      };
+      const nextPage = () => {
+        held.pop()?.resolve();
+        run.until(60_000, 'the next page', () => (held.length > 0 ? null : 'none'));
+        return must(activity(), 'the split is shown');
+      };
+      try {
+        const endReads = keepBusy(cluster);
+        split(cluster);
+        let shown = nextPage();
+        // The new shard is read first.
+        if (shown.done === 0) shown = nextPage();
+        assert.equal(shown.total, keys.length / 2);
+        let copied = 0;
+        for (; shown.sentence.includes('copies'); shown = nextPage()) {
+          assert.ok(shown.done >= copied && shown.done <= Number(shown.total), shown.sentence);
+          copied = shown.done;
+        }
+        assert.equal(shown.total, copied, 'the total of the deletion is exact');
+        assert.ok(shown.done > 0 && shown.done < copied / 2, shown.sentence);
+        const commands = Number(cluster.wait(db.health()).groups[2]?.committed);
+        assert.ok(commands < copied / 50, `${commands} commands`);
+        endReads();
+        // The other nodes get the directory by gossip, which lacks the move.
+        cluster.pass(5_000);
+        cluster.leaderOf(0).end('killed');
+      } finally {
+        ShardTerritory.prototype.entries = entries;
+      }
+      cluster.pass(10_000);
+      assert.equal(activity(), undefined);
+      const ends = cluster.wait(db.events()).filter(({ event }) => event === 'split ended');
+      assert.deepEqual(
+        ends.map(({ details }) => details),
+        [{ shard: 1, to: 2 }],
+      );
+      assert.equal(cluster.wait(db.keys().all()).length, keys.length);
     },
     {},
     { layout },

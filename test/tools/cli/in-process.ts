@@ -4,7 +4,13 @@ import { Themis } from '../../../src/api/database/index.js';
 import type { UnfinishedTransactions } from '../../../src/protocols/transaction/index.js';
 import { MiB, ThemisError } from '../../../src/runtime/base/index.js';
 import type { ThemisOptions } from '../../../src/runtime/config/index.js';
-import { type Clock, nodeClock, nodeTimers, seededRandom } from '../../../src/runtime/io/index.js';
+import {
+  type Clock,
+  nodeClock,
+  nodeTimers,
+  seededRandom,
+  type Timers,
+} from '../../../src/runtime/io/index.js';
 import { loadKernel } from '../../../src/runtime/kernel/index.js';
 import { createMemoryBackend } from '../../../src/store/core/backend/backend-memory.js';
 import { openStoreOn } from '../../../src/store/core/open-store.js';
@@ -54,6 +60,7 @@ export interface RunOptions {
   readonly tty?: number;
   readonly isInteractive?: boolean;
   readonly clock?: Clock;
+  readonly timers?: Timers;
   readonly commands?: readonly Command[];
   readonly signal?: AbortSignal;
   readonly startNode?: CommandEnvironment['startNode'];
@@ -110,7 +117,7 @@ export class Machine {
       streams: { stdout, stderr, env },
       environment: {
         clock: options.clock ?? nodeClock(),
-        timers: nodeTimers(),
+        timers: options.timers ?? nodeTimers(),
         fileSystem: this.files,
         stdin: (async function* () {
           yield* chunks;

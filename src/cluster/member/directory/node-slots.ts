@@ -3,6 +3,7 @@
  * lists it; the metadata leader moves slots to it.
  */
 
+import type { SlotMove } from '../../../protocols/metadata/index.js';
 import { messageOf, ThemisError } from '../../../runtime/base/index.js';
 import { systemFailure } from '../../../runtime/io/index.js';
 import type { SplitReport } from '../../../store/contract/index.js';
@@ -23,8 +24,10 @@ export class NodeSlots {
   /** Consecutive failures of the current move. */
   #failures = 0;
   #failure = '';
-  /** Keys that the current attempt has copied. */
-  #copied = 0;
+  /** The newest attempt, for as long as this node leads the metadata shard. */
+  #attempt: { readonly move: SlotMove; readonly mover: SlotMover } | null = null;
+  /** The new shard of the last split that this node has ended. */
+  #filled = 0;
 
   constructor(node: SlotsContext) {
     this.#node = node;
@@ -48,10 +51,15 @@ export class NodeSlots {
 
   /** Undefined unless a shard is being split. */
   report(): SplitReport | undefined {
-    const move = this.#node.record.current?.move;
-    if (move === undefined || move.phase === 'done') return undefined;
     const failure = this.#failures === 0 ? null : this.#failure;
-    return { from: move.from, to: move.to, phase: move.phase, keys: this.#copied, failure };
+    // The node's copy of the directory lags, and lacks the move if gossip has brought it.
+    if (this.#attempt !== null) {
+      const { move, mover } = this.#attempt;
+      return { from: move.from, to: move.to, ...mover.progress.report, failure };
+    }
+    const move = this.#node.record.current?.move;
+    if (move === undefined || move.phase === 'done' || move.to <= this.#filled) return undefined;
+    return { from: move.from, to: move.to, phase: move.phase, keys: 0, total: null, failure };
   }
 
   async #addGroups(engine: NodeEngine): Promise<void> {
@@ -80,18 +88,24 @@ export class NodeSlots {
 
   async #continueMove(engine: NodeEngine): Promise<void> {
     const known = await engine.directory();
-    if (known === null || ((await known.read()).move?.phase ?? 'done') === 'done') return;
+    const move = (await known?.read())?.move;
+    if (move === undefined || move.phase === 'done') {
+      this.#attempt = null;
+      return;
+    }
     const directory = async () => {
       const found = await engine.directory();
       if (found !== null) return found;
       throw new ThemisError('THEMIS_NOT_LEADER', 'Another node leads the metadata shard.');
     };
     const leaderOf = (shard: number) => this.#node.store().routeTo(shard).leader;
-    this.#copied = 0;
-    const copied = (keys: number): void => {
-      this.#copied += keys;
-    };
-    await new SlotMover({ kernel: engine.kernel, directory, leaderOf, copied }).run();
+    const { kernel, background } = engine;
+    const { events } = this.#node.environment;
+    const mover = new SlotMover({ kernel, directory, leaderOf, background, events });
+    this.#attempt = { move, mover };
+    await mover.run();
+    this.#attempt = null;
+    this.#filled = move.to;
   }
 }
 

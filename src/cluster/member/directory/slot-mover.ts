@@ -8,6 +8,9 @@
  *              then refuses writes of earlier movers, and the slot map gets its next version
  *   clearing   the former owner deletes its copies
  *
+ * Each page is a step of background work. The replay never rests, since it must keep up with the
+ * writers, and neither does the closing, for which calls wait.
+ *
  * Invariant: pages and changes are written in the order in which they were read. So no page
  * overwrites a change that is newer than the page.
  */
@@ -21,7 +24,12 @@ import {
   shardNumber,
   slotOf,
 } from '../../../protocols/metadata/index.js';
-import { nameOf, readCommand } from '../../../protocols/transaction/index.js';
+import {
+  commandOperationBytes,
+  nameOf,
+  readCommand,
+} from '../../../protocols/transaction/index.js';
+import type { BackgroundPass, BackgroundScheduler } from '../../../runtime/background/index.js';
 import {
   harmless,
   holdAt,
@@ -30,6 +38,8 @@ import {
   probe,
   ThemisError,
 } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import type { EventRecorder } from '../../../runtime/events/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
 import {
   BlobReference,
@@ -41,6 +51,7 @@ import {
 import type { SlotMoves, SlotPage } from '../../../store/contract/index.js';
 import type { WriteOperation } from '../../../store/writes/index.js';
 import { SessionWriter, type ShardLeader } from '../../router/index.js';
+import { SplitProgress } from './split-progress.js';
 
 export interface SlotMoverDeps {
   readonly kernel: Kernel;
@@ -48,8 +59,9 @@ export interface SlotMoverDeps {
   readonly directory: () => Promise<ClusterDirectory>;
   /** Also works for the new shard, which the slot map does not name yet. */
   readonly leaderOf: (shard: number) => ShardLeader;
-  /** Called with the number of keys of each copied page. */
-  readonly copied?: (keys: number) => void;
+  readonly background: BackgroundScheduler;
+  /** Absent where nobody reads events, as in the recovery of stopped nodes. */
+  readonly events?: EventRecorder;
 }
 
 /** Maximum catch-up rounds over the log before the shard closes. */
@@ -75,21 +87,30 @@ interface Taken {
 }
 
 export class SlotMover {
+  readonly progress = new SplitProgress();
   readonly #deps: SlotMoverDeps;
+  readonly #pass: BackgroundPass;
 
   constructor(deps: SlotMoverDeps) {
     this.#deps = deps;
+    this.#pass = deps.background.begin('split');
   }
 
-  /** Finishes the current move, if there is one. Safe to retry after a failure. */
+  /** Finishes the current move, if there is one. After a failure, another mover may try. */
   async run(): Promise<void> {
     const taken = await this.#take();
     if (taken === null) return;
     if (taken.move.phase === 'copying') await this.#copy(taken);
+    this.progress.beginClearing();
     await holdAt('split: published');
-    await this.#clear(taken.move.from);
+    const { from: shard, to } = taken.move;
+    await this.#clear(shard);
+    // Before the update, so that a failover between the two repeats the event and cannot lose it.
+    const message = `Shard ${to} has taken over half of the keys of shard ${shard}.`;
+    this.#deps.events?.record('info', 'split ended', message, { shard, to });
     await this.#update(({ move }) => {
-      return move?.phase === 'clearing' ? { move: { ...move, phase: 'done' } } : {};
+      const isOurs = move?.phase === 'clearing' && move.to === to;
+      return isOurs ? { move: { ...move, phase: 'done' } } : {};
     });
   }
 
@@ -121,6 +142,8 @@ export class SlotMover {
   }
 
   async #copyTo(to: Target, from: ShardLeader, { move, map, source, slots }: Taken): Promise<void> {
+    const wasEmpty = await isEmpty(to.leader, slots);
+    await this.#estimate(from);
     let upTo = await newestOf(from);
     const catchUp = async (): Promise<boolean> => {
       let [pages, commands] = [0, 0];
@@ -131,7 +154,12 @@ export class SlotMover {
       }
       return pages <= 1 && commands <= restMax;
     };
-    await this.#compare(from, to, slots, catchUp);
+    await eachPage(async (after) => {
+      const page = await this.#step(() => this.#copyPage(from, to, slots, { after, wasEmpty }));
+      this.progress.copied(page.entries.length, page.upTo);
+      await catchUp();
+      return page.upTo;
+    });
     for (let round = 0, isNear = false; round < roundsMax && !isNear; round++) {
       isNear = await catchUp();
       await to.written;
@@ -160,6 +188,17 @@ export class SlotMover {
     });
   }
 
+  async #estimate(from: ShardLeader): Promise<void> {
+    const counted = from.call(({ space }) => space.totals());
+    const totals = await counted.catch(harmless('the split only has no total then'));
+    if (totals) this.progress.expect(totals.keys / 2);
+  }
+
+  #step<T>(work: () => Promise<T>): Promise<T> {
+    this.#pass.progress = this.progress.part;
+    return this.#pass.step(work);
+  }
+
   /** Copies the version floor (the minimum for new versions), which every shard stores. */
   async #copyFloor(from: number, to: Target): Promise<void> {
     const value = await this.#deps.leaderOf(from).get(versionFloorKey);
@@ -179,36 +218,27 @@ export class SlotMover {
       if (!isThemisError(error, 'THEMIS_REVISION_COMPACTED')) throw error;
       // No later change would correct a comparison that missed these writes.
       await to.written;
-      await this.#compare(from, to, slots);
+      await eachPage(async (after) => {
+        return (await this.#copyPage(from, to, slots, { after, wasEmpty: false })).upTo;
+      });
     }
   }
 
-  /** Makes the new owner's entries equal to the former owner's, page by page. */
-  async #compare(
+  /**
+   * Makes the new owner's entries equal to the former owner's, within one page. A new owner that
+   * `wasEmpty` is not read: it has only replayed keys, which the further replay keeps current.
+   */
+  async #copyPage(
     from: ShardLeader,
     to: Target,
     slots: readonly number[],
-    afterPage?: () => Promise<unknown>,
-  ): Promise<void> {
-    let after: Uint8Array | null = null;
-    do {
-      const start: Uint8Array | null = after;
-      const page: SlotPage = await movesOf(from, (moves) => moves.entries(start, slots));
-      const { entries, upTo } = page;
-      const former = await this.#entriesUpTo(to.leader, slots, start, upTo);
-      const writes: WriteOperation[] = [];
-      for (const entry of entries) {
-        const name = nameOf(entry[0]);
-        const known = former.get(name);
-        former.delete(name);
-        if (known === undefined || !isSame(known, entry)) writes.push(putOf(entry));
-      }
-      for (const [key] of former.values()) writes.push({ type: 'del', key });
-      await this.#write(to, writes);
-      this.#deps.copied?.(entries.length);
-      await afterPage?.();
-      after = upTo;
-    } while (after !== null);
+    { after, wasEmpty }: { readonly after: Uint8Array | null; readonly wasEmpty: boolean },
+  ): Promise<SlotPage> {
+    const page = await movesOf(from, (moves) => moves.entries(after, slots));
+    const { entries, upTo } = page;
+    const former = wasEmpty ? null : await this.#entriesUpTo(to.leader, slots, after, upTo);
+    await this.#write(to, former === null ? entries.map(putOf) : differences(former, entries));
+    return page;
   }
 
   async #entriesUpTo(
@@ -253,24 +283,21 @@ export class SlotMover {
     return { version: page.upTo, commands: page.commands.length };
   }
 
-  /**
-   * Starts the writes once the earlier ones have ended: in order and separately, so that no command
-   * exceeds its original size.
-   */
+  /** Starts the writes, in order, once the earlier ones have ended. */
   async #write(to: Target, operations: readonly WriteOperation[]): Promise<void> {
     if (operations.length === 0) return;
     await to.written;
-    to.written = Promise.all(operations.map(async (operation) => to.writer.write([operation])));
+    to.written = Promise.all(batchesOf(operations).map(async (batch) => to.writer.write(batch)));
     to.written.catch(harmless('the next writes or the end of the copy await it'));
   }
 
   async #clear(group: number): Promise<void> {
     const leader = this.#deps.leaderOf(group);
-    let after: Uint8Array | null = null;
-    do {
-      const start: Uint8Array | null = after;
-      after = await movesOf(leader, (moves) => moves.clear(start));
-    } while (after !== null);
+    await eachPage(async (after) => {
+      const upTo = await this.#step(() => movesOf(leader, (moves) => moves.clear(after)));
+      this.progress.cleared(upTo);
+      return upTo;
+    });
   }
 
   async #update(updateOf: Parameters<ClusterDirectory['update']>[0]): Promise<void> {
@@ -280,6 +307,54 @@ export class SlotMover {
 
 function movesOf<T>(leader: ShardLeader, work: (moves: SlotMoves) => Promise<T>): Promise<T> {
   return leader.call((service) => work(service.moves));
+}
+
+/** `page` resolves with the key after which the next page begins, or with null to end. */
+async function eachPage(page: (after: Uint8Array | null) => Promise<Uint8Array | null>) {
+  let after = await page(null);
+  while (after !== null) after = await page(after);
+}
+
+async function isEmpty(leader: ShardLeader, slots: readonly number[]): Promise<boolean> {
+  let hasEntries = false;
+  await eachPage(async (after) => {
+    const { entries, upTo } = await movesOf(leader, (moves) => moves.entries(after, slots));
+    hasEntries = entries.length > 0;
+    return hasEntries ? null : upTo;
+  });
+  return !hasEntries;
+}
+
+/** The writes that turn `former` into `entries`. It removes their keys from `former`. */
+function differences(former: Map<string, StoreEntry>, entries: readonly StoreEntry[]) {
+  const writes: WriteOperation[] = [];
+  for (const entry of entries) {
+    const name = nameOf(entry[0]);
+    const known = former.get(name);
+    former.delete(name);
+    if (known === undefined || !isSame(known, entry)) writes.push(putOf(entry));
+  }
+  for (const [key] of former.values()) writes.push({ type: 'del', key });
+  return writes;
+}
+
+/**
+ * Joins consecutive operations. A long one stays alone, so that every command fits the log. So does
+ * a manifest, because a leader refuses a whole command until it protects the fragments.
+ */
+function batchesOf(operations: readonly WriteOperation[]): WriteOperation[][] {
+  const batches: WriteOperation[][] = [];
+  let room = 0;
+  for (const operation of operations) {
+    const bytes = operation.type === 'blob' ? Infinity : commandOperationBytes(operation);
+    if (bytes > room) {
+      batches.push([]);
+      room = limits.splitBatchBytes;
+    }
+    batches.at(-1)?.push(operation);
+    room -= bytes;
+  }
+  return batches;
 }
 
 async function newestOf(leader: ShardLeader): Promise<number> {

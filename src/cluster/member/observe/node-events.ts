@@ -143,17 +143,11 @@ export class NodeEvents {
     this.#events.record(level, event, `Node ${peer} ${stateTexts[state]}.`, details);
   }
 
-  #split({ move: before, shards }: NodeMembership, { move }: NodeMembership): void {
-    if (move === undefined) return;
-    const { from: shard, to, phase } = move;
-    const isNew = shards.every((one) => one.shard !== to);
-    if (isNew) {
-      const message = `Half of the keys of shard ${shard} move to the new shard ${to}.`;
-      this.#events.record('info', 'split started', message, { shard, to });
-    }
-    if (phase === 'done' && (isNew || (before?.to === to && before.phase !== 'done'))) {
-      const message = `Shard ${to} has taken over half of the keys of shard ${shard}.`;
-      this.#events.record('info', 'split ended', message, { shard, to });
-    }
+  /** Only the mover records the end: gossip does not carry the phase of a move. */
+  #split({ shards }: NodeMembership, { move }: NodeMembership): void {
+    if (move === undefined || shards.some(({ shard }) => shard === move.to)) return;
+    const { from: shard, to } = move;
+    const message = `Half of the keys of shard ${shard} move to the new shard ${to}.`;
+    this.#events.record('info', 'split started', message, { shard, to });
   }
 }

@@ -118,7 +118,8 @@ export class Survivors {
     this.#undo.add(() => store.close());
     // A shard that is closed for a split serves again only after the split.
     const leaderOf = (shard: number) => store.routeTo(shard).leader;
-    await new SlotMover({ kernel, directory: () => this.directory(), leaderOf }).run();
+    const { background } = must(this.nodes.engines[0], 'a node has survived');
+    await new SlotMover({ kernel, background, directory: () => this.directory(), leaderOf }).run();
     await source.refresh();
     await store.whenServed();
     return store;

@@ -42,6 +42,8 @@ export function fitnessBoundsFor(timeoutMs: number): FitnessBounds {
 export class Fitness {
   /** Set when the node is about to stop and other nodes can lead. */
   hasResigned = false;
+  /** The last wait for the log that has ended, including the delay of the event loop. */
+  lastWaitMs = 0;
   /** A stall that begins before this time comes from a long write, and may last `stallMsMax`. */
   busyUntilMs = Number.NEGATIVE_INFINITY;
   readonly #bounds: FitnessBounds;
@@ -82,7 +84,8 @@ export class Fitness {
   durable(nowMs: number, hasMore: boolean): void {
     if (this.#stalls(nowMs)) this.#unfitUntilMs = nowMs + this.#bounds.recoveryMs;
     if (this.#waitingSinceMs !== null) {
-      this.#longestWaitMs = Math.max(this.#longestWaitMs, nowMs - this.#waitingSinceMs);
+      this.lastWaitMs = nowMs - this.#waitingSinceMs;
+      this.#longestWaitMs = Math.max(this.#longestWaitMs, this.lastWaitMs);
       // A busy processor prolongs the wait for a write, and says nothing about the disk.
       const waitMs = Math.max(0, nowMs - this.#waitingSinceMs - this.#lateMs);
       this.#disk.waited(waitMs, this.#wasIdle, nowMs);

@@ -349,8 +349,11 @@ export class ShardReplica implements StoreReplica {
 
   committed(blocks: readonly EntryBlock[], index: number): void {
     const { snapshots, digests } = this;
-    // A follower serves no calls, but those of its leader wait for it.
-    if (!this.isServing && this.#hasSlots) this.#deps.backend.background.load.observe(0, 1);
+    const { backend, node } = this.#deps;
+    // A follower serves no calls, but those of its leader wait for its log.
+    if (!this.isServing && this.#hasSlots) {
+      backend.background.load.observe(node.fitness.lastWaitMs, 1);
+    }
     if (digests.query === null) snapshots.committed(blocks, index);
     else digests.committed(blocks, index, (...part) => snapshots.committed(...part));
   }

@@ -5,7 +5,8 @@
  */
 
 import { type SlotMap, shardNumber, slotOf } from '../../../protocols/metadata/index.js';
-import { isBytes, isThemisError, MiB } from '../../../runtime/base/index.js';
+import { isBytes, isThemisError } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
 import { pause } from '../../../runtime/io/index.js';
 import {
   filtered,
@@ -23,7 +24,7 @@ import type { ShardLog } from './shard-log.js';
 import { Territory } from './territory.js';
 
 export interface ShardTerritoryDeps {
-  readonly backend: Pick<Backend, 'kernel' | 'timers'>;
+  readonly backend: Pick<Backend, 'kernel' | 'timers' | 'background'>;
   readonly group: number;
   /** The newest slot map that the node knows. */
   readonly slots: () => SlotMap | null;
@@ -34,9 +35,6 @@ export interface ShardTerritoryDeps {
   readonly confirm: () => Promise<unknown>;
 }
 
-/** A page ends when it has scanned this many keys or bytes. Each page costs several round trips. */
-const pageKeysMax = 1_000;
-const pageBytesMax = 2 * MiB;
 /** Interval of checking whether the transactions have ended, in milliseconds. */
 const pollMs = 2;
 
@@ -165,9 +163,12 @@ export class ShardTerritory {
   }
 
   async #pageOf(cursor: StoreCursor, slots: ReadonlySet<number>): Promise<SlotPage> {
+    const isIdle = this.#deps.backend.background.load.level === 'idle';
+    const keysMax = isIdle ? limits.splitPageKeys : limits.busySplitPageKeys;
+    const bytesMax = isIdle ? limits.splitPageBytes : limits.busySplitPageBytes;
     const read: StoreEntry[] = [];
-    for (let bytes = 0; bytes < pageBytesMax && read.length < pageKeysMax; ) {
-      const more = await cursor.nextv(pageKeysMax - read.length);
+    for (let bytes = 0; bytes < bytesMax && read.length < keysMax; ) {
+      const more = await cursor.nextv(keysMax - read.length);
       if (more.length === 0) break;
       read.push(...more);
       for (const [key, value] of more) bytes += key.length + (isBytes(value) ? value.length : 0);

@@ -2,6 +2,7 @@
 import { isThemisError, ThemisError, usageError } from '../../../runtime/base/index.js';
 import { judge } from '../../../store/health/index.js';
 import type { Answer, CommandContext } from '../common/command.js';
+import { awaitChange } from './await-change.js';
 import { changeCluster, drainNode, fenceNode, readReport } from './read.js';
 
 export async function run(context: CommandContext): Promise<Answer> {
@@ -24,6 +25,8 @@ export async function run(context: CommandContext): Promise<Answer> {
   const verb = command.path.at(-1) as keyof typeof change;
   const wanted = change[verb];
   await changeCluster(context, wanted);
+  const isOfShard = wanted.kind === 'split' || wanted.kind === 'move';
+  if (isOfShard && context.settings.isOn('wait')) return awaitChange(context, wanted);
   const text = {
     leave: `Node ${first} hands its replicas over; stop it when it is not listed any more.`,
     stay: `Node ${first} stays.`,

@@ -158,6 +158,12 @@ const shards = command('shard list', async () => (await import('./status.js')).l
   isOfNode: true,
 });
 
+const waitFlag = {
+  key: 'wait',
+  kind: 'switch',
+  description: 'show the progress, and exit when the work has ended',
+} as const;
+
 const move = change('shard move', {
   summary: 'move one replica of a shard to another node',
   about:
@@ -168,6 +174,7 @@ const move = change('shard move', {
     { name: 'from', description: 'a node that has a replica of it' },
     { name: 'to', description: 'a node that has none' },
   ],
+  flags: [waitFlag],
   examples: [
     { line: 'themis shard move 2 1 4 --dir ./n1', what: 'shard 2 from node 1 to node 4' },
     { line: 'themis shard move 2 1 4 --endpoints a:7101 --certs ./certs', what: 'as a client' },
@@ -181,6 +188,7 @@ const split = change('shard split', {
     'on meanwhile. themis shard list shows the slots of each shard. All nodes have to run, and ' +
     'one shard is split at a time.',
   arguments: [{ name: 'shard', description: 'the number of the shard' }],
+  flags: [waitFlag],
   examples: [
     { line: 'themis shard split 2 --dir ./n1', what: 'on the machine of any node' },
     { line: 'themis shard split 2 --endpoints a:7101 --certs ./certs', what: 'as a client' },

@@ -1,0 +1,101 @@
+/** `--wait` of `shard split` and `shard move` ends with the work, and no earlier. */
+// real-time: nodes on real disks and sockets
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { ShardTerritory } from '../../../../src/cluster/replica/shards/shard-territory.js';
+import { connect, type RunningNode, startNode, type Themis } from '../../../../src/index.js';
+import { Deferred, MiB, must } from '../../../../src/runtime/base/index.js';
+import { holdProcess, nodeTimers, type Timers } from '../../../../src/runtime/io/index.js';
+import { pollMs } from '../../../../src/tools/cli/cluster/await-change.js';
+import { freeAddresses } from '../../../api/server/free-ports.js';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
+import { Machine } from '../in-process.js';
+
+const root = temporaryFolder();
+const release = holdProcess();
+let peers: string[];
+let nodes: RunningNode[];
+let db: Themis;
+
+test.before(async () => {
+  peers = await freeAddresses(4);
+  const engine = { computeThreads: 1, segmentBytes: MiB };
+  const shared = { peers, certificates: null, shards: 1, engine };
+  nodes = await Promise.all(
+    peers.map((listen, at) => startNode({ ...shared, listen, directory: join(root, `${at}`) })),
+  );
+  await Promise.all(nodes.map((node) => node.whenReady()));
+  db = await connect(peers, { insecure: true });
+  await db.batch(
+    Array.from({ length: 100 }, (_, at) => ({ type: 'put', key: `${at}`, value: 'v' })),
+  );
+});
+
+test.after(async () => {
+  await db.close();
+  await Promise.all(nodes.map((node) => node.stop()));
+  rmSync(root, { recursive: true });
+  release();
+});
+
+function wait(command: string, environment: Parameters<Machine['run']>[1] = {}) {
+  const flags = ['--wait', '--insecure', '--endpoints', peers.join()];
+  return new Machine().run([...command.split(' '), ...flags], environment);
+}
+
+/** Timers that call `polled` whenever the command has decided to go on waiting. */
+function observedTimers(polled: () => void): Timers {
+  const timers = nodeTimers();
+  const after: Timers['after'] = (delayMs, callback) => {
+    if (delayMs === pollMs) polled();
+    return timers.after(delayMs, callback);
+  };
+  return { ...timers, after };
+}
+
+test('a move is awaited until the new replica votes and the old one has gone', async () => {
+  const shard = async () => must((await db.health()).groups[1], 'it has shard 1');
+  const [from, ...staying] = (await shard()).nodes;
+  const to = [1, 2, 3, 4].find((node) => node !== from && !staying.includes(node));
+  const { exit, out } = await wait(`shard move 1 ${from} ${to}`);
+  assert.equal([exit, out], [0, `Shard 1 has moved from node ${from} to node ${to}.\n`]);
+  const voters = (await shard()).replicas.filter(({ isVoter }) => isVoter);
+  assert.equal(
+    voters.map(({ node }) => node),
+    [...staying, to].sort(),
+  );
+});
+
+test('a split is awaited until the moved keys are deleted', async () => {
+  const { clear } = ShardTerritory.prototype;
+  const resumed = new Deferred<void>();
+  let isClearing = false;
+  let pollsLeft = 3;
+  ShardTerritory.prototype.clear = async function (after) {
+    isClearing = true;
+    await resumed.promise;
+    return clear.call(this, after);
+  };
+  const timers = observedTimers(() => {
+    if (isClearing && --pollsLeft === 0) resumed.resolve();
+  });
+  const { exit, out } = await wait('shard split 1', { timers }).finally(() => {
+    ShardTerritory.prototype.clear = clear;
+    resumed.resolve();
+  });
+  assert.equal([exit, out], [0, 'Half of the keys of shard 1 have moved to a new shard.\n']);
+  assert.ok(pollsLeft <= 0, 'it waited during the deletion');
+  assert.ok((await db.events()).some(({ event }) => event === 'split ended'));
+});
+
+test('an interrupted wait says that the work goes on', async () => {
+  const interruption = new AbortController();
+  const timers = observedTimers(() => interruption.abort());
+  const { exit, err } = await wait('shard split 2', { timers, signal: interruption.signal });
+  assert.is(exit, 130);
+  assert.match(err, 'The split goes on');
+});
+
+test.run();
