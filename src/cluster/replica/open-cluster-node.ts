@@ -12,7 +12,6 @@ import { limits } from '../../runtime/config/index.js';
 import { makeSyncedFolder } from '../../runtime/io/index.js';
 import { outcomeOf } from '../../runtime/pool/index.js';
 import { MetricsArena } from '../../runtime/telemetry/index.js';
-import { ByteRate } from '../../storage/blob/index.js';
 import {
   type Identity,
   isShortOfSpace,
@@ -102,7 +101,7 @@ async function openNode(options: ClusterNodeOptions, undo: Undo): Promise<Cluste
     values: largeValues.values,
     memory: new NodeMemory(backend.memory),
     auditRate: auditRateOf(options),
-    copyRate: new ByteRate(backend.clock, backend.timers),
+    copyRate: copyRateOf(backend),
   };
   log.limitMemory(backend.memory.logRingBytes, backend.discard);
   const openHost = async (group: number): Promise<ReplicaHost> => {
@@ -167,6 +166,13 @@ async function reachJournal(
 /** The last start in which the node may have voted. A refused open counts a boot, but no start. */
 function storedStart({ self, starts }: NodeMembership): NodeStart {
   return starts.find((start) => isSameMember(start, self)) ?? self;
+}
+
+/** The scheduler times the reads of a copy, but not its load on the network and the receiver. */
+function copyRateOf({ background }: Backend): RateLimit {
+  return new RateLimit(() =>
+    background.load.level === 'idle' ? Infinity : limits.copyBytesPerSecond,
+  );
 }
 
 function auditRateOf({ backend, options }: ClusterNodeOptions): RateLimit | null {

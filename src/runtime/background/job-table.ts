@@ -18,7 +18,7 @@ const hourMs = 60 * minuteMs;
 const policies = {
   repair: { priority: 'urgent', passMs: hourMs, overlap: limits.stripesAtOnce },
   survey: { priority: 'urgent', passMs: limits.surveyIntervalMs },
-  copy: { priority: 'urgent', passMs: hourMs },
+  copy: { priority: 'urgent', passMs: hourMs, overlap: 2 },
   split: { priority: 'urgent', passMs: 12 * hourMs, overlap: 2 },
   backup: { priority: 'urgent', passMs: 12 * hourMs },
   expiry: { priority: 'needed', passMs: 10_000, overlap: 4 },

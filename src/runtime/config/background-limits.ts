@@ -13,6 +13,8 @@ export const busySplitPageKeys = 1_000;
 export const busySplitPageBytes = 256 * KiB;
 /** Bytes of one command of a split: half of the smallest segment. */
 export const splitBatchBytes = 32 * KiB;
+/** Longest rest before a page that another process awaits: well within the limit of its call. */
+export const backgroundPageMs = 500;
 /** A step is charged this much at most: a longer one waits for a disk or a peer that hangs. */
 export const backgroundStepMsMax = 250;
 /** A job may save up this much work, because timers are too coarse for shorter rests. */

@@ -178,7 +178,7 @@ export const copyStalledSeconds = 30;
 export const copyAttemptsUsual = 2;
 /** How long an interrupted copy can be resumed. */
 export const copyKeptMs = nodeLostMs;
-/** A node sends tables at this rate at most while its log is being written. */
+/** A node sends tables at this rate at most, unless it is idle. */
 export const copyBytesPerSecond = 64 * MiB;
 
 /** A salvaged state joins neighbouring ranges in doubt beyond this number. */

@@ -34,7 +34,6 @@ export {
 export type { BlobWriteStream } from './blob-write-stream.js';
 export type { BlobDraft } from './blob-writer.js';
 export { BlobWrites } from './blob-writes.js';
-export { ByteRate } from './byte-rate.js';
 export { DeviceRepair } from './device-repair.js';
 export type {
   CatalogValue,

@@ -158,6 +158,8 @@ export async function* scheduled(
   steps: AsyncIterable<ScrubStep>,
 ): AsyncGenerator<ScrubStep> {
   try {
+    await pass.next();
+    if (pass.isEnded) return;
     for await (const step of steps) {
       yield step;
       await pass.next(step.bytes);

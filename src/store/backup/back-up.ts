@@ -107,7 +107,7 @@ async function backUpOnce(
   options: BackupOptions,
 ): Promise<MirrorProgress> {
   const { onLost } = options;
-  const pace = new Pace(ports, options);
+  const pace = new Pace(ports, options, store.background);
   const held = new HeldSource(store);
   try {
     refuseHalfRestored(await pace.wait(unfinishedRestore(store, held.version)));

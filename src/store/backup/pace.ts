@@ -1,7 +1,12 @@
 /** The options that backups and restores share: rate, signal and progress. */
+
+import {
+  type BackgroundPass,
+  BackgroundScheduler,
+  RateLimit,
+} from '../../runtime/background/index.js';
 import { ThemisError, untilAborted } from '../../runtime/base/index.js';
 import { holdProcess, type Timing } from '../../runtime/io/index.js';
-import { ByteRate } from '../../storage/blob/index.js';
 
 /** Counts the user's entries, not the records of sagas and leases. */
 export interface MirrorProgress {
@@ -27,14 +32,21 @@ export interface BackupProgress extends MirrorProgress {
   readonly phase: 'check' | 'copy' | 'verify';
 }
 
-/** Limits the rate of the work, and aborts it on the caller's signal. */
+/** A copy as a pass of background work, with the caller's rate and signal. */
 export class Pace {
   readonly #options: BackupOptions;
-  readonly #rate: ByteRate;
-  readonly #release = () => this.#rate.release();
+  readonly #pass: BackgroundPass;
+  readonly #release = () => this.#pass.end();
 
-  /** Throws THEMIS_CONFIG_INVALID and THEMIS_ABORTED. */
-  constructor({ clock, timers }: Timing, options: BackupOptions) {
+  /**
+   * `background` is that of an embedded source, to whose calls the copy yields. Throws
+   * THEMIS_CONFIG_INVALID and THEMIS_ABORTED.
+   */
+  constructor(
+    { clock, timers }: Timing,
+    options: BackupOptions,
+    background = new BackgroundScheduler({ clock, timers, hold: holdProcess }),
+  ) {
     const { bytesPerSecond, signal } = options;
     if (bytesPerSecond !== undefined && !(bytesPerSecond > 0)) {
       const message = `bytesPerSecond is ${bytesPerSecond}; it must be a number above 0.`;
@@ -42,18 +54,16 @@ export class Pace {
     }
     checkAborted(signal);
     this.#options = options;
-    this.#rate = new ByteRate(clock, timers);
+    const rate = bytesPerSecond === undefined ? undefined : new RateLimit(() => bytesPerSecond);
+    this.#pass = background.begin('backup', { rate, isRequested: true });
     signal?.addEventListener('abort', this.#release);
   }
 
   in(phase: BackupProgress['phase']) {
-    const { bytesPerSecond, signal, onProgress } = this.#options;
+    const { signal, onProgress } = this.#options;
     return {
       pace: async (bytes: number) => {
-        // The rate's timer does not keep the process alive.
-        if (bytesPerSecond !== undefined) {
-          await this.#rate.take(bytes, bytesPerSecond).finally(holdProcess());
-        }
+        await this.#pass.next(bytes);
         checkAborted(signal);
       },
       onProgress: (progress: MirrorProgress) => onProgress?.({ ...progress, phase }),
@@ -68,6 +78,7 @@ export class Pace {
   }
 
   end(): void {
+    this.#pass.end();
     this.#options.signal?.removeEventListener('abort', this.#release);
   }
 }

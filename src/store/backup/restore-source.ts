@@ -41,6 +41,7 @@ export type CopiedStore = Pick<
   PublicStore,
   | 'get'
   | 'iterate'
+  | 'background'
   | 'blobs'
   | 'pins'
   | 'acquireSnapshot'

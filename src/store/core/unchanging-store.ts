@@ -63,6 +63,7 @@ export function unchangingStore(store: PublicStore): PublicStore {
     observe: (question) => store.observe(question),
     ...(store.scrape && { scrape: store.scrape.bind(store) }),
     calls: store.calls,
+    background: store.background,
     health: () => store.health(),
     events: (query) => store.events(query),
     status: () => store.status(),

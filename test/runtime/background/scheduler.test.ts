@@ -92,7 +92,7 @@ test('the passes of many shards divide one share evenly', async () => {
 
 test('jobs stay within the total, by priority, and none starves', async () => {
   const rig = new Rig();
-  const jobs = ['backup', 'copy', 'tombstones', 'audit'] as const;
+  const jobs = ['backup', 'survey', 'tombstones', 'audit'] as const;
   for (const job of jobs) rig.work(rig.scheduler.begin(job));
   const shareOf = await rig.shares('busy');
   const claimOf = (job: BackgroundJob): number => jobShares.busy[backgroundJobs[job].priority];

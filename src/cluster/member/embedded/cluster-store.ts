@@ -1,6 +1,7 @@
 /** The store of a cluster whose nodes are all in this process. */
 
 import type { SlotMap } from '../../../protocols/metadata/index.js';
+import type { BackgroundScheduler } from '../../../runtime/background/index.js';
 import type { ValidatedOptions } from '../../../runtime/config/index.js';
 import { type EventQuery, selectEvents, type ThemisEvent } from '../../../runtime/events/index.js';
 import { lacksLevelDb } from '../../../runtime/kernel/index.js';
@@ -28,7 +29,7 @@ import type { Cluster } from './cluster.js';
 
 export interface ClusterStoreDeps {
   readonly options: ValidatedOptions;
-  readonly backend: Pick<Backend, 'clock' | 'timers' | 'hold' | 'kernel' | 'events'>;
+  readonly backend: Pick<Backend, 'clock' | 'timers' | 'hold' | 'kernel' | 'events' | 'background'>;
   readonly cluster: Cluster;
   /** Hexadecimal. */
   readonly clusterId: string;
@@ -70,6 +71,10 @@ export class ClusterStore extends RoutedStore {
     this.cluster = cluster;
     this.archive = deps.archive;
     this.#deps = deps;
+  }
+
+  get background(): BackgroundScheduler {
+    return this.#deps.backend.background;
   }
 
   async takeSnapshot(): Promise<void> {

@@ -62,6 +62,7 @@ import { recordedClear, type Store } from '../../../store/core/index.js';
 import { HoldingCursor } from '../../../store/scans/index.js';
 import { type ChangeFeed, type ChangePage, ChangePageBuilder } from '../../../store/watch/index.js';
 import { throttledBytes, type WriteThrottle } from '../../../store/writes/index.js';
+import { backgroundScan } from './background-scan.js';
 import { replicaCommits } from './replica-commits.js';
 import type { ReplicaHost } from './replica-host.js';
 import type { ShardReplica } from './shard-replica.js';
@@ -84,6 +85,7 @@ export class ReplicaService implements ShardService {
   /** The replicas that pin each version; a rebuild of the state replaces the replica. */
   readonly #held = new Map<number, ShardReplica[]>();
   readonly #calls: ServedCallMeter;
+  readonly #isOfNode: boolean;
   readonly #throttle: WriteThrottle | undefined;
 
   /** `generation` is the shard's generation in the callers' slot map. */
@@ -91,6 +93,7 @@ export class ReplicaService implements ShardService {
     this.#calls = new ServedCallMeter(host.group, deps);
     // The metadata shard is not archived.
     this.#throttle = host.group === 0 ? undefined : deps?.throttle;
+    this.#isOfNode = deps?.timedAt === 'replicas';
     this.#host = host;
     this.node = node;
     this.#generation = generation;
@@ -172,8 +175,13 @@ export class ReplicaService implements ShardService {
     }
   }
 
-  iterate(range: KeyRange, at: ScanPoint): StoreCursor {
-    return this.#calls.scanned(range, this.#iterate(range, at));
+  iterate(range: KeyRange & { readonly isInternal?: boolean }, at: ScanPoint): StoreCursor {
+    const cursor = this.#iterate(range, at);
+    // An embedded store paces its whole backup, and a scan of keys alone belongs to a user's clear.
+    if (this.#isOfNode && range.isInternal === true && range.keysOnly !== true) {
+      return backgroundScan(cursor, this.#host.backend.background);
+    }
+    return this.#calls.scanned(range, cursor);
   }
 
   #iterate(range: KeyRange, at: ScanPoint): StoreCursor {

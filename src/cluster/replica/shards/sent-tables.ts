@@ -1,9 +1,8 @@
 /** Links a replica's tables for a member, and reads them as one stream (table-copy.ts). */
 
 import type { EntryName } from '../../../protocols/consensus/index.js';
+import type { RateLimit } from '../../../runtime/background/index.js';
 import { harmless, ThemisError } from '../../../runtime/base/index.js';
-import { limits } from '../../../runtime/config/index.js';
-import type { ByteRate } from '../../../storage/blob/index.js';
 import {
   type Backend,
   type ComputeTarget,
@@ -20,7 +19,7 @@ export interface SentTablesDeps {
   readonly group: number;
   readonly setting: ComputeTarget;
   /** Shared by all copies that the node sends. */
-  readonly copyRate: ByteRate;
+  readonly copyRate: RateLimit;
   readonly lagging: LaggingMembers;
   readonly node: () => ReplicaNode;
   /** Null while the state cannot be read. */
@@ -65,13 +64,18 @@ export async function openTables(to: number, from: number, deps: SentTablesDeps)
  * the whole table, and takes as long as several parts.
  */
 function streamOf(list: TableList, name: EntryName, to: number, deps: SentTablesDeps): SentState {
-  const { backend, setting, copyRate, node } = deps;
-  let { syncs } = node();
+  const { backend, setting, copyRate } = deps;
+  const pass = backend.background.begin('copy', { rate: copyRate });
   const bytes = streamBytes(list.files);
   let started = new Map<number, Promise<Uint8Array>>();
   const start = (offset: number): Promise<Uint8Array> => {
     const query = { ...setting, to, ...partAt(list, offset) };
-    const reading = started.get(offset) ?? backend.compute('read-outgoing', query);
+    const step = async (): Promise<Uint8Array> => {
+      const part = await backend.compute('read-outgoing', query);
+      pass.spend(part.length);
+      return part;
+    };
+    const reading = started.get(offset) ?? pass.step(step);
     reading.catch(harmless('`read` throws it when the part is due'));
     return reading;
   };
@@ -85,10 +89,8 @@ function streamOf(list: TableList, name: EntryName, to: number, deps: SentTables
     });
     const next = new Set([offset + part.length, nextTable].filter((one) => one < bytes));
     started = new Map([...next].map((one) => [one, start(one)]));
-    // A node whose log is idle has no writers to spare.
-    if (node().syncs !== syncs) await copyRate.take(part.length, limits.copyBytesPerSecond);
-    ({ syncs } = node());
+    pass.progress = offset / bytes;
     return part;
   };
-  return { name, bytes, list, read };
+  return { name, bytes, list, read, close: () => pass.end() };
 }
