@@ -74,6 +74,8 @@ export {
   type IndexDefinition,
   type IndexProgress,
   type KeyFields,
+  type Migration,
+  type MigrationProgress,
   type PageOptions,
   type PartsOf,
   type QueryBounds,

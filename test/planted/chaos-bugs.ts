@@ -275,7 +275,7 @@ const collections: readonly ChaosBug[] = [
   {
     name: 'chaos: an update of a record drops its expiry',
     file: 'src/modules/collection/record-calls.js',
-    find: '{ ...terms, expiresMs: old.expiresMs }',
+    find: '{ ...terms, expiresMs: tx[readExpiry](key) }',
     replace: 'terms',
     words: 'no-faults',
     checks: ['collections'],

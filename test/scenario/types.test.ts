@@ -168,6 +168,28 @@ const records = `
     { schema: z.object({ id: z.string(), age: z.number().default(0) }), key: ['id'] });
   await users.put({ id: 'ada' });
   (await users.get(['ada']))?.age.toFixed();
+  export const towns = await db.collection('towns', {
+    schema: z.object({ id: z.number(), name: z.string() }),
+    key: ['id'],
+    indexes: { bySearch: ['search', 'changed'], byName: ['name'] },
+    computed: { search: (town) => town.name.toLowerCase(),
+      changed: (_, kept?: Date) => kept ?? new Date() },
+    migrations: { 1: { defaults: { title: '' } },
+      2: ({ title, ...town }) => ({ ...town, name: title }) },
+  });
+  await towns.put({ id: 1, name: 'Ulm' });
+  (await towns.upsert([1], (town) => town ?? { id: 1, name: '' })).search.trim();
+  (await towns.by('bySearch').get(['ulm', new Date()]))?.changed.getTime();
+  // @ts-expect-error The computed field is a string.
+  await towns.by('bySearch').page({ prefix: [1] });
+  await db.collection('a', { schema: typed<Order>(), key: ['id'],
+    // @ts-expect-error No such field.
+    computed: { b: (o) => o.id }, indexes: { a: ['c'] } });
+  // @ts-expect-error A migration is synchronous.
+  await db.collection('a', { key: ['id'], migrations: { 1: async (record) => record } });
+  const stamped = await db.collection('a',
+    { schema: typed<{ id: number; at: Date }>(), key: ['id'], computed: { at: () => new Date() } });
+  await stamped.put({ id: 1 });
 
   type Post = { id: string; author?: { mail: string }; replies: Post[] }
     & ({ kind: 'review'; stars: number } | { kind: 'photo'; url: string });

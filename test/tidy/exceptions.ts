@@ -27,6 +27,11 @@ export const exceptions: readonly Exception[] = [
     reason: 'limits are one namespace: `limits.keyBytesMax` reads better than forty names',
   },
   {
+    rule: 'banned',
+    subject: 'src/modules/collection/types.ts',
+    reason: 'a migration gets `any`: a program may give old records any type of its own, or none',
+  },
+  {
     rule: 'size',
     subject: 'src/runtime/base/errors.ts',
     reason: 'a registry reads as a table: one line for a code, its traits and when it is raised',

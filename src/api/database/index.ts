@@ -15,6 +15,7 @@ export { type LeaseList, type LeaseOptions, listLeases } from './leases.js';
 export { open, opened } from './open.js';
 export { type MemoryOptions, openMemory } from './open-memory.js';
 export type { SublevelWatchOptions, WatchOptions } from './open-watch.js';
+export { callInOrder, type KeyedWrite, ofOrderedCall } from './ordered-call.js';
 export { type CallbackPlan, callbackPlan } from './planned-callback.js';
 export type { CompactOptions, CountOptions, RangeOptions } from './range-methods.js';
 export { RemoteThemis } from './remote-themis.js';
@@ -30,5 +31,6 @@ export type {
   TransactionWriteOptions,
   WriteEncodings,
 } from './transaction.js';
+export { readExpiry } from './transaction.js';
 export type { SagaList, TransactionList } from './unfinished-work.js';
 export type { Change, Commit, Watch } from './watch.js';

@@ -83,6 +83,7 @@ import {
   type ThemisSnapshot,
   versionOfWrite,
 } from '../level/index.js';
+import { outerScope } from './callback-scopes.js';
 import { streamedRead, timedRead } from './counted-calls.js';
 import type { Decoded } from './encodings.js';
 import type {
@@ -94,6 +95,13 @@ import type {
 import { type LeaseList, type LeaseOptions, leaseList, takeLease } from './leases.js';
 import { backupPorts, openAnyStore } from './open-any-store.js';
 import { openWatch, type SublevelWatchOptions, type WatchOptions } from './open-watch.js';
+import {
+  inCallOrder,
+  type KeyedWrite,
+  type OrderedCall,
+  ofOrderedCall,
+  runOrdered,
+} from './ordered-call.js';
 import { withOwnErrors } from './own-errors.js';
 import {
   type CompactOptions,
@@ -297,9 +305,26 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
         callback,
         options: own,
       });
+    if (Object(callback)[ofOrderedCall] === true) return run();
     return this[runningCalls].begin(() => {
       if (this.status !== 'opening') return run();
       return abortable(options?.signal, () => this.#deferred()).then(run);
+    });
+  }
+
+  /** @internal For modules; see ordered-call.ts. */
+  [inCallOrder]<Write extends KeyedWrite, T>(call: OrderedCall<Write, T>): Promise<T> {
+    const run = (): Promise<T> => {
+      const { order, transactions } = this[openedStore]();
+      // Refuses a nested write now, because the caller's scope is unknown after a wait.
+      outerScope(transactions);
+      return runOrdered(order, call);
+    };
+    return this[runningCalls].begin(() => {
+      if (this.status !== 'opening') return run();
+      // While the database opens, abstract-level's queue keeps the writes in order.
+      const opened = abortable(call.signal, () => this.#deferred());
+      return Promise.all([this.deferAsync(async () => run()), opened]).then(([result]) => result);
     });
   }
 

@@ -53,6 +53,7 @@ import type { CallbackWrites } from './callback-writes.js';
 import type { EntryOptions, UpdateOptions, ValueEntry } from './entry-methods.js';
 import { type CountOptions, countKeys } from './range-methods.js';
 
+export const readExpiry = Symbol('readExpiry');
 export const soleUpdate = Symbol('soleUpdate');
 
 /** A collection, a queue, or a layer of your own that `tx.in` can reach. */
@@ -235,6 +236,11 @@ export class Transaction<K = string, V = string> {
     const level: unknown = this.#level;
     if (!(level instanceof StoreLevel) || !this.#run.writes.order.isIdle) return false;
     return level[rangeQuery](query, visitor, this.#attempt);
+  }
+
+  /** @internal For modules: the expiry of a stored key that was read, without the cost of `getEntry`. */
+  [readExpiry](key: Uint8Array): number | undefined {
+    return this.#attempt.expiryOf(key);
   }
 
   /** Reads after the earlier calls of these keys. */

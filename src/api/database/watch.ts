@@ -5,7 +5,7 @@
  * Invariants of `Watch`: calls of `next` settle in call order; `position` never passes a commit
  * that `next` has not returned; the database holds the watch only while a `next` is pending.
  */
-import { assert, harmless, ThemisError } from '../../runtime/base/index.js';
+import { assert, harmless, isThemisError, ThemisError } from '../../runtime/base/index.js';
 import type { ChangeStream, RawChange } from '../../store/watch/index.js';
 import { type AnyLevel, abortable, onAbort } from '../level/index.js';
 import { lacksValue, type ValueReader, withLargeValues } from './watched-values.js';
@@ -153,6 +153,8 @@ export class Watch<K = string, V = string> implements AsyncIterableIterator<Comm
       const { value } = change;
       return { type: 'put', key, value: value && decodeValue(Buffer.from(value)) };
     } catch (cause) {
+      // Neither other encodings nor a skip would help a program that lacks a migration.
+      if (isThemisError(cause, 'THEMIS_COLLECTION_CHANGED')) throw cause;
       const message =
         'A change does not fit the encodings of the watch. Resume at watch.position with other ' +
         `encodings, or skip the commit with since: '${position}'.`;

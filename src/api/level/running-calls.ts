@@ -43,11 +43,12 @@ export class RunningCalls {
 
   /**
    * Calls `close` when the calls have ended. A callback may itself wait for the close, so
-   * transactions that are left after `closeStalledMs` fail with THEMIS_CLOSED.
+   * transactions that are left after `closeStalledMs` fail with THEMIS_CLOSED. The writes of
+   * modules get more time: `drain` waits for as long as they advance.
    */
-  close(close: () => Promise<void>): Promise<void> {
+  close(close: () => Promise<void>, drain?: () => unknown): Promise<void> {
     if (this.#closing === null && this.#count === 0) return close();
-    this.#closing ??= this.#ended()
+    this.#closing ??= this.#ended(drain)
       .then(close)
       .finally(() => {
         this.#closing = null;
@@ -55,11 +56,12 @@ export class RunningCalls {
     return this.#closing;
   }
 
-  async #ended(): Promise<void> {
+  async #ended(drain: (() => unknown) | undefined): Promise<void> {
     const release = holdProcess();
     const timer = this.#timers.after(limits.closeStalledMs, () => this.#onNone.wake());
     await this.#onNone.wait();
     timer.cancel();
+    if (this.#count > 0) await drain?.();
     release();
   }
 }

@@ -5,7 +5,14 @@ import { invalid, ThemisError } from '../../runtime/base/index.js';
 import type { QueryCondition } from '../../storage/state/index.js';
 import { checkName, optionsAmong } from '../common/index.js';
 import { isPath } from './field-paths.js';
-import { asBuffers, type CollectionLayout, definitionsPrefix, type IndexShape } from './layout.js';
+import {
+  asBuffers,
+  type CollectionLayout,
+  definitionsPrefix,
+  type IndexShape,
+  lacksMigration,
+} from './layout.js';
+import type { Revisions } from './record-shape.js';
 
 /** Collections give their encodings with each call, whichever the database has. */
 export type ByteDatabase = Themis<Buffer, Buffer>;
@@ -19,20 +26,33 @@ export interface StoredIndex extends IndexShape {
   readonly state: 'building' | 'ready' | 'dropping';
 }
 
+/** The migrations and computed fields of the newest program that has opened the collection. */
+export interface StoredShape extends Revisions {
+  /** Every record has at least this revision. Below `revision`, a migration is unfinished. */
+  readonly migrated: number;
+  /** The defaults of each migration after `oldest`, as CBOR in base64. */
+  readonly defaults: readonly string[];
+  readonly computed: readonly string[];
+}
+
 export interface StoredDefinition {
   readonly format: number;
   readonly key: readonly string[];
   readonly indexes: readonly StoredIndex[];
+  /** Absent without migrations and computed fields. */
+  readonly shape?: StoredShape | undefined;
 }
 
 const newestFormat = 2;
+const firstShape: StoredShape = { revision: 0, oldest: 0, migrated: 0, defaults: [], computed: [] };
 export const indexesMax = 64;
 
 /**
  * The oldest format that can describe a collection. 0.3.0 would compute wrong entries for paths and
- * nulls; it reads the definition in every write, and refuses format 2.
+ * nulls, and write old shapes; it reads the definition in every write, and refuses format 2.
  */
-export function formatFor({ indexes }: Omit<StoredDefinition, 'format'>): number {
+function formatFor({ indexes, shape }: Omit<StoredDefinition, 'format'>): number {
+  if (shape !== undefined) return 2;
   return indexes.some(({ nulls, hasPaths }) => nulls !== undefined || hasPaths) ? 2 : 1;
 }
 
@@ -81,6 +101,28 @@ const lastRead = new WeakMap<
   QueryCondition & { readonly definition: StoredDefinition }
 >();
 
+export function shapeIn({ shape }: Pick<StoredDefinition, 'shape'>): StoredShape {
+  return shape ?? firstShape;
+}
+
+/** Whether all entries are computed from records in a shape that the program understands. */
+function isIndexedShape({ shape }: CollectionLayout, definition: StoredDefinition): boolean {
+  const { oldest, migrated } = shapeIn(definition);
+  return oldest <= shape.revision && shape.revision <= migrated;
+}
+
+/** Throws THEMIS_COLLECTION_CHANGED. */
+export function checkIndexedShape(layout: CollectionLayout, definition: StoredDefinition): void {
+  if (isIndexedShape(layout, definition)) return;
+  const { oldest, migrated } = shapeIn(definition);
+  if (oldest > layout.shape.revision) throw lacksMigration(layout, oldest);
+  const advice = 'take snapshots after db.collection has resolved';
+  throw definitionChanged(
+    layout,
+    `had indexes without migration ${migrated + 1} at that time; ${advice}`,
+  );
+}
+
 export function isReadyIn({ indexes }: StoredDefinition, index: StoredIndex): boolean {
   return indexes.some(({ id, state }) => id === index.id && state === 'ready');
 }
@@ -91,7 +133,8 @@ export function readyCondition(
   index: StoredIndex,
 ): QueryCondition | null {
   const last = lastRead.get(layout);
-  return last !== undefined && isReadyIn(last.definition, index) ? last : null;
+  if (last === undefined || !isIndexedShape(layout, last.definition)) return null;
+  return isReadyIn(last.definition, index) ? last : null;
 }
 
 /** Throws THEMIS_COLLECTION_CHANGED unless the collection exists, with the layout's key. */
@@ -117,6 +160,19 @@ export async function readDefinition(
   layout: CollectionLayout,
 ): Promise<StoredDefinition> {
   return definitionIn(layout, await from.get(layout.definitionKey, asBuffers));
+}
+
+export function putDefinition(
+  tx: ByteTransaction,
+  layout: CollectionLayout,
+  given: Omit<StoredDefinition, 'format'>,
+): Promise<void> {
+  const { key, indexes } = given;
+  const { revision, computed } = shapeIn(given);
+  const shape = revision > 0 || computed.length > 0 ? given.shape : undefined;
+  const format = formatFor({ key, indexes, shape });
+  const definition: StoredDefinition = { format, key, indexes, shape };
+  return tx.put(layout.definitionKey, Buffer.from(JSON.stringify(definition)), asBuffers);
 }
 
 /** The definitions of all collections of a store, by name. */

@@ -3,33 +3,28 @@
  * any number of processes may work on one index, and any of them may be killed.
  */
 import { randomUUID } from 'node:crypto';
-import { quotedKey, type SignalOptions } from '../../api/level/index.js';
-import { invalid, isThemisError, ThemisError } from '../../runtime/base/index.js';
-import { inFittingBatches } from '../../store/writes/index.js';
+import { readExpiry } from '../../api/database/index.js';
+import type { SignalOptions } from '../../api/level/index.js';
+import { invalid, isThemisError } from '../../runtime/base/index.js';
 import {
   type ByteDatabase,
   type ByteTransaction,
   definitionChanged,
   definitionIn,
-  formatFor,
   indexesMax,
+  putDefinition,
   readDefinition,
   type StoredDefinition,
   type StoredIndex,
 } from './definition.js';
 import { asBuffers, type CollectionLayout, type IndexShape, recordIn } from './layout.js';
-import { keysInSteps, spanAfter, wholeSpan } from './ranges.js';
+import { resumePass } from './passes.js';
+import { keysInSteps, wholeSpan } from './ranges.js';
 import type { IndexProgress } from './types.js';
 import { checkUnique, entriesOf, holdersOf, type IndexEntry } from './writes.js';
 
 export interface BuildOptions extends SignalOptions {
   readonly onProgress?: ((progress: IndexProgress) => unknown) | undefined;
-}
-
-/** The records up to the key `after`, in base64, have their entries. */
-interface BuildPosition {
-  readonly after: string;
-  readonly records: number;
 }
 
 export class IndexBuilds {
@@ -41,6 +36,11 @@ export class IndexBuilds {
     this.#db = db;
     this.#layout = layout;
     this.#options = options;
+  }
+
+  /** Throws THEMIS_COLLECTION_CHANGED if `ensure` would, for an index with other fields. */
+  check({ indexes }: StoredDefinition, wanted: readonly IndexShape[]): void {
+    for (const shape of wanted) this.#matching(indexes, shape);
   }
 
   /** Resolves with the stored indexes once they are ready. Writes nothing if they are already. */
@@ -55,7 +55,7 @@ export class IndexBuilds {
       const found = wanted.flatMap((shape) => this.#matching(indexes, shape) ?? []);
       const dropping = found.find(({ state }) => state === 'dropping');
       const building = found.filter(({ state }) => state === 'building');
-      if (bytes === undefined || found.length < wanted.length) await this.#add(wanted);
+      if (found.length < wanted.length) await this.#add(wanted);
       else if (dropping !== undefined) await this.drop(dropping);
       else if (building.length > 0) await this.#build(building);
       else return found;
@@ -85,12 +85,12 @@ export class IndexBuilds {
     throw definitionChanged(this.#layout, `has an index ${shape.name} with ${has}; ${advice}`);
   }
 
-  /** Creates the collection if it is missing. From this commit on, writes keep the new indexes. */
+  /** From this commit on, writes keep the new indexes. */
   #add(wanted: readonly IndexShape[]): Promise<void> {
     const layout = this.#layout;
     return this.#transaction(async (tx) => {
-      const bytes = await tx.get(layout.definitionKey, asBuffers);
-      const indexes = bytes === undefined ? [] : [...definitionIn(layout, bytes).indexes];
+      const definition = await readDefinition(tx, layout);
+      const indexes = [...definition.indexes];
       for (const shape of wanted) {
         if (this.#matching(indexes, shape) !== undefined) continue;
         indexes.push({ ...shape, id: randomUUID(), state: 'building' });
@@ -99,7 +99,7 @@ export class IndexBuilds {
       if (indexes.length > indexesMax) {
         throw invalid(`${layout.name} would have more than ${indexesMax} indexes; drop some.`);
       }
-      await this.#putDefinition(tx, indexes);
+      await putDefinition(tx, layout, { ...definition, indexes });
     });
   }
 
@@ -115,28 +115,28 @@ export class IndexBuilds {
     return this.#step(index, 'building', (tx) => this.#setState(tx, index, state));
   }
 
-  async #fill(index: StoredIndex): Promise<void> {
-    const progressKey = this.#layout.progressKey(index.name);
-    // If this is the progress of a later index of the name, no step below has an effect.
-    const saved = await this.#db.get(progressKey, asBuffers);
-    let position: BuildPosition | null = saved === undefined ? null : JSON.parse(saved.toString());
-    const whole = wholeSpan(this.#layout.records);
-    const rest = position && spanAfter(whole, Buffer.from(position.after, 'base64'));
-    let isOwn = true;
-    // Outside of the transaction, because a record that is added meanwhile has its entries.
-    for await (const keys of keysInSteps(this.#db, rest ?? whole)) {
-      await inFittingBatches(keys, async (some) => {
-        const records = (position?.records ?? 0) + some.length;
-        const next = { after: String(some.at(-1)?.toString('base64')), records };
-        isOwn &&= await this.#step(index, 'building', async (tx) => {
-          await this.#addEntries(tx, index, some);
-          await tx.put(progressKey, Buffer.from(JSON.stringify(next)), asBuffers);
-        });
-        position = next;
-        await this.#options.onProgress?.({ index: index.name, records });
-      });
-      if (!isOwn) return;
-    }
+  /** If the saved position is that of a later index of the name, no step has an effect. */
+  #fill(index: StoredIndex): Promise<void> {
+    const { signal, onProgress } = this.#options;
+    return resumePass(this.#db, this.#layout, {
+      progressKey: this.#layout.progressKey(index.name),
+      signal,
+      work: async (tx, keys) => {
+        if (!(await this.#hasState(tx, index, 'building'))) return false;
+        await this.#addEntries(tx, index, keys);
+        return true;
+      },
+      onProgress: (records) => onProgress?.({ index: index.name, records }),
+    });
+  }
+
+  async #hasState(
+    tx: ByteTransaction,
+    { id }: StoredIndex,
+    state: StoredIndex['state'],
+  ): Promise<boolean> {
+    const { indexes } = await readDefinition(tx, this.#layout);
+    return indexes.some((one) => one.id === id && one.state === state);
   }
 
   /** An index that can never be ready must not go on refusing writes. */
@@ -156,31 +156,19 @@ export class IndexBuilds {
     keys: readonly Buffer[],
   ): Promise<void> {
     const layout = this.#layout;
-    // One read for all keys; the transaction then has their expiries.
-    await tx.getMany([...keys], asBuffers);
-    const stored = await Promise.all(keys.map((key) => tx.getEntry(key, asBuffers)));
+    const values = await tx.getMany([...keys], asBuffers);
     const added: IndexEntry[] = [];
     const puts = keys.flatMap((key, at) => {
-      const entry = stored[at];
-      if (entry === undefined) return [];
-      const entries = this.#entriesOf(index, key, entry.value);
+      const stored = values[at];
+      if (stored === undefined) return [];
+      const entries = entriesOf(layout, [index], { key, record: recordIn(stored, key) });
       added.push(...entries);
-      const [value, { expiresMs }] = [layout.pointerTo(key, entry.value), entry];
+      const value = layout.pointerTo(key, stored);
+      const expiresMs = tx[readExpiry](key);
       return entries.map((one) => ({ type: 'put', key: one.key, value, expiresMs }) as const);
     });
     checkUnique(layout, added, await holdersOf(tx, layout, added), () => false);
     await tx.batch(puts, asBuffers);
-  }
-
-  /** Throws THEMIS_RECORD_INVALID with the key, which the caller of a build does not know. */
-  #entriesOf(index: StoredIndex, key: Buffer, value: Buffer): IndexEntry[] {
-    try {
-      return entriesOf(this.#layout, [index], { key, record: recordIn(value, key) });
-    } catch (error) {
-      if (!isThemisError(error, 'THEMIS_RECORD_INVALID')) throw error;
-      const message = `${error.message} Its key is ${quotedKey(key)}.`;
-      throw new ThemisError(error.code, message, undefined, error.hints);
-    }
   }
 
   /** Does the work in a transaction. False if another process has changed the state of the index. */
@@ -190,8 +178,7 @@ export class IndexBuilds {
     work: (tx: ByteTransaction) => Promise<void>,
   ): Promise<boolean> {
     return this.#transaction(async (tx) => {
-      const { indexes } = await readDefinition(tx, this.#layout);
-      if (!indexes.some((one) => one.id === index.id && one.state === state)) return false;
+      if (!(await this.#hasState(tx, index, state))) return false;
       await work(tx);
       return true;
     });
@@ -203,19 +190,14 @@ export class IndexBuilds {
     { id, name }: StoredIndex,
     state: StoredIndex['state'] | null,
   ): Promise<void> {
-    const { indexes } = await readDefinition(tx, this.#layout);
+    const definition = await readDefinition(tx, this.#layout);
+    const { indexes } = definition;
     if (!indexes.some((one) => one.id === id)) return;
     const changed = indexes.flatMap((one) =>
       one.id !== id ? one : state === null ? [] : { ...one, state },
     );
     await tx.del(this.#layout.progressKey(name), asBuffers);
-    await this.#putDefinition(tx, changed);
-  }
-
-  #putDefinition(tx: ByteTransaction, indexes: readonly StoredIndex[]): Promise<void> {
-    const { definitionKey, key } = this.#layout;
-    const definition: StoredDefinition = { format: formatFor({ key, indexes }), key, indexes };
-    return tx.put(definitionKey, Buffer.from(JSON.stringify(definition)), asBuffers);
+    await putDefinition(tx, this.#layout, { ...definition, indexes: changed });
   }
 
   #transaction<T>(work: (tx: ByteTransaction) => Promise<T>): Promise<T> {

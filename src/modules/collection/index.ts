@@ -17,6 +17,8 @@ export type {
   IndexDefinition,
   IndexProgress,
   KeyFields,
+  Migration,
+  MigrationProgress,
   PageOptions,
   PartsOf,
   QueryBounds,

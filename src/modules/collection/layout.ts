@@ -5,22 +5,33 @@
  *   key                                      value
  *   !$!c                                     the definition, as JSON (definition.ts)
  *   !$c!     tuple of the key                CBOR: [stamp, record]
+ *            after a migration               CBOR: [stamp, record, revision, oldest]
  *   !$c$i!   tuple of the fields and key     stamp, tuple of the key
  *   !$c$i!   tuple of the fields, if unique  stamp, tuple of the key
  *   !$c$!i                                   the progress of a build, as JSON
+ *   !$c$!$n                                  the progress of the migration to revision n, as JSON
  *
  * An index with `nulls` writes an empty field as the byte 00 if it sorts first, or else as FE. Such
  * an entry always ends with the key, so it never conflicts in a unique index.
  *
  * The stamp is 8 random bytes, new with each write: an entry and a record with one stamp are of one
- * commit, and have one expiry.
+ * commit, and have one expiry. `revision` and `oldest` (record-shape.ts) always take 16 bits.
  */
 import { randomFillSync } from 'node:crypto';
 import { encodeTuple, type NullOrder, quotedKey } from '../../api/level/index.js';
-import { copyBytes, KiB, MiB, messageOf, ThemisError, warnOnce } from '../../runtime/base/index.js';
+import {
+  copyBytes,
+  isThemisError,
+  KiB,
+  MiB,
+  messageOf,
+  ThemisError,
+  warnOnce,
+} from '../../runtime/base/index.js';
 import type { StateQuery } from '../../storage/state/index.js';
 import { cborEncoding } from '../common/index.js';
 import { isList, isPath, ownField, valuesAtPath } from './field-paths.js';
+import { RecordShape, type Revisions, storedCopy } from './record-shape.js';
 
 export type Fields = Readonly<Record<string, unknown>>;
 
@@ -54,6 +65,12 @@ const stampBytes = 8;
 /** The headers of CBOR for an array of two, and for 8 bytes. */
 const header = Buffer.of(0x82, 0x48);
 export const recordStart = header.length + stampBytes;
+/** The first byte of a value with revisions: an array of four. Themis 0.3.0 refuses it. */
+const revisedHeader = 0x84;
+const uint16Header = 0x19;
+const revisionsBytes = 6;
+/** The distances of the two numbers from the end of a value. */
+const fromEnd = { revision: 5, oldest: 2 } as const;
 
 const random = Buffer.alloc(512 * stampBytes);
 let randomUsed = random.length;
@@ -73,11 +90,16 @@ export class CollectionLayout {
   readonly key: readonly string[];
   readonly definitionKey: Buffer;
   readonly records: Buffer;
+  /** Orders the writes whose keys are not known yet. It is never stored. */
+  readonly groupKey: Buffer;
+  readonly shape: RecordShape;
   /** Leads from entries to their records. */
   readonly join: StateQuery['join'];
   readonly #prefixes = new Map<string, Buffer>();
 
-  constructor(name: string, key: readonly string[]) {
+  constructor(name: string, key: readonly string[], shape = new RecordShape()) {
+    this.shape = shape;
+    this.groupKey = Buffer.from(`!$${name}$`);
     this.name = name;
     this.key = key;
     this.definitionKey = Buffer.from(definitionsPrefix + name);
@@ -95,14 +117,42 @@ export class CollectionLayout {
     return Buffer.from(`!$${this.name}$!${index}`);
   }
 
+  migrationKey(revision: number): Buffer {
+    return this.progressKey(`$${revision}`);
+  }
+
+  /**
+   * A record in the program's shape. Only a snapshot or a watch finds one that needs migrating.
+   * Throws THEMIS_COLLECTION_CHANGED and LEVEL_DECODE_ERROR.
+   */
+  read(value: Buffer, key: Uint8Array): Fields {
+    const revision = revisionOfRecord(value);
+    if (revision < this.shape.revision) return storedCopy(this.migratedIn(value, key));
+    const record = recordIn(value, key);
+    if (revision === this.shape.revision) return record;
+    const oldest = value.readUInt16BE(value.length - fromEnd.oldest);
+    if (oldest > this.shape.revision) throw lacksMigration(this, oldest);
+    return record;
+  }
+
+  /** The result of the migrations that a stored record lacks. */
+  migratedIn(value: Buffer, key: Uint8Array): Fields {
+    const record = recordIn(value, key);
+    const revision = revisionOfRecord(value);
+    if (revision < this.shape.removed) throw lacksMigration(this, revision + 1);
+    return this.shape.migrated(record, revision);
+  }
+
+  /** The same write in a later revision. It keeps the stamp, which its caller gets as the version. */
+  revised({ key, value }: StoredRecord, record: Fields, revisions: Revisions): StoredRecord {
+    const stamp = value.subarray(header.length, recordStart);
+    return { key, value: framed(stamp, encodedRecord(record), revisions), record };
+  }
+
   /** Throws THEMIS_RECORD_INVALID. */
   stored(given: unknown): StoredRecord {
-    const content = cborEncoding.encode(given);
-    if (content.length > recordBytesMax) {
-      const advice = 'Store a file by db.putStream, and its key in the record.';
-      throw invalidRecord(`has ${content.length} bytes, more than 1 MiB. ${advice}`, []);
-    }
-    const value = Buffer.concat([header, newStamp(), content]);
+    const content = encodedRecord(given);
+    const value = framed(newStamp(), content, this.shape);
     // Decoded, so that a build and a later write compute the same entries as this write.
     const record = Object(cborEncoding.decode(content)) as Fields;
     const key = tupleOfFields(
@@ -160,6 +210,25 @@ export class CollectionLayout {
   }
 }
 
+function encodedRecord(record: unknown): Buffer {
+  const content = cborEncoding.encode(record);
+  if (content.length <= recordBytesMax) return content;
+  const advice = 'Store a file by db.putStream, and its key in the record.';
+  throw invalidRecord(`has ${content.length} bytes, more than 1 MiB. ${advice}`, []);
+}
+
+function framed(stamp: Buffer, content: Buffer, { revision, oldest }: Revisions): Buffer {
+  const end = recordStart + content.length;
+  const value = Buffer.allocUnsafe(revision === 0 ? end : end + revisionsBytes);
+  copyBytes(value, 0, header, 0, header.length);
+  copyBytes(value, header.length, stamp, 0, stampBytes);
+  value.set(content, recordStart);
+  if (revision === 0) return value;
+  value[0] = revisedHeader;
+  value.set([uint16Header, revision >> 8, revision, uint16Header, oldest >> 8, oldest], end);
+  return value;
+}
+
 /** `head`, and `tail` from an offset on. `Buffer.concat` of a view would take twice as long. */
 function followedBy(head: Buffer, tail: Buffer, from: number): Buffer {
   const bytes = Buffer.allocUnsafe(head.length + tail.length - from);
@@ -192,6 +261,24 @@ export function invalidRecord(
   return new ThemisError('THEMIS_RECORD_INVALID', `The record ${why}`, cause, { fields });
 }
 
+/** Adds the record to a refusal: its key, or its index in a `putMany`. Returns other errors. */
+export function namingRecord(error: unknown, record: Buffer | number): unknown {
+  const codes = ['THEMIS_RECORD_INVALID', 'THEMIS_UNIQUE_CONFLICT', 'THEMIS_VERSION_CONFLICT'];
+  if (!isThemisError(error) || !codes.includes(error.code)) return error;
+  const { code, message, cause, hints } = error;
+  if (typeof record === 'number') {
+    return new ThemisError(code, `records[${record}]: ${message}`, cause, { ...hints, record });
+  }
+  return new ThemisError(code, `${message} Its key is ${quotedKey(record)}.`, cause, hints);
+}
+
+export function lacksMigration({ name }: CollectionLayout, number: number): ThemisError {
+  const message =
+    `The collection ${name} needs migration ${number}, which this program lacks; ` +
+    'run a release that has it.';
+  return new ThemisError('THEMIS_COLLECTION_CHANGED', message);
+}
+
 /** Whether the entry and the record are of one commit. */
 export function hasStampOf(pointer: Buffer, value: Buffer | undefined): value is Buffer {
   for (let at = 0; at < stampBytes; at++)
@@ -208,24 +295,37 @@ export function hasStampAt(memory: DataView, pointerAt: number, valueAt: number)
   );
 }
 
-/** Whether these bytes begin as a record's value does. */
-export function isRecordAt(memory: DataView, from: number, to: number): boolean {
-  return (
-    to - from > recordStart &&
-    memory.getUint8(from) === header[0] &&
-    memory.getUint8(from + 1) === header[1]
-  );
+/** Where the record of a value ends; -1 unless a program of this revision reads it as it is. */
+export function recordEndAt(memory: DataView, from: number, to: number, revision: number): number {
+  if (to - from <= recordStart || memory.getUint8(from + 1) !== header[1]) return -1;
+  const first = memory.getUint8(from);
+  if (first === header[0]) return revision === 0 ? to : -1;
+  const isReadable =
+    first === revisedHeader &&
+    memory.getUint16(to - fromEnd.oldest) <= revision &&
+    memory.getUint16(to - fromEnd.revision) >= revision;
+  return isReadable ? to - revisionsBytes : -1;
+}
+
+export function revisionOfRecord(value: Buffer): number {
+  const isRevised = value[0] === revisedHeader && value.length > recordStart + revisionsBytes;
+  return isRevised ? value.readUInt16BE(value.length - fromEnd.revision) : 0;
 }
 
 export function versionOfRecord(value: Buffer | undefined): string {
   return value === undefined ? 'absent' : value.toString('hex', header.length, recordStart);
 }
 
-/** Throws LEVEL_DECODE_ERROR if something else than a collection wrote the value. */
+/**
+ * A record as it is stored and indexed, in any revision; programs get `CollectionLayout.read`.
+ * Throws LEVEL_DECODE_ERROR if something else than a collection wrote the value.
+ */
 export function recordIn(value: Buffer, key: Uint8Array): Fields {
   try {
-    if (value[0] === header[0] && value[1] === header[1]) {
-      return cborEncoding.decode(value.subarray(recordStart)) as Fields;
+    const isRevised = value[0] === revisedHeader;
+    if ((isRevised || value[0] === header[0]) && value[1] === header[1]) {
+      const end = isRevised ? value.length - revisionsBytes : value.length;
+      return cborEncoding.decode(value.subarray(recordStart, end)) as Fields;
     }
   } catch (cause) {
     throw foreignValue(key, cause);

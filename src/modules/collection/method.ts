@@ -7,16 +7,20 @@ import type {
   KeyFields,
   PartsOf,
   StandardSchema,
+  WithComputed,
+  WithoutComputed,
 } from './types.js';
+import { uncheckedSchema } from './unchecked-schema.js';
 
 declare module '../../api/database/themis.js' {
   interface Themis<K, V> {
     /**
-     * Opens or creates a collection, and resolves when its indexes are built. A new index on
-     * existing records is built beside writes, and the build resumes after a crash.
+     * Opens or creates a collection, and resolves when its records are migrated and its indexes
+     * are built. Both run beside writes, and resume after a crash.
      *
      * Errors: THEMIS_COLLECTION_CHANGED if the stored key or an index of that name has other
-     * fields; THEMIS_UNIQUE_CONFLICT and THEMIS_RECORD_INVALID if records do not fit a new index.
+     * fields, or the program lacks a migration; THEMIS_UNIQUE_CONFLICT and THEMIS_RECORD_INVALID if
+     * records do not fit a new index, or a migration fails.
      *
      * @example
      * const orders = await db.collection('orders', {
@@ -28,12 +32,27 @@ declare module '../../api/database/themis.js' {
     collection<
       T extends object = Record<string, unknown>,
       const Key extends KeyFields<T> = KeyFields<T>,
-      const Indexes extends Record<string, IndexDefinition<T>> = Record<string, IndexDefinition<T>>,
+      const Indexes extends Record<
+        string,
+        IndexDefinition<T> | IndexDefinition<WithComputed<T, Record<Names, unknown>>>
+      > = Record<string, IndexDefinition<T>>,
       Input = T,
+      Computed = unknown,
+      // The compiler checks the indexes before it infers the results of functions.
+      Names extends string = never,
     >(
       name: string,
-      options: CollectionOptions<T, Key, Indexes, Input>,
-    ): Promise<Collection<T, PartsOf<T, Key>, Indexes, Input>>;
+      options: CollectionOptions<T, Key, Indexes, Input, Computed> & {
+        readonly computed?: Record<Names, unknown>;
+      },
+    ): Promise<
+      Collection<
+        WithComputed<T, Computed>,
+        PartsOf<T, Key>,
+        Indexes,
+        WithoutComputed<Input, Computed>
+      >
+    >;
   }
 }
 
@@ -54,5 +73,5 @@ export { Themis };
  * infers either all type arguments or none, so `collection<Order>` would lose those of the key.
  */
 export function typed<T extends object>(): StandardSchema<T> {
-  return { '~standard': { validate: (value) => ({ value: value as T }) } };
+  return uncheckedSchema as StandardSchema<T>;
 }

@@ -1,7 +1,7 @@
 /** Collects a page from the answers of a store's `query`, and decodes its records in place. */
 import type { EntryVisitor, QueryAnswer } from '../../storage/state/index.js';
 import { PageDecoder, unusual } from '../common/index.js';
-import { type Fields, hasStampAt, isRecordAt, recordIn, recordStart } from './layout.js';
+import { type Fields, hasStampAt, recordEndAt, recordIn, recordStart } from './layout.js';
 
 /** All answers of a thread lie in one memory. */
 let decoder: PageDecoder | undefined;
@@ -12,16 +12,18 @@ export class QueriedPage implements EntryVisitor {
   last: Buffer | undefined;
   readonly #limit: number;
   readonly #isJoined: boolean;
+  readonly #revision: number;
   #keyAtLimit: Buffer | undefined;
   #serial = -1;
 
   /** The query asks for one entry more than `limit`. */
-  constructor(limit: number, isJoined: boolean) {
+  constructor(limit: number, isJoined: boolean, revision: number) {
+    this.#revision = revision;
     this.#limit = limit;
     this.#isJoined = isJoined;
   }
 
-  /** Gives up at a value that a collection did not write, or at a record of another commit. */
+  /** Gives up at a value that is no record of this revision, or is of another commit. */
   visit(answer: QueryAnswer, entry: number): boolean {
     if (this.records.length === this.#limit) {
       this.last = this.#keyAtLimit;
@@ -30,8 +32,8 @@ export class QueriedPage implements EntryVisitor {
     const { view } = answer;
     const stored = this.#isJoined ? entry + 1 : entry;
     const from = answer.valueAt(stored);
-    const to = answer.end(stored);
-    if (!isRecordAt(view, from, to)) return false;
+    const to = recordEndAt(view, from, answer.end(stored), this.#revision);
+    if (to < 0) return false;
     if (this.#isJoined && !hasStampAt(view, answer.valueAt(entry), from)) return false;
     decoder ??= new PageDecoder(answer.bytes);
     if (this.#serial !== answer.serial) decoder.beginPage(answer.length);

@@ -1,62 +1,96 @@
 /** Checks records with a Standard Schema. */
-import { isDeepStrictEqual } from 'node:util';
-import { hasFields } from '../common/index.js';
-import { type Fields, invalidRecord } from './layout.js';
-import type { SchemaResult, StandardSchema } from './types.js';
+import { messageOf, ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import { holdProcess, nodeTimers, within } from '../../runtime/io/index.js';
+import { copyOfData, hasFields } from '../common/index.js';
+import type { SchemaIssue, SchemaResult, StandardSchema } from './types.js';
+
+export interface Misfit {
+  /** Continues "The record …". */
+  readonly why: string;
+  readonly fields: readonly string[];
+}
+
+/** The hints of an error have all issues. */
+const shownIssuesMax = 10;
+const timers = nodeTimers();
+
+/** The schema gets a copy: it may read the record after the caller has changed it. */
+export function validated(
+  schema: StandardSchema<unknown>,
+  record: unknown,
+): SchemaResult<unknown> | Promise<SchemaResult<unknown>> {
+  const result = schema['~standard'].validate(copyOfData(record));
+  return 'then' in result ? Promise.resolve(result) : result;
+}
 
 /** Throws THEMIS_RECORD_INVALID, whose `cause` has the schema's issues. */
 export function outputOf(result: SchemaResult<unknown>): unknown {
   if (result.issues === undefined) return result.value;
-  const paths = Array.from(result.issues, ({ path = [] }) => {
-    return Array.from(path, (step) => String(typeof step === 'object' ? step.key : step));
-  });
-  const fields = [...new Set(paths.flatMap((path) => path.slice(0, 1)))];
-  const where = paths[0]?.length ? ` at ${paths[0].join('.')}` : '';
-  throw invalidRecord(
-    `fails its schema${where}: ${result.issues[0]?.message}`,
+  const { why, fields, paths } = described(result.issues);
+  throw new ThemisError('THEMIS_RECORD_INVALID', `The record ${why}.`, result.issues, {
     fields,
-    result.issues,
-  );
+    paths,
+  });
 }
 
-/**
- * The record that an update stores. Its function returns stored values as the schema's input, which
- * a transform would change again, and an older schema would strip. So each stored field is compared
- * with what the schema makes of the stored record. Throws THEMIS_RECORD_INVALID.
- */
-export async function outputOfUpdate(
-  schema: StandardSchema<unknown> | undefined,
-  stored: () => Fields,
-  given: unknown,
-): Promise<unknown> {
-  if (given === undefined)
-    throw invalidRecord("is undefined; return it from update's function.", []);
-  if (schema === undefined) return given;
-  const checked = outputOf(await schema['~standard'].validate(given));
-  if (hasAllOf(checked, given)) return checked;
-  const [old, input, output] = [stored(), Object(given), { ...Object(checked) }];
-  const unchanged = await schema['~standard'].validate(stored());
-  // Null if the stored record is no valid input.
-  const base: Fields | null = unchanged.issues === undefined ? Object(unchanged.value) : null;
-  for (const [field, value] of Object.entries(old)) {
-    if (hasAllOf(output[field], input[field])) continue;
-    const isKept = isDeepStrictEqual(input[field], value);
-    if (base === null ? !isKept : hasAllOf(base[field], value)) continue;
-    if (isKept && isDeepStrictEqual(output[field], base?.[field])) output[field] = value;
-    else {
-      const advice = 'Update it with a schema that leaves stored values as they are.';
-      throw invalidRecord(`has a stored ${field} that its schema would alter. ${advice}`, [field]);
-    }
-  }
-  return output;
+/** Later writes and `close` wait for a schema, so it has the time limit of a transaction. */
+export function inSchemaTime<T>(checked: Promise<T>): Promise<T> {
+  const late = (): never => {
+    const message =
+      `The schema did not answer within ${limits.transactionTimeoutMs} ms; nothing was written. ` +
+      'Let it end sooner, and await no write of its own collection.';
+    throw new ThemisError('THEMIS_DEADLINE_EXCEEDED', message);
+  };
+  const bounded = within(timers, limits.transactionTimeoutMs, checked, late);
+  const release = holdProcess();
+  // This also handles a rejection that comes after the call has failed for another reason.
+  bounded.then(release, release);
+  return bounded;
 }
 
-/** Whether `output` differs from `input` only by further fields, such as defaults. */
-function hasAllOf(output: unknown, input: unknown): boolean {
-  if (output === input || input === undefined) return true;
-  if (Array.isArray(output) && Array.isArray(input)) {
-    return output.length === input.length && input.every((one, at) => hasAllOf(output[at], one));
+/** Null if a stored record has the type of the schema's output. It may have further fields. */
+export async function misfitOf(
+  schema: StandardSchema<unknown>,
+  record: unknown,
+): Promise<Misfit | null> {
+  let result: SchemaResult<unknown>;
+  try {
+    result = await validated(schema, record);
+  } catch (error) {
+    return { why: `makes its schema throw: ${messageOf(error)}`, fields: [] };
   }
-  if (!hasFields(output) || !hasFields(input)) return isDeepStrictEqual(output, input);
-  return Object.keys(input).every((field) => hasAllOf(output[field], input[field]));
+  if (result.issues !== undefined) return described(result.issues);
+  const path = firstRetyped(record, result.value);
+  if (path === null) return null;
+  return {
+    why: `lacks ${path.join('.')} in the type that its schema gives it`,
+    fields: path.slice(0, 1),
+  };
+}
+
+/** The path of a value that the schema has added, or converted to another type. */
+function firstRetyped(stored: unknown, output: unknown): string[] | null {
+  if (output === stored || output === undefined) return null;
+  const { toString: typeName } = Object.prototype;
+  if (typeName.call(stored) !== typeName.call(output)) return [];
+  if (!hasFields(output) && !Array.isArray(output)) return null;
+  for (const [field, value] of Object.entries(output)) {
+    const path = firstRetyped(Reflect.get(stored as object, field), value);
+    if (path !== null) return [field, ...path];
+  }
+  return null;
+}
+
+function described(issues: readonly SchemaIssue[]) {
+  const paths = Array.from(issues, ({ path = [] }) => {
+    const keys = Array.from(path, (step) => (typeof step === 'object' ? step.key : step));
+    return keys.map((key) => (typeof key === 'number' ? key : String(key)));
+  });
+  const texts = paths.slice(0, shownIssuesMax).map((path, at) => {
+    return `${path.length > 0 ? ` at ${path.join('.')}` : ''}: ${issues[at]?.message}`;
+  });
+  if (paths.length > texts.length) texts.push(` and in ${paths.length - texts.length} more ways`);
+  const fields = [...new Set(paths.flatMap((path) => path.slice(0, 1).map(String)))];
+  return { why: `fails its schema${texts.join(';')}`, fields, paths };
 }

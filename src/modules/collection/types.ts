@@ -16,7 +16,7 @@ export type SchemaResult<T> =
   | { readonly value: T; readonly issues?: undefined }
   | { readonly issues: readonly SchemaIssue[] };
 
-interface SchemaIssue {
+export interface SchemaIssue {
   readonly message: string;
   readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
 }
@@ -84,13 +84,48 @@ export interface IndexProgress {
   readonly records: number;
 }
 
-export interface CollectionOptions<T, Key, Indexes, Input> extends SignalOptions {
+export interface MigrationProgress {
+  /** The number of the last migration. One pass applies all that a record lacks. */
+  readonly migration: number;
+  /** Records that the pass has reached, also before an interruption. */
+  readonly records: number;
+}
+
+/**
+ * A synchronous function from a stored record to its next shape, or values for the fields that a
+ * record lacks. Earlier releases of the program keep working beside `defaults`.
+ */
+export type Migration =
+  // biome-ignore lint/suspicious/noExplicitAny: the program no longer has the type of old records
+  | ((record: any) => object & { readonly then?: never })
+  | { readonly defaults: Readonly<Record<string, unknown>> };
+
+/** In a migration, `migrated` is the value that the field has so far; otherwise it is undefined. */
+export type ComputedFields<T, Computed> = {
+  readonly [Field in keyof Computed]: (record: T, migrated: never) => Computed[Field];
+};
+
+export type WithComputed<T, Computed> = [keyof Computed] extends [never] ? T : T & Computed;
+
+/** A write may leave out the computed fields, also if the type of the schema has them. */
+export type WithoutComputed<Input, Computed> = [keyof Computed & keyof Input] extends [never]
+  ? Input
+  : { [Field in keyof Input as Exclude<Field, keyof Computed>]: Input[Field] };
+
+export interface CollectionOptions<T, Key, Indexes, Input, Computed = unknown>
+  extends SignalOptions {
   /** Checks every write, and gives the type of the records. `typed<T>()` gives only the type. */
   readonly schema?: StandardSchema<Input, T>;
   /** The fields that identify a record, in the order of sorting. */
   readonly key: Key;
   /** Indexes by name. The store keeps one that is left out here, until `dropIndex`. */
   readonly indexes?: Indexes;
+  /** Fields that every write sets, after the schema has checked the record without them. */
+  readonly computed?: ComputedFields<T, Computed>;
+  /** Changes of the stored records, numbered from 1 without gaps. Each record gets each once. */
+  readonly migrations?: Readonly<Record<number, Migration>>;
+  /** Called while records are migrated. */
+  readonly onMigration?: (progress: MigrationProgress) => void;
   /** Called while a new index is built. */
   readonly onProgress?: (progress: IndexProgress) => void;
 }
@@ -177,7 +212,7 @@ export interface CollectionCalls<T, Key, Indexes, Input = T> extends RecordQueri
    * Errors: THEMIS_RECORD_INVALID, THEMIS_UNIQUE_CONFLICT, THEMIS_VERSION_CONFLICT.
    */
   put(record: Input, options?: RecordWriteOptions): Promise<string>;
-  /** Writes all records or none. */
+  /** Writes all records or none. `hints.record` of a refusal is the index of the record at fault. */
   putMany(
     records: readonly Input[],
     options?: Omit<RecordWriteOptions, 'ifVersion'>,
@@ -191,6 +226,12 @@ export interface CollectionCalls<T, Key, Indexes, Input = T> extends RecordQueri
     change: (record: T) => Promise<Input> | Input,
     options?: RecordWriteOptions,
   ): Promise<T | undefined>;
+  /** An `update` that also creates the record: without one, `change` gets undefined. */
+  upsert(
+    key: Key,
+    change: (record: T | undefined) => Promise<Input> | Input,
+    options?: RecordWriteOptions,
+  ): Promise<T>;
   /** Resolves with whether there was such a record. */
   del(key: Key, options?: Omit<RecordWriteOptions, keyof Lifetime>): Promise<boolean>;
   /** Deletes a range of keys, or all records. Only in a transaction is that atomic. */

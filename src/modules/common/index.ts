@@ -4,5 +4,6 @@
  */
 export { type AnyDatabase, checkName, optionsAmong, wholeNumber } from './arguments.js';
 export { cborEncoding, hasFields } from './cbor.js';
+export { copyOfData } from './copy-of-data.js';
 export { joinTransaction } from './join-transaction.js';
 export { PageDecoder, unusual } from './page-decoder.js';

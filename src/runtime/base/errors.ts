@@ -131,6 +131,10 @@ export const errorCodes: Readonly<Record<ErrorCode, ErrorTraits>> = registry;
 export interface ErrorHints {
   /** For THEMIS_UNIQUE_CONFLICT and THEMIS_RECORD_INVALID: the fields at fault. */
   readonly fields?: readonly string[] | undefined;
+  /** For THEMIS_RECORD_INVALID: the whole path of each issue that a schema has found. */
+  readonly paths?: readonly (readonly (string | number)[])[] | undefined;
+  /** For a `putMany` that one record has failed: the index of that record in the array. */
+  readonly record?: number | undefined;
   /** For THEMIS_NOT_LEADER: the leader, if known. */
   readonly leader?: number | undefined;
   /** How long to wait before the same call may succeed, in milliseconds. */

@@ -6,6 +6,7 @@
  *   small write        waits for its keys, and releases them when it is sent
  *   large write        goes to the devices at once; its manifest is a small write
  *   transaction        a conditional or cross-shard write keeps its keys until it has ended
+ *   write of a module  keeps its keys or range like a conditional write: see `reserve`
  *   clear              keeps its range until its mark is in the log; refuses commits until it ends
  *   stream             holds no latch while it is read: see streamed-values.ts
  *
@@ -46,6 +47,15 @@ export interface LatchedWrite {
   release(): void;
 }
 
+/** The latch of a write that computes its operations in transactions of its own. */
+export interface Reservation {
+  /** Resolves after the earlier calls in the scope; null if there are none. */
+  readonly granted: Promise<void> | null;
+  release(): void;
+  /** Releases the latch when the commits that were sent in its scope have ended. */
+  releaseAfterCommits(): void;
+}
+
 /** A value whose stream has ended. */
 export interface EndedStream {
   write(queued: LatchedWrite): Promise<void>;
@@ -80,7 +90,16 @@ const working: readonly LatchMode[] = ['write', 'checked', 'clear'];
 /** The order as the API uses it. Latches and their modes stay inside the stores. */
 export type WriteOrder = Pick<
   OrderedWrites,
-  'writeIf' | 'commit' | 'retry' | 'hold' | 'throttle' | 'drain' | 'whenSent'
+  | 'writeIf'
+  | 'reserve'
+  | 'isReserved'
+  | 'progressed'
+  | 'commit'
+  | 'retry'
+  | 'hold'
+  | 'throttle'
+  | 'drain'
+  | 'whenSent'
 >;
 
 export class OrderedWrites {
@@ -103,6 +122,7 @@ export class OrderedWrites {
   readonly #onLeft = new Waiters();
   /** `drain` has given up. */
   #isStalled = false;
+  #steps = 0;
 
   constructor(deps: OrderedWritesDeps) {
     this.#deps = deps;
@@ -146,6 +166,33 @@ export class OrderedWrites {
       await write(ready);
     });
   }
+
+  /** Orders a write like a conditional one, until it is released. Throws THEMIS_OVERLOADED. */
+  reserve(scope: readonly Uint8Array[] | KeyRange, bytes: number): Reservation {
+    const leave = this.#admit(bytes);
+    const latch = this.latches.acquire('conditional', scope);
+    const release = (): void => {
+      const { granted, isGranted } = latch;
+      latch.release();
+      // The latch stays until it is granted, and `drain` must wake after that.
+      if (isGranted) leave();
+      else granted?.then(leave, leave);
+    };
+    const releaseAfterCommits = (): void => {
+      void Promise.resolve(this.latches.whenReleased('commit', scope)).then(release);
+    };
+    return { granted: latch.granted, release, releaseAfterCommits };
+  }
+
+  /** Whether `reserve` would queue behind another reservation, or behind any call beside one. */
+  isReserved(keys: readonly Uint8Array[]): boolean {
+    return this.latches.count('conditional') > 0 && !this.latches.isFree('conditional', keys);
+  }
+
+  /** Shows `drain` that a long write has completed a step. */
+  readonly progressed = (): void => {
+    this.#steps++;
+  };
 
   /**
    * Gives a write its place in the order, and calls `work` at once. Later calls wait until `work`
@@ -237,15 +284,16 @@ export class OrderedWrites {
   }
 
   /**
-   * Waits for the conditional writes, which need the store open. Gives up when none has ended for
-   * `drainStalledMs`: a log on a full disk may never answer.
+   * Waits for the conditional writes, which need the store open. Gives up when none has advanced
+   * for `drainStalledMs`: a log on a full disk may never answer.
    */
   async drain(): Promise<void> {
     const count = (): number => this.latches.count('conditional');
     const ended = this.#until(() => count() === 0);
     for (let before = count(); before > 0 && !this.#isStalled; before = count()) {
+      const steps = this.#steps;
       await within(this.#deps.timers, drainStalledMs, ended);
-      this.#isStalled = count() >= before;
+      this.#isStalled = count() >= before && this.#steps === steps;
     }
     this.#onLeft.wake();
   }

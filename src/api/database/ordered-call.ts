@@ -1,0 +1,70 @@
+/**
+ * Gives the write of a module the call order of `db.put`. The write counts as a conditional one:
+ * it latches its keys at the call, runs its transactions after the earlier calls on those keys, and
+ * holds back later calls and `close` until it has ended.
+ *
+ * The keys of a write may be unknown at its call, while a schema checks its records. Such a write
+ * latches the key of its group instead, until it has latched its own keys. Later writes of the
+ * group queue for that latch, so all latch their keys in call order, and then run side by side.
+ */
+import type { KeyRange } from '../../runtime/base/index.js';
+import type { WriteOrder } from '../../store/writes/index.js';
+import { abortable, checkSignal } from '../level/index.js';
+
+/** Key of the database's method that runs an OrderedCall. */
+export const inCallOrder = Symbol('inCallOrder');
+
+/** Marks a callback whose transaction belongs to an OrderedCall, and so may begin during a close. */
+export const ofOrderedCall = Symbol('ofOrderedCall');
+
+export interface KeyedWrite {
+  readonly scope: readonly Uint8Array[] | KeyRange;
+  /** The memory that the write holds while it waits. */
+  readonly bytes: number;
+}
+
+export interface OrderedCall<Write extends KeyedWrite, T> {
+  /** A key that all writes name whose scopes may overlap. It lies in none of those scopes. */
+  readonly group: Uint8Array;
+  /** A promise must settle within a bounded time. */
+  readonly write: Write | Promise<Write>;
+  readonly signal: AbortSignal | undefined;
+  /** A long write calls `progressed` after each step, which keeps `close` waiting. */
+  readonly run: (write: Write, progressed: () => void) => Promise<T>;
+}
+
+/** The compiler loses the symbol-keyed methods of `Themis` where a module augments that class. */
+export function callInOrder<Write extends KeyedWrite, T>(
+  db: object,
+  call: OrderedCall<Write, T>,
+): Promise<T> {
+  return (db as { [inCallOrder](given: typeof call): Promise<T> })[inCallOrder](call);
+}
+
+export async function runOrdered<Write extends KeyedWrite, T>(
+  order: WriteOrder,
+  call: OrderedCall<Write, T>,
+): Promise<T> {
+  const { group, signal } = call;
+  checkSignal(signal);
+  let { write } = call;
+  if (write instanceof Promise || order.isReserved([group])) {
+    const queued = order.reserve([group], write instanceof Promise ? 0 : write.bytes);
+    try {
+      [write] = await abortable(signal, () => Promise.all([call.write, queued.granted]));
+    } finally {
+      // The next write of the group resumes in a later microtask.
+      queued.release();
+    }
+  }
+  const own = order.reserve(write.scope, write.bytes);
+  try {
+    const { granted } = own;
+    if (granted !== null) await abortable(signal, () => granted);
+    return await call.run(write, order.progressed);
+  } finally {
+    // An abort does not stop a commit that was sent.
+    if (signal?.aborted === true) own.releaseAfterCommits();
+    else own.release();
+  }
+}

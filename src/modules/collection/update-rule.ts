@@ -1,0 +1,136 @@
+/**
+ * An update stores the schema's result, and keeps a stored field only where the schema would strip
+ * it or transform it a second time.
+ *
+ * The function of an update returns stored values as the schema's input. A schema that accepts its
+ * own output unchanged runs once, and needs nothing of this file. Any other schema is opaque, so it
+ * runs on variants of the record, which show what it does to each field that it has altered:
+ *
+ *   the schema                                          example             the update
+ *   leaves the stored value as it is                    trim                stores the result
+ *   strips the field, or a part of it                   an older release    keeps the field
+ *   sets the field without reading it                   a search key        stores the result
+ *   sets it to the time                                 a time of change    stores the result
+ *   would alter its own result again                    cents * 100, hash   keeps the field
+ *   gives a result that follows the update's changes    a search key        stores the result
+ *   gives a result that follows the field alone         a new trim          keeps the field
+ *
+ * It refuses anything else, and a change of a field that it would have to keep.
+ */
+import { isDeepStrictEqual, types } from 'node:util';
+import { copyOfData, hasFields } from '../common/index.js';
+import { type Fields, invalidRecord } from './layout.js';
+import { outputOf, validated } from './schema.js';
+import type { StandardSchema } from './types.js';
+
+interface CheckedUpdate {
+  readonly schema: StandardSchema<unknown>;
+  readonly stored: Fields;
+  readonly input: Fields;
+  readonly output: Fields;
+  /** The schema's result for the stored record; null if that is no valid input. */
+  readonly base: Fields | null;
+}
+
+/** The record that an update stores. Rejects with THEMIS_RECORD_INVALID. */
+export async function outputOfUpdate(
+  schema: StandardSchema<unknown>,
+  readStored: () => unknown,
+  given: unknown,
+): Promise<unknown> {
+  const checked = outputOf(await validated(schema, given));
+  if (hasAllOf(checked, given)) return checked;
+  const stored: Fields = Object(readStored());
+  const input: Fields = { ...Object(given) };
+  const output: Fields = Object(checked);
+  const altered = Object.keys(stored).filter((field) => !hasAllOf(output[field], input[field]));
+  if (altered.length === 0) return checked;
+  const base = await resultFor(schema, copyOfData(stored));
+  const record = { ...output };
+  for (const field of altered) {
+    const verdict = await verdictOn(field, { schema, stored, input, output, base });
+    if (verdict === 'keep') record[field] = stored[field];
+    if (verdict !== 'refuse') continue;
+    const advice =
+      'Derive fields with the option computed, and let the schema leave stored values as they are.';
+    throw invalidRecord(`has a stored ${field} that its schema would alter. ${advice}`, [field]);
+  }
+  return record;
+}
+
+async function verdictOn(
+  field: string,
+  update: CheckedUpdate,
+): Promise<'store' | 'keep' | 'refuse'> {
+  const { schema, stored, input, output, base } = update;
+  const result = output[field];
+  const isUntouched = isDeepStrictEqual(input[field], stored[field]);
+  if (base === null ? !isUntouched : hasAllOf(base[field], stored[field])) return 'store';
+  const isAsBefore = isUntouched && isDeepStrictEqual(result, base?.[field]);
+  const kept = isAsBefore ? 'keep' : 'refuse';
+  if (result === undefined) return kept;
+  if (await isIgnored(field, update)) return 'store';
+  const isStripped = !hasAllOf(
+    result,
+    input[field],
+    (part) => part !== undefined && !Array.isArray(part),
+  );
+  if (isStripped) return kept;
+  const givesResult = async (record: Fields) =>
+    isDeepStrictEqual((await resultFor(schema, copyOfData(record)))?.[field], result);
+  const isFinal = await givesResult({ ...input, [field]: result });
+  // A clock that has advanced since the first run shows in the next run, too.
+  if (hasAllOf(result, input[field], isEqualOrTime) && (isFinal || !(await givesResult(input))))
+    return 'store';
+  if (!isFinal) return kept;
+  if (!isAsBefore) return 'store';
+  const { [field]: _, ...others } = input;
+  // With two values only, a flag that is parsed from a string equals its default by chance.
+  return typeof result !== 'boolean' && (await givesResult(others)) ? 'refuse' : 'keep';
+}
+
+async function isIgnored(field: string, { schema, input }: CheckedUpdate): Promise<boolean> {
+  const record = copyOfData(input);
+  const value = record[field];
+  let isRead = false;
+  const get = (): unknown => {
+    isRead = true;
+    return value;
+  };
+  return (
+    (await resultFor(schema, Object.defineProperty(record, field, { get }))) !== null && !isRead
+  );
+}
+
+/** Null if the schema refuses the record. */
+async function resultFor(schema: StandardSchema<unknown>, record: Fields): Promise<Fields | null> {
+  try {
+    return Object(outputOf(await schema['~standard'].validate(record)));
+  } catch {
+    // The program has not given this variant, so its refusal is no error of the update.
+    return null;
+  }
+}
+
+/** Seconds or milliseconds since 1970 exceed this. */
+const timeMin = 1e9;
+
+function isEqualOrTime(output: unknown, input: unknown): boolean {
+  if (isDeepStrictEqual(output, input) || types.isDate(output)) return true;
+  if (typeof output === 'string') return /^\d{4}-\d\d-\d\d[T ]\d\d:/.test(output);
+  return typeof output === 'number' && output > timeMin;
+}
+
+/** Whether `output` differs from `input` only by further fields, such as defaults. */
+function hasAllOf(
+  output: unknown,
+  input: unknown,
+  isSame: (output: unknown, input: unknown) => boolean = isDeepStrictEqual,
+): boolean {
+  if (output === input || input === undefined) return true;
+  if (Array.isArray(output) && Array.isArray(input) && output.length === input.length) {
+    return input.every((one, at) => hasAllOf(output[at], one, isSame));
+  }
+  if (!hasFields(output) || !hasFields(input)) return isSame(output, input);
+  return Object.keys(input).every((field) => hasAllOf(output[field], input[field], isSame));
+}

@@ -1,0 +1,69 @@
+/** Runs the writes of a collection: each in transactions of its own, or in the caller's. */
+import {
+  type CallbackPlan,
+  callbackPlan,
+  callInOrder,
+  type KeyedWrite,
+  ofOrderedCall,
+  type TransactionOptions,
+} from '../../api/database/index.js';
+import { invalid } from '../../runtime/base/index.js';
+import { joinTransaction } from '../common/index.js';
+import type { ByteDatabase, ByteTransaction } from './definition.js';
+import { asBuffers, type CollectionLayout } from './layout.js';
+import type { TransactionStarter } from './passes.js';
+
+export interface RecordWrite<T> extends KeyedWrite {
+  readonly run: (tx: ByteTransaction) => Promise<T>;
+  /** Does the same as `run`, for a write of one record. */
+  readonly plan?: CallbackPlan<T> | undefined;
+  /** Does the same as `run` in several transactions, where the write need not be atomic. */
+  readonly runInSteps?: (db: ByteDatabase, transact: TransactionStarter) => Promise<T>;
+}
+
+export interface PreparedCall<T> extends Pick<TransactionOptions, 'lease' | 'signal'> {
+  /** A promise while a schema checks the records. */
+  readonly write: RecordWrite<T> | Promise<RecordWrite<T>>;
+}
+
+/** `prepare` copies the caller's arguments at once, and throws for invalid ones. */
+export type CollectionWriter = <T>(prepare: () => PreparedCall<T>) => Promise<T>;
+
+type MarkedCallback<T> = RecordWrite<T>['run'] & {
+  [ofOrderedCall]?: true;
+  [callbackPlan]?: CallbackPlan<T> | undefined;
+};
+
+export function databaseWriter(db: ByteDatabase, { groupKey }: CollectionLayout): CollectionWriter {
+  return async <T>(prepare: () => PreparedCall<T>): Promise<T> => {
+    const { write, lease, signal } = prepare();
+    const transact = <R>(callback: MarkedCallback<R>, plan?: CallbackPlan<R>): Promise<R> => {
+      callback[ofOrderedCall] = true;
+      if (lease !== undefined || signal !== undefined)
+        return db.transaction(callback, { lease, signal });
+      callback[callbackPlan] = plan;
+      return db.transaction(callback);
+    };
+    const run = (ready: RecordWrite<T>, progressed: () => void): Promise<T> => {
+      if (ready.runInSteps === undefined) return transact(ready.run, ready.plan);
+      return ready.runInSteps(db, (step) => transact(step).finally(progressed));
+    };
+    return await callInOrder(db, { group: groupKey, write, signal, run });
+  };
+}
+
+export function transactionWriter(tx: ByteTransaction, layout: CollectionLayout): CollectionWriter {
+  return (prepare) => {
+    const joined = () => {
+      if (tx.isolation !== 'serializable') {
+        throw invalid(
+          'Snapshot isolation could miss a new index; write collections with two-phase.',
+        );
+      }
+      const { write, lease, signal } = prepare();
+      const run = write instanceof Promise ? async () => (await write).run(tx) : write.run;
+      return { run, lease, signal };
+    };
+    return joinTransaction(tx, layout.definitionKey, joined, asBuffers);
+  };
+}
