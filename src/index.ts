@@ -71,6 +71,7 @@ export {
   type CollectionIndex,
   type CollectionOptions,
   type CollectionWatchOptions,
+  type ComputedFields,
   type IndexDefinition,
   type IndexProgress,
   type KeyFields,
@@ -87,6 +88,8 @@ export {
   type StandardSchema,
   Themis,
   typed,
+  type WithComputed,
+  type WithoutComputed,
 } from './modules/collection/index.js';
 export type { CallFailure } from './network/frames/index.js';
 export type { MemberName } from './protocols/consensus/index.js';

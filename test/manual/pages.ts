@@ -21,7 +21,7 @@ export const pages: ReadonlyMap<string, string> = new Map(
 );
 
 const lesson =
-  /^docs\/learn\/(?:recipes\/|(?:GETTING-STARTED|COLLECTIONS|LISTS|KEYS|ERRORS|RECIPES|PACKAGES)\.md)/;
+  /^docs\/learn\/(?:recipes\/|(?:GETTING-STARTED|COLLECTIONS|SCHEMA-CHANGES|LISTS|KEYS|ERRORS|RECIPES|PACKAGES)\.md)/;
 
 /** The programs of these pages have several files; scenario/learn.test.ts runs them. */
 export function isLesson(path: string): boolean {

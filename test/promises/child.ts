@@ -6,7 +6,7 @@ import { fill, gate, large, times } from './trial.js';
 
 export interface Job {
   readonly access: Access;
-  readonly work: 'batches' | 'saga' | 'one put' | 'long calls' | 'records' | 'jobs';
+  readonly work: 'batches' | 'saga' | 'one put' | 'long calls' | 'records' | 'migrations' | 'jobs';
   readonly name: string;
   readonly keys: readonly string[];
 }
@@ -43,6 +43,14 @@ if (work === 'records') {
     for (;;) await (await openItems(db, name, itemIndexes)).dropIndex('byTag');
   };
   await Promise.all([rebuild(), ...[0, 1, 2].map(write)]);
+}
+for (let last = 1; work === 'migrations'; last++) {
+  const raise = (person: { cents: number }) => ({ ...person, cents: person.cents + 1 });
+  await db.collection(name, {
+    key: ['id'],
+    migrations: { [last]: raise },
+    onMigration: () => console.log(last),
+  });
 }
 if (work === 'jobs') {
   const { openQueue } = await import('../../src/modules/queue/index.js');

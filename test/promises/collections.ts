@@ -17,6 +17,7 @@ import {
   all,
   alone,
   beside,
+  errorOf,
   hourMs,
   marked,
   outcome,
@@ -47,11 +48,6 @@ const order = (id: number, customer = 'ada', more: Partial<Order> = {}): Order =
   return { id, customer, placed: day(id), cents: 300n, ...more };
 };
 const ids = ({ records }: { records: { id: number }[] }) => records.map(({ id }) => id);
-const errorOf = (work: Promise<unknown>) =>
-  work.then(
-    () => assert.unreachable(),
-    (error: ThemisError) => error,
-  ) as Promise<ThemisError>;
 
 function openOrders({ db, prefix }: Pick<Trial, 'db' | 'prefix'>) {
   return db.collection(prefix, {

@@ -14,12 +14,14 @@ import { expiry } from './expiry.js';
 import { explanations } from './explanations.js';
 import { isolation } from './isolation.js';
 import { leases } from './leases.js';
+import { migrations } from './migrations.js';
 import { mistakes } from './mistakes.js';
 import { adapters, queues } from './modules.js';
 import { options } from './options.js';
 import { patterns, shortLived } from './patterns.js';
 import { ranges } from './ranges.js';
 import { reads } from './reads.js';
+import { recordWrites } from './record-writes.js';
 import { sagas } from './sagas.js';
 import { signals } from './signals.js';
 import { streams } from './streams.js';
@@ -38,6 +40,8 @@ const sideBySide = [
   'options',
   'mistakes',
   'collections',
+  'record writes',
+  'migrations',
   'pages',
   'queues',
   'adapters',
@@ -70,6 +74,8 @@ export const topics = Object.entries({
   ranges,
   patterns,
   collections,
+  'record writes': recordWrites,
+  migrations,
   pages: collectionPages,
   queues,
   adapters,

@@ -2,7 +2,7 @@
 import { AsyncResource } from 'node:async_hooks';
 import { setTimeout } from 'node:timers/promises';
 import * as assert from 'uvu/assert';
-import type { Themis, ThemisSnapshot } from '../../src/index.js';
+import type { Themis, ThemisError, ThemisSnapshot } from '../../src/index.js';
 import type { Form, Site } from './forms.js';
 import type { Keys } from './keys.js';
 import type { LateClient } from './nodes.js';
@@ -117,6 +117,12 @@ export async function outcome(work: Promise<unknown> | (() => unknown)): Promise
 
 export async function refused(code: string, work: Parameters<typeof outcome>[0]): Promise<void> {
   assert.is(await outcome(work), code);
+}
+
+/** The error of work that must fail. */
+export async function errorOf(work: Promise<unknown>): Promise<ThemisError> {
+  assert.is.not(await outcome(work), 'ok');
+  return (await work.catch((error: unknown) => error)) as ThemisError;
 }
 
 /** Polls a condition for a minute at most, less often the longer it takes. */

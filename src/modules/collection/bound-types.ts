@@ -8,6 +8,7 @@
  */
 import { decodeTuple, type SignalOptions, tuplesWithNext } from '../../api/level/index.js';
 import { harmless, invalid, isBytes, warnOnce } from '../../runtime/base/index.js';
+import { copyOfData } from '../common/index.js';
 import type { ByteDatabase } from './definition.js';
 import { type GivenBounds, isSamePart, rangeNames, type Sorting } from './ranges.js';
 
@@ -72,7 +73,9 @@ export class BoundTypes {
       areChecked(checked, bounds.lte) &&
       (startsWith === undefined || isChecked(checked, prefix?.length ?? 0, startsWith));
     if (isKnown) return null;
-    return this.#warn(sorting, bounds).catch(harmless('the next query checks its bounds again'));
+    return this.#warn(sorting, copyOfData(bounds)).catch(
+      harmless('the next query checks its bounds again'),
+    );
   }
 
   /** Throws THEMIS_CONFIG_INVALID if a clear would delete a key only because of a bound's type. */

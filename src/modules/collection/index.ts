@@ -14,6 +14,7 @@ export type {
   CollectionIndex,
   CollectionOptions,
   CollectionWatchOptions,
+  ComputedFields,
   IndexDefinition,
   IndexProgress,
   KeyFields,
@@ -28,4 +29,6 @@ export type {
   RecordQueries,
   RecordWriteOptions,
   StandardSchema,
+  WithComputed,
+  WithoutComputed,
 } from './types.js';

@@ -162,13 +162,10 @@ export class Migrations {
     const { schema } = this.#options;
     try {
       // Decoded bytes share the memory of the value, which the write needs for the old entries.
-      const {
-        value,
-        record,
-        key: newKey,
-      } = layout.stored(layout.migratedIn(Buffer.from(old), key));
+      const stored = layout.stored(layout.migratedIn(Buffer.from(old), key));
+      const { value, record } = stored;
       const after = `after migration ${layout.shape.revision}`;
-      if (!newKey.equals(key))
+      if (!stored.key.equals(key))
         throw invalidRecord(`has another key ${after}; keep the key.`, layout.key);
       const misfit = schema && (await misfitOf(schema, layout.shape.withoutComputed(record)));
       if (misfit) throw invalidRecord(`${after} ${misfit.why}; fix the migration.`, misfit.fields);

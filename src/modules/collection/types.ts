@@ -259,6 +259,8 @@ export interface Collection<
 > extends CollectionCalls<T, Key, Indexes, Input>,
     Transactional<CollectionCalls<T, Key, Indexes, Input>> {
   readonly name: string;
+  /** The fields of the key. */
+  readonly key: readonly string[];
   /** Yields the commits that change records of a range of keys. */
   watch(options?: CollectionWatchOptions<Key>): Watch<Key, T>;
   /** Deletes an index from the store. Queries of it then fail with THEMIS_COLLECTION_CHANGED. */

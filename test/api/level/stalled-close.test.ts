@@ -41,4 +41,24 @@ test('a conditional write without an answer delays the close by drainStalledMs',
   }
 });
 
+test('a close waits for the write of a module for as long as it advances', async () => {
+  const clock = new ManualClock();
+  const timers = memoryTimers(clock);
+  const calls = new RunningCalls(timers);
+  const writes = new OrderedWrites({ timers, flush: () => null });
+  writes.reserve({}, 0);
+  void calls.begin(() => new Promise(() => undefined));
+  let closes = 0;
+  void calls.close(
+    async () => void closes++,
+    () => writes.drain(),
+  );
+  for (const advances of [true, true, true, false]) {
+    if (advances) writes.progressed();
+    clock.advance(drainStalledMs);
+    await new Promise(setImmediate);
+    assert.is(closes, advances ? 0 : 1);
+  }
+});
+
 test.run();

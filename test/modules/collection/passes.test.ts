@@ -1,0 +1,84 @@
+/** Long jobs on a collection end in a bounded number of attempts while records expire or change. */
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { openMemory, type Themis } from '../../../src/index.js';
+import { refused, times } from '../../promises/trial.js';
+
+const records = 600;
+const key = ['id'] as const;
+const byId = { byId: key };
+const raise = ({ id, count }: { id: number; count: number }) => ({ id, count: count + 1 });
+
+/** Each job resolves with the number of records that it has missed. */
+const jobs: Record<string, (db: Themis) => Promise<number>> = {
+  build: async (db) => {
+    const items = await db.collection('items', { key, indexes: byId });
+    return (await items.count()) - (await items.by('byId').count());
+  },
+  migration: async (db) => {
+    await db.collection('items', { key, migrations: { 1: { defaults: { isNew: true } } } });
+    const stored = await (await db.collection('items', { key })).page({ limit: 10_000 });
+    return stored.records.filter(({ isNew }) => isNew !== true).length;
+  },
+  clear: async (db) => {
+    const items = await db.collection('items', { key });
+    await items.clear();
+    return items.count();
+  },
+};
+
+for (const [name, job] of Object.entries(jobs)) {
+  test(`a ${name} ends although a record expires during each attempt`, async () => {
+    const { now } = Date;
+    let nowMs = now();
+    Date.now = () => nowMs;
+    try {
+      await using db = await openMemory();
+      const items = await db.collection('items', { key });
+      await Promise.all(
+        times(records, (id) => items.put({ id }, { expiresMs: nowMs + 1000 * (id + 1) })),
+      );
+      let attempts = 0;
+      const transaction = db.transaction.bind(db);
+      db.transaction = (callback, options) =>
+        transaction(async (tx) => {
+          const result = await callback(tx);
+          attempts++;
+          nowMs += 1000;
+          return result;
+        }, options);
+      assert.is(await job(db), 0);
+      assert.ok(attempts > 8 && attempts < 40, `${attempts} attempts`);
+    } finally {
+      Date.now = now;
+    }
+  });
+}
+
+test('a pass does not follow the records that are appended during it', async () => {
+  await using db = await openMemory();
+  const items = await db.collection('items', { key });
+  let next = 0;
+  const append = () => items.putMany(times(300, () => ({ id: next++ })));
+  await append();
+  const seen: number[] = [];
+  const onProgress = (progress: { records: number }) => seen.push(progress.records) < 5 && append();
+  const indexed = await db.collection('items', { key, indexes: byId, onProgress });
+  assert.equal([seen, await indexed.by('byId').count()], [[256, 300], next]);
+});
+
+test('a stopped migration resumes when the previous release has fixed the record', async () => {
+  await using db = await openMemory();
+  const previous = () => db.collection('items', { key });
+  await (await previous()).putMany(times(records, (id) => ({ id, count: id === 300 ? 0n : 0 })));
+  await refused('THEMIS_RECORD_INVALID', db.collection('items', { key, migrations: { 1: raise } }));
+  await (await previous()).put({ id: 300, count: 0 });
+  const items = await db.collection('items', { key, migrations: { 1: raise, 2: raise } });
+  assert.equal(
+    (await items.page({ limit: records })).records,
+    times(records, (id) => ({ id, count: 2 })),
+  );
+  assert.equal(await db.keys({ prefix: '!$items$' }).all(), []);
+});
+
+test.run();

@@ -1,0 +1,136 @@
+/** The rule of `update` for schemas that alter stored values, and the sample of an opening. */
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { z } from 'zod';
+import { openMemory, type StandardSchema, type ThemisError } from '../../../src/index.js';
+import { outputOfUpdate } from '../../../src/modules/collection/update-rule.js';
+
+const named = z.object({ name: z.string() });
+const fold = (name: string) => name.toLowerCase().replace('ö', 'o');
+const derived = (base: z.ZodType<{ name: string }>) =>
+  base.transform((town) => ({ ...town, field: fold(town.name) }));
+const withField = (field: z.ZodType) => named.extend({ field });
+
+async function fieldAfter(
+  schema: StandardSchema<unknown>,
+  field: unknown,
+  changes: object,
+): Promise<unknown> {
+  const stored = () => ({ name: 'Köln', field });
+  return outputOfUpdate(schema, stored, { ...stored(), ...changes }).then(
+    (record) => Object(record).field,
+    ({ code, message }: ThemisError) => (message.includes('option computed') ? code : message),
+  );
+}
+
+test('an update keeps a field only if its schema strips it or transforms it again', async () => {
+  const refusal = 'THEMIS_RECORD_INVALID';
+  let salt = 0;
+  const rows: [schema: z.ZodType, stored: unknown, changes: object, wanted: unknown][] = [
+    [derived(named), 'köln', { name: 'Koln' }, 'koln'],
+    [derived(named), 'köln', { name: 'Ulm' }, 'ulm'],
+    [derived(withField(z.string())), 'köln', { name: 'Ulm' }, 'ulm'],
+    [derived(named.loose()), 'koln', { name: 'Ulm' }, 'ulm'],
+    [derived(named.loose()), 'köln', { name: 'Koln' }, refusal],
+    [named, 'unknown', {}, 'unknown'],
+    [withField(z.object({})), { unknown: 1 }, {}, { unknown: 1 }],
+    [
+      withField(
+        z
+          .number()
+          .default(0)
+          .transform((whole) => whole * 100),
+      ),
+      3e9,
+      {},
+      3e9,
+    ],
+    [withField(z.string().transform((text) => `#${text}`)), '#a', { field: 'b' }, refusal],
+    [
+      withField(
+        z
+          .string()
+          .default('')
+          .transform((text) => `${salt++}${text}`),
+      ),
+      '#a',
+      {},
+      refusal,
+    ],
+    [withField(z.preprocess((text) => text === 'on', z.boolean())), true, {}, true],
+    [withField(z.string().trim()), ' a', {}, ' a'],
+    [withField(z.string().trim()), ' a', { field: ' b' }, 'b'],
+  ];
+  for (const [at, [schema, stored, changes, wanted]] of rows.entries()) {
+    assert.equal(await fieldAfter(schema, stored, changes), wanted, `row ${at}`);
+  }
+});
+
+test('an update stores the time that its schema sets, whenever the clock advances', async () => {
+  const startMs = Date.UTC(2030, 0);
+  const stamps = [
+    (ms: number) => new Date(ms),
+    (ms: number) => new Date(ms).toISOString(),
+    (ms: number) => ({ by: 'ada', ms }),
+  ];
+  for (const stamp of stamps) {
+    for (const base of [named, named.loose()]) {
+      for (let runsPerMs = 1; runsPerMs <= 6; runsPerMs++) {
+        let runs = 0;
+        const schema = base.transform((town) => ({
+          ...town,
+          field: stamp(startMs + Math.floor(runs++ / runsPerMs)),
+        }));
+        assert.equal(await fieldAfter(schema, stamp(startMs - 1), {}), stamp(startMs));
+      }
+    }
+  }
+});
+
+test('an opening warns of records that do not fit, with the field and the fix', async () => {
+  await using db = await openMemory();
+  const records = Array.from({ length: 100 }, (_, id) => ({
+    id,
+    at: '2030',
+    home: {},
+    age: id < 99 ? id : null,
+  }));
+  await (await db.collection('sampled', { key: ['id'] })).putMany(records);
+  const base = z.object({ id: z.number() });
+  let checks = 0;
+  const rows: [options: object, warning: string | null][] = [
+    [{ schema: base.refine(() => ++checks) }, null],
+    [
+      {
+        schema: base.extend({
+          at: z.string().transform((text) => `${text}!`),
+          role: z.string().optional(),
+        }),
+      },
+      null,
+    ],
+    [{ schema: base.extend({ role: z.string().default('member') }) }, 'lacks role'],
+    [
+      { schema: base.extend({ home: z.object({ zip: z.string().default('') }) }) },
+      'lacks home.zip',
+    ],
+    [{ schema: base.extend({ at: z.coerce.date() }) }, 'lacks at'],
+    [{ schema: base.extend({ age: z.number() }) }, 'fails its schema at age'],
+    [{ computed: { search: () => '' } }, 'lacks the computed field search'],
+  ];
+  const { emitWarning } = process;
+  for (const [options, warning] of rows) {
+    const warnings: unknown[] = [];
+    process.emitWarning = (message) => void warnings.push(message);
+    await db
+      .collection('sampled', { key: ['id'], ...options })
+      .finally(() => Object.assign(process, { emitWarning }));
+    assert.match(
+      warnings.join(),
+      warning === null ? /^$/ : new RegExp(`${warning}.*migrations: \\{ 1: `),
+    );
+  }
+  assert.is(checks, 32);
+});
+
+test.run();
