@@ -32,7 +32,11 @@ import {
 import { checkedBytes, copyOf, type WriteOperation } from '../../store/writes/index.js';
 import type { ShardLeader } from './shard-leader.js';
 
-interface UnansweredWrite {
+/**
+ * A class, because V8 pretenures object literals once many have survived a stall. Answered writes
+ * would then lie in the old generation, and keep their young closures alive through each scavenge.
+ */
+class UnansweredWrite {
   /** Rises with the calls. */
   readonly number: number;
   readonly command: KeptCommand;
@@ -41,14 +45,23 @@ interface UnansweredWrite {
   readonly resolve: () => void;
   readonly reject: (error: unknown) => void;
   /** Its number in the session; 0 before it is sent. */
-  sequence: number;
+  sequence = 0;
   /** The attachment whose leader may have logged it. */
-  sentTo: WriteSessionAttachment | null;
-  isAnswered: boolean;
+  sentTo: WriteSessionAttachment | null = null;
+  isAnswered = false;
   /** The leader has refused it, because a key is locked. */
-  isLocked: boolean;
+  isLocked = false;
   /** It has manifests of large values. */
   readonly hasValues: boolean;
+
+  constructor(call: AsideWrite, command: KeptCommand) {
+    this.number = call.number;
+    this.command = command;
+    this.bytes = call.bytes;
+    this.resolve = call.resolve;
+    this.reject = call.reject;
+    this.hasValues = namesValues(call.operations);
+  }
 }
 
 /** The session at the leader that takes its writes. */
@@ -170,29 +183,16 @@ export class SessionWriter {
     });
   }
 
-  #add({ number, operations, bytes, resolve, reject }: AsideWrite, commandBytes: number): void {
-    const command = this.#kept.keep(operations, commandBytes);
-    const hasValues = namesValues(operations);
-    const write: UnansweredWrite = {
-      number,
-      command,
-      bytes,
-      hasValues,
-      resolve,
-      reject,
-      sequence: 0,
-      sentTo: null,
-      isAnswered: false,
-      isLocked: false,
-    };
+  #add(call: AsideWrite, commandBytes: number): void {
+    const write = new UnansweredWrite(call, this.#kept.keep(call.operations, commandBytes));
     this.#writes.push(write);
     this.#open++;
-    this.#bytes += bytes;
+    this.#bytes += write.bytes;
     this.#leader.asked();
     this.#load?.began();
     if (this.#isOver) return;
     if (this.#attached === null) void this.#attach();
-    else this.#send(this.#attached, write, operations);
+    else this.#send(this.#attached, write, call.operations);
   }
 
   /** Whether the shard was split. Its writes then wait for `leave`. */
@@ -481,9 +481,15 @@ function namesValues(operations: readonly WriteOperation[]): boolean {
 /** Size of a shared buffer. It is collected when its last write is answered. */
 const pieceBytes = 64 * 1024;
 
-interface KeptCommand {
+/** A class for the same reason as UnansweredWrite. */
+class KeptCommand {
   readonly piece: Uint8Array;
   readonly offset: number;
+
+  constructor(piece: Uint8Array, offset: number) {
+    this.piece = piece;
+    this.offset = offset;
+  }
 }
 
 /**
@@ -506,7 +512,7 @@ class KeptOperations {
     const end = writeCommand(piece, offset, operations);
     assert(end === offset + bytes, 'a command fills exactly its room');
     this.#used += bytes;
-    return { piece, offset };
+    return new KeptCommand(piece, offset);
   }
 }
 

@@ -39,7 +39,11 @@ export interface CallerDeps extends ConnectionDeps, Pick<Runtime, 'hold'> {
   readonly endedAs?: (error: ThemisError) => ThemisError;
 }
 
-interface OpenCall {
+/**
+ * A class, because V8 pretenures object literals once many have survived a stall. Answered calls
+ * would then lie in the old generation, and keep their young closures alive through each scavenge.
+ */
+class OpenCall {
   readonly number: number;
   resolve: (value: never) => void;
   reject: (error: ThemisError) => void;
@@ -47,6 +51,15 @@ interface OpenCall {
   /** The call may have taken effect even if its answer is lost. */
   readonly isWrite: boolean;
   readonly usesPin: boolean;
+
+  constructor(call: OpenCall) {
+    this.number = call.number;
+    this.resolve = call.resolve;
+    this.reject = call.reject;
+    this.decode = call.decode;
+    this.isWrite = call.isWrite;
+    this.usesPin = call.usesPin;
+  }
 }
 
 const nothing: Decode<void> = () => undefined;
@@ -235,7 +248,7 @@ export class Caller {
     this.#connection.out.end();
     const number = this.#next;
     return new Promise<T>((resolve, reject) => {
-      this.#open.add({ number, resolve, reject, decode, isWrite, usesPin });
+      this.#open.add(new OpenCall({ number, resolve, reject, decode, isWrite, usesPin }));
     });
   }
 
