@@ -40,14 +40,18 @@ function isUsable(entry) {
   return entry instanceof Module && runInThisContext('Object') === Object;
 }
 
-function chooseFolder() {
+function currentFolder() {
   const header = new Script('').createCachedData().subarray(0, versionBytes);
   // The bytecode contains the paths of its files, for stack traces.
   const hash = crc32(__dirname, crc32(header)).toString(16);
+  return join(__dirname, '..', 'cache', `${process.version}-${process.arch}-${hash}`);
+}
+
+function chooseFolder() {
   process.once('exit', save);
   // A worker thread ends without that event.
   subscribe('themis:warm', save);
-  return join(__dirname, '..', 'cache', `${process.version}-${process.arch}-${hash}`);
+  return currentFolder();
 }
 
 /** `require` for the absolute path of a file. Both share `require.cache`. */
@@ -123,7 +127,8 @@ function read(path, sourceCrc) {
 /** Saves the functions that have run so far, so it is called late. */
 function save() {
   const files = unsaved.splice(0);
-  if (files.length === 0) return;
+  // If V8's flags were changed meanwhile, the next start would reject these files.
+  if (files.length === 0 || currentFolder() !== folder) return;
   try {
     // Root would leave folders that the owner of the package cannot delete. Windows has no ids.
     if (process.geteuid && process.geteuid() !== fs.statSync(__dirname).uid) return;

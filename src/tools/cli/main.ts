@@ -10,7 +10,8 @@
 import { tmpdir } from 'node:os';
 import { isatty } from 'node:tty';
 import { fileURLToPath } from 'node:url';
-import { messageOf, ThemisError } from '../../runtime/base/index.js';
+import { harmless, messageOf, ThemisError } from '../../runtime/base/index.js';
+import { memoryBytes } from '../../runtime/config/index.js';
 import {
   holdProcess,
   isNullDevice,
@@ -29,6 +30,15 @@ import { tolerateBrokenPipe } from './text/terminal.js';
 const fileSystem = nodeFileSystem();
 const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
+async function tuneHeap(): Promise<void> {
+  const { heapFlags } = await import('./node/heap-flags.js');
+  const { setFlagsFromString } = await import('node:v8');
+  const { channel } = await import('node:diagnostics_channel');
+  // Saves the code cache while it still matches the flags of the next start.
+  channel('themis:warm').publish(null);
+  for (const flag of heapFlags(process.execArgv, memoryBytes)) setFlagsFromString(flag);
+}
+
 const environment: CommandEnvironment = {
   clock: nodeClock(),
   timers: nodeTimers(),
@@ -44,7 +54,12 @@ const environment: CommandEnvironment = {
     (await import('../../network/session/index.js')).declareCommand();
     return (await import('./open-folder.js')).openForCommand(folder, options);
   },
-  startNode: async (options) => (await import('../../api/server/index.js')).startNode(options),
+  startNode: async (options) => {
+    const node = await (await import('../../api/server/index.js')).startNode(options);
+    // Not earlier: under other flags, V8 rejects the cached code that speeds up the start.
+    node.whenReady().then(tuneHeap).catch(harmless('a node also works with the default flags'));
+    return node;
+  },
   exitWithin(delayMs, exitCode) {
     environment.timers.after(delayMs, () => {
       process.exit(exitCode ?? process.exitCode ?? exitCodes.failure);
