@@ -3,8 +3,10 @@
  * segments, without consensus and state. The ring is released, and the log at times truncated, as
  * soon as a record is durable rather than applied.
  */
+import { BackgroundScheduler } from '../../src/runtime/background/index.js';
 import { MiB, ThemisError } from '../../src/runtime/base/index.js';
 import { limits } from '../../src/runtime/config/index.js';
+import { holdProcess, nodeClock, nodeTimers } from '../../src/runtime/io/index.js';
 import { ResidentThread } from '../../src/runtime/pool/resident-thread.js';
 import {
   createPreparationPool,
@@ -32,7 +34,8 @@ async function openThemisLog(folder: string, sync: LogSync): Promise<LogUnderTes
   const control = new Int32Array(new SharedArrayBuffer(logControlWords * 4));
   const url = entryUrl('../wal/themis-log-thread.js');
   const thread = new ResidentThread({ name: 'log', url });
-  const preparation = createPreparationPool();
+  const runtime = { clock: nodeClock(), timers: nodeTimers(), hold: holdProcess };
+  const preparation = createPreparationPool(new BackgroundScheduler(runtime));
   const driver = new LogThreadDriver(thread, control, preparation.prepare, control);
   const argument: ThemisLogArgument = { folder, sync, memory, control };
   try {

@@ -159,6 +159,14 @@ export const plantedBugs: readonly PlantedBug[] = [
     expects: 'a power cut at any call keeps every record, and the next open no copy',
   },
   {
+    name: 'a retired segment is recycled before its new name is durable',
+    file: 'src/storage/wal/segment-history.js',
+    find: `changes.add({ kind: 'syncDirectory', path: folder });`,
+    replace: '',
+    test: 'test/storage/wal/file-changes.test.js',
+    expects: 'a power cut loses nothing, however late the other threads are',
+  },
+  {
     name: 'room of the ring is used before the state has applied it',
     file: 'src/storage/wal/ring.js',
     find: `if (unitsBetween(this.#tail, this.#head) + skipped + needed > this.#units)`,

@@ -5,12 +5,12 @@ import type { PublicStore } from '../../store/contract/index.js';
 import {
   type Decoded,
   type Encodings,
-  entryBytes,
+  entryUsage,
   opened,
   RemoteThemis,
   type Themis,
 } from '../database/index.js';
-import { diskBytesOf } from '../level/index.js';
+import { type DiskUsage, diskUsageOf } from '../level/index.js';
 import { type ConnectOptions, validateConnectOptions } from './connect-options.js';
 
 /**
@@ -61,8 +61,8 @@ function clientOf<K, V>(
       return endpoints.join(',');
     }
 
-    protected override [diskBytesOf](store: PublicStore): Promise<number> {
-      return entryBytes(store);
+    protected override [diskUsageOf](store: PublicStore): Promise<DiskUsage> {
+      return entryUsage(store);
     }
   }
   const { keyEncoding, valueEncoding, registry, tracing } = options;

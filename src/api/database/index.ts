@@ -23,7 +23,7 @@ export type { ProgressOptions, RepairOptions } from './repair-options.js';
 export { type RestoreOptions, type RestoreReport, restore, restoreFrom } from './restore.js';
 export { listSagas } from './saga-records.js';
 export type { NestedSublevels, SublevelMethods, SublevelOf } from './sublevel.js';
-export { entryBytes, Themis } from './themis.js';
+export { entryUsage, Themis } from './themis.js';
 export type {
   Transaction,
   Transactional,

@@ -12,11 +12,11 @@ import {
 import { globalTiming } from '../../runtime/io/index.js';
 import type { OpenStore, PublicStore } from '../../store/contract/index.js';
 import { type Backend, loadVolatileBackends, openStoreOn } from '../../store/core/index.js';
-import { diskBytesOf } from '../level/index.js';
+import { type DiskUsage, diskUsageOf } from '../level/index.js';
 import type { Decoded, Encodings } from './encodings.js';
 import type { TransactionOptions } from './entry-methods.js';
 import { opened } from './open.js';
-import { entryBytes, Themis } from './themis.js';
+import { entryUsage, Themis } from './themis.js';
 import type { Transaction } from './transaction.js';
 import { WritesBesideTx } from './writes-beside-tx.js';
 
@@ -136,8 +136,8 @@ export class MemoryThemis<K = string, V = string> extends Themis<K, V> {
     throw noDevices();
   }
 
-  protected override [diskBytesOf](store: PublicStore): Promise<number> {
-    return entryBytes(store);
+  protected override [diskUsageOf](store: PublicStore): Promise<DiskUsage> {
+    return entryUsage(store);
   }
 }
 

@@ -59,7 +59,8 @@ import {
   checkStreamEncoding,
   countWrite,
   currentStore,
-  diskBytesOf,
+  type DiskUsage,
+  diskUsageOf,
   expiryClock,
   heldLeases,
   type KeyOptions,
@@ -131,9 +132,10 @@ import {
 } from './unfinished-work.js';
 import type { Watch } from './watch.js';
 
-/** `diskBytes` of a database without a folder. It counts one replica of each shard. */
-export function entryBytes({ space }: PublicStore): Promise<number> {
-  return space.approximateSize(Buffer.alloc(0), Buffer.alloc(limits.keyBytesMax, 0xff));
+/** The size of a database without a folder. It counts one replica of each shard. */
+export async function entryUsage({ space }: PublicStore): Promise<DiskUsage> {
+  const end = Buffer.alloc(limits.keyBytesMax, 0xff);
+  return { diskBytes: await space.approximateSize(Buffer.alloc(0), end), historyBytes: 0 };
 }
 
 const openFolder: OpenStore = async (options) => {
@@ -277,7 +279,7 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
    */
   contents(options?: SignalOptions): Promise<StoreContents> {
     return this[callStore](options, async (store) => {
-      return { ...(await store.space.totals()), diskBytes: await this[diskBytesOf](store) };
+      return { ...(await store.space.totals()), ...(await this[diskUsageOf](store)) };
     });
   }
 

@@ -23,6 +23,7 @@ export {
   type WriteConditions,
   writeUnder,
 } from './conditional-writes.js';
+export type { DiskUsage } from './disk-usage.js';
 export { entryFormOf } from './entry-form.js';
 export { checkWrite, forwarded, guardCalls } from './guarded-calls.js';
 export { hookedOperations, type WriteEvents } from './hooked-operations.js';
@@ -85,7 +86,7 @@ export {
 export { ThemisSnapshot } from './snapshot.js';
 export {
   currentStore,
-  diskBytesOf,
+  diskUsageOf,
   expiryClock,
   heldLeases,
   type OpenFlags,

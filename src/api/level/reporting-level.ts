@@ -2,7 +2,7 @@
 
 import { limits, type ThemisOptions } from '../../runtime/config/index.js';
 import { checkEventQuery, type EventQuery, type ThemisEvent } from '../../runtime/events/index.js';
-import { folderBytes, heldPause, holdProcess, nodeTimers } from '../../runtime/io/index.js';
+import { heldPause, holdProcess, nodeTimers } from '../../runtime/io/index.js';
 import {
   type CapacityReport,
   capacityOf,
@@ -21,11 +21,12 @@ import { register } from '../../store/core/index.js';
 import type { OptionsCheck } from './call-options.js';
 import { callOptions } from './call-table.js';
 import { throwCoded } from './coded-errors.js';
+import { type DiskUsage, diskUsage } from './disk-usage.js';
 import type { levelManifest } from './level-manifest.js';
 import { optionsOf } from './levels.js';
 import { abortable, checkSignal, type SignalOptions } from './signals.js';
 import {
-  diskBytesOf,
+  diskUsageOf,
   type OpenFlags,
   openedStore,
   StoreLevel,
@@ -117,8 +118,8 @@ export abstract class ReportingLevel<K, V> extends StoreLevel<K, V> {
     return super._close(lastUse);
   }
 
-  protected [diskBytesOf](_store: PublicStore): Promise<number> {
-    return folderBytes(this.location);
+  protected [diskUsageOf](_store: PublicStore): Promise<DiskUsage> {
+    return diskUsage(this.location);
   }
 
   /** Calls the store once it is open. The signal ends the wait, but not the work. */

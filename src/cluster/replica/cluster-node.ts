@@ -42,6 +42,7 @@ import {
   DiskWatch,
   firstGroup,
   firstMembership,
+  IdleCleanup,
   type LogReport,
   logRepair,
   stateDirectory,
@@ -134,6 +135,7 @@ export class ClusterNode {
   readonly #log: Log;
   readonly #recovered: OpenedNode['recovered'];
   #replicaNode: ReplicaNode | null = null;
+  #cleanup: IdleCleanup | null = null;
   #isStarted = false;
   #transport: Transport | null = null;
   #failure: ThemisError | null = null;
@@ -367,6 +369,7 @@ export class ClusterNode {
     // Join only now: opening states keeps the disk so busy that a leader would have to step down.
     for (const join of joins) join();
     this.#isStarted = true;
+    if (!options.readOnly && node.isRunning) this.#cleanUpWhenIdle();
     for (const { group } of this.hosts) await node.whenJournalled(group);
   }
 
@@ -375,6 +378,7 @@ export class ClusterNode {
     const hasRun = this.#replicaNode !== null && this.#failure === null;
     this.#replicaNode?.stop();
     void this.#replicaNode?.room?.disk.close();
+    this.#cleanup?.close();
     this.#transport?.close();
     this.#failure ??= new ThemisError('THEMIS_CLOSED', `Node ${this.self.node} was stopped.`);
     try {
@@ -407,6 +411,7 @@ export class ClusterNode {
     const { backend, directory } = this.#options;
     const hasDiverged = this.#replicaNode?.hasDiverged === true;
     this.#failure = hasDiverged ? markDiverged(backend.fileSystem, directory, error) : error;
+    this.#cleanup?.close();
     this.#options.failed(this.#failure);
   }
 
@@ -435,6 +440,11 @@ export class ClusterNode {
       }
     }
     return isComplete;
+  }
+
+  #cleanUpWhenIdle(): void {
+    const shards = () => this.hosts.flatMap(({ replica }) => replica?.store.space ?? []);
+    this.#cleanup = new IdleCleanup({ backend: this.#options.backend, log: this.#log, shards });
   }
 
   #createRoom(): DiskRoom {

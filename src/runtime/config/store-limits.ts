@@ -121,6 +121,11 @@ export const snapshotIntervalBytesMax = 256 * MiB;
  * `snapshotLogBytes`. Each links every table, so the links per logged byte stay constant.
  */
 export const linkedSnapshotsPerStateMax = 64;
+/** Writes have paused when fewer bytes of records than `pausedBytesMax` come in this time. */
+export const pauseMs = 10_000;
+export const pausedBytesMax = 64 * KiB;
+/** A pause flushes the memtable of a state that has taken this much; the reserve covers less. */
+export const pauseFlushBytesMin = 256 * KiB;
 /** Tables of a linked snapshot that share one file of parity. */
 export const groupTablesMax = 16;
 /** Delay of the first step of the audit after an open. A short-lived process takes none. */

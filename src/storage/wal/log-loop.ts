@@ -48,6 +48,8 @@ export type StepResult =
       readonly bytes: number;
       /** Only deletes may be written now. */
       readonly isSpaceLow: boolean;
+      /** Spares or ballast are to grow back after a rest. */
+      readonly arePoolsDue: boolean;
     }
   | { readonly kind: 'idle' }
   | { readonly kind: 'blocked'; readonly failure: TransientFailure };
@@ -180,7 +182,8 @@ export class LogLoop {
     this.#publish(end);
     const allBytes = bytes + this.#inlineBytes;
     this.#inlineBytes = 0;
-    return { kind: 'worked', bytes: allBytes, isSpaceLow: this.#isSpaceLow(written) };
+    const isSpaceLow = this.#isSpaceLow(written);
+    return { kind: 'worked', bytes: allBytes, isSpaceLow, arePoolsDue: writer.logged(allBytes) };
   }
 
   /** Publishes the level of the last measurement, raised to `least` if it is lower. */

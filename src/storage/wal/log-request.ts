@@ -8,11 +8,13 @@ const requests = [
   'holdHistory',
   'makeRoom',
   'raiseInSuperblock',
+  'rest',
   'restartStream',
   'sealSegment',
   'status',
   'sync',
   'truncate',
+  'usage',
 ] as const;
 
 /** A request names a method of the writer, and its argument lists that method's arguments. */
@@ -20,7 +22,7 @@ export type LogRequest = (typeof requests)[number];
 
 /** Reaction to an error of a request: retry, refuse, or end the log. */
 export function afterError(task: string, error: unknown): 'repeat' | 'refuse' | 'end' {
-  if (task === 'status') return 'refuse';
+  if (task === 'status' || task === 'usage') return 'refuse';
   return isTransient(error) && task !== 'stop' ? 'repeat' : 'end';
 }
 

@@ -7,13 +7,15 @@ import {
   outcomeValue,
   type ThreadPart,
 } from '../../runtime/pool/index.js';
+import type { FileChange } from './file-changes.js';
 import type { LogDriver } from './log-driver.js';
 import type { Preparation, PrepareFile } from './preparation.js';
 import { logPhases, logWords } from './ring.js';
 
-/** Events from the log thread: why it ended, or a file that it needs prepared. */
+/** Events from the log thread: why it ended, or work on its files. */
 export type LogThreadEvent =
   | { readonly ended: Outcome<never> }
+  | { readonly changes: readonly FileChange[] }
   | { readonly preparation: Preparation };
 
 export class LogThreadDriver implements LogDriver {
@@ -23,6 +25,7 @@ export class LogThreadDriver implements LogDriver {
   readonly #prepare: PrepareFile;
   readonly #failure: Promise<unknown>;
   #preparing: Promise<void> = Promise.resolve();
+  #changing: Promise<void> = Promise.resolve();
 
   /** `words`: the control block that wakes the thread. */
   constructor(thread: ThreadPart, control: Int32Array, prepare: PrepareFile, words: Int32Array) {
@@ -34,7 +37,8 @@ export class LogThreadDriver implements LogDriver {
       thread.reported = (reported) => {
         const event = reported as LogThreadEvent;
         if ('ended' in event) resolve(errorOf(event.ended));
-        else this.#preparing = this.#prepareFile(event.preparation);
+        else if ('preparation' in event) this.#preparing = this.#run(event.preparation, 'prepared');
+        else this.#changing = this.#run({ kind: 'changes', changes: event.changes }, 'changed');
       };
       thread.onExit = (error) => {
         resolve(new ThemisError('THEMIS_LOG_FAILED', error.message, error));
@@ -87,18 +91,19 @@ export class LogThreadDriver implements LogDriver {
     return failure;
   }
 
-  /** Ends the thread and waits for the file that is being prepared. */
+  /** Ends the thread and waits for the work on its files. */
   async close(): Promise<void> {
     await this.#thread.close();
     await this.#preparing;
+    await this.#changing;
   }
 
   /** Reports success or failure to the log thread, unless that thread has ended. */
-  async #prepareFile(preparation: Preparation): Promise<void> {
+  async #run(preparation: Preparation, reply: 'prepared' | 'changed'): Promise<void> {
     const task = { preparation, control: this.#control };
     const outcome = await outcomeOf(() => this.#prepare(task));
     if (Atomics.load(this.#control, logWords.phase) !== logPhases.running) return;
-    await outcomeOf(() => this.request('prepared', outcome));
+    await outcomeOf(() => this.request(reply, outcome));
   }
 
   #wakeThread(): void {

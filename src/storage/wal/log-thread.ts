@@ -1,7 +1,9 @@
 /**
  * A log in its thread between start and stop: batches first, then requests, then background work
- * (marks, the periodic sync of buffered durability), then sleep. Another thread prepares its files;
- * it prepares them itself when there is no such thread, and while the disk is full.
+ * (marks, the periodic sync of buffered durability), then sleep. Other threads prepare its files
+ * (preparation.ts), and retire and delete them (file-changes.ts). This thread does their work only
+ * if they are missing, or the disk is nearly full. Otherwise it writes and syncs, and gives each
+ * new segment its name, for which the next batch would have to wait in any thread.
  *
  * A call that fails for lack of space, file descriptors or memory is repeated until it works:
  *
@@ -37,6 +39,9 @@ const blockedMs = 1_000;
  */
 const spareStepBytes = 1 * MiB;
 
+/** These requests are answered when their changes of files are applied. */
+const changingRequests: readonly string[] = ['truncate', 'dropHistory', 'rest'];
+
 export interface LogThreadDeps {
   readonly loop: LogLoop;
   readonly writer: LogWriter;
@@ -64,6 +69,8 @@ export class LogThread {
   #isBatchWaiting = false;
   /** Requests that failed transiently; they are answered once a retry succeeds. */
   #postponed: ThreadRequest[] = [];
+  /** Requests whose changes of files are still queued. */
+  readonly #awaitingChanges: ThreadRequest[] = [];
   /** `ready` and `busy`: another thread prepares files. `self`: this thread does. */
   #preparer: 'ready' | 'busy' | 'self';
   #marked = true;
@@ -97,6 +104,7 @@ export class LogThread {
   /** Publishes that the log has ended by a fault. */
   fail(): void {
     this.#deps.loop.fail();
+    this.#refuseWaiting();
   }
 
   /** Writes one batch; false when there was none. */
@@ -135,6 +143,8 @@ export class LogThread {
     // A buffered write by the event loop still needs its periodic sync.
     if (this.#shortage === null && this.#dirty === this.#deps.buffered) this.#deps.loop.lend();
     this.#keepSpares(result.bytes);
+    if (result.arePoolsDue) this.#wantSpare();
+    this.#lendChanges();
     if (this.#hasRequests()) this.#serveRequests();
     return true;
   }
@@ -156,7 +166,10 @@ export class LogThread {
     const { port } = this.#deps;
     try {
       this.#deps.loop.reclaim();
-      port.answer(request, this.#perform(request));
+      const answer = this.#perform(request);
+      if (changingRequests.includes(request.task)) this.#awaitingChanges.push(request);
+      else port.answer(request, answer);
+      if (!this.#stopped) this.#lendChanges();
     } catch (error) {
       const next = afterError(request.task, error);
       if (next === 'repeat') {
@@ -169,17 +182,36 @@ export class LogThread {
     }
   }
 
+  /** Passes queued changes of files to the other thread, or answers the requests that awaited them. */
+  #lendChanges(): void {
+    const { writer, port } = this.#deps;
+    const changes = writer.lendChanges();
+    if (changes !== null) port.report({ changes });
+    if (this.#awaitingChanges.length === 0 || writer.hasQueuedChanges) return;
+    for (const request of this.#awaitingChanges.splice(0)) port.answer(request, null);
+  }
+
+  #refuseWaiting(): void {
+    for (const request of [...this.#postponed.splice(0), ...this.#awaitingChanges.splice(0)]) {
+      this.#deps.port.refuse(request, closedError());
+    }
+  }
+
   #perform({ task, argument }: ThreadRequest): unknown {
     switch (task) {
       case 'prepared':
         this.#prepared(argument as Outcome<null>);
+        return null;
+      case 'changed':
+        this.#deps.writer.changesReturned((argument as Outcome<null>).kind === 'ok');
+        this.#wantSpare();
         return null;
       case 'stop':
         this.#stop();
         return null;
       default: {
         const answer = answerRequest(this.#deps.writer, task, argument);
-        if (task === 'truncate') this.#wantSpare();
+        if (task === 'truncate' || task === 'rest') this.#wantSpare();
         return answer;
       }
     }
@@ -192,12 +224,15 @@ export class LogThread {
     writer.close();
     this.#stopped = true;
     loop.stop();
-    for (const request of this.#postponed) this.#deps.port.refuse(request, closedError());
+    if (!writer.hasQueuedChanges) this.#lendChanges();
+    this.#refuseWaiting();
   }
 
   /** One bounded piece of work; true when it did something. */
   #background(): boolean {
     if (this.#stopped) return false;
+    // An idle mark may have begun a segment, and so have shortened the history.
+    this.#lendChanges();
     if (this.#deps.buffered && this.#dirty) return this.#syncIfDue();
     if (this.#shortage === null && this.#deps.loop.isRefusing) this.#noteShortage(lowSpace());
     if (!this.#isRetryDue) return false;

@@ -16,6 +16,7 @@
 import { assert, isThemisError, messageOf, ThemisError } from '../../runtime/base/index.js';
 import { type FileHandle, isTransient, systemFailure, writeWhole } from '../../runtime/io/index.js';
 import { BatchSealer, batchBlockBytes, batchHeaderBytes, StreamIndexes } from './batch.js';
+import type { FileChange } from './file-changes.js';
 import { markRecord } from './idle-mark.js';
 import type { LogTail } from './log-tail.js';
 import type { Preparation } from './preparation.js';
@@ -50,13 +51,16 @@ export interface LogWriterStatus {
   readonly segments: number;
   /** Number of segments, excluding the short ones at the start of the log. */
   readonly longSegments: number;
-  readonly spares: number;
-  readonly ballast: 'kept' | 'released';
-  readonly bytesInUse: number;
   /** Streams that pin the oldest sealed segment. */
   readonly pinning: readonly number[];
   /** Streams that pin any sealed segment, with the bytes of log from their oldest one on. */
   readonly pinnedBytes: ReadonlyMap<number, number>;
+}
+
+export interface LogUsage {
+  readonly spares: number;
+  readonly ballast: 'kept' | 'released';
+  readonly bytesInUse: number;
 }
 
 type WriterState =
@@ -330,11 +334,41 @@ export class LogWriter {
 
   /** Ends a lent preparation; `error` is null on success. Throws like prepareSpare. */
   preparationReturned(error: unknown): void {
-    this.#requireOpen();
-    this.#store.returned();
+    this.#attempt(() => this.#store.returned(), 'prepare');
     if (error !== null) throw this.#failed(error);
   }
 
+  get hasQueuedChanges(): boolean {
+    return !this.#store.changes.isEmpty;
+  }
+
+  /** See FileChanges.lend. */
+  lendChanges(): readonly FileChange[] | null {
+    return this.#store.changes.lend();
+  }
+
+  /** See FileChanges.returned. Can be repeated after a transient failure. */
+  changesReturned(areApplied: boolean): void {
+    this.#attempt(() => this.#store.changes.returned(areApplied));
+  }
+
+  /** See SegmentStore.rest. */
+  rest(stateBytes: number): void {
+    this.#attempt(() => this.#store.rest(stateBytes), 'prepare');
+  }
+
+  /** Call it after a batch is reported durable; see SegmentStore.logged. */
+  logged(recordsBytes: number): boolean {
+    return this.#store.logged(batchBlockBytes(recordsBytes));
+  }
+
+  /** Examines every file of the log, which delays the next batch. */
+  usage(): LogUsage {
+    const store = this.#store;
+    return { spares: store.spares(), ballast: store.ballast, bytesInUse: store.bytesInUse() };
+  }
+
+  /** Makes no system call. */
   status(): LogWriterStatus {
     return {
       state: this.#state.kind,
@@ -344,9 +378,6 @@ export class LogWriter {
       syncedPosition: this.#syncedPosition,
       segments: this.#sealed.count + 1,
       longSegments: this.#sealed.countAfter(this.#store.lastShort) + 1,
-      spares: this.#store.spares(),
-      ballast: this.#store.ballast,
-      bytesInUse: this.#store.bytesInUse(),
       pinning: this.#sealed.pinning(),
       pinnedBytes: this.#sealed.pinnedBytes(this.#store.fullBytes),
     };

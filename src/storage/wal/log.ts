@@ -13,7 +13,7 @@ import { queueMicrotask } from '../../runtime/io/index.js';
 import type { InlineCommit } from './inline-commit.js';
 import type { LogDriver } from './log-driver.js';
 import type { LogRequest } from './log-request.js';
-import type { LogWriter, LogWriterStatus } from './log-writer.js';
+import type { LogUsage, LogWriter, LogWriterStatus } from './log-writer.js';
 import { recordHeaderBytes, recordKinds, writeRecordHeader } from './record.js';
 import { logPhases, logWords, RingWriter, refusalBits, unitsBetween } from './ring.js';
 import { levelWithState, type SpaceLevel, spaceLevels } from './space-plan.js';
@@ -292,6 +292,15 @@ export class Log {
 
   status(): Promise<LogWriterStatus> {
     return this.#request('status');
+  }
+
+  usage(): Promise<LogUsage> {
+    return this.#request('usage');
+  }
+
+  /** See SegmentStore.rest. */
+  rest(stateBytes: number): Promise<void> {
+    return this.#request('rest', stateBytes);
   }
 
   #request<T extends LogRequest>(task: T, ...parameters: Parameters<LogWriter[T]>) {

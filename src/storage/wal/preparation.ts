@@ -1,10 +1,15 @@
 /**
  * Prepares the log's future files in a separate thread: zeroing a 16 MiB spare segment would block
- * the log's writes. That thread also compresses the history.
+ * the log's writes. Such threads also compress the history, and rename and delete files.
  *
  * The log thread lends a file by number and does not touch it until the work has succeeded or
  * failed, so a file in use is never zeroed.
  */
+import {
+  type BackgroundScheduler,
+  restsOf,
+  type ThreadThrottle,
+} from '../../runtime/background/index.js';
 import { isThemisError, KiB, ThemisError } from '../../runtime/base/index.js';
 import {
   type FileHandle,
@@ -29,6 +34,7 @@ import {
   workerUrls,
 } from '../../runtime/pool/index.js';
 import { compressSegment } from './compressed-segment.js';
+import { applyChange, type FileChange } from './file-changes.js';
 import { logPhases, logWords } from './ring.js';
 import { copyPaths } from './segment-history.js';
 import { SegmentPreallocator, stepBytes } from './segment-preallocator.js';
@@ -43,6 +49,7 @@ export type Preparation =
       readonly number: number;
     }
   | { readonly kind: 'ballast'; readonly path: string; readonly bytes: number }
+  | { readonly kind: 'changes'; readonly changes: readonly FileChange[] }
   | HistoryPreparation;
 
 interface HistoryPreparation {
@@ -50,16 +57,18 @@ interface HistoryPreparation {
   /** The segment to compress. */
   readonly path: string;
   readonly kernel: string;
-  /** A bulk load retires segments faster than a paced thread compresses them. */
-  readonly isBulk: boolean;
+  /** A bulk load retires segments faster than the job's share compresses them. */
+  readonly isOutrun: boolean;
 }
 
 export interface PreparationTask {
   readonly preparation: Preparation;
   /** The log's control block: the work stops when the log has ended. */
   readonly control: Int32Array;
-  /** Writes the file in small pieces with pauses, until the log sets `hurry`. */
+  /** Writes a spare in small pieces with pauses, until the log sets `hurry`. */
   readonly isPaced: boolean;
+  /** Paces compression, until the log sets `hurry`. */
+  readonly throttle?: ThreadThrottle;
 }
 
 /** Prepares a file in another thread. */
@@ -71,7 +80,7 @@ export interface PreparationPool {
 }
 
 /** Piece size; a sync of the log waits behind at most one piece. */
-const pacedStepBytes = 64 * KiB;
+const pacedStepBytes = 256 * KiB;
 /** The pause after a piece: a multiple of the piece's duration, with a cap. */
 const restShare = 9;
 const restMsMax = 20;
@@ -89,23 +98,30 @@ let preparationThreads: ThreadPool | null = null;
 /** Number of files being prepared. A file is paced only when it is the only one. */
 let underWay = 0;
 
-/** One log's use of the threads: one file at a time. */
-export function createPreparationPool(): PreparationPool {
+/** One log's use of the threads: one file at a time, and beside it one list of changes. */
+export function createPreparationPool(background: BackgroundScheduler): PreparationPool {
   preparationThreads ??= createThreadPool({
     name: 'preparation',
     url: workerUrls.preparation,
     threads: 2,
     queueMax: 1_024,
   });
-  const pool = new PoolShare(preparationThreads, 1);
+  const pool = new PoolShare(preparationThreads, 2);
+  const run = (task: PreparationTask): Promise<null> => {
+    const { preparation } = task;
+    if (preparation.kind !== 'history') return pool.run('prepare', task);
+    const pass = background.begin('history', preparation.isOutrun ? { passMs: 0 } : {});
+    return pass.inThread((throttle) => pool.run('prepare', { ...task, throttle }));
+  };
   return {
     prepare: async (task) => {
       // A new thread would hold descriptors that the log needs.
       if (!hasDescriptors(nodeFileSystem(), threadDescriptors)) throw noDescriptors();
+      if (task.preparation.kind === 'changes') return run({ ...task, isPaced: false });
       const isPaced = underWay === 0;
       underWay++;
       try {
-        return await pool.run<null>('prepare', { ...task, isPaced });
+        return await run({ ...task, isPaced });
       } finally {
         underWay--;
       }
@@ -138,6 +154,11 @@ export function prepareFile(fileSystem: FileSystem, task: PreparationTask): void
     return;
   }
   try {
+    if (preparation.kind === 'changes') {
+      // A log that stops applies the rest itself.
+      for (const change of preparation.changes) if (isWanted(task)) applyChange(fileSystem, change);
+      return;
+    }
     if (preparation.kind === 'ballast') {
       makeBallast(fileSystem, preparation.path, preparation.bytes);
       return;
@@ -175,19 +196,19 @@ function pacer({ control, isPaced }: PreparationTask): () => void {
 
 function compressHistory(
   fileSystem: FileSystem,
-  { path, kernel, isBulk }: HistoryPreparation,
+  { path, kernel, isOutrun }: HistoryPreparation,
   task: PreparationTask,
 ): void {
   const { partial, ready } = copyPaths(path);
-  const rest = pacer(task);
+  const rest = restsOf(task.throttle);
   let syncedBytes = 0;
   const write = (source: FileHandle, target: FileHandle): boolean => {
     const isWhole = compressSegment(source, target, loadKernel({ force: kernel }).kernel, (end) => {
-      const isHurried = isBulk || !task.isPaced || Atomics.load(task.control, logWords.hurry) === 1;
-      if (!isHurried && end - syncedBytes >= pacedStepBytes) {
+      if (Atomics.load(task.control, logWords.hurry) === 0) rest();
+      // A sync of the log waits behind the bytes that this file writes back at once.
+      if (!isOutrun && end - syncedBytes >= stepBytes) {
         target.sync();
         syncedBytes = end;
-        rest();
       }
       return isWanted(task);
     });

@@ -91,6 +91,10 @@ export class Reserve {
     this.#path = `${folder}/${reserveName}`;
   }
 
+  get path(): string {
+    return this.#path;
+  }
+
   get bytes(): number {
     return this.#fileSystem.stat(this.#path)?.bytes ?? 0;
   }

@@ -2,12 +2,13 @@
  * Retired segments that a log keeps for watches and for members that lag, as `<sequence>.old`.
  * Recovery never reads them, so they do not slow a start, and they may be deleted at any time.
  *
- * Another thread compresses each full segment that this run retires (compressed-segment.ts). It
- * writes `<sequence>.old.partial`, and renames that to `.old.ready` after a sync. Only the log's
- * thread replaces the segment, so a file that was dropped meanwhile never returns.
+ * Another thread compresses full segments (compressed-segment.ts). It writes
+ * `<sequence>.old.partial`, and renames that to `.old.ready` after a sync. Only the log's queue of
+ * changes (file-changes.ts) replaces the segment, so a dropped file never returns.
  */
 import { type FileSystem, unlessRefused } from '../../runtime/io/index.js';
 import { isCompressed } from './compressed-segment.js';
+import type { FileChanges } from './file-changes.js';
 import { segmentName, segmentSequence } from './segment.js';
 
 export function historyName(sequence: number): string {
@@ -27,22 +28,24 @@ export function copyPaths(path: string) {
 export interface SegmentHistoryDeps {
   readonly fileSystem: FileSystem;
   readonly folder: string;
+  readonly changes: FileChanges;
   /** Minimum bytes that the history and the sealed segments keep together. */
   readonly bytesMin: number;
   /** Size of a full segment. Only those are compressed. */
   readonly fullBytes: number;
-  /** Removes a file from the history. */
-  readonly recycle: (path: string, bytes: number) => void;
+  /** Queues the removal of a file. */
+  readonly recycle: (segment: KeptSegment) => void;
 }
 
-interface KeptSegment {
+export interface KeptSegment {
   readonly path: string;
   /** Its size before compression. */
   readonly bytes: number;
-  awaitsCompression: boolean;
+  /** It has full size, and was never lent, so it can be compressed or become a spare. */
+  isUntouched: boolean;
 }
 
-/** A call that threw can be repeated. */
+/** After its constructor it changes no file, but queues the changes. */
 export class SegmentHistory {
   readonly #deps: SegmentHistoryDeps;
   /** The oldest first. */
@@ -51,6 +54,7 @@ export class SegmentHistory {
   #bytes = 0;
   /** Size of the segment that is written, which may be empty. */
   #currentBytes = 0;
+  #lastAdded = 0;
   /** The segment that another thread compresses. */
   #lent: KeptSegment | null = null;
   /** By stream: bytes that are kept in addition to `bytesMin`. */
@@ -67,9 +71,19 @@ export class SegmentHistory {
       const fileBytes = fileSystem.stat(path)?.bytes ?? 0;
       const bytes = isRetired && isCompressed(fileBytes) ? deps.fullBytes : fileBytes;
       this.#bytes += bytes;
-      if (isRetired) this.#kept.push({ path, bytes, awaitsCompression: false });
+      if (isRetired) this.#kept.push({ path, bytes, isUntouched: fileBytes === deps.fullBytes });
       else this.#currentBytes = bytes;
     }
+  }
+
+  /** Bytes of the history, before compression, and of all segments of the log. */
+  get logBytes(): number {
+    return this.#bytes;
+  }
+
+  /** The number of segments that `lend` has yet to return. */
+  get uncompressed(): number {
+    return this.#kept.filter(({ isUntouched }) => isUntouched).length;
   }
 
   /** Counts a new segment of the log. */
@@ -78,15 +92,18 @@ export class SegmentHistory {
     this.#currentBytes = bytes;
   }
 
-  /** Moves the log's oldest segment into the history. */
+  /** Moves the log's oldest segment into the history. Idempotent. */
   add(sequence: number): void {
-    const { fileSystem, folder } = this.#deps;
+    const { fileSystem, folder, changes, fullBytes } = this.#deps;
     const retired = `${folder}/${segmentName(sequence)}`;
     const bytes = fileSystem.stat(retired)?.bytes;
-    if (bytes !== undefined) {
+    if (bytes !== undefined && sequence !== this.#lastAdded) {
       const path = `${folder}/${historyName(sequence)}`;
-      fileSystem.rename(retired, path);
-      this.#kept.push({ path, bytes, awaitsCompression: bytes === this.#deps.fullBytes });
+      changes.add({ kind: 'rename', path: retired, to: path });
+      // Otherwise a power cut could leave a hole in the log, or a zeroed spare as a segment.
+      changes.add({ kind: 'syncDirectory', path: folder });
+      this.#kept.push({ path, bytes, isUntouched: bytes === fullBytes });
+      this.#lastAdded = sequence;
     }
     this.trim();
   }
@@ -94,8 +111,8 @@ export class SegmentHistory {
   /** The path of the next segment to compress, or null. Each is lent once, until `returned`. */
   lend(): string | null {
     // The newest segment stays longest.
-    this.#lent = this.#kept.findLast((segment) => segment.awaitsCompression) ?? null;
-    if (this.#lent !== null) this.#lent.awaitsCompression = false;
+    this.#lent = this.#kept.findLast((segment) => segment.isUntouched) ?? null;
+    if (this.#lent !== null) this.#lent.isUntouched = false;
     return this.#lent?.path ?? null;
   }
 
@@ -104,8 +121,10 @@ export class SegmentHistory {
     const lent = this.#lent;
     if (lent === null) return;
     this.#lent = null;
-    const replace = () => this.#deps.fileSystem.rename(copyPaths(lent.path).ready, lent.path);
-    if (this.#kept.includes(lent)) unlessRefused(replace);
+    if (this.#kept.includes(lent)) {
+      const { ready } = copyPaths(lent.path);
+      this.#deps.changes.add({ kind: 'rename', path: ready, to: lent.path, isOptional: true });
+    }
     this.#removeCopies(lent);
   }
 
@@ -129,14 +148,13 @@ export class SegmentHistory {
 
   /** Deletes the oldest segment for its space; false when there is none. */
   shorten(): boolean {
-    return this.#dropOldest((path) => this.#deps.fileSystem.unlink(path));
+    return this.#dropOldest(({ path }) => this.#deps.changes.add({ kind: 'unlink', path }));
   }
 
   #dropOldest(remove: SegmentHistoryDeps['recycle']): boolean {
     const [oldest] = this.#kept;
     if (oldest === undefined) return false;
-    const file = this.#deps.fileSystem.stat(oldest.path);
-    if (file !== null) remove(oldest.path, file.bytes);
+    remove(oldest);
     if (oldest === this.#lent) this.#removeCopies(oldest);
     this.#kept.shift();
     this.#bytes -= oldest.bytes;
@@ -145,7 +163,7 @@ export class SegmentHistory {
 
   #removeCopies({ path }: KeptSegment): void {
     for (const copy of Object.values(copyPaths(path))) {
-      unlessRefused(() => this.#deps.fileSystem.unlink(copy));
+      this.#deps.changes.add({ kind: 'unlink', path: copy, isOptional: true });
     }
   }
 }

@@ -56,6 +56,10 @@ export class SegmentPreallocator {
   #segmentBytes: number;
   #filling: Filling | null = null;
   #lent: number | null = null;
+  /** No number is used twice, because a queued change may name it (file-changes.ts). */
+  #lastNumber = 0;
+  /** Paths that `abandon` has returned, as long as their files exist. */
+  #abandoned: string[] = [];
 
   constructor(deps: SegmentPreallocatorDeps) {
     this.#deps = deps;
@@ -79,12 +83,17 @@ export class SegmentPreallocator {
 
   /** Numbers of the files with this extension, ascending. */
   numbers(ending: 'raw' | 'zero'): number[] {
+    const { fileSystem, directory } = this.#deps;
+    // Most files are segments.
+    const names = fileSystem.list(directory).filter((name) => name.startsWith('spare-'));
+    const paths = names.map((name) => `${directory}/${name}`);
+    this.#abandoned = this.#abandoned.filter((path) => paths.includes(path));
     const numbers: number[] = [];
-    for (const name of this.#deps.fileSystem.list(this.#deps.directory)) {
-      // Most files are segments.
-      if (!name.startsWith('spare-')) continue;
-      const match = /^spare-(\d+)\.(raw|zero)$/.exec(name);
-      if (match !== null && match[2] === ending) numbers.push(Number(match[1]));
+    for (const path of paths) {
+      const match = /\/spare-(\d+)\.(raw|zero)$/.exec(path);
+      if (match === null || this.#abandoned.includes(path)) continue;
+      this.#lastNumber = Math.max(this.#lastNumber, Number(match[1]));
+      if (match[2] === ending) numbers.push(Number(match[1]));
     }
     return numbers;
   }
@@ -109,15 +118,17 @@ export class SegmentPreallocator {
     return this.#lent;
   }
 
-  /** Deletes all files except the lent one; false when there is none. */
-  discard(): boolean {
+  /** Stops using all files but `kept` spares and the lent one. The caller deletes the paths. */
+  abandon(kept: number): string[] {
     this.close();
-    const { fileSystem } = this.#deps;
     const raw = this.numbers('raw').filter((number) => number !== this.#lent);
-    const zero = this.numbers('zero');
-    for (const number of raw) fileSystem.unlink(this.path(number, 'raw'));
-    for (const number of zero) fileSystem.unlink(this.path(number, 'zero'));
-    return raw.length + zero.length > 0;
+    const zero = this.numbers('zero').slice(kept);
+    const paths = [
+      ...raw.map((number) => this.path(number, 'raw')),
+      ...zero.map((number) => this.path(number, 'zero')),
+    ];
+    this.#abandoned.push(...paths);
+    return paths;
   }
 
   get isLending(): boolean {
@@ -211,6 +222,8 @@ export class SegmentPreallocator {
   }
 
   #freeNumber(): number {
-    return Math.max(this.#lent ?? 0, ...this.numbers('raw'), ...this.numbers('zero')) + 1;
+    // The listing raises the last number to that of any existing file.
+    this.numbers('raw');
+    return ++this.#lastNumber;
   }
 }

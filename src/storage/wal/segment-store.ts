@@ -8,6 +8,8 @@
  *   grows. Short ones are filled when they are needed, spares are kept of full ones. Where space is
  *   short, sizes start again from the first. Only a batch that needs it gets a longer segment.
  * - Spares are deleted at a close. Reserve and ballast grow with the log, until `dropHistory`.
+ *   All three shrink at a `rest` (pool-limit.ts).
+ * - With `lendsChanges` and enough space, this thread frees no segment and no spare.
  * - A long segment without a spare is allocated instead of filled, and a bulk load keeps no spares.
  * - Sequences have no holes: segments leave oldest first, each with a sync of the folder before
  *   the next one goes.
@@ -24,10 +26,13 @@ import {
   type Space,
   spaceOf,
   stateSpaceOf,
+  unlessRefused,
   withFile,
   writeWhole,
 } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
+import { FileChanges } from './file-changes.js';
+import { PoolLimit } from './pool-limit.js';
 import { makeBallast, makeShortBallast, type Preparation } from './preparation.js';
 import { logDirectory, Reserve } from './reserve.js';
 import {
@@ -37,7 +42,7 @@ import {
   segmentName,
   segmentSequences,
 } from './segment.js';
-import { SegmentHistory } from './segment-history.js';
+import { type KeptSegment, SegmentHistory } from './segment-history.js';
 import { SegmentPreallocator } from './segment-preallocator.js';
 import {
   openBytes,
@@ -68,6 +73,8 @@ export interface SegmentStoreDeps {
   readonly historyBytes?: number | undefined;
   /** Lets another thread compress the history, if the kernel can. Default false. */
   readonly compression?: boolean | undefined;
+  /** Another thread applies the queue `changes`. Default false: each call applies its changes. */
+  readonly lendsChanges?: boolean | undefined;
   /** Measures the files of the state. Default: the state may be as large as all that was written. */
   readonly stateBytes?: (() => number) | undefined;
 }
@@ -80,6 +87,8 @@ const quickBytes = 4 * MiB;
 const smallStateBytes = 32 * MiB;
 /** Maximum space checks (ten a second) between two attempts to create the ballast. */
 const checksBetweenMax = 64;
+/** With more plain segments in the history, a bulk load has outrun their compression. */
+const uncompressedMax = 2;
 
 /** Header fields of a new segment; the store chooses the size of its file. */
 type NewSegment = Omit<SegmentHeader, 'fileBytes'>;
@@ -90,10 +99,12 @@ export class SegmentStore {
   readonly fullBytes: number;
   /** The writer reports its batches here. */
   readonly pattern = new WritePattern();
+  readonly changes: FileChanges;
   readonly #deps: SegmentStoreDeps;
+  readonly #poolLimit = new PoolLimit();
   readonly #fileSystem: FileSystem;
   readonly #folder: string;
-  readonly #sparesWanted: number;
+  readonly #sparesMax: number;
   readonly #ballastBytes: number;
   readonly #reserve: Reserve;
   readonly #spares: SegmentPreallocator;
@@ -125,16 +136,18 @@ export class SegmentStore {
     this.#folder = logDirectory(directory);
     this.segmentBytes = deps.segmentBytes ?? limits.segmentBytes;
     this.fullBytes = Math.min(limits.segmentFileBytes, this.segmentBytes);
-    this.#sparesWanted = deps.spareSegments ?? limits.spareSegments;
+    this.#sparesMax = deps.spareSegments ?? limits.spareSegments;
     this.#ballastBytes = deps.ballastBytes ?? limits.ballastBytes;
     this.#reserve = new Reserve(fileSystem, this.#folder);
     makeSyncedFolder(fileSystem, this.#folder);
+    this.changes = new FileChanges(fileSystem);
     this.#history = new SegmentHistory({
       fileSystem,
+      changes: this.changes,
       folder: this.#folder,
       bytesMin: deps.historyBytes ?? 0,
       fullBytes: this.fullBytes,
-      recycle: (path, bytes) => this.#recycle(path, bytes),
+      recycle: (segment) => this.#recycle(segment),
     });
     this.#newest = this.sequences().at(-1) ?? 0;
     this.#dataBytesMax = this.#measureData();
@@ -149,6 +162,11 @@ export class SegmentStore {
       directory: this.#folder,
       segmentBytes: this.#nextBytes,
     });
+    const reserveBytes = this.#reserve.bytes;
+    // An open does not undo a rest: it has emptied LevelDB's logs, too.
+    if (reserveBytes > 0 && reserveBytes < this.#reserveWanted && this.#isSpaceAmple) {
+      this.#poolLimit.fit(this.#history.logBytes, reserveBytes);
+    }
     this.#detectBallast();
     this.#reserve.fill(this.#reserveWanted);
   }
@@ -184,13 +202,13 @@ export class SegmentStore {
       const plan = this.measureSpace();
       const releases = (pool: SpacePool) => plan.release.includes(pool);
       // The history counts as free space, so the disk is not full while there is any.
-      if (releases('history') && this.#history.shorten()) continue;
+      if (releases('history') && this.#shortenHistory()) continue;
       this.#plan = plan;
       if (plan.level === spaceLevels.ok) {
         this.#borrowedBytes = 0;
         this.#wasShortestRefused = false;
       }
-      if (releases('spares') && this.#spares.discard()) continue;
+      if (releases('spares') && this.discardSpares()) continue;
       // Not measured again: this space is for the state, and must not admit new puts.
       if (releases('ballast')) this.releaseBallast();
       return plan;
@@ -223,11 +241,12 @@ export class SegmentStore {
   /**
    * Turns a spare into the segment that `header` describes, with room for `roomBytes` of batches;
    * its name is durable after `syncNames`. If no spare is ready, fills one synchronously: a short
-   * one if another thread is preparing the next, to avoid a long wait. If it throws, no segment was
-   * created.
+   * one if another thread is preparing the next or a rest has left none, to avoid a long wait.
+   * If it throws, no segment was created.
    */
   begin(header: NewSegment, roomBytes = 0): void {
-    const isLate = this.#spares.isLending && this.spares() === 0;
+    const isSlowToMake = this.#sparesWanted < this.#sparesMax && !this.#spares.canAllocate;
+    const isLate = (this.#spares.isLending || isSlowToMake) && this.spares() === 0;
     const bytes = isLate ? Math.min(quickBytes, this.#nextBytes) : this.#nextBytes;
     this.#nextBytes = this.#fitting(bytes, roomBytes);
     this.#spares.resize(this.#nextBytes);
@@ -276,12 +295,13 @@ export class SegmentStore {
     this.#history.add(sequence);
     // A full disk needs the space at once.
     if (this.#plan.level > spaceLevels.ok) this.#history.clear();
-    this.syncNames();
+    this.#applyUnlessLent();
   }
 
-  /** Drops the history that the log has outgrown; durable after `syncNames`. */
+  /** Drops the history that the log has outgrown. */
   trimHistory(): void {
     this.#history.trim();
+    this.#applyUnlessLent();
   }
 
   /** Lets the history grow by `bytes` beyond its usual size; a lack of space still shortens it. */
@@ -292,17 +312,50 @@ export class SegmentStore {
   /** Makes the next segment as short as the first one of a log. */
   restartSizes(): void {
     this.#nextBytes = Math.min(shortestSegmentBytes, this.fullBytes);
-    this.discardSpares();
+    this.#dropSpares();
+    this.#applyUnlessLent();
   }
 
-  discardSpares(): void {
-    this.#spares.discard();
+  /** Deletes the spares at once; false if there was nothing to delete. */
+  discardSpares(): boolean {
+    // A queued change may make another spare.
+    this.changes.apply();
+    this.#dropSpares();
+    return this.changes.apply();
+  }
+
+  /**
+   * Writes have paused, and the memtables of `stateBytes` of state are flushed. Allows compression,
+   * and shrinks the pools.
+   */
+  rest(stateBytes: number): void {
+    this.#poolLimit.rest();
+    // On a disk that is filling up, the pools might not get their space back.
+    if (!this.#isSpaceAmple) return;
+    this.#poolLimit.fit(Math.max(stateBytes, this.#history.logBytes));
+    this.#dropSpares(this.#sparesWanted);
+    this.#shrink(this.#reserve.path, this.#reserveWanted);
+    if (this.#lentBallast === 'none') this.#shrink(this.#ballastPath, this.#ballastWanted);
+    this.#applyUnlessLent();
+  }
+
+  /** Grows the reserve back after a rest. Returns whether spares or ballast may be missing now. */
+  logged(bytes: number): boolean {
+    if (!this.#poolLimit.logged(bytes) || this.#plan.level > spaceLevels.ok) return false;
+    // The next segment repeats this.
+    unlessRefused(() => {
+      if (this.changes.queued.some(({ kind }) => kind === 'shrink')) this.changes.apply();
+      this.#reserve.fill(this.#reserveWanted);
+      this.#detectBallast();
+    });
+    return true;
   }
 
   /** Drops the whole history, durably, and cuts the other pools to what the data then needs. */
   dropHistory(): void {
-    if (this.#history.clear()) this.syncNames();
-    if (this.#isNextQuick) this.discardSpares();
+    if (this.#history.clear()) this.changes.add({ kind: 'syncDirectory', path: this.#folder });
+    if (this.#isNextQuick) this.#dropSpares();
+    this.#applyUnlessLent();
     // A full disk needs its pools for the next open, and under a quota the ballast admits puts.
     if (this.#plan.level > spaceLevels.ok || this.#hasQuota) return;
     this.#dataBytesMax = this.#measureData();
@@ -350,7 +403,8 @@ export class SegmentStore {
   lend(): Preparation | null {
     this.#requireSpace();
     const segmentBytes = this.#nextBytes;
-    if (this.#isNextQuick) return null;
+    // Queued changes may bring the next spare, or the segment to compress.
+    if (this.#isNextQuick || !this.changes.isEmpty) return null;
     if (this.#missingSpares > 0 && this.#hasRoomFor(segmentBytes)) {
       this.#spares.resize(segmentBytes);
       const number = this.#spares.lend();
@@ -367,11 +421,12 @@ export class SegmentStore {
     this.#spares.returned();
     this.#history.returned();
     // The sizes have restarted meanwhile, and a long spare would end their slow growth.
-    if (this.#isNextQuick) this.discardSpares();
+    if (this.#isNextQuick) this.#dropSpares();
     this.#detectBallast();
     const isUnwanted = this.#lentBallast === 'unwanted';
     this.#lentBallast = 'none';
     if (isUnwanted) this.releaseBallast();
+    this.#applyUnlessLent();
   }
 
   /** Called when the state runs out of space: releases the whole reserve, unless enough is free. */
@@ -389,7 +444,7 @@ export class SegmentStore {
     if (isHidden) this.#reserve.release();
     // The batch may fit without its padding.
     this.pattern.enter('written');
-    this.#history.shorten();
+    this.#shortenHistory();
     this.releaseBallast();
   }
 
@@ -410,23 +465,59 @@ export class SegmentStore {
     this.#spares.close();
   }
 
+  /** A full disk needs the space at once. */
+  #applyUnlessLent(): void {
+    if (this.#deps.lendsChanges !== true || this.#plan.level > spaceLevels.ok) this.changes.apply();
+  }
+
+  /** Frees the files that are queued, or else the oldest of the history; false without any. */
+  #shortenHistory(): boolean {
+    if (this.changes.isEmpty) this.#history.shorten();
+    return this.changes.apply();
+  }
+
+  #dropSpares(kept = 0): void {
+    for (const path of this.#spares.abandon(kept)) this.changes.add({ kind: 'unlink', path });
+  }
+
+  #shrink(path: string, bytes: number): void {
+    const isLonger = (this.#fileSystem.stat(path)?.bytes ?? 0) > bytes;
+    if (isLonger) this.changes.add({ kind: 'shrink', path, bytes, isOptional: true });
+  }
+
+  get #isSpaceAmple(): boolean {
+    return !this.#hasQuota && this.measureSpace().release.length === 0;
+  }
+
+  /** Compression frees a segment instead of recycling it, which delays the syncs of small batches. */
   #lendHistory(): Preparation | null {
     const { compression, kernel } = this.#deps;
-    const compresses = compression === true && kernel.snappy !== undefined;
-    const path = compresses && this.#hasRoomFor(this.fullBytes) ? this.#history.lend() : null;
+    const { isResting } = this.#poolLimit;
+    if (compression !== true || kernel.snappy === undefined) return null;
+    if (!isResting && !this.pattern.isBulk) return null;
+    const path = this.#hasRoomFor(this.fullBytes) ? this.#history.lend() : null;
     if (path === null) return null;
-    return { kind: 'history', path, kernel: kernel.name, isBulk: this.pattern.isBulk };
+    const isOutrun = !isResting && this.#history.uncompressed > uncompressedMax;
+    return { kind: 'history', path, kernel: kernel.name, isOutrun };
   }
 
   /** A segment that leaves the history becomes a spare, if it has full size and one is wanted. */
-  #recycle(path: string, bytes: number): void {
+  #recycle({ path, bytes, isUntouched }: KeptSegment): void {
+    const isUsable = isUntouched && !this.#isNextQuick && this.#plan.level === spaceLevels.ok;
+    if (isUsable && this.#missingSpares > this.#comingSpares) {
+      this.changes.add({ kind: 'rename', path, to: this.#spares.nextRawPath() });
+    } else this.changes.add({ kind: 'unlink', path });
     this.#borrowedBytes = Math.max(0, this.#borrowedBytes - bytes);
-    const waiting = this.spares() + this.#spares.numbers('raw').length;
-    const isUsable = bytes === this.fullBytes && !this.#allocates;
-    const isWanted =
-      waiting < this.#sparesWanted && isUsable && this.#plan.level === spaceLevels.ok;
-    if (isWanted) this.#fileSystem.rename(path, this.#spares.nextRawPath());
-    else this.#fileSystem.unlink(path);
+  }
+
+  /** Files that wait to be zeroed. */
+  get #comingSpares(): number {
+    const queued = this.changes.queued.filter((one) => 'to' in one && one.to.endsWith('.raw'));
+    return this.#spares.numbers('raw').length + queued.length;
+  }
+
+  get #sparesWanted(): number {
+    return Math.min(this.#sparesMax, Math.floor(this.#poolLimit.bytes / this.fullBytes));
   }
 
   /** The block state of a segment that may not have been a spare. Copy-on-write needs no zeros. */
@@ -449,7 +540,7 @@ export class SegmentStore {
 
   /** Several spares are kept only at full segment size. */
   get #missingSpares(): number {
-    if (this.#allocates) return 0;
+    if (this.#allocates || this.#poolLimit.isResting) return 0;
     const wanted = this.#nextBytes === this.fullBytes ? this.#sparesWanted : 1;
     return Math.min(wanted, this.#sparesWanted) - this.spares();
   }
@@ -486,7 +577,7 @@ export class SegmentStore {
         const { keptShare = 1 / 2 } = this.#deps;
         if (this.#reserve.spend(this.#nextBytes, keptShare * this.#reserveWanted)) continue;
         // A partial spare would only withhold space from the state.
-        this.#spares.discard();
+        this.discardSpares();
         throw error;
       }
     }
@@ -537,7 +628,7 @@ export class SegmentStore {
     const space = spaceOf(this.#fileSystem, this.#folder);
     if (this.#hasQuota && space !== null) return this.#quotaBallastBytes(space);
     const most = space === null ? this.#ballastBytes : Math.ceil(stateSpaceOf(space) / 4);
-    const bytes = Math.min(this.#ballastBytes, this.#dataBytesMax, most);
+    const bytes = Math.min(this.#ballastBytes, this.#dataBytesMax, this.#poolLimit.bytes, most);
     // On a copy-on-write file system spares are sparse and reserve no space.
     const areSparesHoles = space?.copiesOnWrite === true && this.#nextBytes === this.fullBytes;
     return areSparesHoles ? bytes + this.#sparesWanted * this.fullBytes : bytes;
@@ -555,7 +646,8 @@ export class SegmentStore {
     const space = spaceOf(this.#fileSystem, this.#folder);
     const most = space === null ? openBytes : Math.ceil(stateSpaceOf(space) / 4);
     const logged = this.#newest <= 1 ? shortestSegmentBytes : 2 * this.#dataBytesMax;
-    return Math.min(Math.max(reserveBytes, Math.min(logged, this.#ballastBytes)), most);
+    const grown = Math.min(logged, this.#ballastBytes, this.#poolLimit.bytes);
+    return Math.min(Math.max(reserveBytes, grown), most);
   }
 
   /** Upper bound of all bytes ever written, and so of the state: small for a new store. */

@@ -17,6 +17,11 @@ export interface StoreContents extends KeyTotals {
    * Through `connect` it is the `approximateSize` of all keys, which may be 0 for new ones.
    */
   readonly diskBytes: number;
+  /**
+   * The part of `diskBytes` from which watches read past changes: the log without its current file.
+   * The option `snapshotLogBytes` shortens it. 0 in memory and through `connect`.
+   */
+  readonly historyBytes: number;
 }
 
 export interface StoreSpace {

@@ -105,4 +105,5 @@ export { inWords } from './store-redundancy.js';
 export { unchangingStore } from './unchanging-store.js';
 export { Checkpoint, type CheckpointOptions, type CheckpointResult } from './upkeep/checkpoint.js';
 export { DiskWatch } from './upkeep/disk-watch.js';
+export { IdleCleanup } from './upkeep/idle-cleanup.js';
 export { StateAudit } from './upkeep/state-audit.js';

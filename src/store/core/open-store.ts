@@ -74,6 +74,7 @@ import type { ReadChanges } from './store-changes.js';
 import { Checkpoint } from './upkeep/checkpoint.js';
 import { DiskWatch } from './upkeep/disk-watch.js';
 import { FileConditions } from './upkeep/file-conditions.js';
+import { IdleCleanup } from './upkeep/idle-cleanup.js';
 import { StateAudit } from './upkeep/state-audit.js';
 import { StateRenewal } from './upkeep/state-renewal.js';
 import { StateRepair } from './upkeep/state-repair.js';
@@ -479,6 +480,8 @@ async function assemble(opening: StoreOpening, served: ServedFolder): Promise<Pl
   store.expiries.start();
   const polls = backend.timers.every(limits.healthPollMs, () => store.poll());
   undo.add(async () => polls.cancel());
+  const cleanup = new IdleCleanup({ backend, log: wal, shards: () => [store.space] });
+  undo.add(async () => cleanup.close());
   return store;
 }
 
@@ -575,6 +578,7 @@ function createCheckpoint(opening: StoreOpening, served: ServedFolder): Checkpoi
   const { log, replicated, survey, report, setting, renewal, repair } = served;
   const { client } = served.state;
   const checkpoint: Checkpoint = new Checkpoint({
+    backend,
     snapshotLogBytes: options.snapshotLogBytes,
     snapshots: survey.snapshots,
     loggedBytes: report.grownBytes,
@@ -623,8 +627,10 @@ function createCheckpoint(opening: StoreOpening, served: ServedFolder): Checkpoi
  * without any snapshot, and is kept while it is no larger than a typical compressed history.
  */
 async function isWholeLogKept(log: Log, { snapshotLogBytes }: ValidatedOptions): Promise<boolean> {
-  const { sequence, segments, bytesInUse } = await log.status();
-  return segments === sequence && bytesInUse < Math.min(snapshotLogBytes / 2, log.spaceLeft);
+  const { sequence, segments } = await log.status();
+  if (segments !== sequence) return false;
+  const { bytesInUse } = await log.usage();
+  return bytesInUse < Math.min(snapshotLogBytes / 2, log.spaceLeft);
 }
 
 function createAudit(

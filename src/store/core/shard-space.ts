@@ -1,5 +1,6 @@
 /** Disk usage of one log and its state. */
 import { compareBytes } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
 import { decodeManifest, storedBytes } from '../../storage/blob/index.js';
 import {
   blobEntries,
@@ -30,9 +31,13 @@ const lastKey = Uint8Array.of(0xff, 0xff);
 
 export class ShardSpace implements StoreSpace {
   readonly #deps: ShardSpaceDeps;
+  /** Bytes of log at the last flush by `cleanUp`. The replay of an open counts as many. */
+  #flushedBytes: number;
 
   constructor(deps: ShardSpaceDeps) {
     this.#deps = deps;
+    const isReplaying = deps.state.client.appliedIndex < deps.log.committedIndex;
+    this.#flushedBytes = isReplaying ? Number.NEGATIVE_INFINITY : 0;
   }
 
   async approximateSize(start: Uint8Array, end: Uint8Array): Promise<number> {
@@ -65,6 +70,28 @@ export class ShardSpace implements StoreSpace {
     }
     // A linked snapshot keeps the tables that were replaced.
     if (checkpoint.newest?.kind === 'links') await client.unlessStalled(checkpoint.take());
+  }
+
+  /**
+   * See idle-cleanup.ts. Resolves with the size of the state, which bounds the log's reserves. It
+   * is infinite while the state lags or is damaged, and so may need all of them.
+   */
+  async cleanUp(): Promise<number> {
+    const { backend, log, state, checkpoint } = this.#deps;
+    const isApplied = checkpoint.mayCompact && (await state.client.tryToApply(log.committedIndex));
+    if (!isApplied) return Number.POSITIVE_INFINITY;
+    const replacedBytes = await checkpoint.alone(async () => {
+      const { logBytes } = checkpoint;
+      if (logBytes - this.#flushedBytes >= limits.pauseFlushBytesMin) {
+        // No table contains the empty key, so its compaction only flushes.
+        await (state.store.tables?.flush() ?? state.store.compact(firstKey, firstKey));
+        this.#flushedBytes = logBytes;
+      }
+      if (checkpoint.newest?.kind !== 'links') return 0;
+      return backend.compute('measure-replaced', { ...state.setting, statePath: state.path });
+    });
+    await checkpoint.renew(replacedBytes);
+    return checkpoint.newest?.bytes ?? 0;
   }
 
   /**

@@ -62,6 +62,7 @@ function statusText(context: CommandContext, { status, health, contents }: Statu
     // A cluster has no single folder: each node opened its own.
     ...(location === '' ? [] : [['folder', location] as const]),
     ['contents', contents === null ? 'unknown' : contentsText(contents)],
+    ...historyPairs(contents),
     ['durability', `${status.durability} (${status.syncMode})`],
     ['log', `${plural(committedIndex, 'record')}, ${countText(behind)} not applied yet`],
     ['snapshot', snapshot],
@@ -106,6 +107,12 @@ function contentsText(contents: StoreContents): string {
   const count = `${isExact ? '' : 'about '}${plural(keys, 'key')}${space}`;
   if (largeValues === 0) return count;
   return `${count}; ${plural(largeValues, 'large value')}, ${bytesText(largeBytes)} on devices`;
+}
+
+function historyPairs(contents: StoreContents | null): Pair[] {
+  if (contents === null || contents.historyBytes === 0) return [];
+  const size = bytesText(contents.historyBytes);
+  return [['history', `${size} of that disk space, for watches; snapshotLogBytes shortens it`]];
 }
 
 function recoveryText(report: RecoveryReport): string {

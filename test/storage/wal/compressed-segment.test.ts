@@ -40,6 +40,7 @@ function fill(writer: LogWriter, first: number, last: number, payloadAt = payloa
 
 /** Does the work of the other thread. `meanwhile` runs before the log gets the result. */
 function compress(writer: LogWriter, fs: FileSystem, meanwhile = () => {}): void {
+  writer.rest(0);
   for (let lent = writer.lendPreparation(); lent !== null; lent = writer.lendPreparation()) {
     prepareFile(fs, { preparation: lent, control, isPaced: false });
     meanwhile();
@@ -178,6 +179,14 @@ withSnappy('a failure of the other thread leaves the segment plain, and the log 
   assert.equal(historyOf(fs), ['1 plain', '2 plain']);
   const more = fill(writer, 4, 4);
   assert.ok(areEqual(read(fs, writer.position), [...records, ...more]));
+});
+
+withSnappy('beside small batches it stays plain until a rest, also that of a later run', () => {
+  const { fs, writer } = withHistory();
+  assert.is(writer.lendPreparation(), null);
+  writer.close();
+  compress(openLog(fs, options).writer, fs);
+  assert.equal(historyOf(fs), ['1 short', '2 short']);
 });
 
 test.run();

@@ -30,7 +30,7 @@ test('each segment is four times as long as the one before, up to the limit', ()
   const fs = folder();
   const { writer } = openLog(fs, options);
   assert.equal(sizesOf(fs), [256 * KiB]);
-  assert.is(writer.status().bytesInUse, 256 * KiB);
+  assert.is(writer.usage().bytesInUse, 256 * KiB);
   for (let index = 1; index <= 140; index++) append(writer, run(1, index, [100 * KiB]));
   writer.close();
   assert.equal(sizesOf(fs), [256 * KiB, 1 * MiB, 4 * MiB, 8 * MiB, 8 * MiB]);

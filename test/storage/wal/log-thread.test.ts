@@ -192,7 +192,7 @@ test('a truncation makes spares of what it retired, in idle time', () => {
     nothing,
     nothing,
     () => {
-      spares = it.writer.status().spares;
+      spares = it.writer.usage().spares;
     },
   ]);
   run();
@@ -256,7 +256,7 @@ test('a new segment has files prepared, one at a time, until there are enough', 
   const it = new LoopUnderTest(fs, { ringBytes: 1 << 18, spareSegments: 2, ballastBytes: 8192 });
   for (let i = 0; i < 3; i++) putAndPublish(it, 30_000);
   const spares: number[] = [];
-  const look = () => spares.push(it.writer.status().spares);
+  const look = () => spares.push(it.writer.usage().spares);
   const argument = { kind: 'ok', value: null };
   const script: Step[] = [];
   for (let i = 0; i < 3; i++) {
@@ -267,7 +267,7 @@ test('a new segment has files prepared, one at a time, until there are enough', 
   assert.equal(spares, [1, 2, 2]);
   const kinds = (port.reports as { preparation: Preparation }[]).map((r) => r.preparation.kind);
   assert.equal(kinds, ['spare', 'spare', 'ballast']);
-  assert.is(it.writer.status().ballast, 'kept');
+  assert.is(it.writer.usage().ballast, 'kept');
 });
 
 test('a log that begins another segment hurries the file that is being prepared', () => {
@@ -288,7 +288,7 @@ test('without the other thread the log makes its files itself', () => {
   const gone = failure(new ThemisError('THEMIS_TASK_FAILED', 'exit code 1'));
   const nothing = () => undefined;
   const spares: number[] = [];
-  const count = () => spares.push(it.writer.status().spares);
+  const count = () => spares.push(it.writer.usage().spares);
   const { port, run } = threadOver(it, [['prepared', gone], nothing, nothing, nothing, count], {
     prepares: true,
   });

@@ -165,9 +165,9 @@ test('segments go when every stream is past them, oldest first, and become spare
   const found = recover(fs).recovered;
   assert.equal(found.damages, []);
   assert.is(found.tail.sealed.length, 0);
-  assert.is(writer.status().spares, 0);
+  assert.is(writer.usage().spares, 0);
   while (writer.prepareSpare());
-  assert.is(writer.status().spares, 1);
+  assert.is(writer.usage().spares, 1);
 });
 
 test('the current segment stays, and records behind the truncation are kept', () => {
@@ -210,14 +210,14 @@ test('a full disk refuses writes that need a segment, and they go on when there 
   const fs = folder(capacity);
   const { writer } = openLog(fs, { ballastBytes: segmentBytes / 2 });
   while (writer.prepareSpare());
-  assert.is(writer.status().ballast, 'kept');
+  assert.is(writer.usage().ballast, 'kept');
   let index = 1;
   const writeOn = (): void => {
     for (; index < 200; index++) append(writer, run(1, index, [6000]));
   };
   assert.is(codeThrown(writeOn), 'THEMIS_DISK_FULL');
   assert.is(writer.status().state, 'open');
-  assert.is(writer.status().ballast, 'released');
+  assert.is(writer.usage().ballast, 'released');
   assert.is(
     codeThrown(() => writer.prepareSpare()),
     'THEMIS_DISK_FULL',

@@ -81,11 +81,12 @@ test('a file that is lent is left alone, and its number is not given out', () =>
   assert.not(other.step(1));
   assert.is(maker.nextRawPath(), maker.path(2, 'raw'));
   while (!maker.step());
-  assert.equal([maker.numbers('raw'), maker.numbers('zero')], [[1], [2]]);
+  assert.equal([maker.numbers('raw'), maker.numbers('zero')], [[1], [3]]);
   assert.ok(other.step(1));
-  assert.equal([maker.numbers('raw'), maker.numbers('zero')], [[], [1, 2]]);
+  assert.equal([maker.numbers('raw'), maker.numbers('zero')], [[], [1, 3]]);
   maker.returned();
-  assert.is(maker.lend(), 3);
+  for (const path of maker.abandon(0)) fs.unlink(path);
+  assert.is(maker.lend(), 4, 'no number is used twice');
 });
 
 test('a file that is begun is lent from its start', () => {

@@ -42,13 +42,13 @@ test('a bulk load writes its bytes once, and keeps no spare', () => {
   const { writer, write } = loaded();
   const written = sum(write(40, large));
   assert.ok(written < 1.01 * 40 * large, `${written} bytes`);
-  assert.is(writer.status().spares, 0);
+  assert.is(writer.usage().spares, 0);
 });
 
 test('small batches after a bulk load get written zeros: a spare, and padding until then', () => {
   const { fs, writer, write } = loaded();
   write(50, 100);
-  assert.is(writer.status().spares, 1);
+  assert.is(writer.usage().spares, 1);
   const writes = write(300, 100);
   assert.equal(
     writes.filter((length) => length !== 4 * KiB),

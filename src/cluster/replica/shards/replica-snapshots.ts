@@ -76,6 +76,8 @@ export class ReplicaSnapshots implements SnapshotTaker {
     const { backend, log, state, setting, metrics, found, snapshotLogBytes } = deps;
     this.#deps = deps;
     this.checkpoint = new Checkpoint({
+      backend,
+      areLinksOneStep: true,
       snapshotLogBytes,
       snapshots: found,
       loggedBytes: 0,

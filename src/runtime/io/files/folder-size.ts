@@ -6,12 +6,15 @@ import { unlessRejected } from '../system-failure.js';
 /** Unit of `blocks`, whatever the file system's own is. */
 const blockBytes = 512;
 
+/** Receives each file that is counted. */
+type FileVisitor = (path: string, bytes: number) => void;
+
 /**
  * Recursive disk usage of a folder; 0 if it is absent. Follows links: a node's folder may be on a
  * separate drive.
  */
-export async function folderBytes(folder: string): Promise<number> {
-  return (await folderUsage(folder, [])).folderBytes;
+export async function folderBytes(folder: string, visit?: FileVisitor): Promise<number> {
+  return (await folderUsage(folder, [], visit)).folderBytes;
 }
 
 export interface FolderUsage {
@@ -24,6 +27,7 @@ export interface FolderUsage {
 export async function folderUsage(
   folder: string,
   notData: readonly string[],
+  visit?: FileVisitor,
 ): Promise<FolderUsage> {
   const postponed: string[] = [];
   /** Files and folders that were already counted under another name. */
@@ -35,7 +39,10 @@ export async function folderUsage(
     if (counted.has(file)) return 0;
     counted.add(file);
     const ownBytes = found.blocks * blockBytes;
-    if (!found.isDirectory()) return ownBytes;
+    if (!found.isDirectory()) {
+      visit?.(path, ownBytes);
+      return ownBytes;
+    }
     const listed = await unlessRejected(readdir(path), 'ENOENT');
     if (listed === null) return 0;
     const names = listed.filter((name) => !notData.includes(name));

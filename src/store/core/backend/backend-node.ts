@@ -115,7 +115,7 @@ export function createNodeBackend(options: NodeBackendOptions): Backend {
   const isAlone = threads === undefined;
   const compute = threads?.compute ?? shareOfCompute(options.computeThreads);
   const background = threads?.background ?? new BackgroundScheduler(nodeRuntime());
-  const preparation = createPreparationPool();
+  const preparation = createPreparationPool(background);
   const logs = new LogStarter({ kernel, isNode: !isAlone, prepare: preparation.prepare });
   const devices = deviceThreads.use(options.deviceThreads);
   const opening = threads?.opening ?? { usesStateThread: true };

@@ -42,6 +42,7 @@ import {
   checkStop,
   linkedSnapshots,
   pruneAll,
+  replacedTableBytes,
   type SnapshotOrder,
   type StateRead,
   surveySnapshots,
@@ -125,6 +126,7 @@ const tasks = {
   'adopt-snapshot': ({ directory, identity, index }: ComputeTarget & { index: number }, deps) => {
     adoptSnapshot(deps.fileSystem, directory, index, deps.kernel, identity);
   },
+  'measure-replaced': replacedTableBytes,
   'prune-snapshots': pruneAll,
   'plan-compaction': nextCompactionStep,
   'reopen-space': reopenSpace,

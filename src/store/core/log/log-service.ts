@@ -140,6 +140,8 @@ export interface LogDeps extends LogFiles {
   readonly control: Int32Array;
   readonly meter: LogMeter;
   readonly loan?: TailLoan | undefined;
+  /** See SegmentStoreDeps. */
+  readonly lendsChanges?: boolean;
 }
 
 export interface StartedLog {
@@ -153,7 +155,7 @@ export function startLog(start: LogStart, deps: LogDeps): StartedLog {
   const repairs: FileRepair[] = [];
   const files: LogFiles = { ...deps, repaired: (repair) => repairs.push(repair) };
   const { options, recovered, reportOf, mayBeRefused } = readUsable(start, files);
-  const writer = new LogWriter(options, recovered.tail);
+  const writer = new LogWriter({ ...options, lendsChanges: deps.lendsChanges }, recovered.tail);
   const promised = beginRun(start, deps, writer, recovered, mayBeRefused);
   const loop = new LogLoop({
     memory: deps.memory,

@@ -116,6 +116,7 @@ class ServedLogs {
       control,
       meter: logMeter(attachLane(metrics, 'log')),
       loan: loan && new TailLoan(loan),
+      lendsChanges: true,
     });
     const log = new LogThread({
       loop,

@@ -33,6 +33,7 @@ import {
   readLinked,
   removeLinked,
   type TableDeps,
+  tableName,
   tablesIn,
 } from '../../../storage/tables/index.js';
 import {
@@ -139,6 +140,13 @@ export function linkedSnapshots(owner: SnapshotOwner, deps: SnapshotFolderDeps):
     const read = () => readLinked(path, owner.identity, deps);
     return unlessRefused(read, 'THEMIS_SNAPSHOT_CORRUPT') ?? [];
   });
+}
+
+/** Bytes of the tables that the newest linked snapshot has, and the state no longer. */
+export function replacedTableBytes(read: StateRead, deps: SnapshotFolderDeps): number {
+  const live = new Set(deps.fileSystem.list(read.statePath));
+  const tables = linkedSnapshots(read, deps)[0]?.tables ?? [];
+  return bytesOfFiles(tables.filter((table) => !live.has(tableName(table))));
 }
 
 export function pruneAll(pruning: SnapshotPruning, deps: SnapshotFolderDeps): void {

@@ -10,14 +10,18 @@
  * Intervals are shorter when little space is free, and with a small `snapshotLogBytes` down to
  * their least. That least grows with the state, because the cost of either kind does.
  *
+ * When writes pause, a linked snapshot is renewed as soon as that frees a 64th of the state.
+ *
  * Order matters: the snapshot is verified and renamed, then the state is synced, then the log is
  * truncated. A crash at any point leaves more data than needed, never less. `shed` is the last
  * resort of a full disk.
  */
+import type { BackgroundPass, ThreadThrottle } from '../../../runtime/background/index.js';
 import { harmless, isThemisError, MiB, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { asThemisError } from '../../../storage/blob/index.js';
 import { tablesDamaged } from '../../../storage/tables/index.js';
+import type { Backend } from '../backend/backend.js';
 import type { SnapshotKind } from '../state/snapshot-tasks.js';
 import { FileConditions } from './file-conditions.js';
 
@@ -28,6 +32,7 @@ export interface CheckpointResult {
 }
 
 export interface CheckpointOptions {
+  readonly backend: Pick<Backend, 'background' | 'computeQueued' | 'hold'>;
   readonly snapshotLogBytes: number;
   /** Snapshots on disk at open, newest first. */
   readonly snapshots: readonly CheckpointResult[];
@@ -35,6 +40,7 @@ export interface CheckpointOptions {
   readonly write: (order: {
     kind: SnapshotKind | undefined;
     stop: Int32Array;
+    throttle: ThreadThrottle;
   }) => Promise<CheckpointResult>;
   /** Removes all but the newest `kept` snapshots of a kind. */
   readonly prune: (kept: number, kind: SnapshotKind) => Promise<void>;
@@ -54,6 +60,8 @@ export interface CheckpointOptions {
   readonly spaceLeft?: () => number;
   /** Decides when to call `begin` once a snapshot is due; by default that is at once. */
   readonly due?: () => void;
+  /** Links without parity have no pieces to rest between, so shards take them in turn. */
+  readonly areLinksOneStep?: boolean;
   /** Default: all files are sound. */
   readonly conditions?: FileConditions;
   /** Reads every table of the state; resolves with the names of those that stay damaged. */
@@ -62,8 +70,17 @@ export interface CheckpointOptions {
   readonly stateDamaged?: (error: ThemisError) => void;
 }
 
+interface SnapshotRequest {
+  readonly kind: SnapshotKind | undefined;
+  readonly copies: number;
+  /** A caller awaits the snapshot. */
+  readonly isRequested: boolean;
+}
+
 /** Low space does not trigger a snapshot before the log has grown by this many bytes. */
 const spaceIntervalMin = 4 * MiB;
+/** A pause renews no snapshot to free less than this. */
+const renewedBytesMin = 1 * MiB;
 /** The fraction of the free space that the log may use between two snapshots. */
 const spaceParts: Record<SnapshotKind, number> = { copy: 1 / 4, links: 1 / 32 };
 
@@ -79,6 +96,8 @@ export class Checkpoint {
   #running: Promise<unknown> | null = null;
   /** Shared with the compute thread: `close` sets it to 1, which aborts a long snapshot. */
   readonly stop = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
+  /** The pass of the last snapshot in the scheduler of background work. */
+  #pass: BackgroundPass | null = null;
   #failure: ThemisError | null = null;
   #closed = false;
   #shedding: Promise<void> | null = null;
@@ -124,6 +143,10 @@ export class Checkpoint {
     return this.#options.logBytes() > this.#takenAtBytes;
   }
 
+  get logBytes(): number {
+    return this.#options.logBytes();
+  }
+
   get isRunning(): boolean {
     return this.#running !== null;
   }
@@ -167,6 +190,14 @@ export class Checkpoint {
     this.#beginIfDue();
   }
 
+  /** While writes pause: replaces a linked snapshot if that frees enough. Fails like `begin`. */
+  async renew(replacedBytes: number): Promise<void> {
+    if (this.newest?.kind !== 'links' || this.isRunning) return;
+    const keptBytes = replacedBytes + this.logBytes - this.#takenAtBytes;
+    if (keptBytes < Math.max(renewedBytesMin, this.linkedIntervalMin)) return;
+    await this.#takeInBackground('links');
+  }
+
   #beginIfDue(): void {
     if (!this.isDue()) return;
     if (this.#options.due === undefined) this.begin();
@@ -175,7 +206,12 @@ export class Checkpoint {
 
   /** Starts a snapshot. A failure is stored for health(), and retried after another interval. */
   begin(kind?: SnapshotKind): void {
-    this.take(kind).catch((error: unknown) => this.#failed(error));
+    void this.#takeInBackground(kind);
+  }
+
+  #takeInBackground(kind: SnapshotKind | undefined): Promise<void> {
+    const taken = this.#take({ kind, copies: limits.snapshotsKept, isRequested: false });
+    return taken.catch((error: unknown) => this.#failed(error));
   }
 
   /** Starts a snapshot to restore lost redundancy, unless one is running or the disk is full. */
@@ -184,10 +220,14 @@ export class Checkpoint {
   }
 
   /** Takes a snapshot, after the running one if there is any. `copies` includes the new one. */
-  async take(kind?: SnapshotKind, copies: number = limits.snapshotsKept): Promise<void> {
+  take(kind?: SnapshotKind, copies: number = limits.snapshotsKept): Promise<void> {
+    return this.#take({ kind, copies, isRequested: true });
+  }
+
+  async #take(request: SnapshotRequest): Promise<void> {
     return this.alone(() => {
       const [before, beganAtBytes] = [this.newest, this.#options.logBytes()];
-      return this.#run(kind, copies).finally(() => {
+      return this.#run(request).finally(() => {
         // Links pin the tables that are replaced while they are being taken, too.
         const isLinked = this.newest !== before && this.newest?.kind === 'links';
         this.#takenAtBytes = isLinked ? beganAtBytes : this.#options.logBytes();
@@ -258,6 +298,7 @@ export class Checkpoint {
   async close(): Promise<void> {
     this.#closed = true;
     Atomics.store(this.stop, 0, 1);
+    this.#pass?.end();
     await this.#shedding;
     await this.#running;
   }
@@ -286,7 +327,22 @@ export class Checkpoint {
     return this.#options.spaceLeft?.() ?? Number.POSITIVE_INFINITY;
   }
 
-  async #run(kind: SnapshotKind | undefined, copies: number): Promise<void> {
+  /** Yields to calls, unless the log or other tasks of the compute threads pile up meanwhile. */
+  #write({ kind, isRequested }: SnapshotRequest): Promise<CheckpointResult> {
+    const { backend, write } = this.#options;
+    const { stop } = this;
+    const overdueBytes = this.logBytes + this.#interval() / 8;
+    const isBlocking = (): boolean =>
+      this.logBytes > overdueBytes || !this.mayCompact || backend.computeQueued() > 0;
+    const pass = backend.background.begin('snapshot', { isRequested, isBlocking });
+    this.#pass = pass;
+    const inThread = () => pass.inThread((throttle) => write({ kind, stop, throttle }));
+    if (!this.#options.areLinksOneStep || kind !== 'links' || isRequested) return inThread();
+    // A caller may be waiting behind this snapshot, and the scheduler's timer holds no process.
+    return pass.step(() => write({ kind, stop, throttle: null })).finally(backend.hold());
+  }
+
+  async #run(request: SnapshotRequest): Promise<void> {
     const options = this.#options;
     this.#isReplacementQueued = false;
     if (this.#isUnprotected && this.failure !== null && this.#snapshots.length > 0) {
@@ -296,12 +352,12 @@ export class Checkpoint {
     }
     await options.whenApplied();
     this.#requireSoundState();
-    const written = await options.write({ kind, stop: this.stop });
+    const written = await this.#write(request);
     this.#requireSoundState();
     const older = this.#snapshots.filter(
       (one) => one.kind === written.kind && one.index < written.index,
     );
-    const kept = written.kind === 'links' || this.#spaceLeft === 0 ? 1 : copies;
+    const kept = written.kind === 'links' || this.#spaceLeft === 0 ? 1 : request.copies;
     this.#snapshots = [written, ...older].slice(0, kept);
     await options.prune(kept, written.kind);
     const applied = await options.syncState();

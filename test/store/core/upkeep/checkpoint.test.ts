@@ -1,7 +1,9 @@
 /** Checkpoints: the order of their steps, what is truncated, and what becomes of failures. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { BackgroundScheduler } from '../../../../src/runtime/background/index.js';
 import { GiB, isThemisError, MiB, ThemisError } from '../../../../src/runtime/base/index.js';
+import { holdProcess, nodeClock, nodeTimers } from '../../../../src/runtime/io/index.js';
 import {
   Checkpoint,
   type CheckpointOptions,
@@ -25,7 +27,9 @@ function world(overrides: Partial<CheckpointOptions> = {}): World {
     await new Promise((resolve) => setImmediate(resolve));
     if (made.failAt === name) throw new RangeError(`${name} failed`);
   };
+  const runtime = { clock: nodeClock(), timers: nodeTimers(), hold: holdProcess };
   const checkpoint = new Checkpoint({
+    backend: { ...runtime, background: new BackgroundScheduler(runtime), computeQueued: () => 0 },
     snapshotLogBytes: 1000,
     snapshots: [],
     loggedBytes: 0,
@@ -251,6 +255,46 @@ test('a full disk gives up a linked snapshot only over verified tables', async (
     );
     assert.equal([isDropped, steps], damaged.length === 0 ? [true, ['prune']] : [false, damaged]);
     assert.is(checkpoint.conditions.plan.verdict, isDropped ? 'degraded' : 'healthy');
+  }
+});
+
+test('a pause renews links that keep a 64th of the state, in tables and log', async () => {
+  const rows = [
+    { kind: 'links', bytes: GiB, replacedBytes: 16 * MiB, logBytes: 0, isRenewed: true },
+    { kind: 'links', bytes: GiB, replacedBytes: 8 * MiB, logBytes: 8 * MiB, isRenewed: true },
+    { kind: 'links', bytes: GiB, replacedBytes: 8 * MiB, logBytes: 7 * MiB, isRenewed: false },
+    { kind: 'links', bytes: 4 * MiB, replacedBytes: MiB / 2, logBytes: 0, isRenewed: false },
+    { kind: 'copy', bytes: MiB, replacedBytes: 0, logBytes: 32 * MiB, isRenewed: false },
+  ] as const;
+  for (const row of rows) {
+    const it = world({ snapshots: [{ kind: row.kind, index: 1, bytes: row.bytes }] });
+    it.logBytes = row.logBytes;
+    await it.checkpoint.renew(row.replacedBytes);
+    assert.is(it.steps.includes('write'), row.isRenewed, JSON.stringify(row));
+  }
+});
+
+test('a snapshot yields to calls, unless the disk is full or other tasks wait', async () => {
+  const rows = [
+    { spaceLeft: GiB, queued: 0, yields: true },
+    { spaceLeft: 0, queued: 0, yields: false },
+    { spaceLeft: GiB, queued: 1, yields: false },
+  ];
+  for (const { spaceLeft, queued, yields } of rows) {
+    const clock = { monotonicMs: () => 0, wallMs: () => 0 };
+    const background = new BackgroundScheduler({ clock, timers: nodeTimers(), hold: holdProcess });
+    background.load.observe(1, 1_000);
+    let thousandths = Number.NaN;
+    const { checkpoint } = world({
+      backend: { background, hold: holdProcess, computeQueued: () => queued },
+      spaceLeft: () => spaceLeft,
+      write: async ({ throttle }) => {
+        thousandths = throttle?.[0] ?? Number.NaN;
+        return { kind: 'copy', index: 1, bytes: 1 };
+      },
+    });
+    await checkpoint.take();
+    assert.is(thousandths < 1000, yields);
   }
 });
 
