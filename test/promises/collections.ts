@@ -19,6 +19,7 @@ import {
   beside,
   errorOf,
   hourMs,
+  large,
   marked,
   outcome,
   refused,
@@ -372,6 +373,22 @@ export const collections: Topic = {
       async () => (await indexed.by('byTag').count()) + (await items.count()) === 0,
     );
     await items.put({ ...item(2), code: 'c1' });
+    await assertIndexes(db, prefix);
+  },
+
+  'a record that cannot be decoded is replaced or deleted with its entries': async ({
+    db,
+    prefix,
+  }) => {
+    const items = await openItems(db, prefix, itemIndexes);
+    await items.putMany(times(4, (id) => ({ id, owner: 'o', code: `c${id}`, tags: ['t'] })));
+    const raw = db.sublevel<number[], string>(`$${prefix}`, { keyEncoding: 'tuple' });
+    for (const [id, value] of ['', '{"id":1}', large].entries()) await raw.put([id], value);
+    await refused('LEVEL_DECODE_ERROR', items.get([0]));
+    await items.put({ id: 0, owner: 'p', code: 'c0', tags: [] });
+    await db.transaction((tx) => tx.in(items).del([1]));
+    assert.ok(await items.del([2]));
+    assert.equal(ids(await items.page()), [0, 3]);
     await assertIndexes(db, prefix);
   },
 

@@ -41,12 +41,14 @@ export async function storedPart(
   like: unknown,
   { signal }: SignalOptions = {},
 ): Promise<unknown> {
-  for (const next of [like, undefined]) {
+  const firstWith = async (next: unknown): Promise<unknown> => {
     const [gte, lt] = tuplesWithNext(head, next, prefix, nulls);
     const [key] = await db.keys({ gte, lt, limit: 1, keyEncoding: 'buffer', signal }).all();
-    if (key !== undefined) return decodeTuple(key.subarray(prefix.length), nulls)[head.length];
-  }
-  return undefined;
+    return key && decodeTuple(key.subarray(prefix.length), nulls)[head.length];
+  };
+  const first = await firstWith(undefined);
+  if (first === undefined || partType(first) === partType(like)) return first;
+  return (await firstWith(like)) ?? first;
 }
 
 /** Reads outside of any transaction, so that the check causes no conflict. */

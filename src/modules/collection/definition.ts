@@ -88,7 +88,7 @@ export function definitionChanged({ name }: CollectionLayout, what: string): The
 }
 
 /** Throws THEMIS_FORMAT_NEWER. */
-function parsedDefinition(bytes: Buffer): StoredDefinition {
+export function parsedDefinition(bytes: Buffer): StoredDefinition {
   const definition: StoredDefinition = JSON.parse(bytes.toString());
   if (definition.format <= newestFormat) return definition;
   const message = `A collection has format ${definition.format}; upgrade Themis to use it.`;

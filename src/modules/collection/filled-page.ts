@@ -9,7 +9,7 @@
  */
 import type { Fields } from './layout.js';
 
-export type ScannedEntry = readonly [key: Buffer, value: Buffer, expiresMs?: number];
+export type ScannedEntry = readonly [key: Buffer, value: Buffer, expiresMs?: number | undefined];
 
 export interface FoundPage {
   readonly records: Fields[];

@@ -3,10 +3,10 @@
  * Invariants: every write reads the stored definition in its transaction, so each index that is
  * ready has exactly the entries of the records, whichever release of a program wrote them.
  */
-export { checkCollection } from './check.js';
-export { openCollection, type UntypedCollection } from './collection.js';
-export { readDefinitions, type StoredDefinition } from './definition.js';
-export { collectionOf, isRecordKey, recordJson, recordsWithExpiries } from './inspect.js';
+export { partType } from './bound-types.js';
+export { openCollection } from './collection.js';
+export { readDefinitions } from './definition.js';
+export { collectionOf, isRecordKey, recordJson } from './inspect.js';
 export { Themis, typed } from './method.js';
 export type {
   Collection,
@@ -32,3 +32,8 @@ export type {
   WithComputed,
   WithoutComputed,
 } from './types.js';
+export {
+  type ExportedDefinition,
+  UntypedCollection,
+  type UntypedRecord,
+} from './untyped-collection.js';

@@ -1,26 +1,10 @@
-/** Stored records for the command line, which knows no types. */
-import type { Themis } from '../../api/database/index.js';
 import { bufferOf, latin1, toTagged } from '../../runtime/base/index.js';
 import { unlessRefused } from '../../runtime/io/index.js';
-import { asBuffers, CollectionLayout, type Fields, recordIn } from './layout.js';
-import { wholeSpan } from './ranges.js';
-
-/** All records in the order of their keys, at one point in time. */
-export async function* recordsWithExpiries(
-  db: Themis,
-  name: string,
-): AsyncGenerator<readonly [record: Fields, expiresMs: number | undefined]> {
-  const { gte, lt } = wholeSpan(new CollectionLayout(name, []).records);
-  const options = { ...asBuffers, gte, lt, expiries: true };
-  for await (const entry of db.iterator<Buffer, Buffer>(options)) {
-    const [key, value, expiresMs] = entry as readonly [Buffer, Buffer, number?];
-    yield [recordIn(value, key), expiresMs];
-  }
-}
+import { recordIn } from './layout.js';
 
 /** The name of the collection whose definition, record or index entry would have this key. */
 export function collectionOf(key: Uint8Array): string | undefined {
-  return /^!\$!?([^!$]+)/.exec(latin1(key))?.[1];
+  return /^!\$(?:!([^!$]+)$|([^!$]+)[!$])/.exec(latin1(key))?.slice(1).join('');
 }
 
 export function isRecordKey(key: Uint8Array): boolean {

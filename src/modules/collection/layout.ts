@@ -279,6 +279,11 @@ export function lacksMigration({ name }: CollectionLayout, number: number): Them
   return new ThemisError('THEMIS_COLLECTION_CHANGED', message);
 }
 
+/** False for a value that cannot be that of an entry. */
+export function isPointer({ length }: Buffer): boolean {
+  return length > stampBytes && length <= stampBytes + tupleBytesMax;
+}
+
 /** Whether the entry and the record are of one commit. */
 export function hasStampOf(pointer: Buffer, value: Buffer | undefined): value is Buffer {
   for (let at = 0; at < stampBytes; at++)
@@ -334,6 +339,6 @@ export function recordIn(value: Buffer, key: Uint8Array): Fields {
 }
 
 function foreignValue(key: Uint8Array, cause?: unknown): ThemisError {
-  const message = `The value of ${quotedKey(key)} is no record; delete it, and rebuild the indexes.`;
+  const message = `The value of ${quotedKey(key)} is no record; replace it by put, or delete it by del.`;
   return new ThemisError('LEVEL_DECODE_ERROR', message, cause);
 }

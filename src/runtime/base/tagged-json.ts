@@ -38,14 +38,24 @@ export function fromTagged(json: unknown): unknown {
   );
 }
 
+/** Null for a day that its month lacks, and without an offset: that would depend on the machine. */
+export function parseIsoDate(text: string): Date | null {
+  const [, day, time, hours = '+00', minutes = '00'] =
+    /^([+-]?\d+-\d\d-\d\d)(T[\d:.]+)(?:Z|([+-]\d\d)(?::?(\d\d))?)$/.exec(text) ?? [];
+  const date = new Date(`${day}${time}${hours}:${minutes}`);
+  if (day === undefined || Number.isNaN(date.getTime())) return null;
+  // V8 takes February 30 for a day in March.
+  return new Date(`${day}T00:00Z`).getUTCDate() === Number(day.slice(-2)) ? date : null;
+}
+
 function untagged(tag: string, content: unknown): unknown {
   const text = typeof content === 'string' ? content : null;
   const isPair = (entry: unknown) => Array.isArray(entry) && entry.length === 2;
   if (tag === '$undefined') return undefined;
   if (tag === '$bigint' && /^-?\d+$/.test(text ?? '')) return BigInt(String(text));
   if (tag === '$number' && /^(?:NaN|-?Infinity)$/.test(text ?? '')) return Number(text);
-  // Without a zone, the date would depend on the machine.
-  if (tag === '$date' && /T.*(?:Z|[+-]\d\d:\d\d)$/.test(text ?? '')) return new Date(String(text));
+  const date = tag === '$date' ? parseIsoDate(text ?? '') : null;
+  if (date !== null) return date;
   if (tag === '$bytes' && Buffer.from(text ?? '', 'base64').toString('base64') === text) {
     return Buffer.from(text, 'base64');
   }

@@ -6,6 +6,7 @@ import { isBytes, usageError } from '../../runtime/base/index.js';
 import type { Answer, CommandContext } from './common/command.js';
 import { decodeText, encodeBytes, type TextEncoding } from './common/encoding.js';
 import { keyNotFound, namedKey, statOf } from './common/key-argument.js';
+import { checkRawPut, deleteRaw } from './common/raw-writes.js';
 import { countedChunks } from './common/transfer.js';
 import { fileSource, stdinSource, type ValueInput } from './common/value-source.js';
 import { asBytes, readStore, throwIfAborted, withStore } from './common/with-store.js';
@@ -19,6 +20,7 @@ export async function put(context: CommandContext): Promise<Answer> {
   const ttlMs = context.settings.number('ttlMs') ?? undefined;
   const store = async (opened: Themis): Promise<number> => {
     const { key } = await keyIn(opened);
+    await checkRawPut(context, opened, key);
     if (isBytes(value)) {
       await opened.put(key, value, { ...asBytes, ttlMs, signal: context.signal });
       return value.length;
@@ -108,7 +110,7 @@ export async function remove(context: CommandContext): Promise<Answer> {
   const wasThere = await withStore(context, async (store) => {
     const { key } = await keyIn(store);
     const found = (await store.stat(key)) !== undefined;
-    if (found) await store.del(key, { ...asBytes, signal: context.signal });
+    if (found) await deleteRaw(context, store, key);
     return found;
   });
   const text = `${wasThere ? 'deleted' : 'was not there:'} ${word}`;

@@ -98,4 +98,13 @@ test('a save is refused in a transaction, reaches listeners, and precedes a clos
   assert.is(await saved, 'done');
 });
 
+test('a cursor that 0.3.0 has returned continues its range', async () => {
+  await using db = await open(temporaryFolder());
+  const things = await db.collection('c', { key: ['id'], indexes: { u: ['u', 'id'] } });
+  await things.putMany([1, 2].map((id) => ({ id, u: 'a' })));
+  const cursor = 'Y1czQgJhACG_8AAAAAAAACG_8AAAAAAAAA';
+  const { records } = await things.by('u').page({ prefix: ['a'], gte: ['a', 1], cursor });
+  assert.equal(records, [{ id: 2, u: 'a' }]);
+});
+
 test.run();

@@ -2,6 +2,7 @@
 import { deepStrictEqual } from 'node:assert';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { parseTupleKey } from '../../../src/api/level/index.js';
 import type { Themis } from '../../../src/modules/collection/index.js';
 import '../../../src/index.js';
 import { Machine } from './in-process.js';
@@ -31,6 +32,30 @@ async function withOrders(): Promise<Machine> {
 
 function run(machine: Machine, words: readonly string[], stdin?: string) {
   return machine.run([...words, '--dir', 'd'], stdin === undefined ? {} : { stdin: [stdin] });
+}
+
+/** Writes keys as `scan` prints them, beside their collection. Null deletes. */
+function bypass(machine: Machine, values: Record<string, string | null>): Promise<void> {
+  return machine.use(async (db) => {
+    for (const [text, value] of Object.entries(values)) {
+      const key = parseTupleKey(text);
+      await (value === null
+        ? db.del(key, { keyEncoding: 'buffer' })
+        : db.put(key, value, { keyEncoding: 'buffer' }));
+    }
+  });
+}
+
+/** Runs each line of `themis collection`, and compares its exit code and output. */
+async function assertSteps(
+  machine: Machine,
+  steps: [line: string, exit: number, output?: RegExp][],
+) {
+  for (const [line, wanted, output = /^/] of steps) {
+    const { exit, out, err } = await run(machine, ['collection', ...line.split(' ')]);
+    assert.is(exit, wanted, `${line}: ${err}`);
+    assert.match(out + err, output);
+  }
 }
 
 test('get takes back every key that scan prints', async () => {
@@ -112,13 +137,98 @@ test('an import of an export has the records, their expiries and the indexes', a
 
 test('check finds the writes that bypassed a collection', async () => {
   const machine = await withOrders();
-  for (const key of ['!$orders!tuple[1]', '!$orders$byInvoice!tuple["B"]'])
-    await run(machine, ['delete', key]);
+  await bypass(machine, { '!$orders!tuple[1]': null, '!$orders$byInvoice!tuple["B"]': null });
   const { exit, out } = await run(machine, ['collection', 'check', 'orders', '--json']);
   assert.equal(
     [exit, JSON.parse(out)],
     [3, [{ index: 'byInvoice', entries: 1, missing: 1, stale: 1 }]],
   );
+});
+
+test('commands get, put, delete and list records by key or index', async () => {
+  const machine = await withOrders();
+  const byTime = { fields: ['user', 'placed'], nulls: 'last' } as const;
+  await machine.use((db) => db.collection('orders', { key: ['id'], indexes: { byTime } }));
+  const { out } = await run(machine, ['collection', 'get', 'orders', '2']);
+  assert.is(
+    (await run(machine, ['collection', 'put', 'orders'], out.replace('"B"', '"7"'))).exit,
+    0,
+  );
+  await assertSteps(machine, [
+    ['get orders 7 --index byInvoice', 0, new RegExp(`"id":2.*${expiresMs}`)],
+    ['get orders B --index byInvoice', 4],
+    ['get orders seven', 2, /give a number/],
+    ['put orders {"id":3,"invoice":"A"}', 1, /UNIQUE_CONFLICT/],
+    ['put orders {"id":3} --ttl-ms 3600000 --json', 0, /"replaced":false/],
+    ['scan orders --reverse --limit 1', 0, /^{"id":3,".expiresMs":\d+}\n$/],
+    ['scan orders --index byInvoice --starts-with A', 0, /^{"id":1.*\n$/],
+    ['scan orders --index byTime --lt [null,"1970-01-02"]', 0, /^{"id":1.*\n$/],
+    ['scan orders --index byCity', 2, /byInvoice, byTime/],
+    ['delete orders [null,null] --index byTime', 2, /several records/],
+    ['delete orders []', 2],
+    ['delete orders A --index byInvoice --json', 0, /true/],
+    ['delete orders 1 --json', 0, /false/],
+    ['check orders', 0, /byInvoice +1 +0 +0\s+byTime +2 +0 +0/],
+  ]);
+});
+
+test('raw commands keep the indexes, or refuse', async () => {
+  const machine = await withOrders();
+  const record = '!$orders!tuple[1]';
+  for (const key of ['!$!orders', '!$orders$byInvoice!tuple["B"]', record]) {
+    for (const command of [['put'], ['object', 'put'], ['delete']]) {
+      const { exit } = await run(machine, [...command, key], 'value');
+      assert.is(exit, key === record && command[0] === 'delete' ? 0 : 2, `${command} ${key}`);
+    }
+  }
+  await assertSteps(machine, [['check orders', 0, /byInvoice +1 +0 +0/]]);
+});
+
+test('a repair fixes the entries, and names the records that need a decision', async () => {
+  const machine = await withOrders();
+  const entry = (invoice: string) => `!$orders$byInvoice!tuple["${invoice}"]`;
+  await bypass(machine, { '!$orders!tuple[1]': '{}', [entry('B')]: null, [entry('Z')]: '' });
+  await assertSteps(machine, [
+    ['put orders {"id":3,"invoice":"B"}', 0],
+    ['check orders --repair', 3, /3 +1 +2.*\[1\] cannot be decoded.*\[2\] conflicts with/s],
+    ['put orders {"id":1,"invoice":"A"}', 0],
+    ['delete orders 3', 0],
+    ['check orders --repair', 0, /byInvoice +1 +1 +0/],
+    ['check orders', 0, /byInvoice +2 +0 +0/],
+    ['get orders B --index byInvoice', 0, new RegExp(`"id":2.*${expiresMs}`)],
+  ]);
+});
+
+test('commands respect migrations and computed fields', async () => {
+  const [machine, copy] = [await withOrders(), new Machine()];
+  const exported = async () => (await run(machine, ['collection', 'export', 'orders'])).out;
+  const load = (into: Machine, lines: string) =>
+    run(into, ['collection', 'import', 'orders'], lines);
+  const oldest = await exported();
+  const first = { 1: { defaults: { cents: 1n } } };
+  await machine.use((db) => db.collection('orders', { key: ['id'], migrations: first }));
+  assert.is((await load(machine, oldest)).exit, 0);
+  const read = async (db: Themis) => {
+    const collection = await db.collection('orders', {
+      key: ['id'],
+      migrations: { ...first, 2: (old: { cents: bigint }) => ({ ...old, cents: old.cents * 2n }) },
+      computed: { label: ({ id }) => `#${id}` },
+    });
+    return (await collection.page()).records.map(({ label, cents }) => `${label} ${cents}`);
+  };
+  assert.equal(await machine.use(read), ['#1 600', '#2 2']);
+  assert.match((await load(machine, oldest)).err, 'migration 2, which the export lacks');
+  assert.match((await load(machine, '{"id":3}')).err, '--as-is');
+  await assertSteps(machine, [
+    ['put orders {"id":3}', 2, /--as-is/],
+    ['put orders {"id":3} --as-is', 2, /lacks the computed label/],
+    ['put orders {"id":3,"cents":5,"label":"#3"} --as-is', 0],
+    ['delete orders 1', 0],
+  ]);
+  const newest = await exported();
+  assert.match((await load(await withOrders(), newest)).err, 'lacks migration 2 of the export');
+  assert.is((await load(copy, newest)).exit, 0);
+  for (const one of [machine, copy]) assert.equal(await one.use(read), ['#2 2', '#3 5']);
 });
 
 test('an import of raw entries copies a collection, and never changes one', async () => {

@@ -3,8 +3,9 @@
  * must fit the history of the writes, each index must agree with the records, no two records may
  * share a unique field, and no two conditional writes may replace the same record.
  */
-import { checkCollection, typed } from '../../../modules/collection/index.js';
-import { groupBy, KiB } from '../../../runtime/base/index.js';
+import { quotedKey } from '../../../api/level/index.js';
+import { typed, UntypedCollection } from '../../../modules/collection/index.js';
+import { groupBy, KiB, must } from '../../../runtime/base/index.js';
 import { machineMs } from '../../../runtime/io/index.js';
 import { findWrongKeys, type KeyEvent, writtenKeys } from '../../checker/index.js';
 import { drawBetween, drawExpiresMs, drawOne, drawValue } from './draws.js';
@@ -76,7 +77,12 @@ export const collections: Workload<CollectionEntry> = {
     const items = await openItems(ending, laterIndexes);
     const events = entries.flatMap((one) => (one.kind === 'event' ? one.event : []));
     const last = await lastReads(items, writtenKeys(events));
-    const checks = await checkCollection(ending.db, ending.name, ['period', 'id']);
+    const invalid: string[] = [];
+    const stored = must(await UntypedCollection.find(ending.db, ending.name, {}), 'it is open');
+    const checks = await stored.check({
+      repairs: false,
+      onInvalid: (key, why) => invalid.push(`the record ${quotedKey(key)} ${why}`),
+    });
     const wrongIndexes = checks
       .filter(({ missing, stale }) => missing + stale > 0)
       .map((one) => `${one.index} lacks ${one.missing} entries, and has ${one.stale} of no record`);
@@ -84,6 +90,7 @@ export const collections: Workload<CollectionEntry> = {
     return [
       ...findInEntries(entries),
       ...wrongRecords,
+      ...invalid,
       ...wrongIndexes,
       ...(await findInExpiries(ending)),
     ];

@@ -1,9 +1,118 @@
 /** The commands `themis collection ...`, as data. */
+
+import { limits } from '../../../runtime/config/index.js';
 import type { Command } from '../common/command.js';
 import { storeCommand } from '../common/define-command.js';
 import { exitCodes } from '../common/exit-codes.js';
+import type { Flag } from '../common/flag.js';
+import { rangeFlags } from '../common/shared-flags.js';
 
 const name = { name: 'name', description: 'the name of the collection' };
+const key = { name: 'key', description: 'one value, or a JSON array with a value for each field' };
+
+const indexFlag: Flag = {
+  key: 'index',
+  kind: 'text',
+  placeholder: 'name',
+  description: 'by this index instead of the key',
+};
+const asIsFlag: Flag = {
+  key: 'asIs',
+  kind: 'switch',
+  description: 'the records have all migrations and computed fields',
+};
+
+const get = storeCommand('collection get', async () => (await import('./records.js')).get, {
+  summary: 'print a record, by its key or an index',
+  about:
+    'Prints one record as the JSON that themis collection put takes. A value of the key gets the ' +
+    'type that its field has in the stored records.',
+  arguments: [name, key],
+  flags: [indexFlag],
+  examples: [
+    { line: 'themis collection get orders 7 --dir ./data', what: 'by its key' },
+    {
+      line: 'themis collection get orders A-2 --index byInvoice --dir ./data',
+      what: 'by an index',
+    },
+  ],
+  exits: [exitCodes.notFound],
+});
+
+const put = storeCommand('collection put', async () => (await import('./records.js')).put, {
+  summary: 'add or replace a record, with its index entries',
+  about:
+    'Stores one whole record, also in place of a value that cannot be decoded. A date is written ' +
+    `as {"$date": ...}. Your program's schema does not check the record.`,
+  arguments: [name, { name: 'record', description: 'JSON (default: stdin)', isOptional: true }],
+  flags: [
+    {
+      key: 'ttlMs',
+      kind: 'number',
+      placeholder: 'ms',
+      min: 1,
+      max: limits.ttlMsMax,
+      description: 'milliseconds until the record expires',
+    },
+    asIsFlag,
+  ],
+  examples: [
+    { line: `themis collection put orders '{"id":7}' --dir ./data`, what: 'from the command line' },
+    { line: 'cat order.json | themis collection put orders --dir ./data', what: 'from a file' },
+  ],
+  exits: [exitCodes.notFound],
+});
+
+const remove = storeCommand(
+  'collection delete',
+  async () => (await import('./records.js')).remove,
+  {
+    summary: 'delete a record, with its index entries',
+    about:
+      'Deletes one record, also one that cannot be decoded. Deleting a record that is not there ' +
+      'succeeds, too. If several records match in an index, none is deleted.',
+    arguments: [name, key],
+    flags: [indexFlag],
+    examples: [
+      { line: 'themis collection delete orders 7 --dir ./data', what: 'by its key' },
+      {
+        line: 'themis collection delete orders A-2 --index byInvoice --dir ./data',
+        what: 'by an index',
+      },
+    ],
+    exits: [exitCodes.notFound],
+  },
+);
+
+const scan = storeCommand('collection scan', async () => (await import('./records.js')).scan, {
+  summary: 'list records in the order of the key or an index',
+  about:
+    'Prints records as JSON lines, as they are at one point in time. A bound is one value, or a ' +
+    'JSON array with values for the first fields.',
+  arguments: [name],
+  flags: [
+    indexFlag,
+    { key: 'prefix', kind: 'text', placeholder: 'key', description: 'with these first fields' },
+    {
+      key: 'startsWith',
+      kind: 'text',
+      placeholder: 'text',
+      description: 'the next field begins so',
+    },
+    ...rangeFlags.filter((flag) => flag.key !== 'prefix'),
+  ],
+  examples: [
+    {
+      line: 'themis collection scan orders --reverse --limit 5 --dir ./data',
+      what: 'the last five',
+    },
+    {
+      line: 'themis collection scan orders --index byCustomer --prefix ada --dir ./data',
+      what: "Ada's orders",
+    },
+  ],
+  exits: [exitCodes.notFound],
+});
 
 const list = storeCommand('collection list', async () => (await import('./run.js')).list, {
   summary: 'list collections and sublevels',
@@ -20,8 +129,9 @@ const check = storeCommand('collection check', async () => (await import('./run.
   summary: 'compare the indexes of a collection with its records',
   about:
     'Reads all records and index entries at one point in time, and counts the entries that are ' +
-    'missing or stale. Only a write that bypasses the collection can cause those. To rebuild an ' +
-    'index, call dropIndex, and open the collection again.',
+    'missing or stale. Only a write that bypasses the collection can cause those. It names ' +
+    'each record that cannot be decoded. A repair changes no record, and may run beside writes.',
+  flags: [{ key: 'repair', kind: 'switch', description: 'add missing entries, delete stale ones' }],
   arguments: [name],
   examples: [
     { line: 'themis collection check orders --dir ./data', what: 'exit code 3 for a wrong index' },
@@ -32,7 +142,7 @@ const check = storeCommand('collection check', async () => (await import('./run.
 
 const exportLines = storeCommand(
   'collection export',
-  async () => (await import('./lines.js')).exportLines,
+  async () => (await import('./records.js')).exportRecords,
   {
     summary: 'write the records of a collection as JSON lines',
     about:
@@ -49,26 +159,90 @@ const exportLines = storeCommand(
 
 const importLines = storeCommand(
   'collection import',
-  async () => (await import('./lines.js')).importLines,
+  async () => (await import('./import.js')).run,
   {
-    summary: 'store records from JSON lines, with their index entries',
+    summary: 'store records from JSON, mongoexport or CSV',
     about:
-      'Stores what themis collection export wrote, or one record a line in a collection that ' +
-      'exists. Records of the same key are replaced, so it can be repeated. Your ' +
-      "program's schema does not check them.",
+      'Stores an export of Themis or MongoDB, JSON lines, a JSON array, or CSV with a header. A ' +
+      'column is text unless --types names it: string, number, bigint, boolean, date, bytes or ' +
+      'json. Records of the same key are replaced and counted, so it can be repeated. It ends at ' +
+      "the first invalid record. Your program's schema does not check the records.",
     arguments: [
       name,
-      { name: 'file', description: 'the lines (default: stdin)', isOptional: true },
+      { name: 'file', description: 'the records (default: stdin)', isOptional: true },
+    ],
+    flags: [
+      {
+        key: 'keyFields',
+        kind: 'list',
+        placeholder: 'field,...',
+        description: 'create a missing collection with this key',
+      },
+      {
+        key: 'types',
+        kind: 'list',
+        placeholder: 'field:type,...',
+        description: 'convert these fields',
+      },
+      {
+        key: 'decimal',
+        kind: 'choice',
+        choices: ['point', 'comma'],
+        description: 'the decimal mark of numbers',
+      },
+      {
+        key: 'dateOrder',
+        kind: 'choice',
+        choices: ['dmy', 'mdy'],
+        description: 'for dates such as 01/02/2030',
+      },
+      {
+        key: 'timeZone',
+        kind: 'text',
+        placeholder: 'name',
+        description: 'for dates without an offset',
+      },
+      {
+        key: 'delimiter',
+        kind: 'text',
+        placeholder: 'character',
+        description: 'of CSV (default: found in the header)',
+      },
+      {
+        key: 'charset',
+        kind: 'text',
+        placeholder: 'name',
+        description: 'such as windows-1252 (default: utf-8)',
+      },
+      {
+        key: 'skipInvalid',
+        kind: 'switch',
+        description: 'name invalid records, go on, and exit with code 1',
+      },
+      asIsFlag,
     ],
     examples: [
-      { line: 'themis collection import orders orders.jsonl --dir ./data', what: 'from a file' },
+      { line: 'themis collection import orders orders.jsonl --dir ./data', what: 'an export' },
       {
-        line: 'jq -c .[] all.json | themis collection import orders --dir ./data',
-        what: 'an array',
+        line: 'themis collection import orders all.csv --types id:number --dir ./data',
+        what: 'a spreadsheet',
+      },
+      {
+        line: 'themis collection import users users.json --key-fields _id --dir ./data',
+        what: 'from mongoexport',
       },
     ],
     exits: [exitCodes.notFound],
   },
 );
 
-export const collectionCommands: readonly Command[] = [list, check, exportLines, importLines];
+export const collectionCommands: readonly Command[] = [
+  list,
+  get,
+  put,
+  remove,
+  scan,
+  check,
+  exportLines,
+  importLines,
+];

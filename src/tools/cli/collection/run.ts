@@ -1,15 +1,12 @@
 /** themis collection list and check. */
 import type { Themis } from '../../../api/database/index.js';
-import {
-  checkCollection,
-  readDefinitions,
-  type StoredDefinition,
-} from '../../../modules/collection/index.js';
-import { ThemisError } from '../../../runtime/base/index.js';
+import { readDefinitions } from '../../../modules/collection/index.js';
 import type { Answer, CommandContext } from '../common/command.js';
 import { exitCodes } from '../common/exit-codes.js';
-import { readStore } from '../common/with-store.js';
+import { printedKey } from '../common/key-argument.js';
+import { readStore, withStore } from '../common/with-store.js';
 import { renderTable } from '../text/table.js';
+import { namedCollection } from './named-collection.js';
 
 const sublevelsMax = 10_000;
 
@@ -24,8 +21,13 @@ export function list(context: CommandContext): Promise<Answer> {
     const sublevels = names.map((name) => ({ name, prefix: `!${name}!` }));
     const rows = [
       ...collections.map(({ name, prefix, key, indexes }) => {
-        const texts = indexes.map(({ name, fields, unique, state }) => {
-          return `${name}(${fields.join(', ')})${unique ? ' unique' : ''}${state === 'ready' ? '' : ` ${state}`}`;
+        const texts = indexes.map(({ name, fields, unique, nulls, state }) => {
+          const traits = [
+            unique && 'unique',
+            nulls && `nulls ${nulls}`,
+            state !== 'ready' && state,
+          ];
+          return [`${name}(${fields.join(', ')})`, ...traits.filter(Boolean)].join(' ');
         });
         return [name, 'collection', prefix, key.join(', '), texts.join('; ')];
       }),
@@ -57,26 +59,31 @@ async function sublevelNames(store: Themis): Promise<string[]> {
 }
 
 export function check(context: CommandContext): Promise<Answer> {
-  const [name = ''] = context.words;
-  return readStore(context, async (store) => {
-    const { key } = await storedDefinition(store, name);
-    const checks = await checkCollection(store, name, key, context);
+  const repairs = context.settings.isOn('repair');
+  return (repairs ? withStore : readStore)(context, async (store) => {
+    let hasInvalid = false;
+    const onInvalid = (key: Buffer, why: string): void => {
+      hasInvalid = true;
+      context.terminal.note(`the record ${printedKey(key)} ${why}; replace or delete it\n`);
+    };
+    const collection = await namedCollection(context, store);
+    const checks = await collection.check({ repairs, onInvalid });
     const rows = checks.map(({ index, entries, missing, stale }) =>
       [index, entries, missing, stale].map(String),
     );
-    const isWrong = checks.some(({ missing, stale }) => missing + stale > 0);
-    const text =
-      rows.length > 0
-        ? renderTable(['INDEX', 'ENTRIES', 'MISSING', 'STALE'], rows)
-        : 'No index is ready.';
-    return { value: checks, text, exitCode: isWrong ? exitCodes.unhealthy : exitCodes.ok };
+    const wasWrong = checks.some(({ missing, stale }) => missing + stale > 0);
+    const table = renderTable(['INDEX', 'ENTRIES', 'MISSING', 'STALE'], rows).trimEnd();
+    const lines = [rows.length > 0 ? table : 'No index is ready.'];
+    if (wasWrong && !repairs) lines.push('Add --repair to fix the indexes.');
+    if (wasWrong && repairs)
+      lines.push(
+        hasInvalid ? 'Fix the named records, and repair again.' : 'These entries are repaired.',
+      );
+    const isWrong = hasInvalid || (wasWrong && !repairs);
+    return {
+      value: checks,
+      text: lines.join('\n'),
+      exitCode: isWrong ? exitCodes.unhealthy : exitCodes.ok,
+    };
   });
-}
-
-/** Throws THEMIS_KEY_NOT_FOUND. */
-export async function storedDefinition(store: Themis, name: string): Promise<StoredDefinition> {
-  const definition = (await readDefinitions(store)).get(name);
-  if (definition !== undefined) return definition;
-  const message = `there is no collection ${JSON.stringify(name)}; see themis collection list`;
-  throw new ThemisError('THEMIS_KEY_NOT_FOUND', message);
 }

@@ -8,6 +8,7 @@ import type { Answer, CommandContext } from '../common/command.js';
 import { encodeBytes } from '../common/encoding.js';
 import { keyEncodingOf, namedKey, statOf } from '../common/key-argument.js';
 import { listEntries, rangeOf } from '../common/key-range.js';
+import { checkRawPut } from '../common/raw-writes.js';
 import { startTransfer } from '../common/transfer.js';
 import { fileSource, stdinSource } from '../common/value-source.js';
 import { readStore, throwIfAborted, withStore } from '../common/with-store.js';
@@ -27,6 +28,7 @@ export async function put(context: CommandContext): Promise<Answer> {
       : fileSource(context, file, 'the file');
   const store = async (opened: Themis) => {
     const { key } = await keyIn(opened);
+    await checkRawPut(context, opened, key);
     const transfer = startTransfer(context, 'Storing', source.chunks, source.bytes);
     try {
       await opened.putStream(key, transfer.chunks);

@@ -1,0 +1,297 @@
+/**
+ * A collection for the command line, which has the stored definition but not the program. It reads
+ * records as they are stored. It writes them in the stored revision, with the stored defaults; its
+ * caller vouches for the work of migrations that are functions, and for computed fields.
+ */
+import type { Themis } from '../../api/database/index.js';
+import type { SignalOptions } from '../../api/level/index.js';
+import { assert, invalid, latin1, messageOf } from '../../runtime/base/index.js';
+import { pagesOf } from '../../storage/state/index.js';
+import { cborEncoding, checkName, optionsAmong, wholeNumber } from '../common/index.js';
+import { storedPart } from './bound-types.js';
+import { type CheckOptions, checkCollection, type IndexCheck } from './check.js';
+import {
+  type ByteDatabase,
+  checkedFields,
+  checkedIndexes,
+  definitionChanged,
+  definitionIn,
+  isReadyIn,
+  parsedDefinition,
+  putDefinition,
+  readDefinition,
+  type StoredDefinition,
+  type StoredIndex,
+  type StoredShape,
+  shapeIn,
+} from './definition.js';
+import type { ScannedEntry } from './filled-page.js';
+import { decodedRecord } from './foreign-values.js';
+import { IndexBuilds } from './index-builds.js';
+import {
+  asBuffers,
+  CollectionLayout,
+  definitionsPrefix,
+  type Fields,
+  hasStampOf,
+  invalidRecord,
+  isPointer,
+  versionOfRecord,
+} from './layout.js';
+import { readOptions } from './queries.js';
+import {
+  type GivenBounds,
+  recordsPerStep,
+  type Sorting,
+  sortingBy,
+  spanOfBounds,
+} from './ranges.js';
+import { RecordShape, withDefaults } from './record-shape.js';
+import { type ChangeTerms, writeChanges } from './writes.js';
+
+export interface UntypedRecord {
+  readonly key: Buffer;
+  /** Null if the value cannot be decoded. */
+  readonly record: Fields | null;
+  readonly version: string;
+  readonly expiresMs: number | undefined;
+}
+
+export interface UntypedQuery extends GivenBounds {
+  /** Null for the order of the key. */
+  readonly index: string | null;
+  readonly reverse?: boolean;
+}
+
+/** The definition in the first line of an export. */
+export interface ExportedDefinition {
+  readonly key: readonly string[];
+  readonly indexes?: object;
+  readonly shape?: StoredShape | undefined;
+}
+
+export class UntypedCollection {
+  readonly name: string;
+  readonly definition: StoredDefinition;
+  readonly #db: ByteDatabase;
+  readonly #layout: CollectionLayout;
+  readonly #signal: SignalOptions['signal'];
+
+  /** Null if the store has no collection of this name. */
+  static async find(
+    database: Themis,
+    name: string,
+    { signal }: SignalOptions,
+  ): Promise<UntypedCollection | null> {
+    const db = database as Themis<unknown, unknown> as ByteDatabase;
+    const bytes = await db.get(Buffer.from(definitionsPrefix + name), { ...asBuffers, signal });
+    if (!bytes?.toString().startsWith('{"format":')) return null;
+    return new UntypedCollection(db, name, parsedDefinition(bytes), signal);
+  }
+
+  /** Creates the collection, or adds the indexes that it lacks. It never migrates one. */
+  static async ensure(
+    database: Themis,
+    name: string,
+    given: ExportedDefinition,
+    { signal }: SignalOptions,
+  ): Promise<UntypedCollection> {
+    checkName(name, 'a collection');
+    const db = database as Themis<unknown, unknown> as ByteDatabase;
+    const exported = optionsAmong(given, ['key', 'indexes', 'shape']);
+    const indexes = checkedIndexes(exported.indexes);
+    const key = checkedFields(exported.key, 'key');
+    const layout = new CollectionLayout(name, key, recordShape(shapeIn(exported)));
+    const definition = await db.transaction(
+      async (tx) => {
+        const bytes = await tx.get(layout.definitionKey, asBuffers);
+        if (bytes === undefined)
+          await putDefinition(tx, layout, { key, indexes: [], shape: exported.shape });
+        return await readDefinition(tx, layout);
+      },
+      { signal },
+    );
+    const collection = new UntypedCollection(db, name, definition, signal);
+    collection.#checkAccepts(shapeIn(exported));
+    await new IndexBuilds(db, collection.#layout, { signal }).ensure(indexes);
+    return collection;
+  }
+
+  private constructor(
+    db: ByteDatabase,
+    name: string,
+    definition: StoredDefinition,
+    signal: SignalOptions['signal'],
+  ) {
+    this.name = name;
+    this.definition = definition;
+    this.#db = db;
+    this.#layout = new CollectionLayout(name, definition.key, recordShape(shapeIn(definition)));
+    this.#signal = signal;
+  }
+
+  /** Throws THEMIS_COLLECTION_CHANGED while the records have several shapes. */
+  exported(): ExportedDefinition {
+    const { key, indexes, shape } = this.definition;
+    if (shape !== undefined && shape.migrated < shape.revision) {
+      throw definitionChanged(
+        this.#layout,
+        `has not finished migration ${shape.revision}; open it with your program first`,
+      );
+    }
+    const ready = indexes.filter(({ state }) => state === 'ready');
+    const byName = ready.map(({ name, fields, unique, nulls }) => [
+      name,
+      { fields, unique, nulls },
+    ]);
+    return { key, indexes: Object.fromEntries(byName), shape };
+  }
+
+  /** The program's code that records of this shape would need, as words; null if they need none. */
+  codeNeededBy(given = shapeIn({})): string | null {
+    const { oldest, computed } = this.#layout.shape;
+    if (given.revision < oldest) return `migration ${oldest}`;
+    const field = computed.find((one) => !given.computed.includes(one));
+    return field === undefined ? null : `the computed field ${field}`;
+  }
+
+  #checkAccepts(given: StoredShape): void {
+    if (given.revision > this.#layout.shape.revision) {
+      throw definitionChanged(
+        this.#layout,
+        `lacks migration ${given.revision} of the export; open it with the newer program first`,
+      );
+    }
+    const needed = this.codeNeededBy(given);
+    if (needed === null) return;
+    const advice = 'import into an empty store, open that with your program, and export it again';
+    throw definitionChanged(this.#layout, `has ${needed}, which the export lacks; ${advice}`);
+  }
+
+  sorting(index: string | null): Sorting {
+    return sortingBy(this.#layout, this.#index(index));
+  }
+
+  /** A stored value of the field after `head`, with the type of `like` if there is such a value. */
+  storedPart(index: string | null, head: readonly unknown[], like: unknown): Promise<unknown> {
+    return storedPart(this.#db, this.sorting(index), head, like, { signal: this.#signal });
+  }
+
+  /** The records of a range, at one point in time. */
+  async *scan(query: UntypedQuery): AsyncGenerator<UntypedRecord> {
+    const layout = this.#layout;
+    const index = this.#index(query.index);
+    const span = spanOfBounds(sortingBy(layout, index), query);
+    await using snapshot = this.#db.snapshot();
+    const options = readOptions({ snapshot, signal: this.#signal });
+    const current = definitionIn(layout, await this.#db.get(layout.definitionKey, options));
+    if (
+      shapeIn(current).revision !== layout.shape.revision ||
+      (index && !isReadyIn(current, index))
+    ) {
+      throw definitionChanged(layout, 'has just changed; repeat the command');
+    }
+    const range = { ...options, ...span, reverse: query.reverse, expiries: true };
+    for await (const page of pagesOf(this.#db.iterator(range), recordsPerStep)) {
+      const records: readonly ScannedEntry[] = index ? await this.#joined(page, options) : page;
+      for (const [key, value, expiresMs] of records) {
+        yield {
+          key,
+          record: decodedRecord(value, key),
+          version: versionOfRecord(value),
+          expiresMs,
+        };
+      }
+    }
+  }
+
+  async #joined(
+    page: readonly ScannedEntry[],
+    options: ReturnType<typeof readOptions>,
+  ): Promise<ScannedEntry[]> {
+    const entries = page.filter(([, pointer]) => isPointer(pointer));
+    const keys = entries.map(([, pointer]) => this.#layout.keyAt(pointer));
+    const values = await this.#db.getMany(keys, options);
+    return entries.flatMap(([, pointer, expiresMs], at): ScannedEntry[] => {
+      const value = values[at];
+      return hasStampOf(pointer, value) ? [[keys[at] as Buffer, value, expiresMs]] : [];
+    });
+  }
+
+  /** Stores all records or none. Resolves with the key of each, and whether it replaced a record. */
+  async put(
+    records: readonly { readonly record: Fields; readonly expiresMs?: number | undefined }[],
+    terms: ChangeTerms = {},
+  ): Promise<{ key: Buffer; replaces: boolean }[]> {
+    const layout = this.#layout;
+    const { defaults, computed } = layout.shape;
+    const changes = records.map(({ record, expiresMs }) => {
+      const lacking = computed.filter((field) => !Object.hasOwn(record, field));
+      if (lacking.length > 0)
+        throw invalidRecord(`lacks the computed ${lacking.join(', ')}.`, lacking);
+      return { ...layout.stored(defaults.reduce(withDefaults, record)), expiresMs };
+    });
+    const keys = changes.map(({ key }) => key);
+    const olds = await this.#db.transaction(
+      async (tx) => {
+        const values = await tx.getMany(keys, asBuffers);
+        await writeChanges(tx, layout, changes, terms);
+        return values;
+      },
+      { signal: this.#signal },
+    );
+    const written = new Set<string>();
+    return keys.map((key, at) => {
+      const replaces = olds[at] !== undefined || written.has(latin1(key));
+      written.add(latin1(key));
+      return { key, replaces };
+    });
+  }
+
+  /** Takes a stored key. Resolves with whether it had a value. */
+  async delete(key: Buffer, terms: ChangeTerms = {}): Promise<boolean> {
+    const options = { signal: this.#signal };
+    return (
+      (await this.#db.transaction(
+        (tx) => writeChanges(tx, this.#layout, [{ key }], terms),
+        options,
+      )) > 0
+    );
+  }
+
+  check(options: Omit<CheckOptions, 'signal'>): Promise<IndexCheck[]> {
+    return checkCollection(this.#db, this.#layout, { ...options, signal: this.#signal });
+  }
+
+  #index(name: string | null): StoredIndex | null {
+    if (name === null) return null;
+    const ready = this.definition.indexes.filter(({ state }) => state === 'ready');
+    const index = ready.find((one) => one.name === name);
+    if (index !== undefined) return index;
+    const names = ready.map((one) => one.name).join(', ') || 'none';
+    throw invalid(`${this.name} has no index ${name} that is ready; it has ${names}.`);
+  }
+}
+
+/**
+ * The shape of the program that has stored this one. Nothing calls its functions. An export may
+ * have been edited, so this throws THEMIS_CONFIG_INVALID for a shape that no program has.
+ */
+function recordShape({ revision, oldest, migrated, defaults, computed }: StoredShape): RecordShape {
+  const absent = () => assert(false, 'a command runs no code of the program');
+  try {
+    const migrations: Record<number, unknown> = oldest === 0 ? {} : { [oldest]: absent };
+    for (const [at, text] of defaults.entries()) {
+      migrations[oldest + 1 + at] = { defaults: cborEncoding.decode(Buffer.from(text, 'base64')) };
+    }
+    const shape = new RecordShape(
+      migrations,
+      Object.fromEntries(computed.map((field) => [field, absent])),
+    );
+    wholeNumber('revision', revision, shape.revision, shape.revision);
+    wholeNumber('migrated', migrated, 0, revision);
+    return shape;
+  } catch (error) {
+    throw invalid(`The shape of the collection is malformed: ${messageOf(error)}`);
+  }
+}

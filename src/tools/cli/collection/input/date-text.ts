@@ -1,0 +1,69 @@
+/** Dates as spreadsheets and databases write them. The result never depends on this machine. */
+import { parseIsoDate, usageError } from '../../../../runtime/base/index.js';
+
+export interface DateStyle {
+  /** `dmy` or `mdy`, for dates that end with the year. */
+  readonly order: string | null;
+  /** For dates without an offset. */
+  readonly zone: Intl.DateTimeFormat | null;
+}
+
+const dayMs = 86_400_000;
+const dayAndTime = /^(\d{1,4})[-/.](\d\d?)[-/.](\d{1,4})(?:(?:T|,?\s+)(.+))?$/;
+const timeOfDay = /^(\d\d?)(:\d\d(?::\d\d(?:\.\d+)?)?)\s*([AP]M)?\s*(Z|UTC|[+-]\d\d(?::?\d\d)?)?$/;
+
+/** Throws THEMIS_USAGE. */
+export function zoneFormat(timeZone: string): Intl.DateTimeFormat {
+  try {
+    return new Intl.DateTimeFormat('en', { timeZone, timeZoneName: 'longOffset' });
+  } catch {
+    throw usageError(`--time-zone ${timeZone} is unknown; give one such as UTC or Europe/Berlin`);
+  }
+}
+
+/** Without a zone, a day alone is its midnight in UTC. Throws THEMIS_USAGE. */
+export function parseDate(text: string, { order, zone }: DateStyle): Date {
+  const [, first = '', second = '', third = '', time] = dayAndTime.exec(text.toUpperCase()) ?? [];
+  const [, hour, rest, half, offset] = timeOfDay.exec(time ?? '0:00') ?? [];
+  if (hour === undefined || (first.length !== 4 && third.length !== 4)) {
+    throw usageError('give a date such as 2030-12-31 or 2030-12-31T23:59:00Z');
+  }
+  const hours = half === undefined ? hour : (Number(hour) % 12) + (half === 'PM' ? 12 : 0);
+  const day = yearFirst(first, second, third, order).map(twoDigits).join('-');
+  const suffix = offset === undefined || offset === 'UTC' ? 'Z' : offset;
+  const date = parseIsoDate(`${day}T${twoDigits(hours)}${rest}${suffix}`);
+  if (date === null || (half !== undefined && Number(hour) > 12))
+    throw usageError('there is no such day or time');
+  if (offset !== undefined) return date;
+  if (zone !== null) return inZone(date.getTime(), zone);
+  if (time === undefined) return date;
+  throw usageError('add an offset such as Z, or import with --time-zone');
+}
+
+function yearFirst(first: string, second: string, third: string, order: string | null): string[] {
+  if (first.length === 4) return [first, second, third];
+  if (order === null)
+    throw usageError('put the year first, or import with --date-order dmy or mdy');
+  return order === 'dmy' ? [third, second, first] : [third, first, second];
+}
+
+function twoDigits(number: string | number): string {
+  return String(number).padStart(2, '0');
+}
+
+/** As in Temporal, a time that the zone repeats or skips takes the offset from before the change. */
+function inZone(localMs: number, zone: Intl.DateTimeFormat): Date {
+  const before = offsetAt(localMs - dayMs, zone);
+  const after = offsetAt(localMs + dayMs, zone);
+  const fitting = [before, after].find(
+    (offsetMs) => offsetAt(localMs - offsetMs, zone) === offsetMs,
+  );
+  return new Date(localMs - (fitting ?? before));
+}
+
+function offsetAt(ms: number, zone: Intl.DateTimeFormat): number {
+  const [, sign, hours = 0, minutes = 0, seconds = 0] =
+    /GMT(.)(\d\d):(\d\d)(?::(\d\d))?/.exec(zone.format(ms)) ?? [];
+  const offsetMs = ((Number(hours) * 60 + Number(minutes)) * 60 + Number(seconds)) * 1000;
+  return sign === '+' ? offsetMs : -offsetMs;
+}

@@ -1,0 +1,30 @@
+/** Finds the collection that a command names. */
+import type { Themis } from '../../../api/database/index.js';
+import { UntypedCollection } from '../../../modules/collection/index.js';
+import { ThemisError, usageError } from '../../../runtime/base/index.js';
+import type { CommandContext } from '../common/command.js';
+
+/** Throws THEMIS_KEY_NOT_FOUND. */
+export async function namedCollection(
+  context: CommandContext,
+  store: Themis,
+  advice = 'see themis collection list',
+): Promise<UntypedCollection> {
+  const [name = ''] = context.words;
+  const collection = await UntypedCollection.find(store, name, context);
+  if (collection !== null) return collection;
+  throw new ThemisError(
+    'THEMIS_KEY_NOT_FOUND',
+    `there is no collection ${JSON.stringify(name)}; ${advice}`,
+  );
+}
+
+/** Throws THEMIS_USAGE if records of an unknown shape would need the program's code. */
+export function checkWritable({ settings }: CommandContext, collection: UntypedCollection): void {
+  const needed = collection.codeNeededBy();
+  if (needed === null || settings.isOn('asIs')) return;
+  throw usageError(
+    `${collection.name} has ${needed}, which needs the code of your program. Write through the ` +
+      'program, or add --as-is if the records are as its newest release would store them',
+  );
+}

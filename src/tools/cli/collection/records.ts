@@ -1,0 +1,151 @@
+/** themis collection get, put, delete, scan and export. `import.ts` draws the lines of an export. */
+import {
+  partType,
+  type UntypedCollection,
+  type UntypedRecord,
+} from '../../../modules/collection/index.js';
+import { ThemisError, toTagged, usageError } from '../../../runtime/base/index.js';
+import type { Answer, CommandContext } from '../common/command.js';
+import { keyNotFound, printedKey } from '../common/key-argument.js';
+import { stdinSource } from '../common/value-source.js';
+import { readStore, throwIfAborted, withStore } from '../common/with-store.js';
+import { FieldTypes } from './input/field-types.js';
+import { parseJson, parseRecord } from './input/json-record.js';
+import { jsonTexts } from './input/json-texts.js';
+import { checkWritable, namedCollection } from './named-collection.js';
+
+export function get(context: CommandContext): Promise<void> {
+  return readStore(context, async (store) => {
+    const found = await namedRecord(context, await namedCollection(context, store));
+    if (found === undefined) throw keyNotFound(String(context.words[1]));
+    await context.terminal.write(recordLine(found));
+  });
+}
+
+export async function put(context: CommandContext): Promise<Answer> {
+  const { record, expiresMs } = parseRecord(context.words[1] ?? (await pipedRecord(context)));
+  const ttlMs = context.settings.number('ttlMs') ?? undefined;
+  const given = ttlMs === undefined ? { record, expiresMs } : { record };
+  const [stored] = await withStore(context, async (store) => {
+    const collection = await namedCollection(context, store);
+    checkWritable(context, collection);
+    return await collection.put([given], { ttlMs });
+  });
+  const replaced = stored?.replaces === true;
+  const text = `${replaced ? 'replaced' : 'added'} 1 record`;
+  return { value: { replaced }, isLine: true, text: context.terminal.isTty ? text : null };
+}
+
+async function pipedRecord(context: CommandContext): Promise<string> {
+  const needed = 'one record is needed, as an argument or on stdin; see also collection import';
+  let text: string | undefined;
+  for await (const found of jsonTexts(stdinSource(context, needed).chunks)) {
+    if (found.kind === 'unreadable') throw usageError(`the record ${found.fault}`);
+    if (text !== undefined) throw usageError(needed);
+    text = found.text;
+  }
+  if (text === undefined) throw usageError(needed);
+  return text;
+}
+
+/** Deleting an absent record succeeds, so that scripts can repeat the command. */
+export async function remove(context: CommandContext): Promise<Answer> {
+  const deleted = await withStore(context, async (store) => {
+    const collection = await namedCollection(context, store);
+    const found = await namedRecord(context, collection);
+    if (found === undefined) return false;
+    // After a change, the record may no longer have the fields by which the index found it.
+    const version = context.settings.text('index') === null ? undefined : found.version;
+    return await collection.delete(found.key, { version });
+  });
+  const text = `${deleted ? 'deleted' : 'was not there:'} ${context.words[1]}`;
+  return { value: { deleted }, isLine: true, text: context.terminal.isTty ? text : null };
+}
+
+export function scan(context: CommandContext): Promise<void> {
+  const { settings, terminal } = context;
+  return readStore(context, async (store) => {
+    const collection = await namedCollection(context, store);
+    const index = settings.text('index');
+    const bound = async (flag: string) => {
+      const word = settings.text(flag);
+      return word === null ? undefined : await partsOfWord(collection, index, word);
+    };
+    const records = collection.scan({
+      index,
+      prefix: (await bound('prefix')) ?? [],
+      gte: await bound('gte'),
+      lt: await bound('lt'),
+      startsWith: settings.text('startsWith') ?? undefined,
+      reverse: settings.isOn('reverse'),
+    });
+    let left = settings.number('limit') ?? Number.POSITIVE_INFINITY;
+    for await (const found of records) {
+      if (left-- === 0) return;
+      throwIfAborted(context.signal);
+      await terminal.write(recordLine(found));
+    }
+  });
+}
+
+export function exportRecords(context: CommandContext): Promise<void> {
+  const { terminal } = context;
+  return readStore(context, async (store) => {
+    const collection = await namedCollection(context, store);
+    await terminal.write(`${JSON.stringify({ $collection: collection.exported() })}\n`);
+    let records = 0;
+    for await (const found of collection.scan({ index: null })) {
+      throwIfAborted(context.signal);
+      await terminal.write(recordLine(found));
+      records++;
+    }
+    await terminal.write(`${JSON.stringify({ $records: records })}\n`);
+  });
+}
+
+function recordLine({ key, record, expiresMs }: UntypedRecord): string {
+  if (record !== null)
+    return `${JSON.stringify({ ...(toTagged(record) as object), $expiresMs: expiresMs })}\n`;
+  const advice = 'replace it with themis collection put, or delete it';
+  throw new ThemisError('LEVEL_DECODE_ERROR', `${printedKey(key)} cannot be decoded; ${advice}`);
+}
+
+/** The one record with the key of the second word, or with those fields in `--index`. */
+async function namedRecord(
+  { words, settings }: CommandContext,
+  collection: UntypedCollection,
+): Promise<UntypedRecord | undefined> {
+  const [, word = ''] = words;
+  const index = settings.text('index');
+  const prefix = await partsOfWord(collection, index, word);
+  const { fields } = collection.sorting(index);
+  if (prefix.length !== fields.length)
+    throw usageError(`give a JSON array with a value for each of ${fields.join(', ')}`);
+  let first: UntypedRecord | undefined;
+  for await (const found of collection.scan({ index, prefix })) {
+    if (first !== undefined)
+      throw usageError(`several records have ${word}; find their keys with themis collection scan`);
+    first = found;
+  }
+  return first;
+}
+
+/** A word is one value, or a JSON array. Each value gets the type of its field's stored values. */
+async function partsOfWord(
+  collection: UntypedCollection,
+  index: string | null,
+  word: string,
+): Promise<unknown[]> {
+  const given = word.startsWith('[') ? (parseJson(word) as unknown[]) : [word];
+  const { fields } = collection.sorting(index);
+  if (given.length > fields.length)
+    throw usageError(`${word} has more values than ${fields.join(', ')}`);
+  const parts: unknown[] = [];
+  for (const part of given) {
+    const stored = part === null ? undefined : await collection.storedPart(index, parts, part);
+    const type = partType(stored ?? part);
+    const isKept = type === 'null' || type === partType(part);
+    parts.push(isKept ? part : new FieldTypes().convert(String(fields[parts.length]), type, part));
+  }
+  return parts;
+}

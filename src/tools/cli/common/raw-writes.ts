@@ -1,0 +1,38 @@
+/** Keeps the commands that write single keys from breaking a collection. */
+import type { Themis } from '../../../api/database/index.js';
+import { collectionOf, isRecordKey, UntypedCollection } from '../../../modules/collection/index.js';
+import { type ThemisError, usageError } from '../../../runtime/base/index.js';
+import type { CommandContext } from './command.js';
+import { asBytes } from './with-store.js';
+
+/** Throws THEMIS_USAGE for a key of a collection. */
+export async function checkRawPut(
+  context: CommandContext,
+  store: Themis,
+  key: Buffer,
+): Promise<void> {
+  const collection = await ownerOfKey(context, store, key);
+  if (collection !== null) throw wouldBreak(collection, 'put');
+}
+
+/** Deletes a record with its index entries. Throws THEMIS_USAGE for other keys of a collection. */
+export async function deleteRaw(
+  context: CommandContext,
+  store: Themis,
+  key: Buffer,
+): Promise<void> {
+  const collection = await ownerOfKey(context, store, key);
+  if (collection === null) await store.del(key, { ...asBytes, signal: context.signal });
+  else if (isRecordKey(key)) await collection.delete(key);
+  else throw wouldBreak(collection, 'delete');
+}
+
+async function ownerOfKey(context: CommandContext, store: Themis, key: Buffer) {
+  const name = collectionOf(key);
+  return name === undefined ? null : await UntypedCollection.find(store, name, context);
+}
+
+function wouldBreak({ name }: UntypedCollection, verb: string): ThemisError {
+  const advice = `use "themis collection ${verb}", or "themis collection check --repair"`;
+  return usageError(`that would break the collection ${name}; ${advice}`);
+}
