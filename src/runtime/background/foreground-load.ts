@@ -38,7 +38,7 @@ export class ForegroundLoad {
     this.#slide();
     const sum = (field: keyof LoadWindow): number => this.#previous[field] + this.#current[field];
     if (sum('calls') < limits.busyCallsMin && sum('sumMs') < limits.busyCallsMsMin) return 'idle';
-    return sum('delayedCalls') > limits.delayedCallsShare * sum('calls') ? 'slow' : 'busy';
+    return 100 * sum('delayedCalls') > limits.delayedCallsPercent * sum('calls') ? 'slow' : 'busy';
   }
 
   #slide(): void {

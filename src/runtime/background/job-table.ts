@@ -25,6 +25,7 @@ const policies = {
   snapshot: { priority: 'needed', passMs: minuteMs },
   history: { priority: 'needed', passMs: minuteMs },
   tombstones: { priority: 'needed', passMs: hourMs },
+  spare: { priority: 'routine', passMs: minuteMs },
   comparison: { priority: 'routine', passMs: limits.comparisonIntervalMs },
   audit: { priority: 'routine', passMs: limits.scrubPassMs },
   scrub: { priority: 'routine', passMs: limits.scrubPassMs },

@@ -11,13 +11,14 @@ export type ThreadThrottle = Int32Array | null;
 /** The share in thousandths, and the microseconds of work that are not yet charged. */
 const words = { share: 0, worked: 1, count: 2 } as const;
 const wholeShare = 1000;
+const shareMin = 1 / (1 + limits.threadRestFactorMax);
 
 export function createThrottle(): Int32Array {
   return new Int32Array(new SharedArrayBuffer(words.count * Int32Array.BYTES_PER_ELEMENT));
 }
 
 export function setThrottle(throttle: Int32Array, share: number): void {
-  const bounded = Math.round(wholeShare * Math.min(1, Math.max(limits.threadShareMin, share)));
+  const bounded = Math.round(wholeShare * Math.min(1, Math.max(shareMin, share)));
   const former = Atomics.exchange(throttle, words.share, bounded);
   if (bounded > former) Atomics.notify(throttle, words.share);
 }

@@ -21,13 +21,13 @@ export const backgroundStepMsMax = 250;
 export const backgroundCreditMs = 1;
 /** Interval at which resting jobs follow a change of the load. */
 export const backgroundPollMs = 20;
-/** A task in a thread gets at least this share, because it occupies the thread while it rests. */
-export const threadShareMin = 1 / 8;
+/** A task in a thread rests at most this many times its work, because it occupies the thread. */
+export const threadRestFactorMax = 7;
 /** The load is judged by the current window of this length and the previous one. */
 export const loadWindowMs = 250;
 /** A store is busy from this many calls in those windows, or from this sum of their durations. */
 export const busyCallsMin = 10;
 export const busyCallsMsMin = 100;
-/** Calls are slow while more than `delayedCallsShare` of them take longer than `delayedCallMs`. */
+/** Calls are slow while over `delayedCallsPercent` of them take longer than `delayedCallMs`. */
 export const delayedCallMs = 10;
-export const delayedCallsShare = 0.01;
+export const delayedCallsPercent = 1;

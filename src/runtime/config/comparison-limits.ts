@@ -14,7 +14,7 @@ export const comparisonSaveMs = 10_000;
 /** The daily pass reads no faster, unless it is behind its deadline. */
 export const comparisonBytesPerSecond = 32 * MiB;
 /** Time in which a replica hashes a range at any load: well before its leader stops waiting. */
-export const comparisonDigestMs = 4_000;
+export const comparisonDigestMs = 5_000;
 /** A step ends after this many keys, or bytes of keys and values. */
 export const comparisonStepKeys = 32_768;
 export const comparisonStepBytes = 8 * MiB;

@@ -327,8 +327,7 @@ export class LogThread {
   /** Asks the preparing thread to stop pacing, because the file is needed soon. */
   #hurry(value: 0 | 1): void {
     const { control } = this.#deps;
-    if (Atomics.exchange(control, logWords.hurry, value) === value) return;
-    Atomics.notify(control, logWords.hurry);
+    Atomics.store(control, logWords.hurry, value);
   }
 
   /** One step; false when nothing can be done now. */

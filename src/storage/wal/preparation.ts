@@ -15,7 +15,6 @@ import {
   type FileHandle,
   type FileSystem,
   hasDescriptors,
-  nodeClock,
   nodeFileSystem,
   seededRandom,
   spaceOf,
@@ -65,9 +64,9 @@ export interface PreparationTask {
   readonly preparation: Preparation;
   /** The log's control block: the work stops when the log has ended. */
   readonly control: Int32Array;
-  /** Writes a spare in small pieces with pauses, until the log sets `hurry`. */
+  /** Writes a spare in small pieces. */
   readonly isPaced: boolean;
-  /** Paces compression, until the log sets `hurry`. */
+  /** Paces spares and compression, until the log sets `hurry`. */
   readonly throttle?: ThreadThrottle;
 }
 
@@ -81,9 +80,6 @@ export interface PreparationPool {
 
 /** Piece size; a sync of the log waits behind at most one piece. */
 const pacedStepBytes = 256 * KiB;
-/** The pause after a piece: a multiple of the piece's duration, with a cap. */
-const restShare = 9;
-const restMsMax = 20;
 
 /** Upper bound on the file descriptors that a thread opens at startup. */
 const threadDescriptors = 16;
@@ -108,9 +104,13 @@ export function createPreparationPool(background: BackgroundScheduler): Preparat
   });
   const pool = new PoolShare(preparationThreads, 2);
   const run = (task: PreparationTask): Promise<null> => {
-    const { preparation } = task;
-    if (preparation.kind !== 'history') return pool.run('prepare', task);
-    const pass = background.begin('history', preparation.isOutrun ? { passMs: 0 } : {});
+    const { preparation, isPaced } = task;
+    const { kind } = preparation;
+    if (kind !== 'history' && kind !== 'spare') return pool.run('prepare', task);
+    const mayRest = kind === 'history' ? !preparation.isOutrun : isPaced;
+    const pass = background.begin(kind, {
+      isBlocking: () => !mayRest || isHurried(task) || !isWanted(task),
+    });
     return pass.inThread((throttle) => pool.run('prepare', { ...task, throttle }));
   };
   return {
@@ -166,7 +166,7 @@ export function prepareFile(fileSystem: FileSystem, task: PreparationTask): void
     const stepBytes = isPaced ? pacedStepBytes : undefined;
     const maker = new SegmentPreallocator({ fileSystem, ...preparation, stepBytes });
     try {
-      for (const rest = pacer(task); isWanted(task); rest()) {
+      for (const rest = restsUnlessHurried(task); isWanted(task); rest()) {
         if (maker.step(preparation.number)) return;
       }
     } finally {
@@ -183,15 +183,14 @@ function isWanted({ control }: PreparationTask): boolean {
   return Atomics.load(control, logWords.phase) === logPhases.running;
 }
 
-/** Returns the function that pauses after a piece. */
-function pacer({ control, isPaced }: PreparationTask): () => void {
-  const clock = nodeClock();
-  let beganMs = clock.monotonicMs();
-  return () => {
-    const restMs = isPaced ? restShare * (clock.monotonicMs() - beganMs) : 0;
-    if (restMs > 0) Atomics.wait(control, logWords.hurry, 0, Math.min(restMs, restMsMax));
-    beganMs = clock.monotonicMs();
-  };
+function isHurried({ control }: PreparationTask): boolean {
+  return Atomics.load(control, logWords.hurry) === 1;
+}
+
+/** Returns the function to call after a piece. The scheduler sees `hurry` only at its next poll. */
+function restsUnlessHurried(task: PreparationTask): () => void {
+  const rest = restsOf(task.throttle);
+  return () => (isHurried(task) ? undefined : rest());
 }
 
 function compressHistory(
@@ -200,11 +199,11 @@ function compressHistory(
   task: PreparationTask,
 ): void {
   const { partial, ready } = copyPaths(path);
-  const rest = restsOf(task.throttle);
+  const rest = restsUnlessHurried(task);
   let syncedBytes = 0;
   const write = (source: FileHandle, target: FileHandle): boolean => {
     const isWhole = compressSegment(source, target, loadKernel({ force: kernel }).kernel, (end) => {
-      if (Atomics.load(task.control, logWords.hurry) === 0) rest();
+      rest();
       // A sync of the log waits behind the bytes that this file writes back at once.
       if (!isOutrun && end - syncedBytes >= stepBytes) {
         target.sync();

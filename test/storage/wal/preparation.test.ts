@@ -1,7 +1,9 @@
 /** Files for the log, made elsewhere: whole, or left for another time, or a typed error. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { createThrottle, setThrottle } from '../../../src/runtime/background/thread-throttle.js';
 import { isThemisError, MiB } from '../../../src/runtime/base/index.js';
+import { limits } from '../../../src/runtime/config/index.js';
 import {
   makeBallast,
   type Preparation,
@@ -44,7 +46,7 @@ test('a spare is filled with rests between the pieces, which a log in a hurry en
   const cases = [
     { control: running, isPaced: false, rests: [] },
     { control: running, isPaced: true, rests: ['timed-out'] },
-    { control: hurried, isPaced: true, rests: ['not-equal'] },
+    { control: hurried, isPaced: true, rests: [] },
   ];
   const { wait } = Atomics;
   for (const { control, isPaced, rests } of cases) {
@@ -55,9 +57,15 @@ test('a spare is filled with rests between the pieces, which a log in a hurry en
       return ended;
     };
     const fs = folder();
+    const throttle = createThrottle();
+    setThrottle(throttle, isPaced ? 1 / 2 : 1);
+    // Each piece takes a whole step.
+    let nowMs = 0;
+    performance.now = () => (nowMs += 2 * limits.backgroundStepMs);
     try {
-      prepareFile(fs, { preparation: spare, control, isPaced });
+      prepareFile(fs, { preparation: spare, control, isPaced, throttle });
     } finally {
+      Reflect.deleteProperty(performance, 'now');
       Atomics.wait = wait;
     }
     assert.equal([...seen], rests);

@@ -52,6 +52,8 @@ export class RangeDigests {
       passMs: limits.comparisonDigestMs,
       isBlocking: () => backend.computeQueued() > 0,
     });
+    // A range is short, so the last quarter of its time suffices to catch up.
+    this.#pass.progress = 1;
     this.#expected?.digest.resolve(missed());
     this.query = query;
     this.#expected = { id, digest: new Deferred() };
