@@ -16,12 +16,12 @@ namespace themis::store {
 inline constexpr uint64_t kMergedMemtablesMax = 8;
 
 // The number of tables at which level 0 is compacted; `files` are those of each level. Each such
-// compaction rewrites level 1, so a large state waits for eight. A small state keeps LevelDB's four:
+// compaction rewrites level 1, so a large state waits for eight. A small state keeps four:
 // more would hold a multiple of its size in replaced values.
 double merged_memtables(const std::vector<leveldb::FileMetaData*>* files,
                         const leveldb::Options* options);
 
-// The table of a level above 0 whose compaction rewrites the fewest bytes `below` for each of its own.
+// The table whose compaction rewrites the fewest bytes `below` for each of its own.
 leveldb::FileMetaData* least_overlapping(const std::vector<leveldb::FileMetaData*>& tables,
                                          const std::vector<leveldb::FileMetaData*>& below);
 

@@ -1,7 +1,7 @@
 // Keeps sorted input out of compactions.
 //
 // LevelDB moves a table down without a rewrite if it overlaps no other. But every memtable has the
-// meta record, which sorts last, so every table would overlap the one before. Three rules undo that:
+// meta record, which sorts last, so every table would overlap the one before. Three rules help:
 //
 //   1. A memtable of sorted input becomes two tables: the keys of users, and the reserved keys.
 //   2. A compaction ends a table where sorted input may go on, so that no table spans that gap.

@@ -1,6 +1,6 @@
 // Writes sorted records straight into tables of full size, past LevelDB's log and memtable.
 //
-// A load begins with a flush, so every older version of its keys is in a table. All its entries have
+// A load begins with a flush, so every older version of its keys is in a table. Its entries have
 // one sequence number above those versions. Nothing else may write its keys until it has ended, and
 // a snapshot from its time may see them appear.
 //

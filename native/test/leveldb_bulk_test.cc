@@ -1,4 +1,4 @@
-// What compactions cost, sorted input, loads of tables, and the check of records.
+// The cost of compactions, sorted input, loads of tables, and the check of records.
 #include <random>
 #include <utility>
 
@@ -95,7 +95,9 @@ Cost cost_of(const std::vector<Table>& before, int memtables, int (*number_at)(i
   fixture.open();
   for (int i = 1; i <= keys; i += 1) CHECK(fixture.get(key_of(number_at(i))) == kValue);
   CHECK(fixture.get(kMetaKey) == key_of(keys));
-  for (int level = 1; level < kNumLevels; level += 1) cost.tables += fixture.tables_at(level).size();
+  for (int level = 1; level < kNumLevels; level += 1) {
+    cost.tables += fixture.tables_at(level).size();
+  }
   std::fprintf(stderr, "  written %.2f times, %zu tables\n", cost.written, cost.tables);
   return cost;
 }

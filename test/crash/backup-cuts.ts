@@ -41,16 +41,16 @@ export interface BackupCutsSize {
   readonly fileSystem: FileSystemKind;
   readonly seed: number;
   readonly cuts: number;
+  /** One of so many steps is cut at: a backup and a restore have some dozens. Default: 12. */
+  readonly stepsPerCut?: number;
   readonly progress?: (states: number) => void;
 }
 
 const diskBytes = 300 * MiB;
 const cutMsMax = 2000;
-/** One of so many steps is cut at: a backup and a restore have some dozens. */
-const stepsPerCut = 12;
 
 export async function cutBackups(size: BackupCutsSize): Promise<SweepResult> {
-  const { fileSystem, seed, cuts } = size;
+  const { fileSystem, seed, cuts, stepsPerCut = 12 } = size;
   const folder = temporaryFolder();
   const acknowledgements = join(folder, 'acknowledgements');
   const random = seededRandom(seed).stream('backup cuts');

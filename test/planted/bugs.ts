@@ -1,4 +1,5 @@
 /** The bugs that are planted, each with the test that must catch it. Files are compiled ones. */
+import { copyBugs } from './copy-bugs.js';
 import { placeBugs } from './place-bugs.js';
 import { readBugs } from './read-bugs.js';
 import { repairBugs } from './repair-bugs.js';
@@ -191,6 +192,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     expects: 'records in another order break the chain',
   },
   ...placeBugs,
+  ...copyBugs,
   ...readBugs,
   ...repairBugs,
   {

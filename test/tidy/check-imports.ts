@@ -121,6 +121,7 @@ export function checkDeadFiles(tree: Tree): string[] {
     'test/tools/console/browser.ts',
     'test/sweep.ts',
     'test/planted.ts',
+    'test/crash/copy-steps.ts',
     'test/crash/full-cluster.ts',
     'test/histories.ts',
     'test/store/backup/archive/on-nodes.ts',

@@ -207,6 +207,10 @@ export const stateWriteBufferBytes = shareOfMemory(1 / 128, { least: MiB, most: 
 export const stateReplayBytesMax = 1 * MiB;
 /** Size of one of LevelDB's tables. */
 export const stateFileBytes = 16 * MiB;
+/** Entries that a copy hands to the thread that writes its tables. It holds two such chunks. */
+export const tableChunkBytes = 1 * MiB;
+/** Records that a thread verifies between two looks at a copy's signal and rate. */
+export const recordCheckBytes = 2 * MiB;
 /** Bytes that an iterator of the state fetches in one thread hop. */
 export const stateFetchBytes = 64 * KiB;
 /** A cursor that merges others ends its page with the entry that reaches this size. */

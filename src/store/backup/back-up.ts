@@ -13,12 +13,16 @@ import {
   heldPause,
   holdProcess,
   retrying,
+  spaceOf,
+  stateSpaceOf,
   systemFailure,
   type Timing,
 } from '../../runtime/io/index.js';
+import { type Kernel, loadKernel } from '../../runtime/kernel/index.js';
 import {
   type BlobReference,
   belongsToData,
+  EntryDigest,
   filtered,
   floorAbove,
   versionFloorKey,
@@ -35,8 +39,9 @@ import { givingUp, takeOverFolder } from '../core/index.js';
 import type { SnapshotPin } from '../scans/index.js';
 import { commitsOf, type FeedPosition } from '../watch/index.js';
 import { BackupFolder, checkFolder, workFolderFor } from './backup-folder.js';
+import type { WriteBatch } from './batch-writer.js';
 import { backupName, CopiedValues } from './copied-values.js';
-import { digestOf, EntryDigest, isCopyOf, Mirror } from './mirror.js';
+import { isCopyOf, Mirror, readBack } from './mirror.js';
 import { type BackupOptions, type MirrorProgress, Pace } from './pace.js';
 import {
   abortableSource,
@@ -50,6 +55,7 @@ import {
   sourceOfStore,
   withoutLost,
 } from './restore-source.js';
+import { TableWriter } from './table-writer.js';
 
 /** Result of a backup. `written` and `deleted` count the differences to the earlier one. */
 export interface BackupReport extends MirrorProgress {
@@ -245,13 +251,16 @@ class Copy {
   readonly #folder: string;
   readonly #target: BackupTarget;
   readonly #pace: Pace;
-  readonly #digest = new EntryDigest();
+  readonly #kernel: Kernel;
+  readonly #digest: EntryDigest;
 
   constructor(ports: BackupPorts, folder: string, target: BackupTarget, pace: Pace) {
     this.#ports = ports;
     this.#folder = folder;
     this.#target = target;
     this.#pace = pace;
+    this.#kernel = loadKernel({ force: validateOptions(folder, target.options).kernel }).kernel;
+    this.#digest = new EntryDigest(this.#kernel);
   }
 
   write(whole: RestoreSource, { onLost, isBackup, storeId }: CopyPlan): Promise<MirrorProgress> {
@@ -272,6 +281,9 @@ class Copy {
       const floor = floorAbove(sourceFloor, own, this.#ports.clock.wallMs());
       await writeVersionFloor(target, floor);
       const counts = { entries: 0, bytes: 0, written: 0, deleted: 0 };
+      const writeBatch: WriteBatch = (operations) => target.write(operations);
+      const requireSpace = () => this.#requireSpace();
+      const tables = await target.directTables?.();
       await new Mirror({
         source,
         target,
@@ -280,9 +292,12 @@ class Copy {
         ...this.#pace.in('copy'),
         readsWhole: this.#target.options.replicas !== undefined,
         copy: { copied, digest: this.#digest },
-        writeBatch: (operations) => target.write(operations),
+        writeBatch,
+        tables: tables && new TableWriter({ tables, writeBatch, requireSpace }),
       }).run();
-      if (isBackup) await target.dropHistory?.();
+      // An interrupted call may have written tables, too.
+      const mayLogLackEntries = tables !== undefined || own.record !== undefined;
+      if (isBackup || mayLogLackEntries) await target.dropHistory?.();
       return counts;
     });
   }
@@ -291,9 +306,15 @@ class Copy {
   verify(written: MirrorProgress): Promise<void> {
     return this.#opened(async (target, copied) => {
       const { pace, onProgress } = this.#pace.in('verify');
-      const report = (entries: number, bytes: number) => onProgress({ ...written, entries, bytes });
-      const digest = await digestOf({ target, copied, pace }, report);
-      if (digest !== this.#digest.end()) {
+      const progress = { ...written, entries: 0, bytes: 0 };
+      const digest = new EntryDigest(this.#kernel);
+      await readBack({ target, copied }, digest, ({ entries, bytes }) => {
+        progress.entries += entries;
+        progress.bytes += bytes;
+        onProgress(progress);
+        return pace(bytes);
+      });
+      if (!digest.equals(this.#digest)) {
         const message = 'What was written to the copy is not what is read from it. Check the disk.';
         throw new ThemisError('THEMIS_STATE_CORRUPT', message);
       }
@@ -301,6 +322,13 @@ class Copy {
       await this.#target.beforeFinish?.(target);
       copied.complete((await target.status()).committedIndex);
     });
+  }
+
+  /** Keeps the space that compactions need: the source may be on the same disk. */
+  #requireSpace(): void {
+    const space = spaceOf(this.#ports.fileSystem, this.#folder);
+    if (space === null || space.freeBytes >= stateSpaceOf(space)) return;
+    throw new ThemisError('THEMIS_DISK_FULL', diskIsFull(this.#target.folder));
   }
 
   /** Refuses to replace an earlier backup that a program has opened and written to. */
@@ -353,6 +381,10 @@ async function scrubLarge(store: PublicStore): Promise<void> {
   throw new ThemisError('THEMIS_BLOB_LOST', `Large values cannot be read back: ${errorMessage}`);
 }
 
+function diskIsFull(folder: string): string {
+  return `The disk of ${folder} is full; make room on it.`;
+}
+
 /** Appends advice on how to continue or abandon the copy. */
 function unfinished(error: unknown, fileSystem: FileSystem, folder: string, work: string): unknown {
   if (!isThemisError(error) || error.code === 'THEMIS_FOLDER_INVALID') return error;
@@ -365,7 +397,7 @@ function unfinished(error: unknown, fileSystem: FileSystem, folder: string, work
   const next = `The next call goes on from here; ${givingUp(folder, 'to give up')}.`;
   // The full disk may also be the source's.
   const isFull = error.code === 'THEMIS_DISK_FULL' && isShortOfSpace(fileSystem, work, 2);
-  const message = isFull ? `The disk of ${folder} is full; make room on it.` : error.message;
+  const message = isFull ? diskIsFull(folder) : error.message;
   const cause = error.code === 'THEMIS_ABORTED' ? error.cause : error;
   return new ThemisError(error.code, `${message} ${next}`, cause);
 }

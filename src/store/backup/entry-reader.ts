@@ -1,9 +1,10 @@
 /** Entries of a cursor one by one, read many at a time. */
-import { MiB } from '../../runtime/base/index.js';
+import { harmless, MiB } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { chunksOfKey, lengthOf } from '../../storage/blob/index.js';
 import {
   BlobReference,
+  bytesOfEntry,
   isReserved,
   readBy,
   type StoreCursor,
@@ -18,7 +19,7 @@ export interface PageSize {
   readonly bytes: number;
 }
 
-type PageListener = (entries: readonly BackupEntry[], size: PageSize) => Promise<void>;
+export type PageListener = (entries: readonly BackupEntry[], size: PageSize) => Promise<void>;
 
 /** Target size of one read; the count is estimated from the previous entries. */
 const readBytes = 1 * MiB;
@@ -66,18 +67,39 @@ export class EntryReader {
     this.#ahead = await this.#cursor.nextv(this.#count);
     this.#at = 0;
     if (this.#ahead.length === 0) return;
-    let [entries, bytes, allBytes] = [0, 0, 0];
-    for (const [key, value] of this.#ahead) {
-      const own = key.length + (value instanceof BlobReference ? 0 : value.length);
-      allBytes += own;
-      if (isReserved(key)) continue;
-      entries++;
-      bytes += own;
-    }
-    const fitting = Math.floor((readBytes * this.#ahead.length) / Math.max(1, allBytes));
+    const bytes = this.#ahead.reduce((sum, entry) => sum + bytesOf(entry), 0);
+    const fitting = Math.floor((readBytes * this.#ahead.length) / Math.max(1, bytes));
     this.#count = Math.min(entriesMax, Math.max(1, fitting));
-    await this.#read(this.#ahead, { entries, bytes });
+    await this.#read(this.#ahead, sizeOfPage(this.#ahead));
   }
+}
+
+function bytesOf(entry: BackupEntry): number {
+  return bytesOfEntry(entry as StoreEntry);
+}
+
+export function sizeOfPage(page: readonly BackupEntry[]): PageSize {
+  const size = { entries: 0, bytes: 0 };
+  for (const entry of page) {
+    if (isReserved(entry[0])) continue;
+    size.entries++;
+    size.bytes += bytesOf(entry);
+  }
+  return size;
+}
+
+/** Asks for the next page while the caller works on this one. The caller must not seek. */
+export function prefetching(cursor: StoreCursor): StoreCursor {
+  let next: Promise<StoreEntry[]> | null = null;
+  let settled: Promise<unknown> = Promise.resolve();
+  const nextv = async (count: number): Promise<StoreEntry[]> => {
+    const page = await (next ?? cursor.nextv(count));
+    if (page.length === 0) return page;
+    next = cursor.nextv(count);
+    settled = next.catch(harmless('the next read awaits it'));
+    return page;
+  };
+  return { ...readBy(cursor, nextv), close: () => settled.then(() => cursor.close()) };
 }
 
 /**

@@ -4,16 +4,29 @@
  */
 
 import { createHash } from 'node:crypto';
-import { compareBytes, isBytes, type KeyRange } from '../../runtime/base/index.js';
+import { compareBytes, harmless, isBytes, type KeyRange } from '../../runtime/base/index.js';
 import { chunksOfKey, lengthOf } from '../../storage/blob/index.js';
-import { asInternal, BlobReference, isReserved } from '../../storage/state/index.js';
+import {
+  asInternal,
+  BlobReference,
+  type EntryDigest,
+  isReserved,
+} from '../../storage/state/index.js';
 import type { DataStore } from '../contract/index.js';
 import { StreamSource } from '../writes/index.js';
 import { BatchWriter, type WriteBatch } from './batch-writer.js';
+import { type CheckListeners, checkEntries } from './checked-entries.js';
 import { type CopiedValues, identityOf } from './copied-values.js';
-import { type BackupEntry, EntryReader, type PageSize, wholeValues } from './entry-reader.js';
+import {
+  type BackupEntry,
+  EntryReader,
+  type PageSize,
+  prefetching,
+  wholeValues,
+} from './entry-reader.js';
 import type { MirrorProgress } from './pace.js';
 import { dataOf, dataRange, type RestoreSource, readsWhole, unlessLost } from './restore-source.js';
+import type { TableWriter } from './table-writer.js';
 
 export type MirrorCounts = { -readonly [Name in keyof MirrorProgress]: number };
 
@@ -32,6 +45,8 @@ export interface MirrorOptions {
   readonly onProgress: (progress: MirrorProgress) => void;
   /** With null, the differences are only counted. */
   readonly writeBatch: WriteBatch | null;
+  /** Writes the entries that it takes, in place of `writeBatch`. */
+  readonly tables?: TableWriter | undefined;
   /** The id of the restore, which fences its large writes: see StreamSource. */
   readonly restoreOwner?: string;
 }
@@ -53,19 +68,23 @@ export class Mirror {
 
   /** Writes the differences, and resolves once they are durable. */
   async run(): Promise<void> {
-    const { source, target, range, copy } = this.#options;
+    const { source, target, range, copy, tables } = this.#options;
     const to = new EntryReader(dataOf(target.iterate(asInternal(range))), async () => undefined);
     try {
-      const cursor = dataOf(source.iterate(range));
+      const cursor = prefetching(dataOf(source.iterate(range)));
       const from = new EntryReader(
         this.#options.readsWhole ? wholeValues(cursor, (value) => source.readLarge(value)) : cursor,
         (entries, size) => this.#read(entries, size),
       );
       await this.#merge(from, to).finally(() => from.close());
+    } catch (error) {
+      await tables?.finish().catch(harmless('it only spares the next call some work'));
+      throw error;
     } finally {
       await this.#writer.settle();
       await to.close();
     }
+    await tables?.finish();
     this.#writer.throwFailure();
     copy?.copied.save();
   }
@@ -78,8 +97,8 @@ export class Mirror {
       let room: Promise<void> | null = null;
       if (here !== null && order <= 0) {
         const isSame = order === 0 && there !== null && (await this.#isSame(here, there));
-        if (!isSame) room = this.#put(here);
-      } else if (there !== null) room = this.#delete(there[0]);
+        if (!isSame) room = this.#put(here, order === 0 ? there : null);
+      } else if (there !== null) room = this.#delete(there);
       if (room !== null) await room;
       this.#lastKey = (order <= 0 ? here : there)?.[0] ?? null;
       if (order <= 0) here = from.take() ?? (await from.next());
@@ -91,7 +110,8 @@ export class Mirror {
   async #read(entries: readonly BackupEntry[], size: PageSize): Promise<void> {
     const { copy, counts, onProgress, pace } = this.#options;
     for (const [key, value, expiresMs = 0] of copy === null ? [] : entries) {
-      copy?.digest.add(key, value instanceof BlobReference ? identityOf(value) : value, expiresMs);
+      const bytes = value instanceof BlobReference ? identityOf(value) : value;
+      copy?.digest.add(key, digested(bytes), expiresMs);
     }
     counts.entries += size.entries;
     counts.bytes += size.bytes;
@@ -119,10 +139,15 @@ export class Mirror {
     return stored !== null && stored === (await hashOf(this.#counted(source.readLarge(here))));
   }
 
-  #put([key, value, expiresMs]: BackupEntry): Promise<void> | null {
+  #put(entry: BackupEntry, replaced: BackupEntry | null): Promise<void> | null {
+    const [key, value, expiresMs] = entry;
+    const { tables } = this.#options;
     if (!isReserved(key)) this.#options.counts.written++;
     if (this.#options.writeBatch === null) return null;
     if (value instanceof BlobReference) return this.#putLarge(key, value, expiresMs);
+    if (tables?.takes(entry) && (replaced === null || tables.takes(replaced))) {
+      return tables.put(key, value, expiresMs);
+    }
     return this.#writer.add({ type: 'put', key, value, expiresMs });
   }
 
@@ -146,9 +171,11 @@ export class Mirror {
     }
   }
 
-  #delete(key: Uint8Array): Promise<void> | null {
+  #delete(entry: BackupEntry): Promise<void> | null {
+    const [key] = entry;
+    const { tables } = this.#options;
     if (!isReserved(key)) this.#options.counts.deleted++;
-    return this.#writer.add({ type: 'del', key });
+    return tables?.takes(entry) ? tables.delete(key) : this.#writer.add({ type: 'del', key });
   }
 }
 
@@ -169,41 +196,32 @@ async function hashOf(chunks: AsyncIterable<Buffer>): Promise<string> {
   return hash.digest('hex');
 }
 
-/** Reads a copy back; the digest equals that of the mirror if every byte is right. */
-export async function digestOf(
-  { target, copied, pace }: Pick<MirrorOptions, 'target' | 'pace'> & { copied: CopiedValues },
-  onProgress: (entries: number, bytes: number) => void,
-): Promise<string> {
-  const digest = new EntryDigest();
-  let [entries, bytes] = [0, 0];
-  const reader = new EntryReader(dataOf(target.iterate(dataRange)), async (read, size) => {
-    for (const [key, value, expiresMs = 0] of read) {
-      const isLarge = value instanceof BlobReference;
-      const bytes = isLarge ? (copied.sourceOf(value) ?? (await target.whole(value))) : value;
-      digest.add(key, bytes, expiresMs);
-    }
-    entries += size.entries;
-    bytes += size.bytes;
-    onProgress(entries, bytes);
-    await pace(size.bytes);
-  });
-  await reader.readAll();
-  return digest.end();
+/** A large value counts in a digest by the identity of its original. */
+function digested(value: Uint8Array | string): Uint8Array {
+  return typeof value === 'string' ? Buffer.from(value) : value;
 }
 
-export class EntryDigest {
-  readonly #hash = createHash('sha256');
-  readonly #lengths = Buffer.alloc(16);
-
-  /** For a large value, `value` is its identity as a string. `expiresMs` is 0 without a TTL. */
-  add(key: Uint8Array, value: Uint8Array | string, expiresMs: number): void {
-    this.#lengths.writeUInt32LE(key.length, 0);
-    this.#lengths.writeInt32LE(typeof value === 'string' ? -1 : value.length, 4);
-    this.#lengths.writeDoubleLE(expiresMs, 8);
-    this.#hash.update(this.#lengths).update(key).update(value);
-  }
-
-  end(): string {
-    return this.#hash.digest('hex');
-  }
+/** Reads a copy back; `digest` then equals that of the mirror if every byte is right. */
+export async function readBack(
+  { target, copied }: { readonly target: DataStore; readonly copied: CopiedValues },
+  digest: EntryDigest,
+  onRead: (size: PageSize) => Promise<void>,
+): Promise<void> {
+  const tables = await target.directTables?.();
+  const iterate = (range: KeyRange) => dataOf(target.iterate(range));
+  const listeners: CheckListeners = {
+    onChecked: (checked) => {
+      digest.addPart(checked.entries, checked.digest);
+      return onRead(checked);
+    },
+    onPage: async (entries, size) => {
+      for (const [key, value, expiresMs = 0] of entries) {
+        const isLarge = value instanceof BlobReference;
+        const bytes = isLarge ? (copied.sourceOf(value) ?? (await target.whole(value))) : value;
+        digest.add(key, digested(bytes), expiresMs);
+      }
+      await onRead(size);
+    },
+  };
+  await checkEntries({ tables, range: dataRange, iterate, nowMs: 0 }, listeners);
 }

@@ -7,6 +7,7 @@ import {
   asInternal,
   BlobReference,
   belongsToData,
+  type CheckedRecords,
   filtered,
   isReserved,
   readBy,
@@ -17,8 +18,9 @@ import {
   versionFloorKey,
 } from '../../storage/state/index.js';
 import type { DataStore, PublicStore } from '../contract/index.js';
+import { checkEntries } from './checked-entries.js';
 import { identityOf } from './copied-values.js';
-import { EntryReader } from './entry-reader.js';
+import { EntryReader, type PageListener } from './entry-reader.js';
 import { type BackupOptions, type MirrorProgress, Pace } from './pace.js';
 
 /** The entries of one point in time. They can be read several times. */
@@ -30,6 +32,8 @@ export interface RestoreSource {
   /** In ascending order, reserved keys included. */
   iterate(range: KeyRange): StoreCursor;
   readLarge(reference: BlobReference): AsyncIterable<Buffer>;
+  /** Present where the tables of one store have exactly the entries of `iterate`. */
+  readonly directTables?: PublicStore['directTables'];
   /** Throws THEMIS_BLOB_LOST, naming the keys, if the source lacks large values in the range. */
   requireWhole?(range: KeyRange): Promise<void>;
   /** The record under `versionFloorKey`. */
@@ -43,6 +47,7 @@ export type CopiedStore = Pick<
   | 'iterate'
   | 'background'
   | 'blobs'
+  | 'directTables'
   | 'pins'
   | 'acquireSnapshot'
   | 'acquireForBackup'
@@ -72,6 +77,7 @@ export function sourceOfStore(
     location,
     iterate: (range) => store.iterate(asInternal(range), snapshot),
     readLarge: (reference) => store.blobs.readStream(reference, {}),
+    directTables: snapshot === undefined ? store.directTables?.bind(store) : undefined,
     floorRecord: () => store.get(versionFloorKey, snapshot),
   };
 }
@@ -107,7 +113,8 @@ export function dataOf(cursor: StoreCursor): StoreCursor {
 
 export function withoutExpired(source: RestoreSource, nowMs: number): RestoreSource {
   const isAlive = ([, , expiresMs]: StoreEntry) => expiresMs === undefined || expiresMs > nowMs;
-  return { ...source, iterate: (range) => filtered(source.iterate(range), isAlive) };
+  const iterate = (range: KeyRange) => filtered(source.iterate(range), isAlive);
+  return { ...source, iterate, directTables: undefined };
 }
 
 /** Leaves out the large values that cannot be read and have no copy yet, and reports each once. */
@@ -191,7 +198,12 @@ export async function checkSource(
     onProgress(progress);
     await take(bytes);
   };
-  const reader = new EntryReader(dataOf(source.iterate(range)), async (entries, size) => {
+  const onChecked = (checked: CheckedRecords): Promise<void> => {
+    progress.entries += checked.entries;
+    expired += checked.expired;
+    return count(checked.bytes);
+  };
+  const onPage: PageListener = async (entries, size) => {
     progress.entries += size.entries;
     for (const entry of entries) if (hasExpired(entry, nowMs)) expired++;
     await count(size.bytes);
@@ -202,8 +214,10 @@ export async function checkSource(
       const chunks = chunksOfKey(key, source.readLarge(value));
       for await (const chunk of chunks) await count(chunk.length);
     });
-  });
-  await reader.readAll();
+  };
+  const tables = range === dataRange ? await source.directTables?.() : undefined;
+  const iterate = (rest: KeyRange) => dataOf(source.iterate(rest));
+  await checkEntries({ tables, range, iterate, nowMs }, { onChecked, onPage });
   return { entries: progress.entries, bytes: progress.bytes, expired };
 }
 

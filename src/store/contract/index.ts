@@ -48,6 +48,7 @@ export type {
 } from './node-report.js';
 export {
   type DataStore,
+  type DirectTables,
   dropHistoryOf,
   type EncodedValue,
   type NearGet,

@@ -25,6 +25,10 @@ export function unchangingStore(store: PublicStore): PublicStore {
     takeSnapshot: refuse,
     dropHistory: refuse,
     compareReplicas: refuse,
+    directTables: async () => {
+      const tables = await store.directTables?.();
+      return tables && { ...tables, load: refuse };
+    },
     transactions: {
       run: (work, budget) => {
         const commit = (attempt: Attempt) => work.commit(unchangingAttempt(attempt));

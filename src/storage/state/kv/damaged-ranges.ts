@@ -133,7 +133,9 @@ export function guardedStore(
     getMany,
     checkHistory: (key) => void checked(key, undefined),
     get tables() {
-      return store.tables;
+      const { tables } = store;
+      if (tables === undefined || ranges.length === 0) return tables;
+      return { ...tables, checkRecords: () => Promise.reject(refusal(ranges)) };
     },
     iterate: (range) => iterateUpToDamage(store, range, ranges, refusal),
     snapshot: () => {

@@ -27,6 +27,19 @@ export class PackedEntries implements KeyValueBatch {
     return this.#memory.subarray(0, this.#length);
   }
 
+  get length(): number {
+    return this.#length;
+  }
+
+  /** Puts a value of two parts. */
+  putJoined(key: Uint8Array, head: Uint8Array, rest: Uint8Array): void {
+    this.#append(key, head, head.length + rest.length);
+    const end = this.#length + rest.length;
+    if (end > this.#memory.length) this.#grow(end);
+    this.#memory.set(rest, this.#length);
+    this.#length = end;
+  }
+
   put(key: Uint8Array, value: Uint8Array): void {
     this.#append(key, value, value.length);
   }

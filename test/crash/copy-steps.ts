@@ -1,0 +1,14 @@
+/** Cuts the power of an ext4 at each step of a first backup and of its restore. Part of `disks`. */
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { cutBackups } from './backup-cuts.js';
+
+const cuts = 40;
+
+test('a power cut at each step leaves a copy whole or unfinished', async () => {
+  const { outcomes } = await cutBackups({ fileSystem: 'ext4', seed: 1, cuts, stepsPerCut: 1 });
+  console.log(outcomes);
+  assert.ok('cut during a restore on ext4: whole' in outcomes);
+});
+
+test.run();
