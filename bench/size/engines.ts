@@ -21,6 +21,8 @@ export interface RecordStore {
   /** Resolves when the puts are synced. */
   batch(puts: RecordPut[]): Promise<unknown>;
   get(key: string): Promise<JsonRecord | undefined>;
+  /** Only Themis keeps a history. */
+  contents?(): Promise<{ readonly historyBytes: number }>;
   close(): Promise<void>;
 }
 

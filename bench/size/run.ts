@@ -1,7 +1,7 @@
 /** The steps of the suite `size`. Each runs in a new process (child.ts). */
 import { performance } from 'node:perf_hooks';
 import { setTimeout } from 'node:timers/promises';
-import { processIo, type Sample, Span, sampleOfTimes } from '../harness/index.js';
+import { diskBytes, processIo, type Sample, Span, sampleOfTimes } from '../harness/index.js';
 import { Shuffle, stringKey } from '../kv/index.js';
 import { type EngineName, importEngine, type RecordPut } from './engines.js';
 import { checkRecord, makeRecord, type RecordSet, recordBytes } from './records.js';
@@ -21,6 +21,7 @@ export interface Acknowledged {
 export type SizeStep = { readonly store: SizedStore } & (
   | { readonly kind: 'write'; readonly firstVersion: number; readonly passes: number }
   | { readonly kind: 'open'; readonly expected: Acknowledged }
+  | { readonly kind: 'rest'; readonly ms: number }
   | { readonly kind: 'keep writing'; readonly version: number }
 );
 
@@ -86,6 +87,18 @@ export async function openAndClose(store: SizedStore, expected: Acknowledged): P
   const { db, opened } = await timedOpen(store, expected);
   await db.close();
   return opened;
+}
+
+/** The disk space of an open store after `ms` without a call, for each byte of its data. */
+export async function openAndRest(store: SizedStore, ms: number): Promise<Record<string, number>> {
+  const open = await importEngine(store.engine);
+  const db = await open(store.folder);
+  await setTimeout(ms);
+  const dataBytes = store.records * recordBytes;
+  const restPerByte = diskBytes(store.folder) / dataBytes;
+  const historyBytes = (await db.contents?.())?.historyBytes ?? 0;
+  await db.close();
+  return { restPerByte, historyPerByte: historyBytes / dataBytes };
 }
 
 /** Resolves while the writes go on, for the parent to kill this process. */

@@ -31,6 +31,10 @@ export interface SizeSuiteOptions extends StoreOptions {
   readonly overwrites: number;
 }
 
+/** A loaded store rests two minutes for each gigabyte, and no longer than that. */
+const restMsMax = 120_000;
+const restMsPerRecord = restMsMax / 1e6;
+
 type Phase = Awaited<ReturnType<typeof writeStore>>;
 
 export async function runSizeSuite(options: SizeSuiteOptions): Promise<SuiteResult> {
@@ -41,7 +45,10 @@ export async function runSizeSuite(options: SizeSuiteOptions): Promise<SuiteResu
   for (const store of stores) {
     result.versions[store.engine] = engineVersion(store.engine);
     const finish = async (workload: string, phase: Phase | null): Promise<void> => {
-      const row = phaseRow(workload, store, phase, await measureOpens(store, progress));
+      const diskPerByte = diskBytes(store.folder) / (store.records * recordBytes);
+      const rested = workload === 'load' ? await measureRest(store, progress) : {};
+      const amounts = { diskPerByte, ...rested, ...(await measureOpens(store, progress)) };
+      const row = phaseRow(workload, store, phase, amounts);
       // A later engine may fail, or be interrupted.
       progress(phaseLine(row));
       result.rows.push(row);
@@ -59,9 +66,14 @@ export async function runSizeSuite(options: SizeSuiteOptions): Promise<SuiteResu
   return result;
 }
 
+function measureRest(store: SizedStore, progress: (line: string) => void) {
+  const ms = Math.min(restMsMax, store.records * restMsPerRecord);
+  const step = { kind: 'rest', store, ms } as const;
+  return startProcess(store, progress).ask<Record<string, number>>(step, true);
+}
+
 /** An open after a close, then one after a kill. The store is closed afterwards. */
 async function measureOpens(store: SizedStore, progress: (line: string) => void) {
-  const endBytes = diskBytes(store.folder);
   const writer = startProcess(store, progress);
   const version = freshVersion();
   const { opened, last } = await writer
@@ -70,7 +82,6 @@ async function measureOpens(store: SizedStore, progress: (line: string) => void)
   const step = { kind: 'open', store, expected: last } as const;
   const killed = await startProcess(store, progress).ask<Opened>(step, true);
   return {
-    diskPerByte: endBytes / (store.records * recordBytes),
     openMs: opened.openMs,
     openMB: opened.readBytes / 1e6,
     killedOpenMs: killed.openMs,
