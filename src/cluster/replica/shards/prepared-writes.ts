@@ -18,6 +18,7 @@ import {
   operationHeaderBytes,
   operationKey,
   operationValue,
+  operationValueBytes,
   type RecordReference,
   recordIn,
   referencesIn,
@@ -70,6 +71,8 @@ export class PreparedWrites {
     for (let at = from; at < command.length; at = nextOperation(command, at)) {
       // Nearly every key is decided by its first byte.
       if (command[at + operationHeaderBytes] !== 0xff) continue;
+      const isShort = operationValueBytes(command, at) < limits.referencedBytesMin;
+      if (isShort && this.#proposed.size === 0) continue;
       const name = nameOf(operationKey(command, at));
       if (!isRecordName(name)) continue;
       const record = this.#proposed.get(name);

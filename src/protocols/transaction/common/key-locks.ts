@@ -35,7 +35,8 @@ export interface Lock {
   /** In ascending order, without overlap. */
   readonly spans: readonly KeySpan[];
   readonly readNames: ReadonlySet<string>;
-  readonly waiting: (() => void)[];
+  /** Null until the first waiter: a restart may restore 100,000 locks. */
+  waiting: (() => void)[] | null;
   /** How much longer than usual the transaction may hold the lock. */
   readonly graceMs: number;
   /** The result of `expectStalls`, for a long transaction. */
@@ -112,7 +113,7 @@ export class KeyLocks {
     const isLong = graceMs > 0 || writes.length + readNames.size >= limits.longWriteOperations;
     const endStalls = (isLong && this.expectStalls?.(graceMs)) || null;
     const index = this.#locks.length;
-    const lock: Lock = { index, writes, readNames, spans, waiting: [], graceMs, endStalls };
+    const lock: Lock = { index, writes, readNames, spans, waiting: null, graceMs, endStalls };
     this.#locks.push(lock);
     for (const name of writes) this.#writers.set(name, lock);
     for (const name of lock.readNames) this.#readers.set(name, (this.#readers.get(name) ?? 0) + 1);
@@ -137,11 +138,11 @@ export class KeyLocks {
       if (others === 0) this.#readers.delete(name);
       else this.#readers.set(name, others);
     }
-    this.#ranges.delete(lock);
+    if (lock.spans.length > 0) this.#ranges.delete(lock);
     const locked = this.#writers.size + this.#readers.size + this.#ranges.size;
     assert(this.#locks.length > 0 || locked === 0, 'no key stays locked without a transaction');
     lock.endStalls?.();
-    for (const resolve of lock.waiting) resolve();
+    if (lock.waiting !== null) for (const resolve of lock.waiting) resolve();
     this.released();
   }
 
@@ -163,7 +164,7 @@ export class KeyLocks {
     this.#ranges.clear();
     this.#ending.clear();
     this.#claims.clear();
-    for (const { waiting } of locks) for (const resolve of waiting) resolve();
+    for (const { waiting } of locks) for (const resolve of waiting ?? []) resolve();
   }
 
   /** False while a write of the key has to wait. */
@@ -235,7 +236,7 @@ export class KeyLocks {
 
   /** How many reads and transactions wait for a transaction. */
   waitingFor(lock: Lock): number {
-    return lock.index < 0 ? 0 : lock.waiting.length;
+    return lock.index < 0 ? 0 : (lock.waiting?.length ?? 0);
   }
 
   /** Index up to which the log has to be committed before the keys can be read; 0 for any. */
@@ -251,8 +252,10 @@ export class KeyLocks {
     if (lock !== undefined) locks.add(lock);
   }
 
-  async #waitFor(locks: Iterable<Lock | Claim>): Promise<void> {
-    const all = Array.from(locks, ({ waiting }) => {
+  async #waitFor(locks: Iterable<Pick<Lock, 'waiting'>>): Promise<void> {
+    const all = Array.from(locks, (lock) => {
+      lock.waiting ??= [];
+      const { waiting } = lock;
       return new Promise<void>((resolve) => waiting.push(resolve));
     });
     this.blocked(1);

@@ -15,7 +15,7 @@ const sublevelInBraces = /^[^{]*!\{[^}]+\}(?=!)/;
 
 /** The first key after the ordered sublevel that has this key; null for other keys. */
 export function orderKeyOf(name: string): string | null {
-  const prefix = name.includes('{') ? sublevelInBraces.exec(name) : null;
+  const prefix = name.includes('!{') ? sublevelInBraces.exec(name) : null;
   return prefix === null ? null : `${prefix[0]}"`;
 }
 

@@ -96,7 +96,13 @@ const receiptSuffix = '/receipt';
 
 /** Transaction names are ASCII. */
 export function recordKey(transaction: string): Uint8Array {
-  return Buffer.from(keyStart + transaction, 'latin1');
+  // For a key this short, a loop beats the native calls of `Buffer.from`.
+  const key = Buffer.allocUnsafe(keyStart.length + transaction.length);
+  for (let at = 0; at < keyStart.length; at++) key[at] = keyStart.charCodeAt(at);
+  for (let at = 0; at < transaction.length; at++) {
+    key[keyStart.length + at] = transaction.charCodeAt(at);
+  }
+  return key;
 }
 
 /** A key that never exists. A remote commit deletes it, so that home's log shows the outcome. */

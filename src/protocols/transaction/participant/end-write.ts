@@ -19,7 +19,6 @@ import {
 } from './part-state.js';
 
 export interface EndWrite {
-  readonly transaction: string;
   readonly part: Part;
   readonly isCommitted: boolean;
   /** The part's operations when this write was planned; a change shows that the plan is stale. */
@@ -30,21 +29,16 @@ export interface EndWrite {
 }
 
 /** Plans the final write of a part; null if that write was already proposed. */
-export function endWriteOf(
-  transaction: string,
-  part: Part,
-  state: LoggedState,
-  isCommitted: boolean,
-): EndWrite | null {
+export function endWriteOf(part: Part, state: LoggedState, isCommitted: boolean): EndWrite | null {
   const { operations } = part;
   const isEnded = state.kind === 'committed' || state.kind === 'written';
   if (isEnded && operations.length === 0) return null;
   const ended = stateAfter(state, isCommitted);
-  const key = recordKey(transaction);
+  const key = recordKey(part.transaction);
   const record: CommandOperation =
     ended === null ? { type: 'del', key } : { type: 'put', key, value: recordOf(ended) };
   const command = isCommitted ? [...operations, record] : [record];
-  return { transaction, part, isCommitted, operations, ended, command };
+  return { part, isCommitted, operations, ended, command };
 }
 
 /** Caches the last encoded record: parts that finish together often share their state. */
@@ -60,8 +54,7 @@ function recordOf(ended: EndedState): Uint8Array {
 }
 
 export interface EndWriterDeps {
-  readonly parts: ReadonlyMap<string, Part>;
-  readonly drop: (transaction: string) => void;
+  readonly drop: (part: Part) => void;
   /** Called when a part's final write has failed, so that the next sweep retries it. */
   readonly failed: (part: Part) => void;
   /** Returns a value whose identity changes with each leadership term. */
@@ -145,11 +138,11 @@ export class EndWriter {
     }
   }
 
-  #isOpen({ transaction, part, operations }: EndWrite): boolean {
-    return this.#deps.parts.get(transaction) === part && part.operations === operations;
+  #isOpen({ part, operations }: EndWrite): boolean {
+    return !part.isDropped && part.operations === operations;
   }
 
-  #advance({ transaction, part, ended, isCommitted }: EndWrite): void {
+  #advance({ part, ended, isCommitted }: EndWrite): void {
     if (part.state.kind === 'staged') {
       const meter = stagingMeter(this.#deps.meter, part);
       const nowMs = this.#deps.nowMs();
@@ -158,7 +151,7 @@ export class EndWriter {
       if (isStagedAtHome(part.state)) meter.ended(isCommitted, (nowMs - part.sinceMs) / 1000);
       part.sinceMs = nowMs;
     }
-    if (ended === null) this.#deps.drop(transaction);
+    if (ended === null) this.#deps.drop(part);
     else part.state = ended;
     part.operations = [];
     part.isCommitted = isCommitted;

@@ -7,18 +7,17 @@
  * - A part is queued at most once, which its `isQueued` marks.
  */
 import { assert, isThemisError } from '../../../runtime/base/index.js';
-import type { Part } from './part-state.js';
+import type { Part, PartState } from './part-state.js';
 
 /** Transactions in one state that need the same shards for their next step. */
 interface OrphanLane {
-  readonly batches: string[][];
+  readonly batches: Part[][];
   isRunning: boolean;
 }
 
 export interface OrphanQueueDeps {
-  readonly partOf: (transaction: string) => Part | undefined;
-  /** Runs the next recovery step for transactions that are all in the same state as `part`. */
-  readonly end: (transactions: readonly string[], part: Part) => Promise<void>;
+  /** Runs the next recovery step for parts that are all in the same state as `first`. */
+  readonly end: (parts: readonly Part[], first: Part) => Promise<void>;
 }
 
 /** Maximum transactions in a batch. */
@@ -33,15 +32,18 @@ export class OrphanQueue {
     this.#deps = deps;
   }
 
-  add(transaction: string, part: Part): void {
+  add(part: Part): void {
     if (part.isQueued) return;
     part.isQueued = true;
     const key = laneKeyOf(part);
-    const lane: OrphanLane = this.#lanes.get(key) ?? { batches: [], isRunning: false };
-    this.#lanes.set(key, lane);
+    let lane = this.#lanes.get(key);
+    if (lane === undefined) {
+      lane = { batches: [], isRunning: false };
+      this.#lanes.set(key, lane);
+    }
     const last = lane.batches.at(-1);
-    if (last === undefined || last.length === batchSizeMax) lane.batches.push([transaction]);
-    else last.push(transaction);
+    if (last === undefined || last.length === batchSizeMax) lane.batches.push([part]);
+    else last.push(part);
     if (!lane.isRunning) void this.#run(key, lane);
   }
 
@@ -71,12 +73,11 @@ export class OrphanQueue {
         batches.push(batch);
         break;
       }
-      for (const transaction of batch) {
-        const part = this.#deps.partOf(transaction);
-        if (part === undefined) continue;
+      for (const part of batch) {
+        if (part.isDropped) continue;
         part.isQueued = false;
         // Requeue a part that has more steps. A part that has not advanced waits for a sweep.
-        if (laneKeyOf(part) !== key) this.add(transaction, part);
+        if (laneKeyOf(part) !== key) this.add(part);
       }
     }
     lane.isRunning = false;
@@ -84,14 +85,9 @@ export class OrphanQueue {
   }
 
   /** False when a shard did not answer. */
-  async #end(key: string, transactions: readonly string[]): Promise<boolean> {
-    let first: Part | undefined;
-    const same = transactions.filter((transaction) => {
-      const part = this.#deps.partOf(transaction);
-      if (part === undefined || laneKeyOf(part) !== key) return false;
-      first ??= part;
-      return true;
-    });
+  async #end(key: string, parts: readonly Part[]): Promise<boolean> {
+    const same = parts.filter((part) => !part.isDropped && laneKeyOf(part) === key);
+    const [first] = same;
     if (first === undefined) return true;
     try {
       await this.#deps.end(same, first);
@@ -103,10 +99,22 @@ export class OrphanQueue {
   }
 }
 
+/** Restored parts share a few states, whose keys are built once. */
+const stateKeys = new WeakMap<PartState, string>();
+
 /** Equal for parts in one state whose next step needs the same shards. */
 function laneKeyOf({ state, operations }: Part): string {
   // The home shard applies its own writes and releases its locks without other shards.
   if (state.kind === 'committed' && operations.length > 0) return 'writing';
+  let key = stateKeys.get(state);
+  if (key === undefined) {
+    key = stateKeyOf(state);
+    stateKeys.set(state, key);
+  }
+  return key;
+}
+
+function stateKeyOf(state: PartState): string {
   if ('others' in state && state.others.length > 0) return `${state.kind} with ${state.others}`;
   return 'home' in state ? `${state.kind} at ${state.home}` : state.kind;
 }

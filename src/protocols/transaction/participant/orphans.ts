@@ -4,7 +4,7 @@
  */
 import { holdAt, must, probe } from '../../../runtime/base/index.js';
 import { OrphanQueue } from './orphan-queue.js';
-import { isStagedAtHome, type Part, type PartEnd } from './part-state.js';
+import { isStagedAtHome, type Part, type PartEnd, type PartOutcome } from './part-state.js';
 import type { TransactionPeer } from './shard-commits.js';
 
 export interface OrphansDeps {
@@ -14,7 +14,8 @@ export interface OrphansDeps {
   /** Aborts a part that is only locked: the transaction never commits. */
   readonly abort: (transaction: string) => void;
   readonly finishAll: (ends: readonly PartEnd[]) => Promise<void>;
-  readonly forget: (transaction: string) => void;
+  readonly finishParts: (outcomes: readonly PartOutcome[]) => Promise<void>;
+  readonly forget: (part: Part) => void;
   /** Resolves if this replica has remained leader. */
   readonly confirm: () => Promise<void>;
 }
@@ -26,17 +27,14 @@ export class Orphans {
 
   constructor(deps: OrphansDeps) {
     this.#deps = deps;
-    this.queue = new OrphanQueue({
-      partOf: deps.partOf,
-      end: (transactions, part) => this.#advanceAll(transactions, part),
-    });
+    this.queue = new OrphanQueue({ end: (parts, first) => this.#advanceAll(parts, first) });
   }
 
   /** Runs recovery steps for one transaction until its part is gone or stops changing. */
   async endNow(transaction: string): Promise<void> {
     for (let part = this.#deps.partOf(transaction); part !== undefined; ) {
       const { state, operations } = part;
-      await this.#advanceAll([transaction], part);
+      await this.#advanceAll([part], part);
       const next = this.#deps.partOf(transaction);
       part = next?.state === state && next.operations === operations ? undefined : next;
     }
@@ -103,39 +101,36 @@ export class Orphans {
     await this.#deps.finishAll(ends);
   }
 
-  /** Runs the next recovery step for transactions that are all in the same state as this part. */
-  async #advanceAll(transactions: readonly string[], { state, operations }: Part): Promise<void> {
+  /** Runs the next recovery step for parts that are all in the same state as the given one. */
+  async #advanceAll(parts: readonly Part[], { state, operations }: Part): Promise<void> {
     const reach = this.#deps.reach();
     if (reach === null || state.kind === 'deciding') return;
+    const transactions = parts.map(({ transaction }) => transaction);
     if (state.kind === 'locked') {
       for (const transaction of transactions) this.#deps.abort(transaction);
       return;
     }
     if (isStagedAtHome(state)) return this.#decideStaged(transactions);
     if (state.kind === 'committed') {
-      const ends = transactions.map((transaction) => ({ transaction, isCommitted: true }));
-      for (const transaction of transactions) {
-        const part = this.#deps.partOf(transaction);
-        if (part !== undefined) part.isOrphan = true;
-      }
-      await this.#deps.finishAll(ends);
+      for (const part of parts) part.isOrphan = true;
+      await this.#deps.finishParts(parts.map((part) => ({ part, isCommitted: true })));
       if (operations.length > 0) return;
       const held = holdAt('commit: recovery');
       if (held !== null) await held;
       probe('home finished an abandoned commit');
+      const ends = transactions.map((transaction) => ({ transaction, isCommitted: true }));
       await Promise.all(state.others.map((shard) => reach(shard).finishAll(ends)));
     } else {
       const held = holdAt('commit: recovery');
       if (held !== null) await held;
       probe('home asked for an outcome');
       const answers = await reach(state.home).areCommitted(transactions);
-      const ends = transactions.map((transaction, at) => {
-        return { transaction, isCommitted: must(answers[at], 'each has an answer') };
+      const outcomes = parts.map((part, at) => {
+        return { part, isCommitted: must(answers[at], 'each has an answer') };
       });
-      if (state.kind !== 'written') return this.#deps.finishAll(ends);
+      if (state.kind !== 'written') return this.#deps.finishParts(outcomes);
     }
     // No shard will ask about these transactions again.
-    if (reach === this.#deps.reach())
-      for (const transaction of transactions) this.#deps.forget(transaction);
+    if (reach === this.#deps.reach()) for (const part of parts) this.#deps.forget(part);
   }
 }

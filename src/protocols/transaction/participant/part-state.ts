@@ -24,6 +24,7 @@ export type LoggedState = Exclude<PartState, { kind: 'locked' | 'deciding' }>;
 export type StagingProtocol = 'two-phase' | 'percolator';
 
 export interface Part {
+  readonly transaction: string;
   readonly number: number;
   readonly begunMs: number;
   readonly lock: Lock;
@@ -36,6 +37,8 @@ export interface Part {
   isOrphan: boolean;
   /** The part is in the queue of orphan recovery. */
   isQueued: boolean;
+  /** The participant no longer has the part. A lookup among 100,000 would cost far more. */
+  isDropped: boolean;
   /** The part's age, counted in sweeps; below zero during the grace of a long commit. */
   sweeps: number;
   /** Monotonic time of the lock, or of the commit once that is logged; for metrics. */
@@ -47,6 +50,12 @@ export interface Part {
 /** The outcome that a shard must apply to its part. */
 export interface PartEnd {
   readonly transaction: string;
+  readonly isCommitted: boolean;
+}
+
+/** The same at that shard. `part` is undefined if the shard has none. */
+export interface PartOutcome {
+  readonly part: Part | undefined;
   readonly isCommitted: boolean;
 }
 

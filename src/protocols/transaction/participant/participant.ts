@@ -46,6 +46,7 @@ import { Orphans } from './orphans.js';
 import {
   type Part,
   type PartEnd,
+  type PartOutcome,
   type PartState,
   RestoredStates,
   type StagingProtocol,
@@ -108,9 +109,8 @@ export class Participant implements TransactionPeer, PartsOfShard {
     this.#writes = new TickWrites(deps);
     this.#ends = new EndWriter({
       ...deps,
-      parts: this.#parts,
       writes: this.#writes,
-      drop: (transaction) => this.#drop(transaction),
+      drop: (part) => this.#dropPart(part),
       failed: (part) => {
         part.sweeps = sweepsMax;
       },
@@ -123,7 +123,8 @@ export class Participant implements TransactionPeer, PartsOfShard {
       reach: () => this.#reach,
       abort: (transaction) => this.#abort(transaction, 'abandoned'),
       finishAll: (ends) => this.finishAll(ends),
-      forget: (transaction) => this.forget(transaction),
+      finishParts: (outcomes) => this.#finishParts(outcomes),
+      forget: (part) => this.#forget(part),
       confirm: () => this.#confirm(),
     });
     this.#voting = new VotingParts({
@@ -173,7 +174,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
     this.#reach = (shard) => reach(shard);
     this.#restored.clear();
     this.#voting.start();
-    for (const [transaction, part] of this.#parts) this.#orphans.queue.add(transaction, part);
+    for (const part of this.#parts.values()) this.#orphans.queue.add(part);
     if (this.open > 0) this.#keepSweeping();
   }
 
@@ -183,6 +184,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
     const { meter } = this.#deps;
     meter.active(-this.#parts.size);
     for (const part of this.#parts.values()) {
+      part.isDropped = true;
       if (part.state.kind === 'staged') stagingMeter(meter, part).intents(-part.operations.length);
     }
     this.#parts.clear();
@@ -322,21 +324,33 @@ export class Participant implements TransactionPeer, PartsOfShard {
    * proposed in this tick if the log has room.
    */
   finish(transaction: string, isCommitted: boolean): Promise<void> {
-    const end = this.#planEnd(transaction, isCommitted);
+    const end = this.#planEnd(this.#parts.get(transaction), isCommitted);
     if (end === 'ended') return this.#confirm();
     return end === 'unlogged' ? done : this.#ends.write(end);
   }
 
-  async finishAll(ends: readonly PartEnd[]): Promise<void> {
-    const planned = new Map<string, EndWrite>();
-    let hasEnded = false;
+  finishAll(ends: readonly PartEnd[]): Promise<void> {
+    const named = new Set<Part>();
+    const outcomes: PartOutcome[] = [];
     for (const { transaction, isCommitted } of ends) {
-      if (planned.has(transaction)) continue;
-      const end = this.#planEnd(transaction, isCommitted);
-      if (end === 'ended') hasEnded = true;
-      else if (end !== 'unlogged') planned.set(transaction, end);
+      const part = this.#parts.get(transaction);
+      if (part !== undefined && named.has(part)) continue;
+      if (part !== undefined) named.add(part);
+      outcomes.push({ part, isCommitted });
     }
-    await this.#ends.writeAll([...planned.values()]);
+    return this.#finishParts(outcomes);
+  }
+
+  /** No part may be named twice. */
+  async #finishParts(outcomes: readonly PartOutcome[]): Promise<void> {
+    const planned: EndWrite[] = [];
+    let hasEnded = false;
+    for (const { part, isCommitted } of outcomes) {
+      const end = this.#planEnd(part, isCommitted);
+      if (end === 'ended') hasEnded = true;
+      else if (end !== 'unlogged') planned.push(end);
+    }
+    await this.#ends.writeAll(planned);
     if (hasEnded) await this.#confirm();
   }
 
@@ -344,24 +358,28 @@ export class Participant implements TransactionPeer, PartsOfShard {
    * Returns the write that finishes a part. `ended`: an earlier write, possibly uncommitted, has
    * finished it. `unlogged`: no write is needed.
    */
-  #planEnd(transaction: string, isCommitted: boolean): EndWrite | 'ended' | 'unlogged' {
-    const part = this.#parts.get(transaction);
-    if (part === undefined) return isCommitted ? 'ended' : 'unlogged';
-    const { state } = part;
+  #planEnd(part: Part | undefined, isCommitted: boolean): EndWrite | 'ended' | 'unlogged' {
+    if (part === undefined || part.isDropped) return isCommitted ? 'ended' : 'unlogged';
+    const { transaction, state } = part;
     if (state.kind === 'locked') this.#abort(transaction, 'refused');
     if (state.kind === 'locked' || state.kind === 'deciding') return 'unlogged';
-    return endWriteOf(transaction, part, state, isCommitted) ?? 'ended';
+    return endWriteOf(part, state, isCommitted) ?? 'ended';
   }
 
   /** Queues the record for deletion, once every shard has written its part. */
   forget(transaction: string): void {
-    const part = this.#drop(transaction);
-    if (part === undefined) return;
+    const part = this.#parts.get(transaction);
+    if (part !== undefined) this.#forget(part);
+  }
+
+  #forget(part: Part): void {
+    if (part.isDropped) return;
+    this.#dropPart(part);
     if (part.state.kind === 'committed') {
       this.#deps.meter.written((this.#deps.nowMs() - part.sinceMs) / 1000);
     }
     this.#deps.locks.release(part.lock, null);
-    this.#forgotten.add(transaction);
+    this.#forgotten.add(part.transaction);
   }
 
   ask(transaction: string, message: VotingMessage): Promise<VotingAnswer> {
@@ -427,6 +445,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
   #add(transaction: string, state: PartState, operations: Part['operations'], lock: Lock): Part {
     const nowMs = this.#deps.nowMs();
     const part: Part = {
+      transaction,
       number: ++this.#lastNumber,
       begunMs: nowMs,
       lock,
@@ -435,7 +454,9 @@ export class Participant implements TransactionPeer, PartsOfShard {
       operations,
       isOrphan: false,
       isQueued: false,
-      sweeps: -lock.graceMs / sweepMs,
+      isDropped: false,
+      // Not -0, which V8 stores as an object of its own.
+      sweeps: lock.graceMs === 0 ? 0 : -lock.graceMs / sweepMs,
       sinceMs: nowMs,
       isCommitted: state.kind === 'committed' || state.kind === 'written' ? true : null,
     };
@@ -460,8 +481,14 @@ export class Participant implements TransactionPeer, PartsOfShard {
 
   #drop(transaction: string): Part | undefined {
     const part = this.#parts.get(transaction);
-    if (this.#parts.delete(transaction)) this.#deps.meter.active(-1);
+    if (part !== undefined) this.#dropPart(part);
     return part;
+  }
+
+  #dropPart(part: Part): void {
+    part.isDropped = true;
+    this.#parts.delete(part.transaction);
+    this.#deps.meter.active(-1);
   }
 
   /** Aborts a part that is only locked in memory. Its transaction can then never commit. */
@@ -496,8 +523,8 @@ export class Participant implements TransactionPeer, PartsOfShard {
       this.#sweeps?.cancel();
       this.#sweeps = null;
     }
-    for (const [transaction, part] of this.#parts) {
-      if (++part.sweeps > sweepsMax) this.#orphans.queue.add(transaction, part);
+    for (const part of this.#parts.values()) {
+      if (++part.sweeps > sweepsMax) this.#orphans.queue.add(part);
     }
     this.#orphans.queue.retry();
     this.#voting.sweep();
