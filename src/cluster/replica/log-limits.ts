@@ -1,7 +1,7 @@
 /** Limits of a group's log: its entries in memory, the size of a command, and its segments. */
 import { limits, type MemoryPlan, type ValidatedOptions } from '../../runtime/config/index.js';
 import type { LogReport } from '../../store/core/index.js';
-import type { ReplicaNodeOptions } from './shards/replica-node.js';
+import type { SegmentLimits } from './shards/pinned-segments.js';
 
 /** Bytes of entries that a group keeps, so that a member two snapshots behind can catch up. */
 export function keptBytesMaxOf({ snapshotLogBytes, segmentBytes }: ValidatedOptions): number {
@@ -35,11 +35,8 @@ export function groupSnapshotLogBytesMax(groups: number): number {
   return Math.max(limits.groupEntriesBytesMax / 2, limits.groupsSnapshotLogBytes / groups);
 }
 
-/** See ReplicaNodeOptions. `groups` is null where snapshots cannot be links. */
-export function segmentLimitsOf(
-  { segmentBytes }: LogReport,
-  groups: number | null,
-): Pick<ReplicaNodeOptions, 'logSegmentsMax' | 'linkedSegmentsMax'> {
+/** `groups` is null where snapshots cannot be links. */
+export function segmentLimitsOf({ segmentBytes }: LogReport, groups: number | null): SegmentLimits {
   const segmentsOf = (bytes: number): number =>
     Math.ceil(bytes / Math.min(segmentBytes, limits.segmentFileBytes));
   const logSegmentsMax = segmentsOf(limits.groupsSnapshotLogBytes);

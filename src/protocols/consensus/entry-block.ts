@@ -372,9 +372,14 @@ export function blockOf(
 
 /**
  * Reads the block at `offset` and verifies every byte of it; it is a view. Throws
- * THEMIS_MESSAGE_INVALID.
+ * THEMIS_MESSAGE_INVALID. Of a block that ends by `trustedIndex`, it verifies only the header.
  */
-export function readBlock(source: Uint8Array, offset: number, kernel: Kernel): EntryBlock {
+export function readBlock(
+  source: Uint8Array,
+  offset: number,
+  kernel: Kernel,
+  trustedIndex = Number.NEGATIVE_INFINITY,
+): EntryBlock {
   if (offset + headerBytes > source.length) throw invalid('its header is cut off');
   const start = offset + headerBytes;
   const reader = new ByteReader(what, source, offset, start);
@@ -396,7 +401,7 @@ export function readBlock(source: Uint8Array, offset: number, kernel: Kernel): E
     lastChain: reader.u64(),
     frames: source.subarray(start, start + framesBytes),
   });
-  block.verify(kernel);
+  if (block.lastIndex > trustedIndex) block.verify(kernel);
   return block;
 }
 

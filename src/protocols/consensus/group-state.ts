@@ -435,8 +435,9 @@ export class GroupState {
     const { log } = this;
     const first = this.#journalBase.index + 1;
     if (log.firstIndex > first || log.holes.length > 0) return;
-    const block = joined(log.blocksBetween(first, log.lastIndex, this.blockBytesMax));
-    if ((block?.lastIndex ?? first - 1) < log.lastIndex) return;
+    const blocks = log.blocksBetween(first, log.lastIndex, this.blockBytesMax);
+    if ((blocks.at(-1)?.lastIndex ?? first - 1) < log.lastIndex) return;
+    const block = joined(blocks);
     if (block !== null && block.frames.length > bytesMax) return;
     this.#writeBase(false);
     const { commitIndex } = this;

@@ -73,9 +73,13 @@ export function writeRecord(
 
 /**
  * Reads a record and verifies every field of it; blocks and sessions are views of `bytes`. Throws
- * THEMIS_MESSAGE_INVALID.
+ * THEMIS_MESSAGE_INVALID. See `readBlock` for `trustedIndex`.
  */
-export function readRecord(bytes: Uint8Array, kernel: Kernel): JournalRecord {
+export function readRecord(
+  bytes: Uint8Array,
+  kernel: Kernel,
+  trustedIndex?: number,
+): JournalRecord {
   const reader = new ByteReader(what, bytes);
   const checksum = reader.u32();
   const type = reader.u8();
@@ -95,7 +99,7 @@ export function readRecord(bytes: Uint8Array, kernel: Kernel): JournalRecord {
     return { type: 'promise', promised: number };
   }
   reader.check(type === types.accept || type === types.repair, 'its type is unknown');
-  const block = readBlock(bytes, reader.at, kernel);
+  const block = readBlock(bytes, reader.at, kernel, trustedIndex);
   reader.skipTo(reader.at + block.bytes);
   reader.done();
   if (type === types.accept) return { type: 'accept', block, commitIndex: number, endKnown };

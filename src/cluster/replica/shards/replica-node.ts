@@ -34,7 +34,6 @@ import {
 } from '../../../protocols/consensus/index.js';
 import {
   assert,
-  harmless,
   isThemisError,
   messageOf,
   ThemisError,
@@ -49,15 +48,16 @@ import {
   type Transport,
 } from '../../../runtime/io/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
-import { type Log, type LogWriterStatus, spaceLevels } from '../../../storage/wal/index.js';
+import { type Log, spaceLevels } from '../../../storage/wal/index.js';
 import { firstRecord } from '../../../store/core/index.js';
 import type { DiskRoom } from './disk-room.js';
 import { Fitness, type FitnessBounds, fitnessBounds } from './fitness.js';
 import { diverged, type GroupListener, HostedReplica, stopped } from './hosted-replica.js';
 import { JournalQueue, type JournalQueueOptions } from './journal-queue.js';
 import { LeaderLosses } from './leader-losses.js';
+import { type SegmentLimits, watchPinnedSegments } from './pinned-segments.js';
 
-export interface ReplicaNodeOptions extends Omit<Runtime, 'hold'> {
+export interface ReplicaNodeOptions extends Omit<Runtime, 'hold'>, SegmentLimits {
   readonly self: MemberName;
   readonly clusterId: Uint8Array;
   /** Higher at every start of this node. */
@@ -77,10 +77,6 @@ export interface ReplicaNodeOptions extends Omit<Runtime, 'hold'> {
   readonly keptBytesMax?: number;
   /** Bytes of entries in one message and one record, unless a single entry is longer. */
   readonly blockBytesMax?: number;
-  /** With more segments in the log, groups that pin old ones take a snapshot. Default 0. */
-  readonly logSegmentsMax?: number;
-  /** `logSegmentsMax` for linked snapshots, which are cheap. Absent where the node takes none. */
-  readonly linkedSegmentsMax?: number | undefined;
   /** Runs a task at the end of this tick. Default: a microtask. */
   readonly endOfTurn?: (task: () => void) => void;
   /** Counts the events of the groups. */
@@ -718,52 +714,4 @@ export class Outbox {
         transport.send(to, encodePacket(others, clusterId, kernel, hasShortCommand));
     }
   }
-}
-
-interface PinningGroups {
-  /** Returns undefined once the node has stopped. */
-  readonly hosted: (group: number) => HostedReplica | undefined;
-  readonly rebase: (group: number, bytesMax?: number) => void;
-}
-
-/** A log with at most this many segments, the current one included, is left alone. */
-const idleSegmentsMax = 2;
-
-/**
- * Frees old segments of a node's log. A group whose journal pins a segment rewrites the journal at
- * the log's end (a rebase), or takes a snapshot. A start reads all segments that are not freed.
- */
-export function watchPinnedSegments(
-  { log, timers, logSegmentsMax = 0, linkedSegmentsMax }: ReplicaNodeOptions,
-  groups: PinningGroups,
-): TimerHandle {
-  const unpin = ({ pinning, pinnedBytes, segments, longSegments }: LogWriterStatus): void => {
-    const isLinking = longSegments > (linkedSegmentsMax ?? Number.POSITIVE_INFINITY);
-    if (!isLinking && segments <= idleSegmentsMax) return;
-    // The rewritten journals must not fill the next segment by themselves.
-    const rebaseBytes = isLinking ? limits.linkingRebaseBytes / pinnedBytes.size : undefined;
-    for (const group of isLinking ? pinnedBytes.keys() : pinning) {
-      const hosted = groups.hosted(group);
-      if (hosted === undefined) continue;
-      const { appends, listener } = hosted;
-      // A long rewrite would use up the reserve, and other programs take the space that it frees.
-      const isScarce = log.spaceLevel >= spaceLevels.scarce;
-      groups.rebase(group, isScarce ? limits.dryRebaseBytesMax : rebaseBytes);
-      // Without a new append, the journal was too long to rewrite, and needs a snapshot first.
-      if (hosted.appends !== appends) continue;
-      if ((pinnedBytes.get(group) ?? 0) < (listener.pinnableBytes ?? 0)) continue;
-      if (isLinking) listener.linksWanted?.();
-      if (longSegments > logSegmentsMax && pinning.includes(group)) listener.compactionWanted();
-    }
-  };
-  let checkedBytes = 0;
-  return timers.every(
-    linkedSegmentsMax === undefined ? limits.pinnedPollMs : limits.linkingPollMs,
-    () => {
-      if (log.appendedBytes === checkedBytes) return;
-      checkedBytes = log.appendedBytes;
-      const checked = log.status().then(unpin);
-      checked.catch(harmless('the log reports its failure to its listener'));
-    },
-  );
 }

@@ -117,7 +117,9 @@ export class JournalRecovery {
     this.#pieces.set(stream, pieces);
     const bytes = pieces.keep(record.payload);
     try {
-      replay.add(index, readRecord(bytes, this.#kernel));
+      // The log has verified the record. `#finish` verifies the few applied entries that are kept.
+      const appliedIndex = this.#known.get(stream)?.appliedIndex;
+      replay.add(index, readRecord(bytes, this.#kernel, appliedIndex));
     } catch (error) {
       if (!isThemisError(error)) throw error;
       this.#broken.set(stream, error);
@@ -133,12 +135,15 @@ export class JournalRecovery {
   }
 
   #finish(group: number, damages: readonly Damage[], ballotCeiling: Ballot): JournalFound {
-    const snapshot = this.#known.get(group)?.snapshot ?? null;
+    const { snapshot = null, appliedIndex = 0 } = this.#known.get(group) ?? {};
     const lost = lostOf(group, damages, this.#replays.has(group));
     try {
       const broken = this.#broken.get(group);
       if (broken !== undefined) throw broken;
       const recovered = this.#replayOf(group).finish({ lost, ballotCeiling, snapshot });
+      for (const block of recovered?.blocks ?? []) {
+        if (block.lastIndex <= appliedIndex) block.verify(this.#kernel);
+      }
       return { group, recovered: recovered && withSharedBlocks(recovered), lost: null };
     } catch (error) {
       if (!isThemisError(error)) throw error;

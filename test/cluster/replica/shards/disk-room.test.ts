@@ -2,7 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { DiskRoom } from '../../../../src/cluster/replica/shards/disk-room.js';
-import { watchPinnedSegments } from '../../../../src/cluster/replica/shards/replica-node.js';
+import { watchPinnedSegments } from '../../../../src/cluster/replica/shards/pinned-segments.js';
 import { isThemisError, KiB } from '../../../../src/runtime/base/index.js';
 import { type SpaceLevel, spaceLevels } from '../../../../src/storage/wal/index.js';
 

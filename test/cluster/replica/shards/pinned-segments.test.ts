@@ -1,7 +1,7 @@
 /** How often a node's log makes a replica link its tables, by the size of its state. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { watchPinnedSegments } from '../../../../src/cluster/replica/shards/replica-node.js';
+import { watchPinnedSegments } from '../../../../src/cluster/replica/shards/pinned-segments.js';
 import { GiB, MiB } from '../../../../src/runtime/base/index.js';
 import { limits } from '../../../../src/runtime/config/index.js';
 import { SealedSegments } from '../../../../src/storage/wal/sealed-segments.js';
@@ -38,6 +38,8 @@ async function snapshotsOf(statesBytes: readonly number[], spaceLeft: number): P
     hosted: (group) => groups[group] as never,
     rebase: () => undefined,
   });
+  // The polls of the start.
+  for (let poll = 0; poll < 20; poll++) check();
   while (log.appendedBytes < 4 * GiB) {
     sequence++;
     sealed.add({ sequence, lastIndexes: new Map(groups.map((_, group) => [group, sequence])) });
@@ -55,6 +57,28 @@ test('a replica links its tables once in a 64th of its own size, or once a segme
 
 test('with little free space, a large replica lets the log take a 32nd of it', async () => {
   assert.equal(await snapshotsOf([32 * GiB], 2 * GiB), [64]);
+});
+
+test('links wait for five seconds after a start, unless it logs much', async () => {
+  const firstPoll = async (appendedBytes: number): Promise<number> => {
+    const pinnedBytes = new Map([[1, segmentFileBytes]]);
+    const status = async () => ({ pinning: [1], pinnedBytes, segments: 2, longSegments: 2 });
+    const log = { spaceLevel: 0, appendedBytes, status };
+    let isLinked = false;
+    let check = (): void => undefined;
+    const timers = { every: (_ms: number, task: () => void) => (check = task) };
+    watchPinnedSegments({ log, timers, logSegmentsMax: 16, linkedSegmentsMax: 1 } as never, {
+      hosted: () => ({ appends: 0, listener: { linksWanted: () => (isLinked = true) } }) as never,
+      rebase: () => undefined,
+    });
+    let polls = 0;
+    for (; !isLinked && polls < 100; polls++) {
+      check();
+      await Promise.resolve();
+    }
+    return polls;
+  };
+  assert.equal([await firstPoll(MiB), await firstPoll(32 * MiB)], [20, 1]);
 });
 
 test.run();

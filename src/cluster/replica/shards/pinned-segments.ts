@@ -1,0 +1,72 @@
+/**
+ * Frees old segments of a node's log. A group whose journal pins a segment rewrites the journal at
+ * the log's end (a rebase), or takes a snapshot. A start reads all segments that are not freed.
+ */
+import { harmless } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import type { TimerHandle, Timers } from '../../../runtime/io/index.js';
+import { type Log, type LogWriterStatus, spaceLevels } from '../../../storage/wal/index.js';
+import type { HostedReplica } from './hosted-replica.js';
+
+export interface SegmentLimits {
+  /** With more segments in the log, groups that pin old ones take a snapshot. Default 0. */
+  readonly logSegmentsMax?: number;
+  /** `logSegmentsMax` for linked snapshots, which are cheap. Absent where the node takes none. */
+  readonly linkedSegmentsMax?: number | undefined;
+}
+
+interface WatchedLog extends SegmentLimits {
+  readonly log: Log;
+  readonly timers: Timers;
+}
+
+interface PinningGroups {
+  /** Returns undefined once the node has stopped. */
+  readonly hosted: (group: number) => HostedReplica | undefined;
+  readonly rebase: (group: number, bytesMax?: number) => void;
+}
+
+/** A log with at most this many segments, the current one included, is left alone. */
+const idleSegmentsMax = 2;
+/**
+ * A start needs the processor to elect leaders and to end open transactions. Links wait for that,
+ * for these polls, or until it has logged these bytes.
+ */
+const startPolls = 5_000 / limits.linkingPollMs;
+const startBytesMax = 1.5 * limits.segmentFileBytes;
+
+export function watchPinnedSegments(watched: WatchedLog, groups: PinningGroups): TimerHandle {
+  const { log, timers, logSegmentsMax = 0, linkedSegmentsMax } = watched;
+  let polls = 0;
+  const unpin = ({ pinning, pinnedBytes, segments, longSegments }: LogWriterStatus): void => {
+    const isLinking = longSegments > (linkedSegmentsMax ?? Number.POSITIVE_INFINITY);
+    if (!isLinking && segments <= idleSegmentsMax) return;
+    // The rewritten journals must not fill the next segment by themselves.
+    const rebaseBytes = isLinking ? limits.linkingRebaseBytes / pinnedBytes.size : undefined;
+    for (const group of isLinking ? pinnedBytes.keys() : pinning) {
+      const hosted = groups.hosted(group);
+      if (hosted === undefined) continue;
+      const { appends, listener } = hosted;
+      // A long rewrite would use up the reserve, and other programs take the space that it frees.
+      const isScarce = log.spaceLevel >= spaceLevels.scarce;
+      groups.rebase(group, isScarce ? limits.dryRebaseBytesMax : rebaseBytes);
+      // Without a new append, the journal was too long to rewrite, and needs a snapshot first.
+      if (hosted.appends !== appends) continue;
+      if ((pinnedBytes.get(group) ?? 0) < (listener.pinnableBytes ?? 0)) continue;
+      const isStarting = polls < startPolls && log.appendedBytes < startBytesMax;
+      if (isLinking && !isStarting) listener.linksWanted?.();
+      if (longSegments > logSegmentsMax && pinning.includes(group)) listener.compactionWanted();
+    }
+  };
+  let checkedBytes = 0;
+  return timers.every(
+    linkedSegmentsMax === undefined ? limits.pinnedPollMs : limits.linkingPollMs,
+    () => {
+      const hasStarted = ++polls === startPolls && linkedSegmentsMax !== undefined;
+      if (log.appendedBytes === checkedBytes && !hasStarted) return;
+      checkedBytes = log.appendedBytes;
+      const checked = log.status().then(unpin);
+      checked.catch(harmless('the log reports its failure to its listener'));
+    },
+  );
+}
