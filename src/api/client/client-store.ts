@@ -77,7 +77,7 @@ interface ClientParts {
   readonly source: DirectorySlots;
 }
 
-type TimedMethod = 'getMany' | 'hasMany' | 'stat' | 'put' | 'delete' | 'write';
+type TimedMethod = 'getMany' | 'hasMany' | 'stat' | 'put' | 'delete' | 'write' | 'query';
 type ArgumentsOf<Method extends TimedMethod | 'iterate'> = Parameters<RoutedStore[Method]>;
 
 export class ClientStore extends RoutedStore {
@@ -207,6 +207,11 @@ export class ClientStore extends RoutedStore {
 
   override write(...taken: ArgumentsOf<'write'>): Promise<void> {
     return this.bounded(super.write(...taken));
+  }
+
+  override query(...taken: ArgumentsOf<'query'>): boolean | Promise<boolean> {
+    const answered = super.query(...taken);
+    return typeof answered === 'boolean' ? answered : this.bounded(answered, 'read');
   }
 
   override iterate(...taken: ArgumentsOf<'iterate'>): StoreCursor {

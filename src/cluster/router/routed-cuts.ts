@@ -6,9 +6,9 @@ import type { Cut } from '../../store/contract/index.js';
 import { scanLost, snapshotClosed } from './cut-errors.js';
 import { CutMover, type CutMoverDeps } from './cut-mover.js';
 import { CutTaker, type CutTakerDeps, type ScanOfCut } from './cut-taker.js';
+import { ScanPoints } from './leader-round.js';
 import type { ReadOrder } from './read-order.js';
 import { RetriedCut } from './retried-cut.js';
-import { ScanPoints } from './unchanged-range.js';
 
 /** A count gets so many keys with its first answer, so that a short one takes one round trip. */
 const firstCountedEntries = 64;
@@ -26,7 +26,7 @@ export class RoutedCuts {
   readonly mover: CutMover | null;
   readonly #deps: RoutedCutsDeps;
   readonly #snapshots = new Map<number, Cut>();
-  readonly #scans = new ScanPoints();
+  readonly scans = new ScanPoints();
   #lastSnapshot = 0;
   /** At a node: the cut of all shards that is being taken, and the next cut, which waits for it. */
   #running: Promise<unknown> | null = null;
@@ -75,9 +75,9 @@ export class RoutedCuts {
     const isOvertaken = this.#deps.order.trackWrites();
     let target: Uint8Array | null = null;
     let asked = 0;
-    const scan = { scans: this.#scans, wanted: () => (target === null ? asked : 0) };
+    const scan = { scans: this.scans, wanted: () => (target === null ? asked : 0) };
     const take = (): Cut => {
-      const isUnpaused = this.#deps.form === 'client' && this.#scans.mayTry();
+      const isUnpaused = this.#deps.form === 'client' && this.scans.mayTry();
       const taken = isUnpaused ? this.#retried(range, null, scan) : this.take(range);
       return this.mover?.adopt(taken, range) ?? taken;
     };

@@ -5,6 +5,7 @@
  */
 
 import type { SlotMap } from '../../protocols/metadata/index.js';
+import { slotOf } from '../../protocols/metadata/index.js';
 import { type SagaMeter, silentSagaMeter } from '../../protocols/saga/index.js';
 import type {
   TransactionPeer,
@@ -27,6 +28,7 @@ import { type ByteRange, namingKey } from '../../storage/blob/index.js';
 import {
   BlobReference,
   type EntryVisitor,
+  isJoinQuery,
   type StateQuery,
   type StoreCursor,
   versionFloorKey,
@@ -62,6 +64,7 @@ import { RoutedChanges } from './routed-changes.js';
 import { clearRange, clearScanned } from './routed-clear.js';
 import { unfinishedAt } from './routed-commits.js';
 import { RoutedCuts } from './routed-cuts.js';
+import { RoutedJoins } from './routed-joins.js';
 import { RoutedLeases } from './routed-leases.js';
 import { type ReadNear, RoutedReads } from './routed-reads.js';
 import { RoutedRepair } from './routed-repair.js';
@@ -119,6 +122,7 @@ export class RoutedStore implements DataStore {
   readonly #cuts: RoutedCuts;
   readonly #recentCommits: RecentCommits;
   readonly #reads: RoutedReads;
+  readonly #joins: RoutedJoins;
   readonly #readOrder: ReadOrder;
   readonly #followed: FollowedSlots;
   readonly #changes: RoutedChanges;
@@ -140,6 +144,7 @@ export class RoutedStore implements DataStore {
     },
     outcomeOf: (name) => this.#recentCommits.outcomeOf(name),
     arbiterOf: (shard) => this.arbitration.arbiterOf(shard),
+    shardOf: (key) => this.#deps.source.slots.ownerOf(slotOf(key, this.#deps.kernel)),
   };
   readonly unfinished: UnfinishedTransactions;
   readonly sagaMeter: SagaMeter;
@@ -202,6 +207,8 @@ export class RoutedStore implements DataStore {
       whole: (reference) => this.whole(reference),
       readNear: deps.readNear ?? null,
     });
+    const getEach = (keys: readonly Uint8Array[]) => this.getEach(keys);
+    this.#joins = new RoutedJoins({ ...this.#shards, scans: this.#cuts.scans, getEach });
     this.#repair = new RoutedRepair({ clock: deps.clock, leaders: () => this.leaders, leaderOf });
     const { transactions } = this;
     this.arbitration = new RoutedLeases({ ...common, transactions, followed: this.#followed });
@@ -343,8 +350,10 @@ export class RoutedStore implements DataStore {
    * two reads that replace a join can see them anyway. A scan cannot, so only joins are answered.
    */
   query(query: StateQuery, visitor: EntryVisitor): boolean | Promise<boolean> {
+    if (!isJoinQuery(query)) return false;
+    if (this.#deps.form === 'client') return this.#joins.query(query, visitor);
     const { only } = this.#slots;
-    if (only === null || query.join === undefined) return false;
+    if (only === null) return false;
     const confirmed = this.routeTo(only).leader.current?.query?.(query, visitor);
     return (
       confirmed?.then(

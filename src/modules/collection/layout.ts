@@ -104,7 +104,7 @@ export class CollectionLayout {
     this.key = key;
     this.definitionKey = Buffer.from(definitionsPrefix + name);
     this.records = Buffer.from(`!$${name}!`);
-    this.join = { prefix: this.records, pointerAt: stampBytes };
+    this.join = { prefix: this.records, pointerAt: stampBytes, stampAt: header.length };
   }
 
   entries(index: string): Buffer {

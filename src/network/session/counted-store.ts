@@ -15,6 +15,7 @@ export type ServedStore = Pick<
   | 'hasMany'
   | 'stat'
   | 'iterate'
+  | 'query'
   | 'put'
   | 'putStream'
   | 'delete'
@@ -51,6 +52,11 @@ export function countedStore(store: PublicStore): ServedStore {
       const cursor = store.iterate(range, at);
       if (!isUserScan(range)) return cursor;
       return readThrough(cursor, (step) => timed(kinds.scan, step));
+    },
+    query: (query, visitor) => {
+      const beganMs = calls.begin(kinds.scan);
+      const answered = store.query?.(query, visitor) ?? false;
+      return answered && calls.end(kinds.scan, beganMs, Promise.resolve(answered));
     },
     put: (key, value) => timed(kinds.write, () => store.put(key, value), [key]),
     putStream: (...taken) => calls.count(kinds.write, store.putStream(...taken)),

@@ -68,6 +68,7 @@ export class RemoteShard implements ShardService {
   readonly history: ShardService['history'];
   readonly origin: ShardService['origin'];
   readonly promised: ShardService['promised'];
+  readonly joinRanges: NonNullable<ShardService['joinRanges']>;
 
   constructor(node: RemoteNode, group: number) {
     this.#node = node;
@@ -92,6 +93,7 @@ export class RemoteShard implements ShardService {
     this.history = at(methods.history);
     this.origin = at(methods.origin);
     this.promised = at(methods.promised);
+    this.joinRanges = at(methods.joinRanges);
   }
 
   get node(): number {

@@ -13,7 +13,13 @@ import type { EventQuery, ThemisEvent } from '../../runtime/events/index.js';
 import { holdProcess, nodeClock, nodeTimers, runTimers, within } from '../../runtime/io/index.js';
 import type { Measurements, SloQuestion } from '../../runtime/slo/index.js';
 import type { ByteRange, RepairJob } from '../../storage/blob/index.js';
-import type { BlobReference, StoreCursor } from '../../storage/state/index.js';
+import {
+  type BlobReference,
+  type EntryVisitor,
+  isJoinQuery,
+  type StateQuery,
+  type StoreCursor,
+} from '../../storage/state/index.js';
 import type {
   BlobSource,
   Health,
@@ -45,6 +51,7 @@ import {
 } from '../../store/writes/index.js';
 import type { Caller } from '../frames/index.js';
 import { closeResource, methods } from './calls/table.js';
+import { JoinTries } from './join-tries.js';
 import { completeHealth } from './legacy/reports.js';
 import { remoteArbiter } from './remote-coordinator.js';
 import { holdersOfBlobs } from './remote-cursor.js';
@@ -73,6 +80,7 @@ type ReadAt<T> = (connection: RemoteReads, at: ReadPoint) => Promise<T>;
 export class RemoteStore implements PublicStore {
   readonly order: OrderedWrites;
   readonly #link: StoreLink;
+  readonly #joins = new JoinTries();
   readonly #snapshots = new Map<number, RemoteReadSnapshot>();
   readonly transactions: Transactions;
   readonly unfinished: UnfinishedTransactions;
@@ -244,6 +252,12 @@ export class RemoteStore implements PublicStore {
     if (snapshot === undefined) return this.#link.iterate(range);
     const open: ReadAt<StoreCursor> = async (connection, at) => connection.iterate(range, at);
     return new WaitingCursor(this.#read(range, snapshot, open));
+  }
+
+  query(query: StateQuery, visitor: EntryVisitor): false | Promise<boolean> {
+    if (!isJoinQuery(query)) return false;
+    const join = ({ caller }: RemoteReads) => caller.call(methods.join, query);
+    return this.#joins.run(query.join, visitor, () => this.#link.read(query, join));
   }
 
   acquireSnapshot(): number {

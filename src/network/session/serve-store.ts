@@ -4,7 +4,7 @@ import { addSagaCounts } from '../../protocols/saga/index.js';
 import { ThemisError, Waiters } from '../../runtime/base/index.js';
 import { type FramePort, nodeTimers, packageVersion } from '../../runtime/io/index.js';
 import type { RepairJob } from '../../storage/blob/index.js';
-import { BlobReference, omittedValues } from '../../storage/state/index.js';
+import { BlobReference, JoinedCopies, omittedValues } from '../../storage/state/index.js';
 import type { PublicStore, ScanPoint } from '../../store/contract/index.js';
 import { pinnedChunks } from '../../store/scans/index.js';
 import { StreamSource } from '../../store/writes/index.js';
@@ -105,6 +105,10 @@ function storeHandlers(store: ServedStore, calls: ServedCalls): Handlers {
       write: (operations) => store.write(operations),
       clear: (limit, at, range) => calls.readAt(at, () => store.clear(range, limit, versionAt(at))),
       has: (at, key) => calls.readAt(at, () => store.has(key, versionAt(at))),
+      join: async (query) => {
+        const copies = new JoinedCopies();
+        return (await store.query?.(query, copies)) ? copies.entries : null;
+      },
       repair: (number, request) => {
         const progress = resources.add(number, new RepairProgressFeed());
         return store.blobs.repair(request, (job) => progress.set(job));

@@ -44,7 +44,7 @@ import { type NodeIdentity, nodeGreeting } from './node-identity.js';
 import { ServedCalls } from './served-calls.js';
 import { coordinatorHandlers, type Drains } from './served-coordinator.js';
 import { relayHandlers } from './served-relay.js';
-import { type ServedReplica, servedReplica, shardHandlers } from './served-shard.js';
+import { joinHandlers, type ServedReplica, servedReplica, shardHandlers } from './served-shard.js';
 import { clusterValueHandlers, fragmentHandlers } from './served-values.js';
 import { CallCheck, noGuard, type SessionGuard } from './session-guard.js';
 
@@ -117,9 +117,11 @@ export class ServedNode {
       client,
       checkCompact: () => guard.authorize('compact', ['write']),
     });
+    const serviceAt = (group: number) => this.#replicaOf(group).service;
     const handlers: Handlers = {
       ...calls.handlers(),
-      ...shardHandlers((group) => this.#replicaOf(group).service, calls, client),
+      ...shardHandlers(serviceAt, calls, client),
+      ...joinHandlers(serviceAt, (key) => this.#getStale(key), calls),
       ...coordinatorHandlers(coordinator, calls, this.#deps.drains),
       ...clusterValueHandlers(() => engine().largeValues.values, calls.resources),
       ...fragmentHandlers(() => engine().largeValues.fragments),
@@ -217,6 +219,11 @@ export class ServedNode {
         for (const [kind, count] of checkedGivenUp(counts).entries()) calls.gaveUp(kind, count);
       },
     });
+  }
+
+  #getStale(key: Uint8Array): Promise<Buffer | undefined> | undefined {
+    const shard = this.#deps.coordinator().shardOf?.(key);
+    return shard === undefined ? undefined : this.#deps.serviceOf(shard)?.getStale?.(key);
   }
 
   #replicaOf(group: number): ServedReplica {

@@ -11,9 +11,12 @@ import { limits } from '../../runtime/config/index.js';
 import type { Runtime } from '../../runtime/io/index.js';
 import type { StoreCursor } from '../../storage/state/index.js';
 import {
+  type JoiningNode,
+  joinRanges,
   openRanges,
   type PausedShard,
   type RangeRequest,
+  type RangesRequest,
   type ShardService,
 } from '../../store/contract/index.js';
 import type { Handlers, Resource } from '../frames/index.js';
@@ -89,7 +92,7 @@ class ServedPause implements Resource {
   }
 }
 
-/** A shard's part in a read of several: see paused-shards.ts and unchanged-range.ts of the router. */
+/** A shard's part in a read of several: see paused-shards.ts and leader-round.ts of the router. */
 function scanHandlers(serviceAt: ServiceAt, calls: ServedCalls): Handlers {
   const { resources } = calls;
   return handlersOf({
@@ -105,14 +108,30 @@ function scanHandlers(serviceAt: ServiceAt, calls: ServedCalls): Handlers {
       return { ...leader, ...(await firstPage(calls, number, cursor, request)) };
     },
     openRanges: async (_, number, request) => {
-      const { led } = request;
-      if (led.length === 0 || new Set(led.map(({ shard }) => shard)).size < led.length) {
-        throw malformed('A scan names each of its shards once.');
-      }
+      checkShards(request);
       const { cursor, ...opened } = await openRanges(serviceAt, request, calls.pins.memory);
       return { ...opened, ...(await firstPage(calls, number, cursor, request)) };
     },
   });
+}
+
+export function joinHandlers(
+  serviceOf: ServiceAt,
+  getStale: JoiningNode['getStale'],
+  calls: ServedCalls,
+): Handlers {
+  return handlersOf({
+    joinRanges: (_, request) => {
+      checkShards(request.ranges);
+      return joinRanges({ serviceOf, getStale, memory: calls.pins.memory }, request);
+    },
+  });
+}
+
+function checkShards({ led }: RangesRequest): void {
+  if (led.length === 0 || new Set(led.map(({ shard }) => shard)).size < led.length) {
+    throw malformed('A scan names each of its shards once.');
+  }
 }
 
 /** Keeps the cursor under this number, unless its first page has all entries. */

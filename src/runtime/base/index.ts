@@ -74,5 +74,6 @@ export { beginningOf, printableText } from './printable-bytes.js';
 export { type Probe, probe, probes, reachedProbes } from './probes.js';
 export { Deferred, eachInLanes, inLanes, SerialQueue, untilAborted, Waiters } from './promises.js';
 export { ScratchBytes } from './scratch-bytes.js';
+export { SkippedTries } from './skipped-tries.js';
 export { fromTagged, parseIsoDate, toTagged } from './tagged-json.js';
 export { Undo } from './undo.js';

@@ -48,8 +48,8 @@ export const shardPauseMs = 50;
 export const shardPauseMsMax = 1_000;
 /** How long a leader records its writes after a scan, so that the next one needs one round trip. */
 export const scanRecordedMs = 2_000;
-/** After repeated conflicts, up to this many scans skip the optimistic try and pause the shards. */
-export const pausingScansMax = 15;
+/** After repeated failures, up to this many scans or joins skip their try in one round trip. */
+export const skippedTriesMax = 15;
 /** How often a client asks whether the nodes of its open scans and snapshots are draining. */
 export const drainPollMs = 500;
 /** Failed attempts in a row after which a scan or snapshot stays at a draining node. */

@@ -86,4 +86,6 @@ export interface NodeCoordinator {
   outcomeOf(name: string): Promise<CommitOutcome>;
   /** For the leases of a shard. Calls reject with THEMIS_NOT_LEADER unless this node leads it. */
   arbiterOf(shard: number): LeaseArbitration;
+  /** Within a process: the shard of a key, by a slot map that may be outdated. */
+  shardOf?(key: Uint8Array): number;
 }

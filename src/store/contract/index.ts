@@ -37,6 +37,7 @@ export type {
   SingleReport,
 } from './health-report.js';
 export { orIfUnknown } from './legacy.js';
+export { type JoiningNode, joinRanges } from './node-join.js';
 export { closeRange, mergedCursor, openRanges } from './node-ranges.js';
 export type {
   CopyReport,
@@ -88,6 +89,9 @@ export {
 } from './restore-record.js';
 export { committing, foreignCause, notLeader } from './shard-errors.js';
 export type {
+  JoinedRanges,
+  JoinRequest,
+  LeaderPoints,
   OpenedRange,
   OpenedRanges,
   PausedShard,

@@ -1,4 +1,4 @@
-/** A node's part in a scan that pauses no shard: see router/unchanged-range.ts. */
+/** A node's part in a scan that pauses no shard: see router/leader-round.ts. */
 import { likelyShare, MergedCursor } from '../../protocols/transaction/index.js';
 import { harmless } from '../../runtime/base/index.js';
 import type { StoreCursor } from '../../storage/state/index.js';

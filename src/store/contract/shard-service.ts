@@ -16,6 +16,9 @@ import type {
 import type { KeyRange } from '../../runtime/base/index.js';
 import type {
   EntryVisitor,
+  JoinedEntry,
+  QueryCondition,
+  StampedJoin,
   StateQuery,
   StoreCursor,
   StoreEntry,
@@ -153,6 +156,10 @@ export interface ShardService {
   openRange(request: RangeRequest): Promise<OpenedRange>;
   /** Behind a connection: the function `openRanges`, run by this shard's node in one call. */
   openRanges?(request: RangesRequest): Promise<OpenedRanges>;
+  /** Behind a connection: the function `joinRanges`, run by this shard's node. */
+  joinRanges?(request: JoinRequest): Promise<JoinedRanges>;
+  /** Within a process: a small value that the key has had, if this replica can read one. */
+  getStale?(key: Uint8Array): Promise<Buffer | undefined>;
   /** The replica's highest promise, whether or not it leads. */
   promised(): Promise<ReplicaPromise>;
   /**
@@ -199,7 +206,7 @@ export interface ShardService {
 /** Resolves when a held version is committed. Within a process its number is known at once. */
 export type PendingVersion = Promise<number> & { readonly proposed?: number };
 
-/** A leader's part in a scan that pauses no shard: see router/unchanged-range.ts. */
+/** A leader's part in a scan that pauses no shard: see router/leader-round.ts. */
 export interface RangeRequest {
   readonly range: KeyRange;
   /** How many entries a remote leader sends with its answer. */
@@ -227,11 +234,29 @@ export interface RangesRequest extends Pick<RangeRequest, 'range' | 'count'> {
   readonly witnessed: readonly number[];
 }
 
-export interface OpenedRanges {
+/** The part of one node in a query with a join. */
+export interface JoinRequest {
+  readonly ranges: RangesRequest;
+  readonly join: StampedJoin;
+  /** Later entries are unlikely to be in the page, and go without their records. */
+  readonly recordsMax: number;
+  /** Its shard is among those that the node leads. */
+  readonly condition: (QueryCondition & { readonly shard: number }) | null;
+}
+
+export interface JoinedRanges extends LeaderPoints {
+  /** `count` entries, or all that there are. Null if a shard has refused, or the condition failed. */
+  readonly entries: readonly JoinedEntry[] | null;
+}
+
+export interface LeaderPoints {
   /** One for each shard of `led`. */
   readonly leaders: readonly Omit<OpenedRange, 'cursor'>[];
   /** One for each shard of `witnessed`; null where the node has none. */
   readonly promises: readonly (ReplicaPromise | null)[];
+}
+
+export interface OpenedRanges extends LeaderPoints {
   /** Over all shards of `led`; null if one of them has refused. */
   readonly cursor: StoreCursor | null;
   /** See Cut. Present if the cursor is open at a node behind a connection. */

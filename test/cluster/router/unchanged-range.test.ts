@@ -1,8 +1,9 @@
 /** A scan without a pause counts only the answers of leaders that a majority confirms. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { ScanPoints } from '../../../src/cluster/router/leader-round.js';
 import type { ShardLeader } from '../../../src/cluster/router/shard-leader.js';
-import { ScanPoints, UnchangedRange } from '../../../src/cluster/router/unchanged-range.js';
+import { UnchangedRange } from '../../../src/cluster/router/unchanged-range.js';
 import type { ShardCommits } from '../../../src/protocols/transaction/index.js';
 import { codeOf, must } from '../../../src/runtime/base/index.js';
 import {

@@ -14,7 +14,12 @@ import {
   nodeClock,
   nodeTimers,
 } from '../../../src/runtime/io/index.js';
-import { BlobReference } from '../../../src/storage/state/index.js';
+import {
+  BlobReference,
+  type EntryVisitor,
+  type JoinQuery,
+  visitJoined,
+} from '../../../src/storage/state/index.js';
 import { SnapshotPins } from '../../../src/store/scans/index.js';
 import { PageCommands } from '../../../src/store/watch/index.js';
 import { StreamSource } from '../../../src/store/writes/index.js';
@@ -202,6 +207,7 @@ function shard(recorder: Recorder): never {
     write: gives(),
     confirm: gives(300),
     openRange,
+    getStale: () => b('..1 record'),
     promised: gives({ incarnation: 2, ballot: 3 }),
     hold: gives(300),
     release: ignores,
@@ -227,6 +233,7 @@ function coordinator(recorder: Recorder): never {
   };
   return recorder.stub('coordinator', {
     cut: () => recorder.stub('cut', cut),
+    shardOf: () => 130,
     commit: async ({ name, onVersion }: { name: string; onVersion?: OnVersion }) => {
       onVersion?.(300);
       return name === 'a' ? null : conflict;
@@ -329,6 +336,10 @@ export function stubbedStore(recorder: Recorder): (port: FramePort) => void {
     has: async (key: Buffer) => valueAt(key) !== undefined,
     putStream,
     getStream: chunks,
+    query: ({ join, condition }: JoinQuery, visitor: EntryVisitor) => {
+      const entry = { key: b('a'), pointer: b('1k'), record: b('..1 record') };
+      return condition !== undefined && visitJoined([entry], join, visitor);
+    },
     acquireSnapshot: () => 300,
     releaseSnapshot: ignores,
     metrics: gives('up 1'),

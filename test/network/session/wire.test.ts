@@ -20,7 +20,12 @@ import { RelayedPort } from '../../../src/network/session/relayed-port.js';
 import { sessionTransaction } from '../../../src/network/session/session-transaction.js';
 import { DirectLink } from '../../../src/network/session/store-link.js';
 import { holdProcess, nodeClock } from '../../../src/runtime/io/index.js';
-import { asInternal, BlobReference, type StoreCursor } from '../../../src/storage/state/index.js';
+import {
+  asInternal,
+  BlobReference,
+  JoinedCopies,
+  type StoreCursor,
+} from '../../../src/storage/state/index.js';
 import type { OpenedRanges } from '../../../src/store/contract/index.js';
 import type { ChangeFeed } from '../../../src/store/watch/index.js';
 import { StreamSource } from '../../../src/store/writes/index.js';
@@ -355,6 +360,34 @@ const countSteps: Steps = {
   },
 };
 
+const join = { prefix: b('r'), pointerAt: 1, stampAt: 2 };
+
+const joinSteps: Steps = {
+  'join at a node': () => {
+    const led = [{ shard: 130, since: point, confirms: true }];
+    const ranges = { range, count: 5, hasAll: false, led, witnessed: [130] };
+    const joined = [b('1'), b('changed')].map((value) => {
+      return shard.joinRanges({
+        ranges,
+        join,
+        recordsMax: 3,
+        condition: { shard: 130, key: b('a'), value },
+      });
+    });
+    return Promise.all(joined);
+  },
+  'join at the owner': async () => {
+    const copies = new JoinedCopies();
+    const query = { ...range, limit: 5, join };
+    const condition = { key: b('a'), value: b('1') };
+    return [
+      await store.query({ ...query, condition }, copies),
+      await store.query(query, copies),
+      copies.entries,
+    ];
+  },
+};
+
 const comparisonSteps: Steps = {
   'compare replicas': () => Promise.all([node.compareReplicas(null), node.compareReplicas(2)]),
   'request of a comparison': () => node.comparisonRequest({ kind: 'digest', group: 2, id: 7 }),
@@ -374,6 +407,7 @@ test('every call and its answer have the recorded bytes, and arrive as sent', as
     ...moveSteps,
     ...countSteps,
     'progress of the archive': () => node.archiveProgress(),
+    ...joinSteps,
   };
   const release = holdProcess();
   try {

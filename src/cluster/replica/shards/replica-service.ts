@@ -11,6 +11,7 @@ import type { KeyRange } from '../../../runtime/base/index.js';
 import {
   compareBytes,
   harmless,
+  isBytes,
   isThemisError,
   must,
   ThemisError,
@@ -215,6 +216,20 @@ export class ReplicaService implements ShardService {
       await answered;
     });
     return this.#calls.end(kinds.scan, beganMs, confirmed, query.gte);
+  }
+
+  async getStale(key: Uint8Array): Promise<Buffer | undefined> {
+    const { replica } = this.#host;
+    if (replica?.isReadable !== true) return undefined;
+    const { reader, committedIndex } = replica.store;
+    try {
+      const value = await reader.get(key, committedIndex, () => false);
+      return isBytes(value) ? value : undefined;
+    } catch (error) {
+      // The reader has reported the failure, and the caller asks the leader.
+      if (isThemisError(error)) return undefined;
+      throw error;
+    }
   }
 
   openRange(request: RangeRequest): Promise<OpenedRange> {

@@ -340,7 +340,7 @@ function withFirstPage<Head>(head: Codec<Head>) {
 }
 
 export const replicaPromise = fields({ incarnation: varint, ballot: varint });
-const rangeLeader = fields<Omit<OpenedRange, 'cursor'>>({
+export const rangeLeader = fields<Omit<OpenedRange, 'cursor'>>({
   point: trackedPoint,
   voters: listOf(fields({ node: varint, incarnation: varint })),
 });

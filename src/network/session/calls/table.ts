@@ -56,6 +56,7 @@ import {
 import type { Right } from '../../security/index.js';
 import * as c from './codecs.js';
 import * as t from './commit-codecs.js';
+import * as j from './join-codecs.js';
 
 export interface MethodTraits {
   /** Null: nodes refuse the call; only the process that has a store open answers it. */
@@ -194,6 +195,8 @@ export const methods = {
   write: row(42, owner, [c.operations], done, isWrite),
   clear: row(43, owner, [c.countLimit, point, range], done, isWrite),
   has: row(44, owner, [point, lastView], c.yesOrNo),
+  /** Answers null if memory cannot. */
+  join: row(53, owner, [j.joinQuery], j.joinedEntries, { since: 5 }),
   openValue: row(45, owner, [resource, point, c.byteRange, lastBytes], done),
   openBlob: row(46, owner, [resource, lastView], done),
   writeValue: row(48, owner, [resource, c.expiry, lastBytes], done, isWrite),
@@ -233,6 +236,8 @@ export const methods = {
     since: 2,
     load: 'read',
   }),
+  /** The first entries of `openRanges` with their records. It leaves no cursor. */
+  joinRanges: row(136, read, [shard, j.joinRequest], j.joinedRanges, { since: 5, load: 'read' }),
   openCut: row(126, read, [resource, orNull(range)], done, since1),
   readCut: row(127, read, [resource, keys, keysOnly], c.values, pinSince1),
   cursorInCut: row(128, read, [resource, resource, range], done, pinSince1),

@@ -118,7 +118,7 @@ export class LoopReader implements SliceSource {
   #run(snapshot: number | undefined): number {
     if (this.#isClosed) return queryStops.gaveUp;
     queryNumbers[numberFields.cacheBytesMax] = this.room.blockBytesMax;
-    answer.serial = (answer.serial + 1) & 0x3fff_ffff;
+    answer.clear();
     this.#calls.query(this.#level, queryBytes, snapshot);
     this.cachedBytes = queryNumbers[numberFields.cachedBytes] as number;
     return queryWords[wordFields.stop] as number;

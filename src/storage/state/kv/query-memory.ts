@@ -114,6 +114,26 @@ export class QueryAnswer {
     return copiedPart(this.bytes, at, this.end(entry) - at);
   }
 
+  /** Begins the next answer. */
+  clear(): void {
+    this.serial = (this.serial + 1) & 0x3fff_ffff;
+    queryWords[wordFields.count] = 0;
+  }
+
+  /** Appends an entry that another process has read. False if the answer is full. */
+  add(key: Uint8Array, value: Uint8Array): boolean {
+    const { count, length } = this;
+    const keyEnd = length + key.length;
+    if (count === answerEntriesMax || keyEnd + value.length > this.bytes.length) return false;
+    this.bytes.set(key, length);
+    this.bytes.set(value, keyEnd);
+    entries[entryWords * count] = keyEnd;
+    entries[entryWords * count + 1] = keyEnd + value.length;
+    entries[entryWords * count + 2] = valueKinds.inline;
+    queryWords[wordFields.count] = count + 1;
+    return true;
+  }
+
   #expires(entry: number): boolean {
     return (this.kind(entry) & valueKinds.expiring) !== 0;
   }

@@ -23,9 +23,17 @@ export interface StateQuery {
   readonly reverse: boolean;
   readonly limit: number;
   /** Also reads the record that each entry points to. The prefix begins below the byte FE. */
-  readonly join?: RangeJoin | undefined;
+  readonly join?: StampedJoin | undefined;
   /** The query gives up unless this holds. Pass the same object each time. */
   readonly condition?: QueryCondition | undefined;
+}
+
+/**
+ * The bytes of a pointer before `pointerAt` are a stamp, which its record has at `stampAt`. Two
+ * different records of a key never have one stamp. Pass the same object each time.
+ */
+export interface StampedJoin extends RangeJoin {
+  readonly stampAt: number;
 }
 
 /** The key has this value, which does not expire. */

@@ -1,0 +1,83 @@
+/** Queries with a join, and their answers, as bytes. */
+import { malformed } from '../../../runtime/base/index.js';
+import {
+  bytes,
+  type Codec,
+  fields,
+  flag,
+  listOf,
+  orNull,
+  varint,
+} from '../../../runtime/codec/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import type {
+  JoinedEntry,
+  JoinQuery,
+  QueryCondition,
+  StampedJoin,
+} from '../../../storage/state/index.js';
+import type { JoinedRanges, JoinRequest } from '../../../store/contract/index.js';
+import { answerOf } from '../../frames/index.js';
+import { rangeLeader, rangesRequest, replicaPromise, trailing } from './codecs.js';
+
+/** Room for an answer of a usual page, in bytes. */
+const answerBytes = 4_000;
+
+function upTo(most: number): Codec<number> {
+  return {
+    write: varint.write,
+    read: (body) => {
+      const number = body.varint();
+      if (number > most) throw malformed(`A number of a query is above ${most}.`);
+      return number;
+    },
+  };
+}
+
+const offset = upTo(limits.keyBytesMax);
+const entryCount = upTo(limits.tickEntriesMax);
+const join = fields<StampedJoin>({ prefix: bytes, pointerAt: offset, stampAt: offset });
+
+export const joinQuery = fields<JoinQuery>({
+  gte: bytes,
+  lt: bytes,
+  reverse: flag,
+  limit: entryCount,
+  join,
+  condition: trailing(fields<QueryCondition>({ key: bytes, value: bytes })),
+});
+
+export const joinRequest = fields<JoinRequest>({
+  ranges: rangesRequest,
+  join,
+  recordsMax: entryCount,
+  condition: orNull(fields({ shard: varint, key: bytes, value: bytes })),
+});
+
+/** Views. */
+const entries = orNull(
+  listOf<JoinedEntry>({
+    write: (body, { key, pointer, record }) => {
+      body.blob(key);
+      body.blob(pointer);
+      flag.write(body, record !== null);
+      if (record !== null) body.blob(record);
+    },
+    read: (body) => ({
+      key: body.blob(),
+      pointer: body.blob(),
+      record: flag.read(body) ? body.blob() : null,
+    }),
+  }),
+);
+
+export const joinedEntries = answerOf(entries, () => answerBytes);
+
+export const joinedRanges = answerOf(
+  fields<JoinedRanges>({
+    leaders: listOf(rangeLeader),
+    promises: listOf(orNull(replicaPromise)),
+    entries,
+  }),
+  () => answerBytes,
+);

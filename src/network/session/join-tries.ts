@@ -1,0 +1,38 @@
+/**
+ * A join that another process gives up has cost a round trip, and the next one would mostly fail
+ * for the same reason: long records, a busy range, an earlier release. So each join backs off.
+ */
+import { SkippedTries } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import {
+  type EntryVisitor,
+  type JoinedEntry,
+  type StampedJoin,
+  visitJoined,
+} from '../../storage/state/index.js';
+import { isUnknownCall } from './legacy/watches.js';
+
+export class JoinTries {
+  readonly #byJoin = new WeakMap<StampedJoin, SkippedTries>();
+
+  /** The result of `PublicStore.query`. `ask` resolves with null if the other end gives up. */
+  run(
+    join: StampedJoin,
+    visitor: EntryVisitor,
+    ask: () => Promise<readonly JoinedEntry[] | null>,
+  ): false | Promise<boolean> {
+    const tries = this.#byJoin.get(join) ?? new SkippedTries(limits.skippedTriesMax);
+    this.#byJoin.set(join, tries);
+    if (!tries.mayTry()) return false;
+    const answered = (entries: readonly JoinedEntry[] | null): boolean => {
+      const isVisited = entries !== null && visitJoined(entries, join, visitor);
+      if (isVisited) tries.succeeded();
+      else tries.failed();
+      return isVisited;
+    };
+    return ask().then(answered, (error: unknown) => {
+      if (!isUnknownCall(error)) throw error;
+      return answered(null);
+    });
+  }
+}
