@@ -29,7 +29,7 @@ import {
   warnOnce,
 } from '../../runtime/base/index.js';
 import type { StateQuery } from '../../storage/state/index.js';
-import { cborEncoding } from '../common/index.js';
+import { cborEncoding, PageDecoder, unusual } from '../common/index.js';
 import { isList, isPath, ownField, valuesAtPath } from './field-paths.js';
 import { RecordShape, type Revisions, storedCopy } from './record-shape.js';
 
@@ -154,7 +154,7 @@ export class CollectionLayout {
     const content = encodedRecord(given);
     const value = framed(newStamp(), content, this.shape);
     // Decoded, so that a build and a later write compute the same entries as this write.
-    const record = Object(cborEncoding.decode(content)) as Fields;
+    const record = Object(decoded(content, 0, content.length)) as Fields;
     const key = tupleOfFields(
       this.key.map((field) => ownField(record, field)),
       this.records,
@@ -217,6 +217,21 @@ function encodedRecord(record: unknown): Buffer {
   throw invalidRecord(`has ${content.length} bytes, more than 1 MiB. ${advice}`, []);
 }
 
+const shortRecord = Buffer.alloc(2 * KiB);
+const shortDecoder = new PageDecoder(shortRecord);
+
+/** For a short record, a copy and the decoder of pages cost less than a call of cbor-x. */
+function decoded(bytes: Buffer, from: number, to: number): unknown {
+  const length = to - from;
+  if (length > 0 && length <= shortRecord.length) {
+    copyBytes(shortRecord, 0, bytes, from, length);
+    shortDecoder.beginPage(length);
+    const record = shortDecoder.decode(0, length);
+    if (record !== unusual) return record;
+  }
+  return cborEncoding.decode(bytes.subarray(from, to));
+}
+
 function framed(stamp: Buffer, content: Buffer, { revision, oldest }: Revisions): Buffer {
   const end = recordStart + content.length;
   const value = Buffer.allocUnsafe(revision === 0 ? end : end + revisionsBytes);
@@ -225,7 +240,9 @@ function framed(stamp: Buffer, content: Buffer, { revision, oldest }: Revisions)
   value.set(content, recordStart);
   if (revision === 0) return value;
   value[0] = revisedHeader;
-  value.set([uint16Header, revision >> 8, revision, uint16Header, oldest >> 8, oldest], end);
+  value[end] = uint16Header;
+  value[value.writeUInt16BE(revision, end + 1)] = uint16Header;
+  value.writeUInt16BE(oldest, value.length - fromEnd.oldest);
   return value;
 }
 
@@ -330,7 +347,7 @@ export function recordIn(value: Buffer, key: Uint8Array): Fields {
     const isRevised = value[0] === revisedHeader;
     if ((isRevised || value[0] === header[0]) && value[1] === header[1]) {
       const end = isRevised ? value.length - revisionsBytes : value.length;
-      return cborEncoding.decode(value.subarray(recordStart, end)) as Fields;
+      return decoded(value, recordStart, end) as Fields;
     }
   } catch (cause) {
     throw foreignValue(key, cause);

@@ -28,8 +28,8 @@ import {
   namingRecord,
   revisionOfRecord,
 } from './layout.js';
-import { commitStep, firstStep, resumePass, type TransactionStarter } from './passes.js';
-import { wholeSpan } from './ranges.js';
+import { commitStep, firstKeys, resumePass, type TransactionStarter } from './passes.js';
+import { recordsPerStep, wholeSpan } from './ranges.js';
 import { misfitOf } from './schema.js';
 import type { MigrationProgress, StandardSchema } from './types.js';
 import { type RecordChange, writeChanges } from './writes.js';
@@ -101,7 +101,7 @@ export class Migrations {
     const { revision } = layout.shape;
     const { signal, onMigration } = this.#options;
     // Until this commit, writes can insert among these keys. So the pass scans them again.
-    const first = await firstStep(this.#db, wholeSpan(layout.records), { signal });
+    const first = await firstKeys(this.#db, wholeSpan(layout.records), recordsPerStep, { signal });
     await commitStep(this.#db, this.#transact, first, async (tx, keys) => {
       await this.#begin(tx);
       await this.#migrate(tx, keys);
@@ -145,14 +145,15 @@ export class Migrations {
     const values = await tx.getMany([...keys, layout.definitionKey], asBuffers);
     const definition = values.pop();
     if (shapeIn(definitionIn(layout, definition)).migrated >= revision) return false;
-    const due = keys.flatMap((key, at) => {
-      const value = values[at];
-      return value !== undefined && revisionOfRecord(value) < revision ? { key, value } : [];
-    });
-    const changes = await Promise.all(
-      due.map(({ key, value }) => this.#migrated(key, value, tx[readExpiry](key))),
-    );
-    await writeChanges(tx, layout, changes, {}, [...due.map(({ value }) => value), definition]);
+    const olds: Buffer[] = [];
+    const changes: Promise<RecordChange>[] = [];
+    for (const [at, key] of keys.entries()) {
+      const old = values[at];
+      if (old === undefined || revisionOfRecord(old) >= revision) continue;
+      olds.push(old);
+      changes.push(this.#migrated(key, old, tx[readExpiry](key)));
+    }
+    await writeChanges(tx, layout, await Promise.all(changes), {}, [...olds, definition]);
     return true;
   }
 

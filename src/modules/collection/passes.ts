@@ -35,26 +35,31 @@ interface PassPosition {
 
 const expiryOf = ([, , expiresMs]: ScannedKey): number => expiresMs ?? Number.MAX_VALUE;
 
-export function firstStep(
+/** A scan after a write has to merge the pending writes, so one scan serves several steps. */
+const keysPerScan = 16 * recordsPerStep;
+
+export function firstKeys(
   db: ByteDatabase,
   span: StoredSpan,
+  limit: number,
   { signal }: SignalOptions,
 ): Promise<ScannedKey[]> {
-  const options = { ...asBuffers, ...span, values: false, expiries: true, limit: recordsPerStep };
+  const options = { ...asBuffers, ...span, values: false, expiries: true, limit };
   return abortable(signal, () => db.iterator(options).all());
 }
 
-/** Each step is scanned after the step before has ended. */
+/** Yields the keys of one step at a time. Some may have been deleted since their scan. */
 export async function* scannedSteps(db: ByteDatabase, whole: StoredSpan, options: SignalOptions) {
   const fromEnd = { ...asBuffers, ...whole, reverse: true, limit: 1 };
   const [end] = await abortable(options.signal, () => db.keys(fromEnd).all());
   if (end === undefined) return;
   let span = { gte: whole.gte, lt: spanAfter(whole, end).gte };
   for (;;) {
-    const step = await firstStep(db, span, options);
-    const last = step.at(-1)?.[0];
+    const keys = await firstKeys(db, span, keysPerScan, options);
+    const last = keys.at(-1)?.[0];
     if (last === undefined) return;
-    yield step;
+    for (let at = 0; at < keys.length; at += recordsPerStep)
+      yield keys.slice(at, at + recordsPerStep);
     if (last.equals(end)) return;
     span = spanAfter(span, last);
   }

@@ -56,7 +56,8 @@ export async function misfitOf(
 ): Promise<Misfit | null> {
   let result: SchemaResult<unknown>;
   try {
-    result = await validated(schema, record);
+    const answer = validated(schema, record);
+    result = answer instanceof Promise ? await answer : answer;
   } catch (error) {
     return { why: `makes its schema throw: ${messageOf(error)}`, fields: [] };
   }
@@ -75,8 +76,8 @@ function firstRetyped(stored: unknown, output: unknown): string[] | null {
   const { toString: typeName } = Object.prototype;
   if (typeName.call(stored) !== typeName.call(output)) return [];
   if (!hasFields(output) && !Array.isArray(output)) return null;
-  for (const [field, value] of Object.entries(output)) {
-    const path = firstRetyped(Reflect.get(stored as object, field), value);
+  for (const field of Object.keys(output)) {
+    const path = firstRetyped(Reflect.get(stored as object, field), Reflect.get(output, field));
     if (path !== null) return [field, ...path];
   }
   return null;

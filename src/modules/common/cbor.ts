@@ -76,13 +76,13 @@ function member(value: unknown, path: PropertyKey[], name: PropertyKey): unknown
   return copy;
 }
 
-function fields(object: object, path: PropertyKey[]): object {
+function fields(object: Readonly<Record<string, unknown>>, path: PropertyKey[]): object {
   const copy: Record<string, unknown> = {};
-  for (const [name, value] of Object.entries(object)) {
+  for (const name of Object.keys(object)) {
     if (name === '__proto__' || name.startsWith(byteOrderMark) || halfPair.test(name)) {
       throw unstorable(path, `has a field named ${JSON.stringify(name)}; use a Map for such names`);
     }
-    copy[name] = member(value, path, name);
+    copy[name] = member(object[name], path, name);
   }
   return copy;
 }
