@@ -168,7 +168,7 @@ export const migrations: Topic = {
     );
     await take(oldWatch, 1);
     await refused(changed, oldWatch.next());
-    const range = { gte: `!$${prefix}!`, lt: `!$${prefix}%`, expiries: true };
+    const range = { gte: `!$${prefix}!`, lt: `!$${prefix}%`, expiries: true, values: false };
     assert.equal(
       (await db.iterator(range).all()).map((entry) => entry.at(2)),
       [expiresMs, expiresMs],

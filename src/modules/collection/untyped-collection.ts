@@ -133,12 +133,7 @@ export class UntypedCollection {
   /** Throws THEMIS_COLLECTION_CHANGED while the records have several shapes. */
   exported(): ExportedDefinition {
     const { key, indexes, shape } = this.definition;
-    if (shape !== undefined && shape.migrated < shape.revision) {
-      throw definitionChanged(
-        this.#layout,
-        `has not finished migration ${shape.revision}; open it with your program first`,
-      );
-    }
+    this.#checkMigratedTo(this.#layout.shape.revision);
     const ready = indexes.filter(({ state }) => state === 'ready');
     const byName = ready.map(({ name, fields, unique, nulls }) => [
       name,
@@ -153,6 +148,12 @@ export class UntypedCollection {
     if (given.revision < oldest) return `migration ${oldest}`;
     const field = computed.find((one) => !given.computed.includes(one));
     return field === undefined ? null : `the computed field ${field}`;
+  }
+
+  #checkMigratedTo(revision: number): void {
+    if (shapeIn(this.definition).migrated >= revision) return;
+    const advice = 'open it with your program first';
+    throw definitionChanged(this.#layout, `has not finished migration ${revision}; ${advice}`);
   }
 
   #checkAccepts(given: StoredShape): void {
@@ -224,7 +225,9 @@ export class UntypedCollection {
     terms: ChangeTerms = {},
   ): Promise<{ key: Buffer; replaces: boolean }[]> {
     const layout = this.#layout;
-    const { defaults, computed } = layout.shape;
+    const { defaults, computed, oldest } = layout.shape;
+    // A record that was read in its old shape would be stored as migrated, and so be skipped.
+    this.#checkMigratedTo(oldest);
     const changes = records.map(({ record, expiresMs }) => {
       const lacking = computed.filter((field) => !Object.hasOwn(record, field));
       if (lacking.length > 0)

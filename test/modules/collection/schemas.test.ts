@@ -133,4 +133,24 @@ test('an opening warns of records that do not fit, with the field and the fix', 
   assert.is(checks, 32);
 });
 
+test('only migrations and computed fields write the formats that 0.3.0 refuses', async () => {
+  await using db = await openMemory();
+  const rows: [options: object, format: number, value: RegExp][] = [
+    [{ migrations: {}, computed: {} }, 1, /^8248.{16}a162696401$/],
+    [{ computed: { a: () => 2 } }, 2, /^8248.{16}a262696401616102$/],
+    [{ migrations: { 1: Object, 2: { defaults: {} } } }, 2, /^8448.{16}a162696401190002190001$/],
+  ];
+  for (const [at, [options, format, value]] of rows.entries()) {
+    const items = await db.collection(`${at}`, {
+      key: ['id'],
+      indexes: { byId: ['id'] },
+      ...options,
+    });
+    await items.put({ id: 1 });
+    await items.dropIndex('byId');
+    assert.is(JSON.parse((await db.get(`!$!${at}`)) ?? '').format, format);
+    assert.match(`${await db.values({ prefix: `!$${at}!`, valueEncoding: 'hex' }).all()}`, value);
+  }
+});
+
 test.run();

@@ -231,6 +231,24 @@ test('commands respect migrations and computed fields', async () => {
   for (const one of [machine, copy]) assert.equal(await one.use(read), ['#2 2', '#3 5']);
 });
 
+test('no command stores a record as migrated while a function has yet to reach some', async () => {
+  const machine = await withOrders();
+  await machine.use(async (db) => {
+    const stop = new AbortController();
+    const migrations = { 1: (order: object) => order };
+    const options = { migrations, signal: stop.signal, onMigration: () => stop.abort() };
+    await Promise.allSettled([db.collection('orders', { key: ['id'], ...options })]);
+  });
+  for (const words of ['put orders {"id":3} --as-is', 'import orders --as-is', 'export orders']) {
+    const { err } = await run(machine, ['collection', ...words.split(' ')], '{"id":3}');
+    assert.match(err, 'has not finished migration 1');
+  }
+  await assertSteps(machine, [
+    ['delete orders 1', 0],
+    ['check orders', 0],
+  ]);
+});
+
 test('an import of raw entries copies a collection, and never changes one', async () => {
   const [machine, other] = [await withOrders(), new Machine()];
   const { out: lines } = await run(machine, ['export']);
