@@ -8,7 +8,7 @@ import type { ThreadThrottle } from './thread-throttle.js';
 export interface PassOptions {
   /** Holds at every load, and also after the deadline. */
   readonly rate?: RateLimit | undefined;
-  /** A caller awaits the pass: it is urgent, and its rests keep the process alive. */
+  /** A caller awaits the pass, so it is urgent. Urgent rests keep the process alive. */
   readonly isRequested?: boolean;
   /** While this is true, calls wait for the pass, so it does not yield to them. */
   readonly isBlocking?: () => boolean;
@@ -51,6 +51,10 @@ export class BackgroundPass {
     return this.#isEnded;
   }
 
+  get priority(): JobPriority {
+    return this.options.isRequested === true ? 'urgent' : backgroundJobs[this.job].priority;
+  }
+
   get isLate(): boolean {
     const standing = this.standing(this.#gate.clock.monotonicMs());
     return standing === 'behind' || standing === 'unlimited';
@@ -61,12 +65,11 @@ export class BackgroundPass {
    * progress lies below a line that reaches the end at three quarters.
    */
   standing(nowMs: number): JobPriority | 'behind' | 'unlimited' {
-    const policy = backgroundJobs[this.job];
-    const { isRequested, isBlocking, passMs = policy.passMs } = this.options;
+    const { isBlocking, passMs = backgroundJobs[this.job].passMs } = this.options;
     const elapsedMs = nowMs - this.#beganMs;
     if (this.#isEnded || elapsedMs >= passMs || isBlocking?.() === true) return 'unlimited';
     if (elapsedMs / passMs > 1 / 4 + this.progress / 2) return 'behind';
-    return isRequested === true ? 'urgent' : policy.priority;
+    return this.priority;
   }
 
   /**

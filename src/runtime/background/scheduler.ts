@@ -134,7 +134,8 @@ export class BackgroundScheduler {
     const stepDelayMs = this.#beginSteps(isLimited, nowMs);
     const threadDelaysMs = accounts.map((account) => setThrottles(account, isLimited));
     this.#wakeAfter(Math.min(stepDelayMs, ...threadDelaysMs), nowMs);
-    this.#holdProcess(this.#waiting.some(({ pass }) => pass.options.isRequested));
+    // A caller may await any urgent work, as `repair()` awaits the repairs that are under way.
+    this.#holdProcess(this.#waiting.some(({ pass }) => pass.priority === 'urgent'));
   }
 
   #chargeThreads(account: JobAccount): void {

@@ -157,6 +157,18 @@ test('the end of a pass ends its waits, and releases the process', async () => {
   assert.equal([await stepped, rig.holds, rig.clock.nextAlarmMs()], ['THEMIS_CLOSED', 0, null]);
 });
 
+test('a resting repair keeps the process alive, and a resting audit does not', async () => {
+  for (const [job, holds] of [
+    ['repair', 1],
+    ['audit', 0],
+  ] as const) {
+    const rig = new Rig();
+    await rig.run('busy', 1);
+    for (let shard = 0; shard < 8; shard++) rig.work(rig.scheduler.begin(job));
+    assert.is(rig.holds, holds, job);
+  }
+});
+
 test('a task in a thread rests under load, and its work is counted', async () => {
   const rig = new Rig();
   await rig.run('busy', 1);

@@ -6,7 +6,8 @@ import { test } from 'uvu';
 import { ShardReplica } from '../../../src/cluster/replica/shards/shard-replica.js';
 import { ShardTerritory } from '../../../src/cluster/replica/shards/shard-territory.js';
 import { MetadataClient, RpcClient } from '../../../src/network/rpc/index.js';
-import { Deferred, KiB, must } from '../../../src/runtime/base/index.js';
+import { BackgroundPass } from '../../../src/runtime/background/pass.js';
+import { Deferred, KiB, must, ThemisError } from '../../../src/runtime/base/index.js';
 import { SimClock } from '../sim-clock.js';
 import { DirectedCluster } from './directed-cluster.js';
 import { SimLife } from './sim-life.js';
@@ -142,6 +143,46 @@ test('a split moves batches, counts its keys, and its end is recorded after a fa
         [{ shard: 1, to: 2 }],
       );
       assert.equal(cluster.wait(db.keys().all()).length, keys.length);
+    },
+    {},
+    { layout },
+  ));
+
+test('a split that resumes with its shard closed does not yield', () =>
+  DirectedCluster.with(
+    1,
+    (cluster) => {
+      const { db, run } = cluster;
+      const some = keys.slice(0, 100);
+      cluster.wait(db.batch(some.map((key) => ({ type: 'put', key, value: 'v' }))));
+      const { end } = ShardTerritory.prototype;
+      const { step } = BackgroundPass.prototype;
+      const yields: boolean[] = [];
+      let failures = 0;
+      ShardTerritory.prototype.end = async function (generation, slots) {
+        const last = await end.call(this, generation, slots);
+        if (slots.length > 0 && failures++ === 0) throw new ThemisError('THEMIS_IO', 'Planted.');
+        return last;
+      };
+      BackgroundPass.prototype.step = function <T>(work: () => T | Promise<T>, bytes?: number) {
+        const isYielding = !this.isLate;
+        if (this.job === 'split' && yields.at(-1) !== isYielding) yields.push(isYielding);
+        return step.call(this, work, bytes) as Promise<T>;
+      };
+      try {
+        split(cluster);
+        run.until(60_000, 'copy, second copy, deletion', () =>
+          yields.length === 3 ? null : `${yields}`,
+        );
+      } finally {
+        ShardTerritory.prototype.end = end;
+        BackgroundPass.prototype.step = step;
+      }
+      assert.deepEqual(yields, [true, false, true]);
+      assert.deepEqual(
+        cluster.wait(db.getMany(some)),
+        some.map(() => 'v'),
+      );
     },
     {},
     { layout },

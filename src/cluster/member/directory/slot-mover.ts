@@ -90,10 +90,12 @@ export class SlotMover {
   readonly progress = new SplitProgress();
   readonly #deps: SlotMoverDeps;
   readonly #pass: BackgroundPass;
+  /** An earlier attempt has closed the former owner, so its calls wait for the whole copy. */
+  #isResumedClosed = false;
 
   constructor(deps: SlotMoverDeps) {
     this.#deps = deps;
-    this.#pass = deps.background.begin('split');
+    this.#pass = deps.background.begin('split', { isBlocking: () => this.#isResumedClosed });
   }
 
   /** Finishes the current move, if there is one. After a failure, another mover may try. */
@@ -135,8 +137,10 @@ export class SlotMover {
     const to = targetAt(this.#deps.leaderOf(shardNumber(move.to, move.attempt)));
     try {
       await movesOf(to.leader, (moves) => moves.end(move.attempt, []));
+      this.#isResumedClosed = move.attempt > 1 && (await isClosed(from));
       await this.#copyTo(to, from, taken);
     } finally {
+      this.#isResumedClosed = false;
       to.writer.close();
     }
   }
@@ -313,6 +317,16 @@ function movesOf<T>(leader: ShardLeader, work: (moves: SlotMoves) => Promise<T>)
 async function eachPage(page: (after: Uint8Array | null) => Promise<Uint8Array | null>) {
   let after = await page(null);
   while (after !== null) after = await page(after);
+}
+
+async function isClosed(leader: ShardLeader): Promise<boolean> {
+  try {
+    await leader.get(versionFloorKey);
+    return false;
+  } catch (error) {
+    if (isThemisError(error, 'THEMIS_SLOT_MOVED')) return true;
+    throw error;
+  }
 }
 
 async function isEmpty(leader: ShardLeader, slots: readonly number[]): Promise<boolean> {

@@ -162,10 +162,16 @@ export class ShardTerritory {
     return Territory.decode(record, version);
   }
 
+  /** A new shard is needed only as far as its source's page reaches, which may be short. */
+  get #readsLongPages(): boolean {
+    const isNew = !this.isWhole && this.#current.lost.length === 0 && !this.#isInSlotMap;
+    return !isNew && this.#deps.backend.background.load.level === 'idle';
+  }
+
   async #pageOf(cursor: StoreCursor, slots: ReadonlySet<number>): Promise<SlotPage> {
-    const isIdle = this.#deps.backend.background.load.level === 'idle';
-    const keysMax = isIdle ? limits.splitPageKeys : limits.busySplitPageKeys;
-    const bytesMax = isIdle ? limits.splitPageBytes : limits.busySplitPageBytes;
+    const isLong = this.#readsLongPages;
+    const keysMax = isLong ? limits.splitPageKeys : limits.busySplitPageKeys;
+    const bytesMax = isLong ? limits.splitPageBytes : limits.busySplitPageBytes;
     const read: StoreEntry[] = [];
     for (let bytes = 0; bytes < bytesMax && read.length < keysMax; ) {
       const more = await cursor.nextv(keysMax - read.length);
