@@ -68,18 +68,16 @@ test('an update keeps a field only if its schema strips it or transforms it agai
 
 test('an update stores the time that its schema sets, whenever the clock advances', async () => {
   const startMs = Date.UTC(2030, 0);
-  const stamps = [
-    (ms: number) => new Date(ms),
-    (ms: number) => new Date(ms).toISOString(),
-    (ms: number) => ({ by: 'ada', ms }),
-  ];
-  for (const stamp of stamps) {
+  const date = (ms: number) => new Date(ms);
+  const text = (ms: number) => new Date(ms).toISOString();
+  const nested = (ms: number) => ({ by: 'ada', ms });
+  for (const stamp of [date, text, nested]) {
     for (const base of [named, named.loose()]) {
       for (let runsPerMs = 1; runsPerMs <= 6; runsPerMs++) {
-        let runs = 0;
+        let runs = -1;
         const schema = base.transform((town) => ({
           ...town,
-          field: stamp(startMs + Math.floor(runs++ / runsPerMs)),
+          field: stamp(startMs + Math.floor(++runs / runsPerMs)),
         }));
         assert.equal(await fieldAfter(schema, stamp(startMs - 1), {}), stamp(startMs));
       }
