@@ -3,7 +3,8 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { cutBackups } from './backup-cuts.js';
 
-const cuts = 40;
+/** A backup has about 25 steps; the other cuts fall into the copies after it. */
+const cuts = 60;
 
 test('a power cut at each step leaves a copy whole or unfinished', async () => {
   const { outcomes } = await cutBackups({ fileSystem: 'ext4', seed: 1, cuts, stepsPerCut: 1 });

@@ -96,7 +96,7 @@ function diskParts(): Part[] {
       // One life and one round on each kind of disk.
       return script(`disks/${name}`, 180, ['sweep.js', name, '--operations', '100']);
     }),
-    script('disks/copy-steps', 180, ['crash/copy-steps.js'], uvu),
+    script('disks/copy-steps', 400, ['crash/copy-steps.js'], uvu),
     script('disks/full-cluster', 120, ['crash/full-cluster.js'], uvu),
   ];
 }
