@@ -6,7 +6,7 @@ import {
   type ThemisOptions,
   validateOptions,
 } from '../../runtime/config/index.js';
-import { coded, nodeFileSystem, wholePath } from '../../runtime/io/index.js';
+import { coded, nodeClock, nodeFileSystem, wholePath } from '../../runtime/io/index.js';
 import {
   type BackupOptions,
   type BackupReport,
@@ -19,8 +19,13 @@ import {
   restoreToFolder,
   sourceOfStore,
   withoutLost,
+  withTotals,
 } from '../../store/backup/index.js';
-import { refuseHalfRestored, unfinishedRestore } from '../../store/contract/index.js';
+import {
+  refuseHalfRestored,
+  type StoreSpace,
+  unfinishedRestore,
+} from '../../store/contract/index.js';
 import { checkFolderAt, databaseOptions, inspectFolder } from '../../store/core/index.js';
 import { openedStore } from '../level/index.js';
 import { backupPorts, openAnyStore, refuseClusterOptions } from './open-any-store.js';
@@ -60,12 +65,24 @@ export async function restore<K, V>(
   refuseUrl(backup);
   const location = wholePath(backup);
   checkBackup(backup, location);
+  const clock = nodeClock();
+  const beganMs = clock.monotonicMs();
+  const report = await restoreClosed(location, into, options);
+  // The open and the close of a large backup take time, too.
+  return { ...report, durationMs: clock.monotonicMs() - beganMs };
+}
+
+async function restoreClosed<K, V>(
+  location: string,
+  into: string | Themis<K, V>,
+  options: RestoreOptions,
+): Promise<RestoreReport> {
   const closed = validateOptions(location, { createIfMissing: false, readOnly: true });
   const store = await openAnyStore(closed, { keepsExpired: true });
   try {
     refuseHalfRestored(await unfinishedRestore(store));
     const report = await withOwnErrors(options, (guarded) => {
-      return restoreFrom(sourceOfStore(store, location), into, guarded);
+      return restoreFrom(sourceOfStore(store, location), into, { ...guarded, space: store.space });
     });
     return { ...report, findings: (await store.health()).findings };
   } finally {
@@ -106,6 +123,8 @@ export interface SourceRestoreOptions extends RestoreOptions {
   /** Makes only these keys equal to those of the source, in a database that is in use. */
   readonly range?: KeyRange;
   readonly beforeFinish?: BeforeFinish;
+  /** Estimates the size of the source, for the progress. */
+  readonly space?: StoreSpace;
   /** Checks the source and the target, and counts the changes without making them. */
   readonly isDryRun?: boolean;
 }
@@ -127,7 +146,7 @@ export async function restoreFrom<K, V>(
   const ports = backupPorts();
   const { clock, timers } = ports;
   const beganMs = clock.monotonicMs();
-  const pace = new Pace({ clock, timers }, options);
+  const pace = new Pace({ clock, timers }, withTotals(options, options.space));
   try {
     await source.requireWhole?.(range ?? {});
     if (typeof target === 'string') {

@@ -76,4 +76,5 @@ export { Deferred, eachInLanes, inLanes, SerialQueue, untilAborted, Waiters } fr
 export { ScratchBytes } from './scratch-bytes.js';
 export { SkippedTries } from './skipped-tries.js';
 export { fromTagged, parseIsoDate, toTagged } from './tagged-json.js';
+export { TimeLeft } from './time-left.js';
 export { Undo } from './undo.js';

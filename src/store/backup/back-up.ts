@@ -43,6 +43,7 @@ import type { WriteBatch } from './batch-writer.js';
 import { backupName, CopiedValues } from './copied-values.js';
 import { isCopyOf, Mirror, readBack } from './mirror.js';
 import { type BackupOptions, type MirrorProgress, Pace } from './pace.js';
+import { withTotals } from './progress-totals.js';
 import {
   abortableSource,
   type BeforeFinish,
@@ -113,7 +114,7 @@ async function backUpOnce(
   options: BackupOptions,
 ): Promise<MirrorProgress> {
   const { onLost } = options;
-  const pace = new Pace(ports, options, store.background);
+  const pace = new Pace(ports, withTotals(options, store.space), store.background);
   const held = new HeldSource(store);
   try {
     refuseHalfRestored(await pace.wait(unfinishedRestore(store, held.version)));

@@ -38,6 +38,7 @@ export { EntryReader } from './entry-reader.js';
 export { fillStore } from './fill-store.js';
 export { type OutageDeps, repeated } from './outages.js';
 export { type BackupOptions, type BackupProgress, Pace } from './pace.js';
+export { withTotals } from './progress-totals.js';
 export { RestoreClaim } from './restore-claim.js';
 export {
   type BeforeFinish,

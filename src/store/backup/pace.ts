@@ -30,6 +30,8 @@ export interface BackupOptions {
 /** `check`: a backup is read before it is restored. `verify`: the copy is read again. */
 export interface BackupProgress extends MirrorProgress {
   readonly phase: 'check' | 'copy' | 'verify';
+  /** The entries at the end of this phase, if they are known or estimated. */
+  readonly total?: { readonly entries: number; readonly isExact: boolean } | undefined;
 }
 
 /** A copy as a pass of background work, with the caller's rate and signal. */

@@ -49,6 +49,7 @@ export type CopiedStore = Pick<
   | 'blobs'
   | 'directTables'
   | 'pins'
+  | 'space'
   | 'acquireSnapshot'
   | 'acquireForBackup'
   | 'releaseSnapshot'

@@ -82,6 +82,7 @@ test('a signal ends a backup at whichever read gets no answer, and frees its fol
     };
     const silent: CopiedStore = {
       pins: store.pins,
+      space: store.space,
       watches: store.watches,
       acquireSnapshot: () => store.acquireSnapshot(),
       releaseSnapshot: (version) => store.releaseSnapshot(version),

@@ -1,9 +1,12 @@
-/** Progress: drawn on terminals, silent elsewhere. */
+/** Progress: drawn on terminals, and logged by copies elsewhere. */
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { withTotals } from '../../../src/store/backup/index.js';
+import { startCopyDisplay } from '../../../src/tools/cli/backup/copy-display.js';
 import { startProgress } from '../../../src/tools/cli/text/progress.js';
 import { createTerminal } from '../../../src/tools/cli/text/terminal.js';
-import { ManualClock } from '../../doubles/index.js';
+import { ManualClock, memoryTimers } from '../../doubles/index.js';
 import { Capture } from './in-process.js';
 
 function start(tty: number | null) {
@@ -11,7 +14,7 @@ function start(tty: number | null) {
   const stderr = new Capture(tty);
   const clock = new ManualClock();
   const terminal = createTerminal({ stdout, stderr, env: {} }, true);
-  return { stdout, stderr, clock, progress: startProgress(terminal, clock, 'Storing') };
+  return { stdout, stderr, clock, terminal, progress: startProgress(terminal, clock, 'Storing') };
 }
 
 test('without a terminal nothing is written', () => {
@@ -50,6 +53,33 @@ test('clearing what was never drawn writes nothing', () => {
   const { stderr, progress } = start(30);
   progress.clear();
   assert.is(stderr.text, '');
+});
+
+test('a copy logs its phase, its total and its time every ten seconds', async () => {
+  const { stdout, stderr, clock, terminal } = start(null);
+  const display = startCopyDisplay(terminal, { clock, timers: memoryTimers(clock) }, 'Backup');
+  const totals = Promise.resolve({ keys: 150 });
+  const { onProgress } = withTotals({ onProgress: display.update }, {
+    totals: () => totals,
+  } as never);
+  await totals;
+  clock.advance(10_000);
+  for (const phase of ['copy', 'verify'] as const) {
+    for (let entries = 1; entries <= 200; entries++) {
+      onProgress?.({ phase, entries, bytes: entries, written: 0, deleted: 0 });
+      clock.advance(100);
+    }
+  }
+  display.end();
+  clock.advance(60_000);
+  assert.is(stdout.text, '');
+  assert.equal(stderr.text.trimEnd().split('\n'), [
+    'Backup, 10 s: Preparing',
+    'Backup, 20 s: Copying: 100 of about 150 entries, 100 B, about 6 s left in this phase',
+    'Backup, 30 s: Copying: 200 entries, 200 B',
+    'Backup, 40 s: Verifying: 100 of 200 entries, 100 B, about 11 s left in this phase',
+    'Backup, 50 s: Verifying: 200 of 200 entries, 200 B',
+  ]);
 });
 
 test.run();

@@ -1,4 +1,5 @@
 /** How far a copy (in bytes) or a catch-up (in entries) has come, and when it will end. */
+import { TimeLeft } from '../../../runtime/base/index.js';
 import type { Clock } from '../../../runtime/io/index.js';
 import type { CopyReport } from '../../../store/contract/index.js';
 
@@ -6,7 +7,7 @@ export class CopyProgress {
   readonly unit: CopyReport['unit'];
   readonly #clock: Clock;
   #position = { done: 0, total: 0 };
-  #first: { readonly left: number; readonly atMs: number } | null = null;
+  readonly #timeLeft = new TimeLeft();
   #least: { readonly left: number; readonly atMs: number };
 
   constructor(unit: CopyReport['unit'], clock: Clock) {
@@ -20,15 +21,14 @@ export class CopyProgress {
     this.#position = { done: done || this.#position.done, total };
     if (done === 0) return;
     const sample = { left: total - done, atMs: this.#clock.monotonicMs() };
-    this.#first ??= sample;
+    this.#timeLeft.note(sample.left, sample.atMs);
     if (sample.left < this.#least.left) this.#least = sample;
   }
 
   get report(): Omit<CopyReport, 'shard' | 'node' | 'attempt'> {
-    const [nowMs, { done, total }] = [this.#clock.monotonicMs(), this.#position];
-    const { left, atMs } = this.#first ?? { left: 0, atMs: nowMs };
-    const perSecond = (left - (total - done)) / ((nowMs - atMs) / 1_000);
-    const secondsLeft = perSecond > 0 ? Math.ceil((total - done) / perSecond) : null;
+    const nowMs = this.#clock.monotonicMs();
+    const { done, total } = this.#position;
+    const secondsLeft = this.#timeLeft.seconds(nowMs);
     const stalledSeconds = Math.floor((nowMs - this.#least.atMs) / 1_000);
     return { unit: this.unit, done, total, secondsLeft, stalledSeconds };
   }

@@ -9,6 +9,7 @@ import {
 import { spanFrom } from '../../../api/level/index.js';
 import { collectionOf, readDefinitions } from '../../../modules/collection/index.js';
 import {
+  Deferred,
   type KeyRange,
   latin1,
   ThemisError,
@@ -45,11 +46,17 @@ export function isArchiveRestore(context: CommandContext): boolean {
   return [descriptorName, 'bases'].some((name) => fileSystem.stat(`${folder}/${name}`) !== null);
 }
 
-/** Runs a restore on the target that the flags name; `isLive`: that is an existing store. */
-export type RestoreRunner = (
-  work: (target: string | Themis, options: RestoreOptions) => Promise<BackupReport>,
-  isLive: boolean,
-) => Promise<Answer>;
+export type RestoreWork = (
+  target: string | Themis,
+  options: RestoreOptions,
+) => Promise<BackupReport>;
+
+export interface RestoreRunner {
+  /** Shows the progress of `work`, and times it. */
+  shown(work: (options: RestoreOptions) => Promise<BackupReport>): Promise<Answer>;
+  /** Runs a restore on the target that the flags name; `isLive`: that is an existing store. */
+  into(work: RestoreWork, options: RestoreOptions, isLive: boolean): Promise<BackupReport>;
+}
 
 export function restoreArchive(context: CommandContext, run: RestoreRunner): Promise<Answer> {
   const { settings } = context;
@@ -62,21 +69,20 @@ export function restoreArchive(context: CommandContext, run: RestoreRunner): Pro
   const isUnattended = !settings.isOn('yes') && !context.environment.isInteractive();
   return withArchive(context, async (archive) => {
     const choice = { atMs, range, takesOver, allowsGap, readsOnce, isUnattended };
-    const point = await restorePointAt(archive, choice);
-    const { source, beforeFinish } = point;
-    const own = range === null ? { beforeFinish } : { range };
-    const restore = async (): Promise<Answer> => {
-      for (const warning of point.warnings) context.terminal.note(`warning: ${warning}\n`);
-      if (takesOver) await confirmTakeover(context, point);
-      return run(async (target, options) => {
-        if (range?.gte !== undefined && typeof target !== 'string') {
-          await refuseCollections(target, range.gte);
-          warnIfForeign(context, point, target);
-        }
-        return restoreFrom(source, target, { ...options, ...own, isDryRun });
-      }, range !== null);
-    };
-    const answer = await restore().finally(() => point.close());
+    const chosen = new Deferred<RestorePoint>();
+    const answer = await run.shown(async (options) => {
+      // This reads and sorts the log, which may take as long as the copy.
+      const point = await restorePointAt(archive, choice);
+      chosen.resolve(point);
+      try {
+        for (const warning of point.warnings) context.terminal.note(`warning: ${warning}\n`);
+        if (takesOver) await confirmTakeover(context, point);
+        return await run.into(workFor(context, point, range), options, range !== null);
+      } finally {
+        await point.close();
+      }
+    });
+    const point = await chosen.promise;
     const moment = timeText(point.timeMs);
     if (range !== null && (answer.value as BackupReport).entries === 0) {
       const advice = 'give a prefix with control characters in hex, with --key-encoding hex';
@@ -93,6 +99,23 @@ export function restoreArchive(context: CommandContext, run: RestoreRunner): Pro
       text: `${text}, as of ${moment}${takesOver ? fenced : ''}`,
     };
   });
+}
+
+function workFor(
+  context: CommandContext,
+  point: RestorePoint,
+  range: KeyRange | null,
+): RestoreWork {
+  const { source, beforeFinish } = point;
+  const own = range === null ? { beforeFinish } : { range };
+  const isDryRun = context.settings.isOn('dryRun');
+  return async (target, options) => {
+    if (range?.gte !== undefined && typeof target !== 'string') {
+      await refuseCollections(target, range.gte);
+      warnIfForeign(context, point, target);
+    }
+    return restoreFrom(source, target, { ...options, ...own, isDryRun });
+  };
 }
 
 function dryRunText({ folder, entries, written, deleted }: BackupReport): string {

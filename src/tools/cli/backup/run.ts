@@ -1,17 +1,13 @@
 /** themis backup <folder>, and the progress of every copy. */
+
 import { backUpStoppedNode } from '../../../api/database/index.js';
-import {
-  type BackupOptions,
-  type BackupProgress,
-  type BackupReport,
-  refuseUrl,
-} from '../../../store/backup/index.js';
+import { type BackupOptions, type BackupReport, refuseUrl } from '../../../store/backup/index.js';
 import { refuseSeveralClusters } from '../cluster/read.js';
 import { absolute } from '../common/absolute.js';
 import type { Answer, CommandContext } from '../common/command.js';
 import { readStore } from '../common/with-store.js';
-import { startProgress } from '../text/progress.js';
-import { bytesText, countText, durationText, plural } from '../text/units-text.js';
+import { countText, durationText, plural } from '../text/units-text.js';
+import { startCopyDisplay } from './copy-display.js';
 import { adviseOnLost, lostListener, stoppedNodeOf } from './copy-source.js';
 
 export async function backup(context: CommandContext): Promise<Answer> {
@@ -22,36 +18,30 @@ export async function backup(context: CommandContext): Promise<Answer> {
   if (node !== null) {
     return copied(context, 'Backup', (options) => backUpStoppedNode(node, folder, options));
   }
-  await refuseSeveralClusters(context);
-  return readStore(context, (store) => {
-    return copied(context, 'Backup', (options) => store.backup(folder, options));
+  return copied(context, 'Backup', async (options) => {
+    await refuseSeveralClusters(context);
+    return readStore(context, (store) => store.backup(folder, options));
   });
 }
 
-const phases = { check: 'Checking', copy: 'Copying', verify: 'Verifying' } as const;
-
-/** Shows progress while `work` runs, and returns its report. */
+/** Shows progress while `work` runs, and returns its report with the whole duration. */
 export async function copied(
   context: CommandContext,
   verb: string,
   work: (options: BackupOptions) => Promise<BackupReport>,
 ): Promise<Answer> {
   const { terminal, environment, settings, signal } = context;
-  const progress = startProgress(terminal, environment.clock, verb);
+  const display = startCopyDisplay(terminal, environment, verb);
   const bytesPerSecond = settings.number('bytesPerSecond');
-  const onProgress = ({ phase, entries, bytes, written }: BackupProgress): void => {
-    const ratio = phase === 'verify' && written > 0 ? 1 : 0;
-    const words = () => `${phases[phase]}: ${countText(entries)} entries, ${bytesText(bytes)}`;
-    progress.update(ratio, words);
-  };
   try {
-    const options = { signal, onProgress, ...lostListener(context) };
-    const report = await work(bytesPerSecond === null ? options : { ...options, bytesPerSecond });
+    const options = { signal, onProgress: display.update, ...lostListener(context) };
+    const done = await work(bytesPerSecond === null ? options : { ...options, bytesPerSecond });
+    const report = { ...done, durationMs: display.elapsedMs() };
     return { value: report, isLine: true, text: sentence(context, report) };
   } catch (error) {
     return adviseOnLost(error);
   } finally {
-    progress.clear();
+    display.end();
   }
 }
 

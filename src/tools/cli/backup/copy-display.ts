@@ -1,0 +1,47 @@
+/**
+ * Shows the progress of a backup or a restore on stderr: as a bar on a terminal, and elsewhere as a
+ * line every ten seconds, also while nothing advances.
+ *
+ *   Restore, 20 s: Copying: 410,000 of 900,000 entries, 391 MiB, about 24 s left in this phase
+ */
+import { TimeLeft } from '../../../runtime/base/index.js';
+import type { Timing } from '../../../runtime/io/index.js';
+import type { BackupProgress } from '../../../store/backup/index.js';
+import { startProgress } from '../text/progress.js';
+import type { Terminal } from '../text/terminal.js';
+import { bytesText, countText } from '../text/units-text.js';
+
+const lineMs = 10_000;
+const phases = { check: 'Checking', copy: 'Copying', verify: 'Verifying' } as const;
+
+export function startCopyDisplay(terminal: Terminal, { clock, timers }: Timing, verb: string) {
+  const bar = startProgress(terminal, clock, verb);
+  let latest: BackupProgress | null = null;
+  let timeLeft = new TimeLeft();
+  const words = () => progressText(latest, timeLeft.seconds(clock.monotonicMs()));
+  const log = () =>
+    terminal.note(`${verb}, ${Math.round(bar.elapsedMs() / 1_000)} s: ${words()}\n`);
+  const lines = terminal.noteColumns === 0 ? timers.every(lineMs, log) : null;
+  return {
+    elapsedMs: bar.elapsedMs,
+    update(progress: BackupProgress): void {
+      const { phase, entries, total } = progress;
+      if (phase !== latest?.phase) timeLeft = new TimeLeft();
+      latest = progress;
+      if (total !== undefined) timeLeft.note(total.entries - entries, clock.monotonicMs());
+      bar.update(total === undefined ? 0 : entries / Math.max(1, total.entries), words);
+    },
+    end(): void {
+      lines?.cancel();
+      bar.clear();
+    },
+  };
+}
+
+function progressText(progress: BackupProgress | null, secondsLeft: number | null): string {
+  if (progress === null) return 'Preparing';
+  const { phase, entries, bytes, total } = progress;
+  const of = total ? ` of ${total.isExact ? '' : 'about '}${countText(total.entries)}` : '';
+  const left = total && secondsLeft ? `, about ${countText(secondsLeft)} s left in this phase` : '';
+  return `${phases[phase]}: ${countText(entries)}${of} entries, ${bytesText(bytes)}${left}`;
+}
