@@ -7,6 +7,14 @@ const simulated = 'test/simulation/nodes/range-repair.test.js';
 
 export const repairBugs: readonly PlantedBug[] = [
   {
+    name: 'a learner votes before it has the rest of its copy',
+    file: 'src/cluster/replica/shards/replica-host.js',
+    find: 'this.#exchange.isWhole(member)',
+    replace: 'true',
+    test: 'test/simulation/nodes/catch-up.test.js',
+    expects: 'a learner with such a copy',
+  },
+  {
     name: 'a replica serves its ranges in doubt',
     file: 'src/cluster/replica/shards/replica-state.js',
     find: 'damaged.length === 0',

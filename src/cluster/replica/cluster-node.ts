@@ -293,7 +293,7 @@ export class ClusterNode {
   }
 
   get copies(): CopyReport[] {
-    return this.hosts.flatMap(({ lagging }) => lagging.reports);
+    return this.hosts.flatMap(({ copies }) => copies);
   }
 
   get audit(): AuditProgress {

@@ -32,6 +32,8 @@ export interface MembershipReconcilerDeps {
   readonly leaderOf: (group: number) => ReplicaNode | null;
   /** The target members; null while they are unknown. */
   readonly wanted: (group: number) => readonly MemberName[] | null;
+  /** Asks a learner. Consensus judges only its log. */
+  readonly hasWholeState: (group: number, member: number) => Promise<boolean>;
 }
 
 /** Invariants: a group has at most one change in progress, and no change begins after `close`. */
@@ -41,6 +43,8 @@ export class MembershipReconciler {
   readonly #retries = new Map<number, TimerHandle>();
   /** Consecutive refusals by group; each one advances to the next candidate change. */
   readonly #refused = new Map<number, number>();
+  /** The last question to a learner of each group. */
+  readonly #asking = new Map<number, Deferred<boolean>>();
   readonly #closing = new Waiters();
   #isClosed = false;
 
@@ -76,6 +80,7 @@ export class MembershipReconciler {
   close(): void {
     this.#isClosed = true;
     this.#closing.wake();
+    for (const answer of this.#asking.values()) answer.resolve(false);
     for (const timer of this.#retries.values()) timer.cancel();
   }
 
@@ -95,6 +100,8 @@ export class MembershipReconciler {
       } else if (change.type === 'remove' && change.node === self.node) {
         // Another leader removes this one, so that no call waits for an election.
         isDone = await this.#leave(leader, group);
+      } else if (change.type === 'promote' && !(await this.#mayVote(leader, group, change.node))) {
+        isDone = false;
       } else {
         await leader.changeMembership(group, change);
         if (change.type !== 'addLearner') probe(`members: ${change.type}`);
@@ -109,6 +116,15 @@ export class MembershipReconciler {
     if (this.#isClosed) return;
     if (isDone) this.changed(group);
     else this.#retryLater(group);
+  }
+
+  /** The removal of another member may follow, so the learner must have every key. */
+  async #mayVote(leader: ReplicaNode, group: number, member: number): Promise<boolean> {
+    const { hasWholeState, leaderOf } = this.#deps;
+    const answer = new Deferred<boolean>();
+    this.#asking.set(group, answer);
+    hasWholeState(group, member).then(answer.resolve, answer.reject);
+    return (await answer.promise) && !this.#isClosed && leaderOf(group) === leader;
   }
 
   /**

@@ -119,6 +119,7 @@ export class NodeEngine {
       timers,
       leaderOf: (group) => (this.#isServing(group) ? node.replicaNode : null),
       wanted,
+      hasWholeState: async (group, member) => node.hosts[group]?.hasWholeState(member) ?? false,
     });
     this.#metrics = observeNodes({
       node: node.self.node,

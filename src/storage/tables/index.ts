@@ -45,7 +45,7 @@ export { damageBehind, type StateDamage, stateDamage, tablesDamaged } from './st
 export { type FolderFiles, readStateNote, writeStateNote } from './state-note.js';
 export { TableBorders } from './table-borders.js';
 export type { DamagedKeyRange, SuspectTables, TableLosses } from './table-damage.js';
-export { tableFiles } from './table-files.js';
+export { recordCheckOf, tableFiles } from './table-files.js';
 export {
   encodeGroup,
   groupsOf,

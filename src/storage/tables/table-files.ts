@@ -1,7 +1,9 @@
 /** The parity that the addon keeps in each table's file (native/leveldb/table_parity.h). */
+
 import { must } from '../../runtime/base/index.js';
 import { loadLevelCalls } from '../../runtime/kernel/index.js';
 import { storeError } from './leveldb-errors.js';
+import type { NamedTable } from './leveldb-version.js';
 
 /** In the order of the addon's numbers. */
 const conditions = [
@@ -31,6 +33,17 @@ export function tableFiles(kernel: string | undefined): TableFiles | null {
     repair: (path) => must(conditions[typed(() => calls.repairTable(path))], 'a known condition'),
     addParity: (path, tableBytes) => void typed(() => calls.addParity(path, tableBytes)),
   };
+}
+
+/**
+ * Counts the records of a table that fail their own checksum, which no check of blocks finds.
+ * The function blocks its thread. Undefined without the addon.
+ */
+export function recordCheckOf(kernel: string | undefined) {
+  const calls = loadLevelCalls(kernel);
+  if (calls === null) return undefined;
+  return (folder: string, { number, bytes }: NamedTable): number =>
+    typed(() => calls.wrongRecords(folder, number, bytes));
 }
 
 function typed<T>(call: () => T): T {

@@ -96,6 +96,7 @@ export type { PreparedState } from './state/state-prepare.js';
 export {
   copyPath,
   type FilePart,
+  type MissingTable,
   partAt,
   streamBytes,
   type TableList,

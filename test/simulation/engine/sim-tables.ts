@@ -2,12 +2,20 @@
  * Lets states in memory be copied as tables. They are written in LevelDB's format to the simulated
  * disk, so that the copy verifies real checksums, and a power cut tears real files.
  */
+
 import { bufferOf, keyAfter } from '../../../src/runtime/base/index.js';
 import { type FileSystem, withFile, writeSmallFile } from '../../../src/runtime/io/index.js';
 import type { Kernel } from '../../../src/runtime/kernel/index.js';
 import { holdsKey, metaKey } from '../../../src/storage/state/index.js';
-import { encodeCurrent } from '../../../src/storage/state/records/state-record.js';
-import { linkedCorrupt, repairTable, tableName } from '../../../src/storage/tables/index.js';
+import { toUserKey, userKeysEnd } from '../../../src/storage/state/records/state-key.js';
+import { encodeCurrent, isCurrent } from '../../../src/storage/state/records/state-record.js';
+import {
+  linkedCorrupt,
+  linkedTables,
+  type NamedTable,
+  repairTable,
+  tableName,
+} from '../../../src/storage/tables/index.js';
 import { blockEntries, dataBlocks } from '../../../src/storage/tables/leveldb-table.js';
 import type { RepairableStores } from '../../../src/store/core/backend/backend-memory.js';
 import type { MemoryStores } from '../../doubles/index.js';
@@ -22,6 +30,31 @@ export function withTables(
   kernel: Kernel,
 ): RepairableStores {
   const noLoss = () => ({ tables: [], ranges: [] });
+  const decoded = (bytes: Uint8Array) => Buffer.from(bufferOf(bytes).toString(), 'hex');
+  const entriesIn = (folder: string, table: NamedTable) => {
+    return withFile(fileSystem, `${folder}/${tableName(table)}`, { access: 'read' }, (file) => {
+      return (dataBlocks(file, kernel, table) ?? [])
+        .flatMap((block) => blockEntries(file, kernel, block) ?? [])
+        .map(({ key, value }) => ({ key: decoded(key), value: decoded(value) }));
+    });
+  };
+  /** A snapshot may lack whole tables. */
+  const salvageSnapshot = (from: string, to: string) => {
+    const all = linkedTables(from, { fileSystem, kernel });
+    const deps = { fileSystem, kernel, tableFiles: null };
+    const lost = all.filter((table) => repairTable(from, table, deps) === 'damaged');
+    stores.fill(
+      to,
+      all.flatMap((table) => (lost.includes(table) ? [] : entriesIn(from, table))),
+    );
+    const doubt = { hidesOlder: false, newestVersion: Number.POSITIVE_INFINITY };
+    const ranges = lost.map(({ first, last }) => ({
+      first: decoded(first),
+      last: decoded(last),
+      ...doubt,
+    }));
+    return { tables: lost.map(tableName), ranges };
+  };
   const tables: RepairableStores['tables'] = {
     link: async (path, folder) => {
       const entries = stores.entries(path);
@@ -36,18 +69,16 @@ export function withTables(
         const name = tableName(table);
         const finding = repairTable(snapshot.path, table, { fileSystem, kernel, tableFiles: null });
         if (finding === 'damaged') throw linkedCorrupt(snapshot.path, name);
-        return withFile(fileSystem, `${snapshot.path}/${name}`, { access: 'read' }, (file) => {
-          const blocks = dataBlocks(file, kernel, table) ?? [];
-          return blocks.flatMap((block) => blockEntries(file, kernel, block) ?? []);
-        });
+        return entriesIn(snapshot.path, table);
       });
-      const decoded = (bytes: Uint8Array) => Buffer.from(bufferOf(bytes).toString(), 'hex');
-      stores.fill(
-        path,
-        entries.map(({ key, value }) => ({ key: decoded(key), value: decoded(value) })),
-      );
+      stores.fill(path, entries);
+    },
+    wrongRecords: (folder, table) => {
+      const current = entriesIn(folder, table).filter(({ key }) => key.compare(userKeysEnd) < 0);
+      return current.filter(({ key, value }) => !isCurrent(kernel, toUserKey(key), value)).length;
     },
     salvage: (from, to) => {
+      if (from.endsWith('.linked')) return salvageSnapshot(from, to);
       const block = stores.lostBlock(from);
       if (block === null) return noLoss();
       const range = { ...block, hidesOlder: true, newestVersion: Number.POSITIVE_INFINITY };

@@ -86,7 +86,7 @@ class Absence {
   }
 
   /** Ends when the replicas are equal, and no file of a copy or of the old state is left. */
-  finish(): void {
+  finish(damaged?: SimMachine): void {
     const { machines, run } = this.cluster;
     run.until(60_000, 'all have everything', () => whyNotWhole(machines));
     this.cluster.pass(2_000);
@@ -94,7 +94,8 @@ class Absence {
     const [first, ...others] = machines.map(({ disk }) => {
       const copies = `${folder}/snapshots/copies`;
       assert.deepEqual(disk.files.stat(copies) ? disk.files.list(copies) : [], []);
-      assert.ok(!disk.stores.exists(`${folder}/state.broken`), 'no outdated state is kept');
+      const hasBroken = disk !== damaged?.disk && disk.stores.exists(`${folder}/state.broken`);
+      assert.ok(!hasBroken, 'no outdated state is kept');
       const entries = disk.stores.entries(`${folder}/state`).filter(([key]) => key[0] !== 0xff);
       return entries.map((entry) => Buffer.concat(entry).toString('latin1'));
     });
@@ -149,6 +150,77 @@ test('a damaged table restarts a copy, and a killed leader finishes it as a foll
     absence.goesOnTo(36);
     assert.equal(cluster.leaderOf(shard).number, other.number);
     absence.finish();
+  }));
+
+/** The sender is killed when half of its tables have arrived. */
+function withoutSender(cluster: DirectedCluster): Absence {
+  const absence = new Absence(cluster, 2, 30);
+  absence.absent.start();
+  absence.until('half has arrived', () => absence.arrived.length >= 20);
+  absence.leader.end('killed');
+  return absence;
+}
+
+test('a copy whose sender stays away takes only the rest from another replica', () =>
+  DirectedCluster.with(6, (cluster) => {
+    const absence = withoutSender(cluster);
+    const { leader, absent } = absence;
+    absence.until('it continues', () => absence.count('copy continued') === 1);
+    const { done, total } = must(absent.copies[0], 'it is reported');
+    assert.ok(done > 0.4 * total && done < total, `${done} of ${total}`);
+    cluster.wait(absence.write());
+    assert.equal(absence.count('ranges fetched'), 0, 'it votes before it has the rest');
+    absence.until('it has the rest', () => absent.copies.length === 0);
+    const fetched = absent.events.filter(({ event }) => event === 'ranges fetched');
+    const bytes = fetched.reduce((sum, { details }) => sum + Number(details['bytes']), 0);
+    assert.ok(bytes > 0 && bytes < 0.6 * keys * valueBytes, `${bytes} bytes`);
+    leader.start();
+    absence.finish();
+  }));
+
+for (const afterMs of [0, 3, 600]) {
+  test(`such a copy survives a power cut ${afterMs} ms after it has adopted its tables`, () =>
+    DirectedCluster.with(7 + afterMs, (cluster) => {
+      const absence = withoutSender(cluster);
+      absence.until('it adopts', () => absence.arrived.length === 0);
+      cluster.pass(afterMs);
+      absence.restart(absence.absent, 'power', 100);
+      cluster.pass(3_000);
+      cluster.wait(absence.write());
+      absence.leader.start();
+      absence.finish();
+    }));
+}
+
+test('a learner with such a copy becomes a voter only when it has the rest', () =>
+  DirectedCluster.with(11, (cluster) => {
+    const absence = new Absence(cluster, 40, 2);
+    const { leader, absent, other, shard } = absence;
+    absent.retire();
+    absent.start();
+    absence.until('half has arrived', () => absence.arrived.length >= 20);
+    leader.end('killed');
+    leader.disk.files.removeTree(`${location}/shards/group-${shard}/snapshots/copies`);
+    cluster.pass(1_200);
+    leader.start();
+    absence.until('it continues', () => absence.count('copy continued') === 1);
+    const members = () => other.replicaOf(shard)?.membership.members ?? [];
+    absence.until('it votes', () => members().every(({ role }) => role === 'voter'));
+    assert.deepEqual(absent.copies, []);
+    absence.finish();
+  }));
+
+test('a wrong record is not copied, and its source is repaired', () =>
+  DirectedCluster.with(9, (cluster) => {
+    const absence = new Absence(cluster, 2, 30);
+    cluster.pass(1_000);
+    const state = `${location}/shards/group-${absence.shard}/state`;
+    absence.leader.healing.suffered('state');
+    const flip = (record: Uint8Array) => record.fill(1, 100, 101);
+    assert.ok(absence.leader.disk.stores.damage(state, Buffer.from('{one}100'), flip));
+    absence.absent.start();
+    absence.until('the copy fails', () => absence.count('copy failed') === 1);
+    absence.finish(absence.leader);
   }));
 
 test('a node whose folder of copies is unusable starts, and its stalled copy is reported', () =>

@@ -15,7 +15,8 @@ import {
 import type { SentTablesDeps } from './sent-tables.js';
 import type { ShardReplica } from './shard-replica.js';
 
-export interface RangeExchangeDeps extends Omit<SentTablesDeps, 'lagging' | 'copyRate'> {
+export interface RangeExchangeDeps
+  extends Omit<SentTablesDeps, 'lagging' | 'copyRate' | 'hasWrongRecord'> {
   readonly awaitsCopy: () => boolean;
 }
 
@@ -45,6 +46,12 @@ export class RangeExchange {
     this.#send(to, { type: 'rangeQuery', id, body });
     const waitMs = query.kind === 'page' ? limits.rangePageWaitMs : limits.rangeSurveyMsMax;
     return within(backend.timers, waitMs, answer, () => null).finally(() => this.#asked.delete(id));
+  }
+
+  /** Whether a peer has an open state without ranges in doubt. */
+  async isWhole(peer: number): Promise<boolean> {
+    const answer = await this.ask(peer, { kind: 'doubts' });
+    return answer?.kind === 'doubts' && answer.ranges.length === 0;
   }
 
   /** Never rejects. */
@@ -92,10 +99,11 @@ export class RangeExchange {
     await replica.whenApplied(index);
     try {
       // The close of the state waits for such a task.
-      const page = await replica.checkpoint.alone(() =>
-        backend.compute('read-range-page', { ...setting, summary }),
-      );
-      return { kind: 'page', page };
+      const read = () =>
+        replica.checkpoint.alone(() => backend.compute('read-range-page', { ...setting, summary }));
+      const pass = backend.background.begin('copy');
+      const page = await pass.step(() => (replica.isReadable ? read() : null));
+      return page === null ? busy : { kind: 'page', page };
     } catch (error) {
       if (isStateBroken(error)) replica.stateFailed(error);
       throw error;

@@ -42,6 +42,8 @@ export interface RangeRepairDeps extends Pick<HostedDeps, 'backend' | 'setting' 
   readonly mayAsk: () => boolean;
   /** Called after each survey that leaves the state open. */
   readonly surveyed: () => void;
+  /** Called with the end of each page that has arrived. */
+  readonly fetched: (to: Uint8Array) => void;
   /** Closes the state, runs `work`, and opens the state again. */
   readonly whileClosed: (work: () => Promise<void>) => void;
 }
@@ -165,24 +167,28 @@ export class RangeRepair {
   /** Returns the ranges that have arrived, which are fewer if the peer stops giving. */
   async #fetchFrom(peer: number, ranges: readonly StoredRange[], index: number) {
     const { backend, setting, metrics } = this.#deps;
-    const taken: StoredRange[] = [];
     let bytes = 0;
+    const taken: StoredRange[] = [];
     for (let wanted = ranges; wanted[0] !== undefined; ) {
       const page = await this.#askPage(peer, wanted[0], index);
       if (page === null) break;
       await backend.compute('apply-range-page', { ...setting, page });
       probe('range taken from a peer');
+      this.#deps.fetched(page.to);
       const pageBytes = bytesOfRecords(page.changed.flatMap(({ records }) => records));
       metrics.rangeRepairBytes.add(pageBytes);
       bytes += pageBytes;
-      taken.push({ from: page.from, to: page.to });
+      // Adjacent pages are joined, since the rest of a copy may have thousands.
+      const last = taken.at(-1);
+      const joined = last && compareKeys(last.to, page.from) === 0 ? taken.pop() : undefined;
+      taken.push({ from: (joined ?? page).from, to: page.to });
       wanted = withoutRange(wanted, page);
     }
     if (taken.length > 0) {
       this.#record(
         'warn',
         'ranges fetched',
-        `took ${bytes} bytes of damaged ranges from node ${peer}.`,
+        `took ${bytes} bytes of damaged or missing ranges from node ${peer}.`,
         { peer, bytes },
       );
     }

@@ -39,6 +39,7 @@ import {
 import { limits } from '../../../runtime/config/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
 import { isStateBroken, stateDamage } from '../../../storage/tables/index.js';
+import type { CopyReport } from '../../../store/contract/index.js';
 import {
   type Backend,
   firstRecord,
@@ -51,6 +52,7 @@ import { AsideExpiry } from './aside-expiry.js';
 import type { GroupListener } from './hosted-replica.js';
 import { LaggingMembers, type LogOnDisk } from './lagging-members.js';
 import { earliestStart, LogFeed } from './log-feed.js';
+import { stoppedError } from './open-errors.js';
 import type { RangeDigests } from './range-digests.js';
 import { RangeExchange } from './range-exchange.js';
 import { RangeRepair } from './range-repair.js';
@@ -62,6 +64,7 @@ import {
   prepareOrSalvage,
   prepareReplicaState,
 } from './replica-state.js';
+import { afterClose, type RestorePhase, settled } from './restore-phase.js';
 import { type HostedDeps, ShardReplica } from './shard-replica.js';
 import { type InstalledSnapshot, SnapshotReceiver } from './snapshot-receiver.js';
 import { SnapshotSender, type SnapshotSenderOptions } from './snapshot-sender.js';
@@ -90,7 +93,7 @@ const scarceChecksMin = 2;
 
 /**
  * Invariants: at most one replica is open; `#changes` serializes every opening and replacement of
- * it; a failed state does not lead, unless it is only stalled; no state leads while `#feed` is set.
+ * it; a failed state does not lead, unless it is only stalled; no state leads while it is fed.
  */
 export class ReplicaHost implements GroupListener {
   readonly #options: ReplicaHostOptions;
@@ -99,10 +102,7 @@ export class ReplicaHost implements GroupListener {
   readonly lagging: LaggingMembers;
   readonly #exchange: RangeExchange;
   readonly #aside: AsideExpiry;
-  /** Set while the replica reads entries from the disk; new commits then pass it by. */
-  #feed: LogFeed | null = null;
-  /** Set from the first survey for a state's ranges in doubt, until the next state is open. */
-  #repair: RangeRepair | null = null;
+  #phase: RestorePhase = settled;
   /** No state has been without ranges in doubt since the node started. */
   #hasOldDoubts = true;
   /** The applied index of the replica that was closed last. */
@@ -146,12 +146,14 @@ export class ReplicaHost implements GroupListener {
       lagging: this.lagging,
       replica: () =>
         this.#failure.damage === null && this.#replica?.isWhole ? this.#replica : null,
+      hasWrongRecord: () => this.#failure.hasWrongRecord,
       newest: (from) => this.#newestSnapshot(from),
       sessions: (index) => this.#encodedSessions(index),
     });
     this.#exchange = new RangeExchange({
       ...deps,
-      replica: () => (this.#failure.isActive || this.#feed !== null ? null : this.#replica),
+      replica: () =>
+        this.#failure.isActive || this.#phase.kind === 'feeding' ? null : this.#replica,
       awaitsCopy: () => this.#failure.awaitsCopy,
     });
     this.#receiver = new SnapshotReceiver({
@@ -231,18 +233,33 @@ export class ReplicaHost implements GroupListener {
   }
 
   get isRestoring(): boolean {
-    return this.#failure.isActive || this.#feed !== null || this.#replica?.isWhole !== true;
+    return (
+      this.#failure.isActive || this.#phase.kind === 'feeding' || this.#replica?.isWhole !== true
+    );
   }
 
   get isBusy(): boolean {
     const { isActive, lacksSpace } = this.#failure;
     // The state gets its entries from the log once it is restored.
-    if ((isActive && !lacksSpace) || this.#feed !== null) return false;
+    if ((isActive && !lacksSpace) || this.#phase.kind === 'feeding') return false;
     if (this.#replica !== null) return this.#replica.log.isFlooded;
     // In a group without a quorum with room, a new leader serves no read until a quorum accepts
     // its first entry.
     if (lacksSpace) return this.node.room?.needsFullDisks(this.group) !== true;
-    return this.#repair === null;
+    return this.#phase.kind !== 'repairing';
+  }
+
+  /** The copies that this replica sends, and its own copy once that has lost its sender. */
+  get copies(): CopyReport[] {
+    const { reports } = this.lagging;
+    const own = this.#receiver.continued?.progress.report;
+    if (own === undefined) return reports;
+    return [...reports, { shard: this.group, node: this.node.self.node, attempt: 1, ...own }];
+  }
+
+  /** A learner's log may be complete while its state still lacks the rest of a copy. */
+  async hasWholeState(member: number): Promise<boolean> {
+    return !this.#options.peersGiveRanges() || this.#exchange.isWhole(member);
   }
 
   /** Problems of this replica, in sentences. */
@@ -250,7 +267,8 @@ export class ReplicaHost implements GroupListener {
     const { node } = this.node.self;
     const where = `Node ${node}, ${groupName(this.group)}`;
     const findings = this.#failure.findings(node, where);
-    const isRepairing = this.#feed !== null || (this.#repair !== null && this.#replica === null);
+    const { kind } = this.#phase;
+    const isRepairing = kind === 'feeding' || (kind === 'repairing' && this.#replica === null);
     if (isRepairing) findings.push(`${where}: the state cannot serve and is being restored.`);
     findings.push(...this.lagging.findings);
     const snapshot = this.#replica?.checkpoint.failure ?? null;
@@ -296,7 +314,7 @@ export class ReplicaHost implements GroupListener {
   committed(blocks: readonly EntryBlock[], index: number): void {
     this.#committedIndex = index;
     this.#sessions.committed(blocks);
-    if (this.#feed === null && this.#failure.damage === null)
+    if (this.#phase.kind !== 'feeding' && this.#failure.damage === null)
       this.#replica?.committed(blocks, index);
   }
 
@@ -388,7 +406,7 @@ export class ReplicaHost implements GroupListener {
     this.#sender.close();
     this.#receiver.close();
     this.lagging.close();
-    this.#repair?.close();
+    if (this.#phase.kind === 'repairing') this.#phase.repair.close();
     this.#exchange.close();
     this.#aside.close();
     await this.#changes.ended();
@@ -426,7 +444,8 @@ export class ReplicaHost implements GroupListener {
     // The group may have added this node again during the awaits above.
     if (this.#paxos?.nextIndex !== 1) return this.#serve(await this.#open(prepared));
     this.#dormancy = 'dormant';
-    this.#repair = null;
+    this.#receiver.endContinued();
+    this.#phase = settled;
     this.#failure.end();
     this.#options.changed(this.group);
   }
@@ -528,6 +547,7 @@ export class ReplicaHost implements GroupListener {
       this.#sessions = WriteSessionTable.decode(sessions, this.#kernel);
     await this.#closeReplica();
     await adopt?.();
+    this.#failure.hasWrongRecord = false;
     const replica = await this.#reopen(index);
     if (!this.#isClosed && this.node.isRunning) {
       const event = { type: 'snapshotInstalled', index, ...rest } as const;
@@ -569,7 +589,7 @@ export class ReplicaHost implements GroupListener {
       else this.#stopServing();
     };
     const isNeeded = node.room?.needsFullDisks(group) === true;
-    const hasAllEntries = !log.isBusy && this.#feed === null && replica.isWhole;
+    const hasAllEntries = !log.isBusy && this.#phase.kind !== 'feeding' && replica.isWhole;
     node.stateUsable(group, replica.isStalled && hasAllEntries && isNeeded);
     this.#failure.retryLater(() => {
       if (isWaiting()) void check();
@@ -646,20 +666,23 @@ export class ReplicaHost implements GroupListener {
     if (this.#isClosed || this.#failure.isActive) return;
     if (replica.doubts.ranges.length === 0) {
       this.#hasOldDoubts = false;
+      this.#receiver.endContinued();
       this.node.stateUsable(this.group, true);
     } else {
-      this.#repair = new RangeRepair({
+      const repair = new RangeRepair({
         ...this.#options,
         replica,
         exchange: this.#exchange,
         lagging: this.lagging,
-        acceptsLoss: acceptsLoss && this.#hasOldDoubts,
+        acceptsLoss: acceptsLoss && this.#hasOldDoubts && this.#receiver.continued === null,
         mayAsk: peersGiveRanges,
         surveyed: () => {
           if (!this.#failure.isActive) this.node.stateUsable(this.group, this.hasLostKeys);
         },
         whileClosed: (work) => this.#whileClosed(replica, work),
+        fetched: (to) => this.#receiver.continued?.fetched(to),
       });
+      this.#phase = { kind: 'repairing', repair };
     }
     changed(this.group);
   }
@@ -718,8 +741,7 @@ export class ReplicaHost implements GroupListener {
   async #closeReplica(): Promise<void> {
     const before = this.#replica;
     this.#replica = null;
-    this.#feed = null;
-    this.#repair?.close();
+    this.#phase = afterClose(this.#phase);
     this.#closedIndex = before?.appliedIndex ?? this.#closedIndex;
     await before?.close().catch(harmless('`findings` reports the failed state'));
   }
@@ -742,7 +764,7 @@ export class ReplicaHost implements GroupListener {
     assert(this.#replica === null, 'the previous replica is closed before the next one serves');
     this.#replica = replica;
     this.#dormancy = null;
-    this.#repair = null;
+    this.#phase = settled;
     if (feed === undefined) return;
     if (this.#failure.damage !== null) {
       const path = stateDirectory(this.#options.setting.directory);
@@ -757,13 +779,14 @@ export class ReplicaHost implements GroupListener {
 
   /** Runs outside `#changes`, so that a close or a copy need not wait for it. Never rejects. */
   async #catchUp(replica: ShardReplica, feed: LogFeed): Promise<void> {
-    this.#feed = feed;
-    const isCurrent = () => this.#feed === feed && !this.#isClosed && !this.#failure.isActive;
+    const phase: RestorePhase = { kind: 'feeding' };
+    this.#phase = phase;
+    const isCurrent = () => this.#phase === phase && !this.#isClosed && !this.#failure.isActive;
     try {
       while (isCurrent() && feed.needsDisk) await feed.fromDisk();
       if (!isCurrent()) return;
       feed.fromMemory(this.#committedIndex);
-      this.#feed = null;
+      this.#phase = settled;
       this.#caughtUp(replica);
     } catch (error) {
       if (isCurrent()) this.#restoreLater(error);
@@ -773,20 +796,4 @@ export class ReplicaHost implements GroupListener {
 
 function hasEntries({ baseIndex, blocks }: RecoveredGroup): boolean {
   return baseIndex > 0 || blocks.length > 0;
-}
-
-export function stoppedError(): ThemisError {
-  return new ThemisError('THEMIS_CLOSED', 'The node was stopped while it started.');
-}
-
-/** Whether an error means that the data in a node's folder is unusable. */
-export function isDamage(error: unknown): error is ThemisError {
-  return (
-    isThemisError(error, 'THEMIS_FOLDER_INVALID') ||
-    isThemisError(error, 'THEMIS_SUPERBLOCK_CORRUPT') ||
-    isThemisError(error, 'THEMIS_LOG_CORRUPT') ||
-    isThemisError(error, 'THEMIS_LOG_UNKNOWN') ||
-    isThemisError(error, 'THEMIS_INCARNATION_STALE') ||
-    isThemisError(error, 'THEMIS_SNAPSHOT_CORRUPT')
-  );
 }

@@ -24,6 +24,8 @@ export interface SentTablesDeps {
   readonly node: () => ReplicaNode;
   /** Null while the state cannot be read. */
   readonly replica: () => ShardReplica | null;
+  /** See StateFailure. */
+  readonly hasWrongRecord: () => boolean;
 }
 
 export interface SentState {
@@ -44,7 +46,8 @@ export async function openTables(to: number, from: number, deps: SentTablesDeps)
   const { backend, group, setting, lagging, node, replica } = deps;
   const opened = async (list: TableList | null | undefined): Promise<SentState | null> => {
     const name = list && list.index >= from ? await lagging.nameAt(list.index) : null;
-    return list && name?.ballot === list.ballot ? streamOf(list, name, to, deps) : null;
+    if (!list || name?.ballot !== list.ballot) return null;
+    return streamOf({ ...list, hasWrongRecord: deps.hasWrongRecord() }, name, to, deps);
   };
   const resumed = await opened(await backend.compute('find-outgoing', { ...setting, to }));
   if (resumed !== null || node().replica(group)?.role.kind !== 'leader') return resumed;

@@ -1,6 +1,9 @@
 /**
  * Receives a state from another member: writes its parts in order, then verifies and installs it.
  * snapshot-sender.ts describes the parts. The answer to the head resumes a copy of tables.
+ *
+ * No other member has the same tables. So when their sender is gone, the receiver installs those
+ * that it has as a salvaged state, and takes the keys of the others from peers (range-repair.ts).
  */
 
 import {
@@ -21,6 +24,8 @@ import { limits } from '../../../runtime/config/index.js';
 import { pause, withFile, writeWhole } from '../../../runtime/io/index.js';
 import { snapshotPath } from '../../../storage/wal/index.js';
 import { type FilePart, partAt, type TableList } from '../../../store/core/index.js';
+import { groupName } from '../../../store/health/index.js';
+import { ContinuedCopy } from './continued-copy.js';
 import { partsOf, probeMs, type SnapshotSenderOptions } from './snapshot-sender.js';
 
 export interface SnapshotReceiverOptions
@@ -30,6 +35,8 @@ export interface SnapshotReceiverOptions
    * crash the state may be ahead of the log, which then still needs a snapshot.
    */
   readonly heldIndex: () => number;
+  /** False while a node runs a release that cannot give a range of its state. */
+  readonly peersGiveRanges: () => boolean;
   /** Rebuilds the state from the snapshot. `adopt` runs first, while no state is open. */
   readonly install: (snapshot: InstalledSnapshot, adopt?: () => Promise<void>) => Promise<void>;
 }
@@ -38,7 +45,7 @@ export type InstalledSnapshot = Omit<Extract<GroupEvent, { type: 'snapshotInstal
 
 type ReceivedPart = SnapshotPart & { readonly ballot: number };
 
-interface Receiving {
+interface Receiving extends Pick<SnapshotPart, 'entryBallot' | 'chain'> {
   readonly from: number;
   readonly index: number;
   readonly totalBytes: number;
@@ -55,6 +62,8 @@ interface Receiving {
  * only verified files are installed.
  */
 export class SnapshotReceiver {
+  /** Set from the install of an incomplete copy, until `endContinued`. */
+  continued: ContinuedCopy | null = null;
   readonly #options: SnapshotReceiverOptions;
   readonly #parts = new SerialQueue();
   #receiving: Receiving | null = null;
@@ -97,6 +106,11 @@ export class SnapshotReceiver {
     this.#report(leader, { ballot, index: Math.max(firstIndex - 1, journalBase) }, 0, false);
   }
 
+  /** The state is whole, or deleted. */
+  endContinued(): void {
+    this.continued = null;
+  }
+
   close(): void {
     this.#isClosed = true;
   }
@@ -126,6 +140,11 @@ export class SnapshotReceiver {
       receiving.totalBytes !== totalBytes
     ) {
       if (offset > 0 || bytes.length === 0) return this.#report(from, part, 0, false);
+      if (receiving !== null && this.#isWorthKeeping(receiving)) {
+        await this.#installIncomplete(receiving);
+        // The leader then asks where the log ends. It sends its copy after all if it cannot go on.
+        return this.#report(from, part, totalBytes, true);
+      }
       receiving = await this.#begin(from, part);
       this.#receiving = receiving;
     }
@@ -136,25 +155,39 @@ export class SnapshotReceiver {
     if (receiving.received < totalBytes) this.#report(from, part, receiving.received, false);
     if (isNext) await this.#write(receiving, part);
     if (receiving.received < totalBytes) return;
-    await this.#install(receiving, part);
+    await this.#install(receiving);
     receiving.beganMs = receiving.heardMs = backend.clock.monotonicMs();
     this.#failure = null;
     this.#report(from, part, totalBytes, true);
   }
 
   /**
-   * Another source has other tables, and would begin anew. Waiting for the present one is worth as
-   * much time as its parts have taken. The least wait also lets a leader learn of an install.
+   * Only the present source can finish its tables. Waiting for it is worth as much time as its
+   * parts have taken. The least wait also lets a leader learn of an install.
    */
   #awaitsOtherThan(node: number): boolean {
     if (!this.#receiving?.list || this.#receiving.from === node) return false;
     const { beganMs, heardMs } = this.#receiving;
-    const worthMs = Math.min(Math.max(heardMs - beganMs, 4 * probeMs), limits.copyKeptMs);
+    const mostMs = this.#isWorthKeeping(this.#receiving)
+      ? limits.copySenderWaitMs
+      : limits.copyKeptMs;
+    const worthMs = Math.min(Math.max(heardMs - beganMs, 4 * probeMs), mostMs);
     return this.#options.backend.clock.monotonicMs() - heardMs < worthMs;
   }
 
+  /** Ranges are slower than tables, so a copy that has hardly begun starts again. */
+  #isWorthKeeping({ list, head, index, received, totalBytes, heardMs }: Receiving): boolean {
+    const { backend, heldIndex, peersGiveRanges } = this.#options;
+    if (list === null || received === totalBytes || index <= heldIndex()) return false;
+    if (backend.clock.monotonicMs() - heardMs > limits.copyKeptMs) return false;
+    const arrivedBytes = received - head.length;
+    const wholeFilesBytes = arrivedBytes - partAt(list, arrivedBytes).offset;
+    return wholeFilesBytes >= limits.copyKeptShareMin * totalBytes && peersGiveRanges();
+  }
+
   /** The first part is the whole head. */
-  async #begin(from: number, { index, totalBytes, bytes }: SnapshotPart): Promise<Receiving> {
+  async #begin(from: number, part: SnapshotPart): Promise<Receiving> {
+    const { index, entryBallot, chain, totalBytes, bytes } = part;
     const { backend, setting } = this.#options;
     const head = Uint8Array.from(bytes);
     await this.#keeping.catch(harmless('the copy resumes at a table that was not kept'));
@@ -166,7 +199,8 @@ export class SnapshotReceiver {
       list && (await backend.compute('open-incoming', { ...setting, list, mayBeAdopted }));
     if (had) probe('copy resumed');
     const [received, nowMs] = [head.length + (had ?? 0), backend.clock.monotonicMs()];
-    return { from, index, totalBytes, head, list, received, beganMs: nowMs, heardMs: nowMs };
+    const copy = { from, index, entryBallot, chain, totalBytes, head, list };
+    return { ...copy, received, beganMs: nowMs, heardMs: nowMs };
   }
 
   async #write({ head, list, index }: Receiving, { offset, bytes }: SnapshotPart): Promise<void> {
@@ -180,31 +214,58 @@ export class SnapshotReceiver {
     });
   }
 
-  async #writeTable({ file, offset }: FilePart, bytes: Uint8Array): Promise<void> {
+  async #writeTable(part: FilePart, bytes: Uint8Array): Promise<void> {
     const { backend, setting } = this.#options;
-    await backend.compute('write-incoming', { ...setting, file, offset, bytes });
-    if (offset + bytes.length < file.fileBytes) return;
+    await backend.compute('write-incoming', { ...setting, ...part, bytes });
+    if (part.offset + bytes.length < part.file.fileBytes) return;
     await this.#keeping;
-    this.#keeping = backend.compute('keep-incoming', { ...setting, file });
+    this.#keeping = backend.compute('keep-incoming', { ...setting, ...part });
     this.#keeping.catch(harmless('the next table or the install awaits it'));
   }
 
-  async #install({ head, list, index }: Receiving, { entryBallot, chain }: SnapshotPart) {
+  async #install(receiving: Receiving): Promise<void> {
     const { backend, setting, install } = this.#options;
-    const [members, sessions] = partsOf(head);
-    const membership = decodeMembership(must(members, 'a head has members'), backend.kernel.kernel);
-    const snapshot = {
-      index,
-      entryBallot,
-      chain,
-      membership,
-      sessions: must(sessions, 'a head has sessions'),
-    };
+    const { list, index } = receiving;
+    const snapshot = this.#snapshotOf(receiving);
     if (list !== null) {
       await this.#keeping;
       return install(snapshot, () => backend.compute('adopt-incoming', { ...setting, list }));
     }
     await backend.compute('adopt-snapshot', { ...setting, index });
     await install(snapshot);
+  }
+
+  /** After a crash, the copy is a snapshot that lacks tables, which a start can handle. */
+  async #installIncomplete(receiving: Receiving): Promise<void> {
+    const { backend, setting, install, group: shard } = this.#options;
+    const { from, index, head, totalBytes } = receiving;
+    const list = must(receiving.list, 'only tables are kept');
+    this.#receiving = null;
+    await this.#keeping.catch(harmless('that table counts as missing'));
+    const missing = await backend.compute('missing-incoming', setting);
+    await install(this.#snapshotOf(receiving), async () => {
+      await backend.compute('adopt-incoming', { ...setting, list });
+      if (!(await backend.compute('salvage-replica', { ...setting, logStart: index }))) return;
+      this.continued = new ContinuedCopy(missing, totalBytes - head.length, backend.clock);
+      const { node } = this.#options.node().self;
+      const { done, total } = this.continued.progress.report;
+      const message =
+        `Node ${node} keeps the ${done} of ${total} bytes of ${groupName(shard)} that node ` +
+        `${from} has sent, and takes the rest from other replicas.`;
+      backend.events.record('info', 'copy continued', message, { node, shard, done, total });
+    });
+  }
+
+  #snapshotOf({ head, index, entryBallot, chain }: Receiving): InstalledSnapshot {
+    const { kernel } = this.#options.backend.kernel;
+    const [members, sessions] = partsOf(head);
+    const membership = decodeMembership(must(members, 'a head has members'), kernel);
+    return {
+      index,
+      entryBallot,
+      chain,
+      membership,
+      sessions: must(sessions, 'a head has sessions'),
+    };
   }
 }

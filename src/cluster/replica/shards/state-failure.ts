@@ -16,6 +16,8 @@ const divergencesMax = 3;
 
 /** Invariants: `damage` is null unless the failure is active; one retry is pending at most. */
 export class StateFailure {
+  /** The state has a wrong record, and no peer could replace it. It may be copied all the same. */
+  hasWrongRecord = false;
   /** Null while the state serves. */
   #error: ThemisError | null = null;
   #damage: StateDamage | null = null;
@@ -83,13 +85,14 @@ export class StateFailure {
   }
 
   /**
-   * Throws if the state must come from a peer. Tables are linked and copied without a check of
+   * Throws if the state must come from a peer. Tables are linked without a check of
    * records, so a wrong record that outlasts a rebuild is in the local snapshot. If no peer leads,
    * that snapshot is used after all: a record that is wrong everywhere must cost only its key.
    */
   requireSoundSnapshot(isLedByPeer: boolean): void {
     if (!this.#lastDamage?.isWrongRecord || !this.#damage?.isWrongRecord) return;
-    if (!isLedByPeer && this.#retryMs === retryMsMax) return;
+    this.hasWrongRecord = !isLedByPeer && this.#retryMs === retryMsMax;
+    if (this.hasWrongRecord) return;
     throw new ThemisError('THEMIS_SNAPSHOT_CORRUPT', 'A record is wrong again after a rebuild.');
   }
 

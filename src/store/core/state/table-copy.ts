@@ -6,8 +6,9 @@
  *   snapshots/copies/incoming/   at the receiver: verified and synced files, and two in `partial/`
  *
  * Both are laid out as a linked snapshot (linked-snapshot.ts), which the second one becomes.
+ * Both ends verify the blocks and the records of each table.
  */
-import { ThemisError } from '../../../runtime/base/index.js';
+import { compareKeys, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import {
   hardLinks,
@@ -16,8 +17,9 @@ import {
   withFile,
   writeWhole,
 } from '../../../runtime/io/index.js';
-import { decodeMeta } from '../../../storage/state/index.js';
+import { decodeMeta, reservedKeysStart, toStoredKey } from '../../../storage/state/index.js';
 import {
+  type LiveTable,
   linkedCorrupt,
   linkedManifest,
   linkedPaths,
@@ -42,11 +44,18 @@ export interface TableList {
   readonly index: number;
   readonly ballot: number;
   readonly files: readonly CopiedFile[];
+  /** The source has a wrong record that no replica could replace, so only blocks are verified. */
+  readonly hasWrongRecord?: boolean;
 }
 
 type Outgoing = SnapshotOwner & { readonly to: number };
 type Incoming = SnapshotOwner & { readonly list: TableList };
-export type FilePart = { readonly file: CopiedFile; readonly offset: number };
+export type FilePart = {
+  readonly file: CopiedFile;
+  readonly offset: number;
+  readonly checksRecords: boolean;
+};
+export type MissingTable = Pick<LiveTable, 'bytes' | 'last'>;
 
 export const tableCopyTasks = {
   'find-outgoing': (copy: Outgoing, deps: TableDeps) => listIn(copyPath(copy, copy.to), copy, deps),
@@ -64,7 +73,8 @@ export const tableCopyTasks = {
   },
 
   /** Repairs a table before its first part. Throws THEMIS_STATE_CORRUPT if the state needs it. */
-  'read-outgoing': ({ file, offset, ...copy }: Outgoing & FilePart, deps: TableDeps) => {
+  'read-outgoing': (copy: Outgoing & FilePart, deps: StateReadDeps) => {
+    const { file, offset } = copy;
     const [folder, name] = [copyPath(copy, copy.to), nameOf(file.number)];
     const isWhole = (sizeIn(folder, file.number, deps) ?? 0) >= file.fileBytes;
     if (!isWhole || (offset === 0 && !isSound(folder, file, deps))) {
@@ -75,6 +85,12 @@ export const tableCopyTasks = {
       throw new ThemisError(code, `${name} is damaged beyond its parity.`, undefined, {
         files: [name],
       });
+    }
+    if (offset === 0 && hasWrongRecord(folder, copy, deps)) {
+      deps.fileSystem.removeTree(folder);
+      // Even if a compaction has replaced the table, it has carried the record along.
+      const message = `A record in ${name} failed its check.`;
+      throw new ThemisError('THEMIS_STATE_CORRUPT', message, undefined, { isWrongRecord: true });
     }
     const bytes = new Uint8Array(Math.min(limits.snapshotChunkBytes, file.fileBytes - offset));
     withFile(deps.fileSystem, `${folder}/${name}`, { access: 'read' }, (handle) => {
@@ -119,15 +135,26 @@ export const tableCopyTasks = {
   },
 
   /** Syncs and verifies a file after its last part. Throws THEMIS_SNAPSHOT_CORRUPT. */
-  'keep-incoming': ({ file, ...owner }: SnapshotOwner & { file: CopiedFile }, deps: TableDeps) => {
+  'keep-incoming': (part: SnapshotOwner & FilePart, deps: StateReadDeps) => {
+    const { file } = part;
     const { fileSystem } = deps;
-    const [folder, name] = [copyPath(owner, 'incoming'), nameOf(file.number)];
+    const [folder, name] = [copyPath(part, 'incoming'), nameOf(file.number)];
     const partial = `${folder}/partial/${name}`;
     withFile(fileSystem, partial, { access: 'read-write' }, (handle) => handle.sync());
-    if (isSound(`${folder}/partial`, file, deps))
+    const hasSoundBlocks = isSound(`${folder}/partial`, file, deps);
+    if (hasSoundBlocks && !hasWrongRecord(`${folder}/partial`, part, deps)) {
       return fileSystem.rename(partial, `${folder}/${name}`);
+    }
     fileSystem.unlink(partial);
-    throw linkedCorrupt(folder, name);
+    throw linkedCorrupt(folder, hasSoundBlocks ? `a record in ${name}` : name);
+  },
+
+  /** The tables that have not arrived. Throws THEMIS_SNAPSHOT_CORRUPT without the MANIFEST. */
+  'missing-incoming': (owner: SnapshotOwner, deps: TableDeps): MissingTable[] => {
+    const folder = copyPath(owner, 'incoming');
+    return readLinked(folder, owner.identity, deps)
+      .tables.filter(({ number }) => sizeIn(folder, number, deps) === undefined)
+      .map(({ bytes, last }) => ({ bytes, last: Uint8Array.from(last) }));
   },
 
   /** No snapshot may be taken meanwhile. */
@@ -149,9 +176,9 @@ export function streamBytes(files: readonly CopiedFile[]): number {
 }
 
 /** The file that has this byte of the stream. */
-export function partAt({ files }: TableList, offset: number): FilePart {
-  for (const file of files) {
-    if (offset < file.fileBytes) return { file, offset };
+export function partAt(list: TableList, offset: number): FilePart {
+  for (const file of list.files) {
+    if (offset < file.fileBytes) return { file, offset, checksRecords: !list.hasWrongRecord };
     offset -= file.fileBytes;
   }
   throw new ThemisError('THEMIS_MESSAGE_INVALID', 'A part lies past the end of its copy.');
@@ -168,6 +195,21 @@ function isSound(folder: string, file: CopiedFile, deps: TableDeps): boolean {
   return readVersion(deps.fileSystem, `${folder}/${linkedManifest}`, deps.kernel) !== null;
 }
 
+function hasWrongRecord(folder: string, { file, checksRecords }: FilePart, deps: StateReadDeps) {
+  if (!checksRecords || file.number === 0) return false;
+  return (deps.stores.tables?.wrongRecords?.(folder, file) ?? 0) > 0;
+}
+
+/**
+ * Tables travel by their first key, so an interrupted copy has all levels of the lower keys. The
+ * tables with the shard's own records and lists go first: deriving those lists reads every record.
+ */
+function inSendingOrder(tables: readonly LiveTable[]): LiveTable[] {
+  const ownStart = toStoredKey(reservedKeysStart);
+  const rank = ({ last }: LiveTable): number => (compareKeys(last, ownStart) >= 0 ? 0 : 1);
+  return tables.toSorted((a, b) => rank(a) - rank(b) || compareKeys(a.first, b.first));
+}
+
 function emptyFolder(owner: SnapshotOwner, name: number | 'incoming', { fileSystem }: TableDeps) {
   if (fileSystem.stat(copyPath(owner)) === null) fileSystem.makeDirectory(copyPath(owner));
   fileSystem.removeTree(copyPath(owner, name));
@@ -181,7 +223,8 @@ function emptyFolder(owner: SnapshotOwner, name: number | 'incoming', { fileSyst
 function listIn(folder: string, { identity }: SnapshotOwner, deps: TableDeps): TableList | null {
   const linked = unlessRefused(() => readLinked(folder, identity, deps), 'THEMIS_SNAPSHOT_CORRUPT');
   if (linked?.copyId === undefined) return null;
-  const files = [{ number: 0, bytes: 0 }, ...linked.tables].map(({ number, bytes }) => {
+  const tables = inSendingOrder(linked.tables);
+  const files = [{ number: 0, bytes: 0 }, ...tables].map(({ number, bytes }) => {
     return { number, bytes, fileBytes: Math.max(bytes, sizeIn(folder, number, deps) ?? 0) };
   });
   return { copyId: linked.copyId, index: linked.index, ballot: linked.ballot, files };

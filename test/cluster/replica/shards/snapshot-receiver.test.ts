@@ -90,6 +90,7 @@ function world(to: FileSystem = folder()) {
     ...common,
     backend: { timers: memoryTimers(clock), fileSystem: from, kernel: { kernel } } as never,
     copiesTables: () => false,
+    hasWrongRecord: () => false,
     copyRate: {} as never,
     replica: () => null,
     newest: async () => 40,
@@ -107,6 +108,7 @@ function world(to: FileSystem = folder()) {
   const receiver = new SnapshotReceiver({
     ...common,
     backend: backend as never,
+    peersGiveRanges: () => false,
     heldIndex: () => installed.at(-1)?.index ?? 0,
     install: async (snapshot) => {
       installed.push(snapshot);
