@@ -8,7 +8,7 @@
  * The leader of the condition's key checks it in the same round, so no earlier than the point in
  * time of the entries.
  */
-import { JoinTries } from '../../network/session/index.js';
+
 import { likelyShare } from '../../protocols/transaction/index.js';
 import { compareKeys, isLeaderLost, isThemisError, must } from '../../runtime/base/index.js';
 import {
@@ -19,7 +19,9 @@ import {
   stampedRecord,
 } from '../../storage/state/index.js';
 import type { JoinedRanges } from '../../store/contract/index.js';
+import { JoinTries } from '../../store/scans/index.js';
 import { askLeaders, type ScanPoints } from './leader-round.js';
+import { needsEarlierCut } from './legacy.js';
 import type { RoutedShards } from './shard-route.js';
 
 export interface RoutedJoinsDeps extends RoutedShards {
@@ -67,7 +69,8 @@ export class RoutedJoins {
         const direction = query.reverse ? -1 : 1;
         return all.sort((a, b) => direction * compareKeys(a.key, b.key)).slice(0, query.limit);
       } catch (error) {
-        if (isLeaderLost(error) || isThemisError(error, 'THEMIS_SLOT_MOVED')) return null;
+        if (isLeaderLost(error) || needsEarlierCut(error)) return null;
+        if (isThemisError(error, 'THEMIS_SLOT_MOVED')) return null;
         if (!isThemisError(error, 'THEMIS_TRANSACTION_CONFLICT')) throw error;
       }
     }

@@ -19,7 +19,6 @@ export {
 } from './ask-nodes.js';
 export { notRelayed } from './checked-port.js';
 export { declareCommand, outlastCallers } from './command-callers.js';
-export { JoinTries } from './join-tries.js';
 export { lacksComparisons } from './legacy/reports.js';
 export { checkCluster, featureLevel, type NodeIdentity } from './node-identity.js';
 export { NodeTable, type NodeTableDeps, type SessionLane } from './node-table.js';

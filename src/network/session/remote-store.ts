@@ -31,7 +31,7 @@ import type {
   StoreStatus,
   ValueStat,
 } from '../../store/contract/index.js';
-import { SnapshotPins, WaitingCursor } from '../../store/scans/index.js';
+import { JoinTries, SnapshotPins, WaitingCursor } from '../../store/scans/index.js';
 import { noDevices } from '../../store/values/index.js';
 import {
   type ChangeFeed,
@@ -51,8 +51,8 @@ import {
 } from '../../store/writes/index.js';
 import type { Caller } from '../frames/index.js';
 import { closeResource, methods } from './calls/table.js';
-import { JoinTries } from './join-tries.js';
 import { completeHealth } from './legacy/reports.js';
+import { isUnknownCall } from './legacy/watches.js';
 import { remoteArbiter } from './remote-coordinator.js';
 import { holdersOfBlobs } from './remote-cursor.js';
 import { type ConnectionHold, noSyncReads, type RemoteReads } from './remote-reads.js';
@@ -257,7 +257,10 @@ export class RemoteStore implements PublicStore {
   query(query: StateQuery, visitor: EntryVisitor): false | Promise<boolean> {
     if (!isJoinQuery(query)) return false;
     const join = ({ caller }: RemoteReads) => caller.call(methods.join, query);
-    return this.#joins.run(query.join, visitor, () => this.#link.read(query, join));
+    const unlessUnknown = (error: unknown) => (isUnknownCall(error) ? null : Promise.reject(error));
+    return this.#joins.run(query.join, visitor, () =>
+      this.#link.read(query, join).catch(unlessUnknown),
+    );
   }
 
   acquireSnapshot(): number {

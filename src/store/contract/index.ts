@@ -90,7 +90,7 @@ export {
 export { committing, foreignCause, notLeader } from './shard-errors.js';
 export type {
   JoinedRanges,
-  JoinRequest,
+  JoinRangesRequest,
   LeaderPoints,
   OpenedRange,
   OpenedRanges,

@@ -11,7 +11,7 @@ import {
 } from '../../storage/state/index.js';
 import type { ScanMemory } from '../scans/index.js';
 import { closeRange, openRanges } from './node-ranges.js';
-import type { JoinedRanges, JoinRequest, ShardService } from './shard-service.js';
+import type { JoinedRanges, JoinRangesRequest, ShardService } from './shard-service.js';
 
 export interface JoiningNode {
   readonly serviceOf: (shard: number) => ShardService;
@@ -23,7 +23,10 @@ export interface JoiningNode {
 const recordsAtOnce = 32;
 
 /** Leaves nothing open. */
-export async function joinRanges(node: JoiningNode, request: JoinRequest): Promise<JoinedRanges> {
+export async function joinRanges(
+  node: JoiningNode,
+  request: JoinRangesRequest,
+): Promise<JoinedRanges> {
   // Both begin within one tick, so the confirmation of a leader covers both.
   const [scanned, holds] = await Promise.all([scan(node, request), conditionHolds(node, request)]);
   if (scanned.entries === null || !holds) return { ...scanned, entries: null };
@@ -50,7 +53,7 @@ async function addRecords(
   }
 }
 
-async function scan(node: JoiningNode, { ranges }: JoinRequest): Promise<JoinedRanges> {
+async function scan(node: JoiningNode, { ranges }: JoinRangesRequest): Promise<JoinedRanges> {
   const { leaders, promises, cursor } = await openRanges(node.serviceOf, ranges, node.memory);
   try {
     return { leaders, promises, entries: cursor && (await firstEntries(cursor, ranges.count)) };
@@ -77,7 +80,10 @@ async function firstEntries(cursor: StoreCursor, count: number): Promise<JoinedE
 }
 
 /** False also while the key is being written. */
-async function conditionHolds(node: JoiningNode, { condition }: JoinRequest): Promise<boolean> {
+async function conditionHolds(
+  node: JoiningNode,
+  { condition }: JoinRangesRequest,
+): Promise<boolean> {
   if (condition === null) return true;
   const { shard, key, value } = condition;
   const { cursor } = await node.serviceOf(shard).openRange({

@@ -157,7 +157,7 @@ export interface ShardService {
   /** Behind a connection: the function `openRanges`, run by this shard's node in one call. */
   openRanges?(request: RangesRequest): Promise<OpenedRanges>;
   /** Behind a connection: the function `joinRanges`, run by this shard's node. */
-  joinRanges?(request: JoinRequest): Promise<JoinedRanges>;
+  joinRanges?(request: JoinRangesRequest): Promise<JoinedRanges>;
   /** Within a process: a small value that the key has had, if this replica can read one. */
   getStale?(key: Uint8Array): Promise<Buffer | undefined>;
   /** The replica's highest promise, whether or not it leads. */
@@ -235,7 +235,7 @@ export interface RangesRequest extends Pick<RangeRequest, 'range' | 'count'> {
 }
 
 /** The part of one node in a query with a join. */
-export interface JoinRequest {
+export interface JoinRangesRequest {
   readonly ranges: RangesRequest;
   readonly join: StampedJoin;
   /** Later entries are unlikely to be in the page, and go without their records. */

@@ -4,6 +4,7 @@
  */
 
 export { BoundedMerge } from './bounded-merge.js';
+export { JoinTries } from './join-tries.js';
 export { PinnedCursor } from './pinned-cursor.js';
 export { PageQueue, ScanMemory } from './scan-memory.js';
 export {

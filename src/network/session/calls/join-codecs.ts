@@ -16,7 +16,7 @@ import type {
   QueryCondition,
   StampedJoin,
 } from '../../../storage/state/index.js';
-import type { JoinedRanges, JoinRequest } from '../../../store/contract/index.js';
+import type { JoinedRanges, JoinRangesRequest } from '../../../store/contract/index.js';
 import { answerOf } from '../../frames/index.js';
 import { rangeLeader, rangesRequest, replicaPromise, trailing } from './codecs.js';
 
@@ -47,7 +47,7 @@ export const joinQuery = fields<JoinQuery>({
   condition: trailing(fields<QueryCondition>({ key: bytes, value: bytes })),
 });
 
-export const joinRequest = fields<JoinRequest>({
+export const joinRequest = fields<JoinRangesRequest>({
   ranges: rangesRequest,
   join,
   recordsMax: entryCount,

@@ -10,7 +10,6 @@ import {
   type StampedJoin,
   visitJoined,
 } from '../../storage/state/index.js';
-import { isUnknownCall } from './legacy/watches.js';
 
 export class JoinTries {
   readonly #byJoin = new WeakMap<StampedJoin, SkippedTries>();
@@ -24,15 +23,11 @@ export class JoinTries {
     const tries = this.#byJoin.get(join) ?? new SkippedTries(limits.skippedTriesMax);
     this.#byJoin.set(join, tries);
     if (!tries.mayTry()) return false;
-    const answered = (entries: readonly JoinedEntry[] | null): boolean => {
+    return ask().then((entries) => {
       const isVisited = entries !== null && visitJoined(entries, join, visitor);
       if (isVisited) tries.succeeded();
       else tries.failed();
       return isVisited;
-    };
-    return ask().then(answered, (error: unknown) => {
-      if (!isUnknownCall(error)) throw error;
-      return answered(null);
     });
   }
 }
