@@ -76,4 +76,12 @@ export const collectionBugs: readonly PlantedBug[] = [
     test: 'test/modules/collection/passes.test.js',
     expects: 'a build ends although a record expires',
   },
+  {
+    name: 'a node joins the entries of a dropped index',
+    file: 'src/store/contract/node-join.js',
+    find: ' || !holds',
+    replace: '',
+    test: 'test/api/client/joins.test.js',
+    expects: 'a page of an index that another handle has dropped fails',
+  },
 ];
