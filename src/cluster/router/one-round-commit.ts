@@ -3,7 +3,7 @@
  * of coordinator/percolator.ts: all shards log their parts at once, in one packet and one sync.
  *
  * A staged record restores write locks only. So this is serializable only if the transaction has
- * read no range and writes every key that it has read. docs/internals/ARCHITECTURE.md has the
+ * read no range and writes every key that it has read. docs/internals/COMMITS.md has the
  * argument.
  */
 

@@ -416,7 +416,7 @@ async function startLog(
   return started;
 }
 
-/** `auto` is `direct`, the fastest durable mode measured: see docs/internals/ARCHITECTURE.md. */
+/** `auto` is `direct`, the fastest durable mode measured: see docs/internals/LOG.md. */
 function syncModeOf(options: ValidatedOptions) {
   if (options.durability === 'buffered') return 'buffered';
   return options.syncMode === 'auto' ? 'direct' : options.syncMode;

@@ -6,7 +6,7 @@
  * An expiry counts as a write, so a turn also holds up the expiries in its ranges. No read waits
  * for that: the first read that finds a value expired makes the expiry take effect, and the turn's
  * transaction conflicts. If no read has, the transaction is ordered before the expiry.
- * docs/internals/ARCHITECTURE.md has the argument.
+ * docs/internals/COMMITS.md has the argument.
  */
 import { assert, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
