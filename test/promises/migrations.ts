@@ -234,6 +234,26 @@ export const migrations: Topic = {
     }
   },
 
+  'a migration that depends on the releases beside it is refused': async ({ db, prefix }) => {
+    type Town = { id: number; name: string; slug?: string };
+    const release = (slug: (town: Town) => string, numbered: object) =>
+      db.collection(
+        prefix,
+        wrong<never>({ key: ['id'], computed: { slug }, migrations: numbered }),
+      );
+    const lower = ({ name }: Town) => name.toLowerCase();
+    const upper = ({ name }: Town) => name.toUpperCase();
+    const same = (town: Town) => town;
+    await (await db.collection(prefix, { key: ['id'] })).put({ id: 1, name: 'Ulm' });
+    const linked = (town: Town) => ({ ...town, link: `/${town.slug}` });
+    await refused('THEMIS_RECORD_INVALID', release(lower, { 1: same, 2: linked }));
+    await release(lower, { 1: same, 2: same });
+    await refused('THEMIS_RECORD_INVALID', release(upper, { 2: same, 3: { defaults: {} } }));
+    await release(lower, { 2: same, 3: { defaults: {} } });
+    const { records } = await (await release(upper, { 4: same })).page();
+    assert.equal(records, [{ id: 1, name: 'Ulm', slug: 'ULM' }]);
+  },
+
   'every write and migration sets the computed fields': async ({ db, prefix }) => {
     let clock = 0;
     const release = (fold: (name: string) => string, numbered = {}) =>

@@ -20,7 +20,7 @@ export const groups: readonly Group[] = [
     what: 'no database yet',
     lines: [
       [{ folder: 'base', what: 'vocabulary without I/O: errors, assertions, bytes, units' }],
-      [{ folder: 'config', what: 'every limit, and the options of the public API' }],
+      [{ folder: 'config', what: 'shared limits, and the options of the public API' }],
       [
         {
           folder: 'io',

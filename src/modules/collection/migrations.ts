@@ -6,6 +6,7 @@
  * commit records its end. Each record carries its revision, so none is migrated twice, however many
  * processes take part or are killed.
  */
+import { isDeepStrictEqual } from 'node:util';
 import { readExpiry } from '../../api/database/index.js';
 import type { SignalOptions } from '../../api/level/index.js';
 import { cborEncoding } from '../common/index.js';
@@ -23,9 +24,11 @@ import {
 import {
   asBuffers,
   type CollectionLayout,
+  type Fields,
   invalidRecord,
   lacksMigration,
   namingRecord,
+  recordIn,
   revisionOfRecord,
 } from './layout.js';
 import { commitStep, firstKeys, resumePass, type TransactionStarter } from './passes.js';
@@ -168,12 +171,29 @@ export class Migrations {
       const after = `after migration ${layout.shape.revision}`;
       if (!stored.key.equals(key))
         throw invalidRecord(`has another key ${after}; keep the key.`, layout.key);
+      this.#checkComputedAsBefore(key, old, record);
       const misfit = schema && (await misfitOf(schema, layout.shape.withoutComputed(record)));
       if (misfit) throw invalidRecord(`${after} ${misfit.why}; fix the migration.`, misfit.fields);
       return { key, value, record, expiresMs };
     } catch (error) {
       throw namingRecord(error, key);
     }
+  }
+
+  /** Beside `defaults` the previous release goes on writing, so it must compute the same values. */
+  #checkComputedAsBefore(key: Buffer, old: Buffer, record: Fields): void {
+    const { computed, oldest } = this.#layout.shape;
+    if (computed.length === 0 || revisionOfRecord(old) < oldest) return;
+    const before = recordIn(old, key);
+    const field = computed.find(
+      (one) => before[one] !== undefined && !isDeepStrictEqual(before[one], record[one]),
+    );
+    if (field === undefined) return;
+    const advice =
+      'Add the migration (record) => record for a new formula, or keep a time by its second argument.';
+    throw invalidRecord(`would get another ${field} from a migration of defaults. ${advice}`, [
+      field,
+    ]);
   }
 
   readonly #transact: TransactionStarter = (work) =>

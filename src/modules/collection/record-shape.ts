@@ -50,7 +50,9 @@ export class RecordShape implements Revisions {
   migrated(stored: PlainRecord, revision: number): PlainRecord {
     let record = stored;
     for (let number = revision + 1; number <= this.revision; number++) {
-      record = afterStep(record, this.#steps[number - this.removed - 1] as MigrationStep, number);
+      const step = this.#steps[number - this.removed - 1] as MigrationStep;
+      const given = number === revision + 1 ? record : withoutReadsOf(this.computed, record);
+      record = { ...afterStep(given, step, number) };
     }
     return this.withComputed(record, record) as PlainRecord;
   }
@@ -76,10 +78,28 @@ export function withDefaults(record: PlainRecord, defaults: PlainRecord): PlainR
   const filled = { ...record };
   for (const [field, value] of Object.entries(defaults)) {
     // A later migration may change the value in place.
-    if (!Object.hasOwn(record, field) || record[field] === undefined)
+    if (!Object.hasOwn(filled, field) || filled[field] === undefined)
       filled[field] = copyOfData(value);
   }
   return filled;
+}
+
+/**
+ * Fields are computed after the last step, since their functions fit only the newest shape. So a
+ * record that has skipped a release lacks a field that the next function could read otherwise.
+ */
+function withoutReadsOf(computed: readonly string[], record: PlainRecord): PlainRecord {
+  for (const field of computed.filter((one) => !Object.hasOwn(record, one))) {
+    Object.defineProperty(record, field, {
+      configurable: true,
+      get: () => {
+        throw invalid(`${field} is computed only after the last migration; use its sources`);
+      },
+      set: (value) =>
+        Object.defineProperty(record, field, { value, enumerable: true, writable: true }),
+    });
+  }
+  return record;
 }
 
 function afterStep(record: PlainRecord, step: MigrationStep, number: number): PlainRecord {

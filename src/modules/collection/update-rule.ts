@@ -14,6 +14,7 @@
  *   would alter its own result again                    cents * 100, hash   keeps the field
  *   gives a result that follows the update's changes    a search key        stores the result
  *   gives a result that follows the field alone         a new trim          keeps the field
+ *   derives it from a field that is kept                a total of cents    keeps the field
  *
  * It refuses anything else, and a change of a field that it would have to keep.
  */
@@ -46,16 +47,52 @@ export async function outputOfUpdate(
   const altered = Object.keys(stored).filter((field) => !hasAllOf(output[field], input[field]));
   if (altered.length === 0) return checked;
   const base = await resultFor(schema, copyOfData(stored));
-  const record = { ...output };
+  const update = { schema, stored, input, output, base };
+  const kept: string[] = [];
   for (const field of altered) {
-    const verdict = await verdictOn(field, { schema, stored, input, output, base });
-    if (verdict === 'keep') record[field] = stored[field];
-    if (verdict !== 'refuse') continue;
-    const advice =
-      'Derive fields with the option computed, and let the schema leave stored values as they are.';
-    throw invalidRecord(`has a stored ${field} that its schema would alter. ${advice}`, [field]);
+    const verdict = await verdictOn(field, update);
+    if (verdict === 'refuse') throw wouldAlter(field);
+    if (verdict === 'keep') kept.push(field);
   }
-  return record;
+  for (const field of await derivedFrom(kept, update)) {
+    if (!Object.hasOwn(stored, field) || !isAsBefore(field, update)) throw wouldAlter(field);
+    kept.push(field);
+  }
+  return { ...output, ...Object.fromEntries(kept.map((field) => [field, stored[field]])) };
+}
+
+function wouldAlter(field: string): Error {
+  const advice =
+    'Derive fields with the option computed, and let the schema leave stored values as they are.';
+  return invalidRecord(`has a stored ${field} that its schema would alter. ${advice}`, [field]);
+}
+
+/** The update has changed neither the field nor the schema's result for it. */
+function isAsBefore(field: string, { stored, input, output, base }: CheckedUpdate): boolean {
+  return (
+    isDeepStrictEqual(input[field], stored[field]) &&
+    isDeepStrictEqual(output[field], base?.[field])
+  );
+}
+
+/** The other fields whose results change when the kept fields are transformed once more. */
+async function derivedFrom(
+  kept: readonly string[],
+  { schema, input, output }: CheckedUpdate,
+): Promise<string[]> {
+  const transformed = kept.filter((field) => output[field] !== undefined);
+  if (transformed.length === 0) return [];
+  const results = Object.fromEntries(transformed.map((field) => [field, output[field]]));
+  const varied = await resultFor(schema, copyOfData({ ...input, ...results }));
+  // A time or a random value also changes without that.
+  const repeated = await resultFor(schema, copyOfData(input));
+  return Object.keys(output).filter((field) => {
+    if (kept.includes(field) || hasAllOf(output[field], input[field] ?? null)) return false;
+    return (
+      isDeepStrictEqual(repeated?.[field], output[field]) &&
+      !isDeepStrictEqual(varied?.[field], output[field])
+    );
+  });
 }
 
 async function verdictOn(
@@ -65,9 +102,16 @@ async function verdictOn(
   const { schema, stored, input, output, base } = update;
   const result = output[field];
   const isUntouched = isDeepStrictEqual(input[field], stored[field]);
-  if (base === null ? !isUntouched : hasAllOf(base[field], stored[field])) return 'store';
-  const isAsBefore = isUntouched && isDeepStrictEqual(result, base?.[field]);
-  const kept = isAsBefore ? 'keep' : 'refuse';
+  const givesResult = async (record: Fields) =>
+    isDeepStrictEqual((await resultFor(schema, copyOfData(record)))?.[field], result);
+  if (base === null ? !isUntouched : hasAllOf(base[field], stored[field])) {
+    // A factor leaves 0 as it is, and yet transforms the changed value a second time.
+    const mayHideFactor = base !== null && !isUntouched && stored[field] === 0;
+    return mayHideFactor && !(await givesResult({ ...input, [field]: result }))
+      ? 'refuse'
+      : 'store';
+  }
+  const kept = isAsBefore(field, update) ? 'keep' : 'refuse';
   if (result === undefined) return kept;
   if (await isIgnored(field, update)) return 'store';
   const isStripped = !hasAllOf(
@@ -76,14 +120,12 @@ async function verdictOn(
     (part) => part !== undefined && !Array.isArray(part),
   );
   if (isStripped) return kept;
-  const givesResult = async (record: Fields) =>
-    isDeepStrictEqual((await resultFor(schema, copyOfData(record)))?.[field], result);
   const isFinal = await givesResult({ ...input, [field]: result });
   // A clock that has advanced since the first run shows in the next run, too.
   if (hasAllOf(result, input[field], isEqualOrTime) && (isFinal || !(await givesResult(input))))
     return 'store';
   if (!isFinal) return kept;
-  if (!isAsBefore) return 'store';
+  if (kept === 'refuse') return 'store';
   const { [field]: _, ...others } = input;
   // With two values only, a flag that is parsed from a string equals its default by chance.
   return typeof result !== 'boolean' && (await givesResult(others)) ? 'refuse' : 'keep';

@@ -26,6 +26,10 @@ async function fieldAfter(
 test('an update keeps a field only if its schema strips it or transforms it again', async () => {
   const refusal = 'THEMIS_RECORD_INVALID';
   let salt = 0;
+  const marked = z.object({ name: z.string().transform((name) => `#${name}`) });
+  const repeated = marked
+    .extend({ times: z.number().optional() })
+    .transform((town) => ({ ...town, field: town.name.repeat(town.times ?? 1) }));
   const rows: [schema: z.ZodType, stored: unknown, changes: object, wanted: unknown][] = [
     [derived(named), 'köln', { name: 'Koln' }, 'koln'],
     [derived(named), 'köln', { name: 'Ulm' }, 'ulm'],
@@ -60,6 +64,10 @@ test('an update keeps a field only if its schema strips it or transforms it agai
     [withField(z.preprocess((text) => text === 'on', z.boolean())), true, {}, true],
     [withField(z.string().trim()), ' a', {}, ' a'],
     [withField(z.string().trim()), ' a', { field: ' b' }, 'b'],
+    [withField(z.number().transform((whole) => whole * 100)), 0, { field: 50 }, refusal],
+    [withField(z.number().transform(Math.round)), 0, { field: 1.4 }, 1],
+    [derived(marked), 'koln', {}, 'koln'],
+    [repeated, 'Köln', { times: 2 }, refusal],
   ];
   for (const [at, [schema, stored, changes, wanted]] of rows.entries()) {
     assert.equal(await fieldAfter(schema, stored, changes), wanted, `row ${at}`);

@@ -126,6 +126,7 @@ test('a fault names its line, and the records before it are stored', async () =>
     ['[{"id":1},{}]', /line 1, record 2/, 1],
     ['id,v,v\n1,a,b', /two columns/, 0],
     ['ID,v\n1,a', /header that names id/, 0],
+    ['ID,language\n1,en\n2,id\n3,de', /header that names id/, 0],
     ['PK\x03\x04', /workbook/, 0],
     ['\n', /empty/, 0],
   ];

@@ -140,6 +140,7 @@ async function partsOfWord(
   const { fields } = collection.sorting(index);
   if (given.length > fields.length)
     throw usageError(`${word} has more values than ${fields.join(', ')}`);
+  if (given[0] === word) await checkOneReading(collection, index, word);
   const parts: unknown[] = [];
   for (const part of given) {
     const stored = part === null ? undefined : await collection.storedPart(index, parts, part);
@@ -148,4 +149,19 @@ async function partsOfWord(
     parts.push(isKept ? part : new FieldTypes().convert(String(fields[parts.length]), type, part));
   }
   return parts;
+}
+
+/** Refuses a word that may be a number, if the first field has both numbers and strings. */
+async function checkOneReading(
+  collection: UntypedCollection,
+  index: string | null,
+  word: string,
+): Promise<void> {
+  if (String(Number(word)) !== word) return;
+  for (const reading of [word, Number(word)]) {
+    if (typeof (await collection.storedPart(index, [], reading)) !== typeof reading) return;
+  }
+  throw usageError(
+    `the stored records have numbers and strings here; give [${word}] or ["${word}"]`,
+  );
 }

@@ -73,7 +73,10 @@ function findHeader(
       const cells = rows[titleRows] ?? [];
       const isSpaced = cells.slice(1).every((cell) => cell.startsWith(' '));
       const columns = cells.map((cell) => decoded(cell).trim());
-      if (key.every((field) => columns.includes(field)))
+      if (!key.every((field) => columns.includes(field))) continue;
+      // Below a full row, this is a record that happens to have the name of the key.
+      const full = Math.max(2, filledCells(cells));
+      if (rows.slice(0, titleRows).every((title) => filledCells(title) < full))
         return { delimiter, isSpaced, columns, titleRows };
     }
   }
@@ -81,6 +84,10 @@ function findHeader(
   throw usageError(
     `the input is neither JSON nor CSV with a header that names ${key.join(' and ')}; it begins with ${first}`,
   );
+}
+
+function filledCells(cells: readonly string[]): number {
+  return cells.filter((cell) => cell.trim() !== '').length;
 }
 
 async function* dataRows(
