@@ -76,6 +76,8 @@ export class UntypedCollection {
   readonly #db: ByteDatabase;
   readonly #layout: CollectionLayout;
   readonly #signal: SignalOptions['signal'];
+  /** The records of an export have had the migrations up to this one. */
+  #givenRevision = 0;
 
   /** Null if the store has no collection of this name. */
   static async find(
@@ -113,6 +115,7 @@ export class UntypedCollection {
     );
     const collection = new UntypedCollection(db, name, definition, signal);
     collection.#checkAccepts(shapeIn(exported));
+    collection.#givenRevision = shapeIn(exported).migrated;
     await new IndexBuilds(db, collection.#layout, { signal }).ensure(indexes);
     return collection;
   }
@@ -225,7 +228,8 @@ export class UntypedCollection {
     terms: ChangeTerms = {},
   ): Promise<{ key: Buffer; replaces: boolean }[]> {
     const layout = this.#layout;
-    const { defaults, computed, oldest } = layout.shape;
+    const { computed, oldest } = layout.shape;
+    const defaults = layout.shape.defaults.slice(Math.max(0, this.#givenRevision - oldest));
     // A record that was read in its old shape would be stored as migrated, and so be skipped.
     this.#checkMigratedTo(oldest);
     const changes = records.map(({ record, expiresMs }) => {

@@ -145,6 +145,18 @@ test('check finds the writes that bypassed a collection', async () => {
   );
 });
 
+test('an import repeats no migration that its export has had', async () => {
+  const source = new Machine();
+  await source.use(async (db) => {
+    const migrations = { 1: { defaults: { trial: true } } };
+    await (await db.collection('users', { key: ['id'], migrations })).put({ id: 1 });
+  });
+  const { out } = await run(source, ['collection', 'export', 'users']);
+  const copy = new Machine();
+  await run(copy, ['collection', 'import', 'users'], out);
+  assert.is((await run(copy, ['collection', 'get', 'users', '1'])).out, '{"id":1}\n');
+});
+
 test('commands get, put, delete and list records by key or index', async () => {
   const machine = await withOrders();
   const byTime = { fields: ['user', 'placed'], nulls: 'last' } as const;
