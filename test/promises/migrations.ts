@@ -247,6 +247,8 @@ export const migrations: Topic = {
     await (await db.collection(prefix, { key: ['id'] })).put({ id: 1, name: 'Ulm' });
     const linked = (town: Town) => ({ ...town, link: `/${town.slug}` });
     await refused('THEMIS_RECORD_INVALID', release(lower, { 1: same, 2: linked }));
+    await release(lower, { 1: same });
+    await refused('THEMIS_RECORD_INVALID', release(lower, { 1: same, 2: linked }));
     await release(lower, { 1: same, 2: same });
     await refused('THEMIS_RECORD_INVALID', release(upper, { 2: same, 3: { defaults: {} } }));
     await release(lower, { 2: same, 3: { defaults: {} } });

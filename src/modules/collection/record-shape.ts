@@ -49,12 +49,17 @@ export class RecordShape implements Revisions {
   /** Migrates a record of a revision from `removed` on. Throws THEMIS_RECORD_INVALID. */
   migrated(stored: PlainRecord, revision: number): PlainRecord {
     let record = stored;
+    const kept = Object.fromEntries(this.computed.map((field) => [field, stored[field]]));
     for (let number = revision + 1; number <= this.revision; number++) {
       const step = this.#steps[number - this.removed - 1] as MigrationStep;
-      const given = number === revision + 1 ? record : withoutReadsOf(this.computed, record);
+      const given = hiding(this.computed, this.withoutComputed(record) as PlainRecord);
       record = { ...afterStep(given, step, number) };
+      for (const field of this.computed) {
+        if (step.kind === 'function') kept[field] = record[field] ?? kept[field];
+        else kept[field] ??= record[field];
+      }
     }
-    return this.withComputed(record, record) as PlainRecord;
+    return this.withComputed(record, kept) as PlainRecord;
   }
 
   /** A record as its schema gets it. */
@@ -85,11 +90,11 @@ export function withDefaults(record: PlainRecord, defaults: PlainRecord): PlainR
 }
 
 /**
- * Fields are computed after the last step, since their functions fit only the newest shape. So a
- * record that has skipped a release lacks a field that the next function could read otherwise.
+ * Makes a read of a computed field throw. Its stored value depends on the releases that the record
+ * has skipped, and the result of a migration must not.
  */
-function withoutReadsOf(computed: readonly string[], record: PlainRecord): PlainRecord {
-  for (const field of computed.filter((one) => !Object.hasOwn(record, one))) {
+function hiding(computed: readonly string[], record: PlainRecord): PlainRecord {
+  for (const field of computed) {
     Object.defineProperty(record, field, {
       configurable: true,
       get: () => {

@@ -54,10 +54,7 @@ export async function outputOfUpdate(
     if (verdict === 'refuse') throw wouldAlter(field);
     if (verdict === 'keep') kept.push(field);
   }
-  for (const field of await derivedFrom(kept, update)) {
-    if (!Object.hasOwn(stored, field) || !isAsBefore(field, update)) throw wouldAlter(field);
-    kept.push(field);
-  }
+  kept.push(...(await derivedFrom(kept, update)));
   return { ...output, ...Object.fromEntries(kept.map((field) => [field, stored[field]])) };
 }
 
@@ -75,24 +72,42 @@ function isAsBefore(field: string, { stored, input, output, base }: CheckedUpdat
   );
 }
 
-/** The other fields whose results change when the kept fields are transformed once more. */
+/**
+ * The schema has derived its other fields from kept fields that it has transformed twice. Returns
+ * those that this has affected, and refuses the update if they would have to follow its changes.
+ */
 async function derivedFrom(
   kept: readonly string[],
-  { schema, input, output }: CheckedUpdate,
+  { schema, stored, input, output }: CheckedUpdate,
 ): Promise<string[]> {
   const transformed = kept.filter((field) => output[field] !== undefined);
   if (transformed.length === 0) return [];
-  const results = Object.fromEntries(transformed.map((field) => [field, output[field]]));
-  const varied = await resultFor(schema, copyOfData({ ...input, ...results }));
-  // A time or a random value also changes without that.
-  const repeated = await resultFor(schema, copyOfData(input));
-  return Object.keys(output).filter((field) => {
-    if (kept.includes(field) || hasAllOf(output[field], input[field] ?? null)) return false;
-    return (
-      isDeepStrictEqual(repeated?.[field], output[field]) &&
-      !isDeepStrictEqual(varied?.[field], output[field])
+  const derived: string[] = [];
+  for (const vary of [(_: unknown, result: unknown) => result, beforeFactor]) {
+    const others = Object.fromEntries(
+      transformed.map((field) => [field, vary(input[field], output[field])]),
     );
-  });
+    const before = await resultFor(schema, copyOfData({ ...stored, ...others }));
+    const after = await resultFor(schema, copyOfData({ ...input, ...others }));
+    const repeated = await resultFor(schema, copyOfData(input));
+    if (after === null) continue;
+    for (const [field, result] of Object.entries(output)) {
+      // A time or a random value changes in every run.
+      const isSteady = isDeepStrictEqual(repeated?.[field], result);
+      if (kept.includes(field) || !isSteady || isDeepStrictEqual(after[field], result)) continue;
+      if (!Object.hasOwn(stored, field) || !isDeepStrictEqual(after[field], before?.[field]))
+        throw wouldAlter(field);
+      derived.push(field);
+    }
+  }
+  return derived;
+}
+
+/** The input of the first write, if the schema multiplies a number. */
+function beforeFactor(stored: unknown, result: unknown): unknown {
+  return typeof stored === 'number' && typeof result === 'number'
+    ? (stored * stored) / result
+    : result;
 }
 
 async function verdictOn(

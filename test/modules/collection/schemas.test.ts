@@ -74,6 +74,36 @@ test('an update keeps a field only if its schema strips it or transforms it agai
   }
 });
 
+test('an update derives no field from a value that was transformed twice', async () => {
+  const priced = z.object({
+    cents: z.number().transform((whole) => whole * 100),
+    count: z.number(),
+  });
+  const formulas = [
+    (total: number) => total,
+    (total: number) => total > 1_000,
+    (total: number) => Math.min(total, 1_000),
+  ];
+  for (const formula of formulas) {
+    const schema = priced.transform((line) => ({
+      ...line,
+      field: formula(line.cents * line.count),
+    }));
+    for (const count of [0, 3, 9]) {
+      const stored = () => schema.parse({ cents: 2, count });
+      const updated = await outputOfUpdate(schema, stored, { ...stored(), count: 3 }).catch(
+        ({ code }: ThemisError) => code,
+      );
+      const right = schema.parse({ cents: 2, count: 3 });
+      assert.equal(
+        updated,
+        right.field === stored().field ? right : 'THEMIS_RECORD_INVALID',
+        `${formula} of ${count}`,
+      );
+    }
+  }
+});
+
 test('an update stores the time that its schema sets, whenever the clock advances', async () => {
   const startMs = Date.UTC(2030, 0);
   const date = (ms: number) => new Date(ms);
