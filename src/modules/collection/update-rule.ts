@@ -128,7 +128,10 @@ async function verdictOn(
   }
   const kept = isAsBefore(field, update) ? 'keep' : 'refuse';
   if (result === undefined) return kept;
-  if (await isIgnored(field, update)) return 'store';
+  const isTime = hasAllOf(result, input[field], isEqualOrTime);
+  // A random value may be an identity.
+  if (await isIgnored(field, update))
+    return isTime || (await givesResult(input)) ? 'store' : 'refuse';
   const isStripped = !hasAllOf(
     result,
     input[field],
@@ -137,8 +140,7 @@ async function verdictOn(
   if (isStripped) return kept;
   const isFinal = await givesResult({ ...input, [field]: result });
   // A clock that has advanced since the first run shows in the next run, too.
-  if (hasAllOf(result, input[field], isEqualOrTime) && (isFinal || !(await givesResult(input))))
-    return 'store';
+  if (isTime && (isFinal || !(await givesResult(input)))) return 'store';
   if (!isFinal) return kept;
   if (kept === 'refuse') return 'store';
   const { [field]: _, ...others } = input;

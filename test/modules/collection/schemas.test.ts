@@ -37,6 +37,7 @@ test('an update keeps a field only if its schema strips it or transforms it agai
     [derived(named.loose()), 'koln', { name: 'Ulm' }, 'ulm'],
     [derived(named.loose()), 'köln', { name: 'Koln' }, refusal],
     [named, 'unknown', {}, 'unknown'],
+    [named.transform((town) => ({ ...town, field: `id${salt++}` })), 'id', {}, refusal],
     [withField(z.object({})), { unknown: 1 }, {}, { unknown: 1 }],
     [
       withField(
