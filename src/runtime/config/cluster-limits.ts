@@ -179,7 +179,7 @@ export const copyAttemptsUsual = 2;
 /** How long an interrupted copy can be resumed. */
 export const copyKeptMs = nodeLostMs;
 /** A copy that has lost its sender keeps its tables from this share on, after this wait at most. */
-export const copyKeptShareMin = 1 / 5;
+export const copyKeptPercentMin = 20;
 export const copySenderWaitMs = 15_000;
 /** A node sends tables at this rate at most, unless it is idle. */
 export const copyBytesPerSecond = 64 * MiB;

@@ -182,7 +182,7 @@ export class SnapshotReceiver {
     if (backend.clock.monotonicMs() - heardMs > limits.copyKeptMs) return false;
     const arrivedBytes = received - head.length;
     const wholeFilesBytes = arrivedBytes - partAt(list, arrivedBytes).offset;
-    return wholeFilesBytes >= limits.copyKeptShareMin * totalBytes && peersGiveRanges();
+    return 100 * wholeFilesBytes >= limits.copyKeptPercentMin * totalBytes && peersGiveRanges();
   }
 
   /** The first part is the whole head. */
