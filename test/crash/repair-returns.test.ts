@@ -1,5 +1,5 @@
 /** Files that were set aside are tried again, and lost redundancy returns without a write. */
-import { mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import { mkdirSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { test } from 'uvu';
@@ -7,7 +7,7 @@ import * as assert from 'uvu/assert';
 import { open } from '../../src/index.js';
 import { codeOf } from '../../src/runtime/base/index.js';
 import { loadLevelCalls } from '../../src/runtime/kernel/index.js';
-import { changeFile } from '../fixtures/table-damage.js';
+import { changeFile, tablesOf } from '../fixtures/table-damage.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import { copyOf, keyAt, load, readers } from './large-state.js';
 
@@ -70,10 +70,10 @@ testAddon('a rebuild that has failed is tried again, and health follows it', asy
   const away = temporaryFolder();
   const [snapshot = ''] = snapshotsIn(folder);
   renameSync(join(folder, 'snapshots', snapshot), join(away, snapshot));
-  const [table = ''] = readdirSync(join(folder, 'state'))
-    .filter((name) => name.endsWith('.ldb'))
-    .sort();
-  changeFile(join(folder, 'state', table), (bytes) => bytes.fill(1, 0, bytes.length >> 2));
+  const [longest = ''] = tablesOf(join(folder, 'state')).sort(
+    (a, b) => statSync(b).size - statSync(a).size,
+  );
+  changeFile(longest, (bytes) => bytes.fill(1, 0, bytes.length >> 2));
   assert.is(await db.get(keyAt(1)).catch(codeOf), 'THEMIS_RANGE_DAMAGED');
   assert.is((await db.health()).verdict, 'failed');
   assert.is(await db.takeSnapshot().catch(codeOf), 'THEMIS_STATE_CORRUPT');

@@ -39,6 +39,8 @@ export async function manyTables(tables: number): Promise<string> {
   useTinyTables({ writeBufferBytes: Math.max(64 * KiB, tables * 100), fileBytes: 4 * KiB });
   try {
     const db = await open(folder, { segmentBytes: 4 * MiB, snapshotLogBytes: 1024 * MiB });
+    // Twice, since sorted input alone keeps its long tables.
+    await load(db, 0, tables * recordsPerTable);
     await load(db, 0, tables * recordsPerTable);
     // This takes a step for each table, and each step lists the folder.
     await db.compactRange('', '~');

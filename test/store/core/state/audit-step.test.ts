@@ -11,7 +11,7 @@ import { type AuditFinding, auditStep } from '../../../../src/store/core/state/a
 import { pruneAll, takeSnapshot } from '../../../../src/store/core/state/snapshot-tasks.js';
 import { copyOf } from '../../../crash/large-state.js';
 import { manyTables } from '../../../crash/table-costs.js';
-import { tablesOf } from '../../../fixtures/table-damage.js';
+import { tableBytesOf, tablesOf } from '../../../fixtures/table-damage.js';
 
 const fileSystem = nodeFileSystem();
 const deps = { ...tableDeps(fileSystem, undefined), stores: levelStores(fileSystem) };
@@ -50,7 +50,10 @@ function testPass(
   });
 }
 
-const damages = { deleted: rmSync, cut: (path: string) => truncateSync(path, 1_000) };
+const damages = {
+  deleted: rmSync,
+  cut: (path: string) => truncateSync(path, tableBytesOf(readFileSync(path)) >> 1),
+};
 for (const [what, damage] of Object.entries(damages)) {
   testPass(
     `a table that is ${what} during a pass is named in it`,
