@@ -300,7 +300,7 @@ export class GroupState {
   divergesAt(name: EntryName): boolean {
     const { log } = this;
     const { index, ballot } = name;
-    if (index > this.wholeCommit) return false;
+    if (index === 0 || index > this.wholeCommit) return false;
     const isOther = index < log.base.index ? ballot > log.base.ballot : log.excludes(name);
     if (isOther) this.#diverged(index);
     return isOther;
