@@ -217,7 +217,11 @@ testAddon('two destroyed tables of one group cost their keys, and no file is mov
   const folder = copyOf(sound);
   const tables = tablesOf(join(folder, 'state')).filter((path) => statSync(path).nlink > 1);
   for (const table of tables.slice(0, 2)) truncateSync(table, 1_000);
-  const names = () => [...filesIn(folder), ...filesIn(snapshotIn(folder))];
+  // The marker that asks for a rebuild may outlast the close.
+  const names = () =>
+    [...filesIn(folder), ...filesIn(snapshotIn(folder))].filter(
+      (path) => !path.endsWith('state.doubt'),
+    );
   const before = names();
   const db = await open(folder);
   assert.is(await db.get(keyAt(0)).catch(codeOf), 'THEMIS_RANGE_DAMAGED');

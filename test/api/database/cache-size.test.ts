@@ -17,7 +17,8 @@ test('80 MiB of values that were read stay in the cache as far as it has room', 
   await filled.close();
   for (const cacheBytes of [undefined, 16 * MiB]) {
     const db = await open(folder, { cacheBytes });
-    for (const key of keys) assert.ok((await db.get(key)) === value, key);
+    // Twice, since a get that a thread answers leaves no block in the cache.
+    for (const key of [...keys, ...keys]) assert.ok((await db.get(key)) === value, key);
     const kept = Number(/^themis_state_cache_bytes\S* (\d+)$/m.exec(await db.metrics())?.[1]);
     await db.close();
     const room = cacheBytes ?? limits.plainCacheBytes;

@@ -72,7 +72,7 @@ test('a link that leads nowhere is named', async () => {
   }
 });
 
-test('health names a lost value right after the open; with readOnly, a caveat does', async () => {
+test('health names a lost value right after the open, also with readOnly', async () => {
   const location = join(temporaryFolder(), 'single');
   const db = await open(location);
   await db.put('a', 'x'.repeat(MiB));
@@ -83,7 +83,7 @@ test('health names a lost value right after the open; with readOnly, a caveat do
     const again = await open(location, options);
     return again.health().finally(() => again.close());
   };
-  assert.match((await healthOf({ readOnly: true })).caveats.join(), 'With readOnly, large values');
+  assert.is((await healthOf({ readOnly: true })).verdict, 'failed');
   assert.is((await healthOf({})).verdict, 'failed');
 });
 

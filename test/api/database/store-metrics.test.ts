@@ -105,7 +105,7 @@ test('a read that meets a damaged record counts a checksum failure, however it r
   const db = await open(folder);
   await db.put('a', '1');
   // Waits until the state has the value, which it does not read.
-  await db.iterator({ gt: 'a' }).all();
+  await db.approximateSize('b', 'c');
   const state = await openLevelStore(`${folder}/state`);
   const batch = state.batch();
   batch.put(Buffer.from('a'), Buffer.from('not a record of the state'));
