@@ -170,13 +170,14 @@ for (const [name, { planted = {}, misread = {}, found, rebuilt }] of Object.entr
     for (const [node, records] of Object.entries(planted)) await trial.plant(+node, records);
     for (const [node, key] of Object.entries(misread)) disk.stores.misread.set(stateOf(+node), key);
     const first = await trial.compare();
+    // At once, since the store is healthy again after the rebuild.
+    const { verdict, findings } = store.health();
     assert.equal([first.result, first.differences.map(differenceText)], ['different', found]);
     assert.equal(first.rebuilt, rebuilt[0] ?? []);
     assert.is(await trial.passes('different'), 1);
     const [event] = await store.events({ level: 'error' });
     assert.is(event?.event, 'replicas differ');
     assert.ok(event?.message.endsWith(`${found.join('; ')}.`), event?.message);
-    const { verdict, findings } = store.health();
     assert.is.not(verdict, 'healthy');
     assert.not.match(findings.join(), /k00/, 'callers without a role see the findings');
     for (const nodes of rebuilt.slice(1)) {

@@ -12,9 +12,10 @@ import {
   foundingTopology,
   newShard,
 } from '../../../../src/protocols/metadata/index.js';
+import { BackgroundScheduler } from '../../../../src/runtime/background/index.js';
 import { codeOf, ThemisError } from '../../../../src/runtime/base/index.js';
 import { EventLog } from '../../../../src/runtime/events/index.js';
-import { nodeClock } from '../../../../src/runtime/io/index.js';
+import { nodeClock, nodeRuntime } from '../../../../src/runtime/io/index.js';
 import { loadKernel } from '../../../../src/runtime/kernel/index.js';
 import { newMachine, openOn } from '../../../crash/memory-machine.js';
 
@@ -29,7 +30,8 @@ test('the reason is among the findings until the move goes on', async () => {
   const topology = await directory.read();
   const self = { node: 1, incarnation: 1, boot: 1 };
   const rest = { clusterId: 'c', phase: 'member', groups: 3, founders: 1, starts: [] } as const;
-  const engine: Pick<NodeEngine, 'directory' | 'groupCount' | 'kernel'> = {
+  const engine: Pick<NodeEngine, 'directory' | 'groupCount' | 'kernel' | 'background'> = {
+    background: new BackgroundScheduler(nodeRuntime()),
     directory: async () => directory,
     groupCount: 3,
     kernel: loadKernel().kernel,
