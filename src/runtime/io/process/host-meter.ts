@@ -7,6 +7,7 @@ import { nodeBackgroundFiles } from '../files/background-files-node.js';
 import { diskSpaceOf } from '../files/file-system-node.js';
 import { type FolderUsage, folderUsage } from '../files/folder-size.js';
 import { descriptorLimitIn } from '../sockets/connection-bounds.js';
+import { loopBusyMs } from '../time/clock-node.js';
 
 export interface DiskSpace {
   readonly freeBytes: number;
@@ -40,7 +41,7 @@ export function nodeHostMeter(): HostMeter {
     files: nodeBackgroundFiles(),
     space: async (path) => diskSpaceOf(await statfs(path)),
     usage: (path) => folderUsage(path, ['log', 'lost']),
-    busyMs: () => performance.eventLoopUtilization().active,
+    busyMs: loopBusyMs,
     process: processUse,
   };
 }
@@ -56,7 +57,7 @@ export function loopWorkMeter(): () => number {
   return () => {
     const { user, system } = process.cpuUsage();
     const now = {
-      activeMs: performance.eventLoopUtilization().active,
+      activeMs: loopBusyMs(),
       cpuMs: (user + system) / 1e3,
     };
     workedMs += Math.min(now.activeMs - last.activeMs, now.cpuMs - last.cpuMs);

@@ -20,3 +20,8 @@ export function nodeClock(): Clock {
 export function machineMs(): number {
   return Number(hrtime.bigint()) / 1e6;
 }
+
+/** Time in which this thread's event loop has not waited. */
+export function loopBusyMs(): number {
+  return performance.eventLoopUtilization().active;
+}

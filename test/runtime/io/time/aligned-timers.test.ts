@@ -1,14 +1,18 @@
 /** Periods of whole seconds meet on the wall clock, and none differs by more than a tenth. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { alignedTimers } from '../../../../src/runtime/io/index.js';
+import { alignedTimers, seededRandom } from '../../../../src/runtime/io/index.js';
 import { ManualClock, memoryTimers } from '../../../doubles/index.js';
 
-function firings(periodMs: number, startMs: number): number[] {
+const random = seededRandom(1).stream('timers');
+
+function firings(periodMs: number, startMs: number, busyShare = 0.01): number[] {
   const clock = new ManualClock();
   const wallMs = () => startMs + clock.monotonicMs();
   const times = [wallMs()];
-  const timer = alignedTimers(memoryTimers(clock), { wallMs }).every(periodMs, () => {
+  const busyMs = () => busyShare * clock.monotonicMs();
+  const timers = alignedTimers(memoryTimers(clock), { wallMs }, busyMs, random);
+  const timer = timers.every(periodMs, () => {
     if (times.push(wallMs()) === 10) timer.cancel();
   });
   for (let ms = 0; ms < 20 * periodMs; ms += 10) clock.advance(10);
@@ -27,6 +31,12 @@ test('timers that start apart fire together, until they are cancelled', () => {
       );
     }
   }
+});
+
+test('timers of a busy loop that start together fire apart, and keep their period', () => {
+  const all = Array.from({ length: 4 }, () => firings(1_000, 0, 0.3));
+  assert.is(new Set(all.map((times) => times.at(-1))).size, all.length);
+  for (const times of all) assert.is(Number(times.at(-1)) - Number(times.at(-2)), 1_000);
 });
 
 test('other periods keep their phase', () => {
