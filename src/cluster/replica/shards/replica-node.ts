@@ -32,19 +32,12 @@ import {
   PaxosNode,
   type RecoveredGroup,
 } from '../../../protocols/consensus/index.js';
-import {
-  assert,
-  isThemisError,
-  messageOf,
-  ThemisError,
-  Waiters,
-} from '../../../runtime/base/index.js';
+import { assert, isThemisError, messageOf, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import {
   queueMicrotask,
   type Runtime,
   type TimerHandle,
-  type Timers,
   type Transport,
 } from '../../../runtime/io/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
@@ -56,6 +49,7 @@ import { diverged, type GroupListener, HostedReplica, stopped } from './hosted-r
 import { JournalQueue, type JournalQueueOptions } from './journal-queue.js';
 import { LeaderLosses } from './leader-losses.js';
 import { type SegmentLimits, watchPinnedSegments } from './pinned-segments.js';
+import { ProposalRounds } from './proposal-rounds.js';
 
 export interface ReplicaNodeOptions extends Omit<Runtime, 'hold'>, SegmentLimits {
   readonly self: MemberName;
@@ -142,7 +136,7 @@ export class ReplicaNode {
     });
     const { transport, clusterId, hasShortCommand, endOfTurn = queueMicrotask } = options;
     this.#outbox = new Outbox({ transport, clusterId, kernel, hasShortCommand, endOfTurn });
-    this.rounds = new ProposalRounds(options.timers, endOfTurn);
+    this.rounds = new ProposalRounds(options, endOfTurn);
     log.listener = {
       durable: (stream, index, position) => this.#durable(stream, index, position),
       failed: (error) => this.#fail(error),
@@ -600,68 +594,6 @@ function bringsLongWrite(message: Envelope['message']): boolean {
   const block = message.type === 'accept' ? message.block : null;
   if (block === null || block.bytes < limits.longWriteBytes) return false;
   return block.hasKind(entryKinds.command, (_memory, _at, bytes) => bytes >= limits.longWriteBytes);
-}
-
-/**
- * Passes the commands of all shards of a node to their groups together, at the end of a tick, so
- * that they share packets and syncs. A command that can wait starts no round for `roundWaitMs`.
- *
- * Invariant: while a log has joined, a round is due or its timer runs.
- */
-export class ProposalRounds {
-  readonly #timers: Timers;
-  readonly #endOfTurn: (task: () => void) => void;
-  readonly #ended = new Waiters();
-  #logs = new Set<{ flush(): void }>();
-  #timer: TimerHandle | null = null;
-  #isDue = false;
-
-  constructor(timers: Timers, endOfTurn: (task: () => void) => void) {
-    this.#timers = timers;
-    this.#endOfTurn = endOfTurn;
-  }
-
-  get isEmpty(): boolean {
-    return this.#logs.size === 0;
-  }
-
-  /** The next round flushes this log. */
-  join(log: { flush(): void }, canWait: boolean): void {
-    this.#logs.add(log);
-    if (!canWait) this.#start();
-    else if (!this.#isDue) {
-      this.#timer ??= this.#timers.after(limits.roundWaitMs, () => this.#start());
-    }
-  }
-
-  /** Starts a round, and resolves when it has flushed the logs. */
-  next(): Promise<void> {
-    this.#start();
-    return this.#ended.wait();
-  }
-
-  /** The logs of a stopped node propose nothing; the next leader ends their transactions. */
-  close(): void {
-    this.#timer?.cancel();
-    this.#timer = null;
-    this.#logs.clear();
-  }
-
-  #start(): void {
-    if (this.#isDue) return;
-    this.#isDue = true;
-    this.#endOfTurn(() => this.#run());
-  }
-
-  #run(): void {
-    const logs = this.#logs;
-    this.#logs = new Set();
-    this.#isDue = false;
-    this.#timer?.cancel();
-    this.#timer = null;
-    for (const log of logs) log.flush();
-    this.#ended.wake();
-  }
 }
 
 interface OutboxOptions

@@ -96,8 +96,6 @@ export class ShardLog implements ReplicatedLog {
   #backlogBytes = 0;
   #drafts: EntryDraft[] = [];
   #draftBytes = 0;
-  /** The drafts are in the round of this tick. */
-  #isDue = false;
   #reserved = 0;
   #takenBytes = 0;
   /** In the order of their indexes. */
@@ -199,24 +197,21 @@ export class ShardLog implements ReplicatedLog {
     const { client, sequence: clientSequence } = number;
     this.#drafts.push({ kind: entryKinds.command, payload, client, clientSequence });
     this.#draftBytes = frameEnd(this.#draftBytes, payload.length);
-    this.#joinRound(canWait);
+    const { rounds } = this.#options.node;
+    if (canWait) rounds.joinLater(this);
+    else if (client === noNumber.client || this.#replica?.membership.members.length === 1)
+      rounds.join(this);
+    else rounds.joinSpaced(this, payload.length);
     return index;
   }
 
   hurry(index: number): void {
     const firstDraft = this.#ringIndex - this.#drafts.length + 1;
-    if (this.#drafts.length > 0 && index >= firstDraft) this.#joinRound(false);
-  }
-
-  #joinRound(canWait: boolean): void {
-    if (this.#isDue) return;
-    this.#isDue = !canWait;
-    this.#options.node.rounds.join(this, canWait);
+    if (this.#drafts.length > 0 && index >= firstDraft) this.#options.node.rounds.join(this);
   }
 
   /** Passes the proposed commands to the group. */
   flush(): void {
-    this.#isDue = false;
     if (this.#drafts.length === 0) return;
     const drafts = this.#drafts;
     const replica = this.#replica;
@@ -243,6 +238,7 @@ export class ShardLog implements ReplicatedLog {
 
   groupCommitted(blocks: readonly EntryBlock[], index: number): void {
     this.#groupCommitted = Math.max(index, this.#groupCommitted);
+    this.#options.node.rounds.committed(this, index);
     if (index > this.#ringIndex) {
       for (const block of blocks) {
         if (block.lastIndex <= this.#ringIndex) continue;

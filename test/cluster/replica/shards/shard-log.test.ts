@@ -2,7 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { PreparedWrites } from '../../../../src/cluster/replica/shards/prepared-writes.js';
-import { ProposalRounds } from '../../../../src/cluster/replica/shards/replica-node.js';
+import { ProposalRounds } from '../../../../src/cluster/replica/shards/proposal-rounds.js';
 import { PositionQueue, ShardLog } from '../../../../src/cluster/replica/shards/shard-log.js';
 import {
   blockOf,
@@ -60,7 +60,9 @@ function world(ringBytes = 4 * KiB, blockBytesMax = 1 * KiB, checkDeletes = (): 
   const tasks: (() => void)[] = [];
   const told: [number, number][] = [];
   const clock = new ManualClock();
-  const rounds = new ProposalRounds(memoryTimers(clock), (task) => tasks.push(task));
+  const rounds = new ProposalRounds({ clock, timers: memoryTimers(clock) }, (task) =>
+    tasks.push(task),
+  );
   const node = {
     runningReplica: () => replica,
     propose: (_group: number, drafts: EntryDraft[]) => replica.append(20, drafts).firstIndex,
@@ -323,7 +325,8 @@ test('a cleared queue of positions continues at the given index', () => {
 type World = ReturnType<typeof world>;
 const roundStarters: Record<string, (world: World, index: number) => unknown> = {
   'another command of its shard': ({ put }) => put('b'),
-  'a command of another shard': ({ rounds }) => rounds.join({ flush: () => undefined }, false),
+  'a command of another shard': ({ rounds }) =>
+    rounds.join({ proposedIndex: 0, flush: () => undefined }),
   'a reader of its index': ({ log }, index) => log.hurry(index),
   'the end of the wait': ({ clock }) => clock.advance(limits.roundWaitMs),
 };
