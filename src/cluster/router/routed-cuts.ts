@@ -7,14 +7,14 @@ import { scanLost, snapshotClosed } from './cut-errors.js';
 import { CutMover, type CutMoverDeps } from './cut-mover.js';
 import { CutTaker, type CutTakerDeps, type ScanOfCut } from './cut-taker.js';
 import { ScanPoints } from './leader-round.js';
-import type { ReadOrder } from './read-order.js';
+import type { ReadDeadlines } from './read-deadlines.js';
 import { RetriedCut } from './retried-cut.js';
 
 /** A count gets so many keys with its first answer, so that a short one takes one round trip. */
 const firstCountedEntries = 64;
 
 export interface RoutedCutsDeps extends CutTakerDeps, Omit<CutMoverDeps, 'take'> {
-  readonly order: ReadOrder;
+  readonly readDeadlines: ReadDeadlines;
 }
 
 /**
@@ -72,7 +72,7 @@ export class RoutedCuts {
 
   /** A scan that loses a node starts over once, unless it has already returned entries. */
   scan(range: KeyRange): StoreCursor {
-    const isOvertaken = this.#deps.order.trackWrites();
+    const isOvertaken = this.#deps.readDeadlines.trackWrites();
     let target: Uint8Array | null = null;
     let asked = 0;
     const scan = { scans: this.scans, wanted: () => (target === null ? asked : 0) };
@@ -136,7 +136,7 @@ export class RoutedCuts {
     range: KeyRange | null,
     after: Promise<unknown> | null,
     scan: ScanOfCut | null = null,
-    pending = () => this.#deps.order.forCut(range ?? {}),
+    pending = () => this.#deps.readDeadlines.forCut(range ?? {}),
   ): RetriedCut {
     return new RetriedCut(new CutTaker(this.#deps, range, scan), after, pending);
   }

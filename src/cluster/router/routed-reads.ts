@@ -7,8 +7,8 @@ import { valueOfKey } from '../../storage/blob/index.js';
 import { BlobReference } from '../../storage/state/index.js';
 import type { Cut } from '../../store/contract/index.js';
 import type { FollowedSlots } from './followed-slots.js';
+import type { ReadDeadlines } from './read-deadlines.js';
 import { readInParts } from './read-in-parts.js';
-import type { ReadOrder } from './read-order.js';
 import type { RoutedCuts } from './routed-cuts.js';
 import { readTogether } from './routed-transactions.js';
 import type { ShardLeader } from './shard-leader.js';
@@ -25,7 +25,7 @@ export type ReadNear = (
 
 export interface RoutedReadsDeps extends RoutedShards {
   readonly cuts: RoutedCuts;
-  readonly order: ReadOrder;
+  readonly readDeadlines: ReadDeadlines;
   readonly followed: FollowedSlots;
   readonly transactions: Transactions;
   readonly whole: (reference: BlobReference) => Promise<Buffer>;
@@ -51,12 +51,12 @@ export class RoutedReads {
 
   /** With `keysOnly`, a value may be `omittedValue`. */
   async getMany(keys: readonly Uint8Array[], snapshot?: number, keysOnly = false): Promise<Values> {
-    const { cuts, order, readNear } = this.#deps;
+    const { cuts, readDeadlines, readNear } = this.#deps;
     if (snapshot !== undefined) return this.#readCut(cuts.of(snapshot), keys, keysOnly);
     if (readNear === null && keys.length > limits.readKeysMax)
       return this.#readNewCut(keys, keysOnly);
     const isOfShards = readNear === null && !this.#isInOneShard(keys);
-    return order.forKeys(keys, isOfShards, this.#readNewest(keys, keysOnly));
+    return readDeadlines.forKeys(keys, isOfShards, this.#readNewest(keys, keysOnly));
   }
 
   #isInOneShard(keys: readonly Uint8Array[]): boolean {

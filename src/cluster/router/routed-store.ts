@@ -58,7 +58,7 @@ import {
 import { coordinate, timedCommit } from './coordinated-commit.js';
 import type { RouterForm } from './cut-taker.js';
 import { FollowedSlots, KeyShards, type SlotSource } from './followed-slots.js';
-import { ReadOrder } from './read-order.js';
+import { ReadDeadlines } from './read-deadlines.js';
 import { RecentCommits } from './recent-commits.js';
 import { RoutedChanges } from './routed-changes.js';
 import { clearRange, clearScanned } from './routed-clear.js';
@@ -123,7 +123,6 @@ export class RoutedStore implements DataStore {
   readonly #recentCommits: RecentCommits;
   readonly #reads: RoutedReads;
   readonly #joins: RoutedJoins;
-  readonly #readOrder: ReadOrder;
   readonly #followed: FollowedSlots;
   readonly #changes: RoutedChanges;
   readonly watches: Watches;
@@ -164,7 +163,7 @@ export class RoutedStore implements DataStore {
     this.#values = new RoutedValues(leaderOf, (manifest) => this.#cuts.mover?.copyOf(manifest));
     this.#writer = this.#createWriter();
     this.order = this.#writer.order;
-    this.#readOrder = new ReadOrder({
+    const readDeadlines = new ReadDeadlines({
       timers,
       silent: new SilentShards(this.#shards, timers),
       order: this.order,
@@ -172,7 +171,7 @@ export class RoutedStore implements DataStore {
     });
     this.#cuts = new RoutedCuts({
       ...common,
-      order: this.#readOrder,
+      readDeadlines,
       expiryClock: deps.expiryClock ?? { wallMs: () => clock.wallMs(), whenSet: () => null },
       readValue: (reference) => this.#readValue(reference, {}),
       memory: this.pins.memory,
@@ -193,14 +192,14 @@ export class RoutedStore implements DataStore {
     this.#changes = new RoutedChanges({
       ...common,
       followed: this.#followed,
-      latches: this.order.latches,
+      order: this.order,
       cuts: this.#cuts,
       isRemote: form !== 'embedded',
     });
     this.watches = new Watches(this.#changes);
     this.#reads = new RoutedReads({
       ...this.#shards,
-      order: this.#readOrder,
+      readDeadlines,
       cuts: this.#cuts,
       followed: this.#followed,
       transactions: this.#runner,
@@ -441,7 +440,7 @@ export class RoutedStore implements DataStore {
   #createTransactions(): Transactions {
     return {
       run: (work, budget) => {
-        const ordered = this.#readOrder.afterReads(work);
+        const ordered = this.order.afterReads(work);
         // A shard that has given slots away begins no transaction, and prepares none.
         return this.#followed.call(() => this.#runner.run(ordered, budget));
       },
@@ -464,7 +463,7 @@ export class RoutedStore implements DataStore {
 
   /** False if the keys lie in several shards, or a moved write of one of them must come first. */
   #fitsSession(operations: readonly WriteOperation[]): boolean {
-    const isFirst = this.order.latches.isFree('moved', keysOf(operations));
+    const isFirst = !this.order.hasMovedWrites(keysOf(operations));
     return isFirst && this.#shardsOf(operations).size < 2;
   }
 
@@ -484,7 +483,7 @@ export class RoutedStore implements DataStore {
       const shards = new Set(keys.map((key) => this.shardOf(key)));
       await Promise.all(Array.from(shards, (shard) => this.routeTo(shard).writer.whenEnded(keys)));
       // A moved write would wait for its own latch.
-      if (!isMoved) await this.order.latches.whenReleased('moved', keys);
+      if (!isMoved) await this.order.whenMovedSent(keys);
     }
   }
 

@@ -13,13 +13,13 @@ import {
   throughOutages,
 } from '../../runtime/io/index.js';
 import type { Versions } from '../../store/watch/index.js';
-import type { Latch, Latches } from '../../store/writes/index.js';
+import type { Latch, OrderedWrites } from '../../store/writes/index.js';
 import type { FollowedSlots, KeyShards } from './followed-slots.js';
 
 export interface WatchStartsDeps {
   readonly timers: Timers;
   readonly places: () => KeyShards;
-  readonly latches: Latches;
+  readonly order: OrderedWrites;
   /** Writes that have waited this many milliseconds for an answer are rejected. */
   readonly leaderWaitMs: number;
   readonly followed: Pick<FollowedSlots, 'current' | 'follow'>;
@@ -53,7 +53,8 @@ export class WatchStarts {
       fresh.askers.push(isWanted);
       return fresh.versions;
     }
-    const [places, askers] = [this.#deps.places(), [isWanted]];
+    const places = this.#deps.places();
+    const askers = [isWanted];
     const versions = this.#versionsOf(shard, places.slots, () => askers.some((wants) => wants()));
     const latch = this.#latch(shard, places);
     const release = (): void => {
@@ -74,9 +75,9 @@ export class WatchStarts {
 
   /** Covers the keys that the shard has in this map, so also those that a split moves away. */
   #latch(shard: number, places: KeyShards): Latch {
-    const { timers, latches, leaderWaitMs } = this.#deps;
+    const { timers, order, leaderWaitMs } = this.#deps;
     const isOfShard = (key: Uint8Array): boolean => places.shardOf(key) === shard;
-    return latches.acquire('watch', isOfShard, (latch) => {
+    return order.latchWatch(isOfShard, (latch) => {
       return new RunDeadline(timers, leaderWaitMs, () => latch.refuseWaiters(unanswered(shard)));
     });
   }

@@ -258,7 +258,7 @@ export class ValueWriter {
     try {
       const operations = await ready;
       // A split may have returned an earlier batch while the devices were at work.
-      const moved = this.order.latches.whenReleased('moved', keysOf(operations));
+      const moved = this.order.whenMovedSent(keysOf(operations));
       if (moved !== null) await moved;
       written = this.order.reporting(() => this.#toLog(operations, check));
     } catch (error) {

@@ -4,7 +4,7 @@
  */
 
 export { CommitWindow, type WriteLimits } from './commit-window.js';
-export { isKeyList, Latch, Latches } from './latches.js';
+export { isKeyList, type Latch } from './latches.js';
 export {
   type LatchedWrite,
   OrderedWrites,

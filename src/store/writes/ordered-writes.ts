@@ -9,16 +9,22 @@
  *   write of a module  keeps its keys or range like a conditional write: see `reserve`
  *   clear              keeps its range until its mark is in the log; refuses commits until it ends
  *   stream             holds no latch while it is read: see streamed-values.ts
+ *   read, watch        wait for nothing; if they may be sent again, later writes wait for them
  *
  * Invariants: a write has the bytes of its call; a write that fails has no effect on later ones;
  * the memory of waiting writes is bounded.
  */
 
-import { isInRange, nameOf } from '../../protocols/transaction/index.js';
+import {
+  type Attempt,
+  isInRange,
+  nameOf,
+  type TransactionWork,
+} from '../../protocols/transaction/index.js';
 import { assert, type KeyRange, ThemisError, Waiters } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { type Runtime, type Timers, within } from '../../runtime/io/index.js';
-import { type Latch, Latches, type LatchMode } from './latches.js';
+import { type Latch, Latches, type LatchMode, type StartDeadline } from './latches.js';
 import { StreamedValues } from './streamed-values.js';
 import { copyOf, keysOf, payloadBytes, type WriteOperation } from './write-operation.js';
 import { throttledBytes, type WriteThrottle } from './write-throttle.js';
@@ -26,7 +32,7 @@ import { throttledBytes, type WriteThrottle } from './write-throttle.js';
 type Changeset = readonly WriteOperation[];
 type SendWrite = (operations: Changeset) => Promise<void>;
 
-/** Lets a caller delay, change or cancel a write that already has its place in the order. */
+/** Lets a caller delay, change or cancel a write that is already queued. */
 export interface WriteHooks {
   /** The write also waits for this. */
   readonly notBefore: Promise<void> | null;
@@ -87,7 +93,7 @@ export const drainStalledMs = limits.leaderWaitMs + limits.closeStalledMs;
 /** The holders of these latches end without an answer of the log to a conditional write. */
 const working: readonly LatchMode[] = ['write', 'checked', 'clear'];
 
-/** The order as the API uses it. Latches and their modes stay inside the stores. */
+/** The order as the API uses it. The other methods are for the stores. */
 export type WriteOrder = Pick<
   OrderedWrites,
   | 'writeIf'
@@ -103,12 +109,10 @@ export type WriteOrder = Pick<
 >;
 
 export class OrderedWrites {
-  readonly latches = new Latches();
-  /** Rises whenever a write is called. */
-  writesCalled = 0;
   /** Set by the archive of an embedded store, which starts after the store has opened. */
   throttle: WriteThrottle | null = null;
   readonly #deps: OrderedWritesDeps;
+  readonly #latches = new Latches();
   readonly #streams = new StreamedValues();
   /** The keys of each commit that a clear has refused, by its error. */
   readonly #refused = new WeakMap<object, readonly Uint8Array[]>();
@@ -123,6 +127,7 @@ export class OrderedWrites {
   /** `drain` has given up. */
   #isStalled = false;
   #steps = 0;
+  #writesCalled = 0;
 
   constructor(deps: OrderedWritesDeps) {
     this.#deps = deps;
@@ -130,8 +135,8 @@ export class OrderedWrites {
 
   /** Call it for each small write: true if it may be sent at once, without `write`. */
   mayBypass(hooks: WriteHooks | undefined): boolean {
-    this.writesCalled++;
-    return this.#waiting === 0 && this.latches.writeBlockers === 0 && hooks === undefined;
+    this.#writesCalled++;
+    return this.#waiting === 0 && this.#latches.writeBlockers === 0 && hooks === undefined;
   }
 
   /** Counts a write that is sent at once; false if it must queue. `commit` counts checked writes. */
@@ -143,7 +148,7 @@ export class OrderedWrites {
   write(call: WriteCall, mode: 'write' | 'checked', send: SendWrite): Promise<void> {
     const { operations, hooks } = call;
     const keys = keysOf(operations);
-    const isNext = this.latches.isFree(mode, keys) && !hooks?.notBefore;
+    const isNext = this.#latches.isFree(mode, keys) && !hooks?.notBefore;
     if (isNext && this.passesThrottle(operations, mode)) {
       return this.#replacing(call, keys, send(hooks?.beforeSend(operations) ?? operations));
     }
@@ -170,7 +175,7 @@ export class OrderedWrites {
   /** Orders a write like a conditional one, until it is released. Throws THEMIS_OVERLOADED. */
   reserve(scope: readonly Uint8Array[] | KeyRange, bytes: number): Reservation {
     const leave = this.#admit(bytes);
-    const latch = this.latches.acquire('conditional', scope);
+    const latch = this.#latches.acquire('conditional', scope);
     const release = (): void => {
       const { granted, isGranted } = latch;
       latch.release();
@@ -179,14 +184,14 @@ export class OrderedWrites {
       else granted?.then(leave, leave);
     };
     const releaseAfterCommits = (): void => {
-      void Promise.resolve(this.latches.whenReleased('commit', scope)).then(release);
+      void Promise.resolve(this.#latches.whenReleased('commit', scope)).then(release);
     };
     return { granted: latch.granted, release, releaseAfterCommits };
   }
 
   /** Whether `reserve` would queue behind another reservation, or behind any call beside one. */
   isReserved(keys: readonly Uint8Array[]): boolean {
-    return this.latches.count('conditional') > 0 && !this.latches.isFree('conditional', keys);
+    return this.#latches.count('conditional') > 0 && !this.#latches.isFree('conditional', keys);
   }
 
   /** Shows `drain` that a long write has completed a step. */
@@ -195,8 +200,8 @@ export class OrderedWrites {
   };
 
   /**
-   * Gives a write its place in the order, and calls `work` at once. Later calls wait until `work`
-   * releases the place, or ends. Throws THEMIS_OVERLOADED.
+   * Queues a latch for a write, and calls `work` at once. Later calls wait until `work` releases
+   * the latch, or ends. Throws THEMIS_OVERLOADED.
    */
   queue(
     call: WriteCall,
@@ -255,16 +260,16 @@ export class OrderedWrites {
    */
   commit(operations: Changeset, send: () => Promise<void>): Promise<void> {
     const keys = keysOf(operations);
-    const held = this.latches.whenReleased('archive', keys);
+    const held = this.#latches.whenReleased('archive', keys);
     if (held !== null) return held.then(() => this.commit(operations, send));
-    if (this.latches.isHeld('clear', keys)) {
+    if (this.#latches.isHeld('clear', keys)) {
       const message = 'A clear was deleting keys that the transaction writes; run it again.';
       const refusal = new ThemisError('THEMIS_TRANSACTION_CONFLICT', message);
       this.#refused.set(refusal, keys);
       return Promise.reject(refusal);
     }
     const committed = send();
-    const latch = this.latches.acquire('commit', keys);
+    const latch = this.#latches.acquire('commit', keys);
     const release = (): void => latch.release();
     committed.then(release, release);
     return this.throttle?.delayAnswer(throttledBytes(operations), committed) ?? committed;
@@ -277,7 +282,7 @@ export class OrderedWrites {
   retry<T>(error: unknown, run: () => Promise<T>, wasRetried: boolean): Promise<T> {
     const keys = this.#refused.get(error as object);
     if (keys === undefined) throw error;
-    const latch = this.latches.acquire('retry', wasRetried ? {} : keys);
+    const latch = this.#latches.acquire('retry', wasRetried ? {} : keys);
     return Promise.resolve(latch.granted)
       .then(run)
       .finally(() => latch.release());
@@ -288,7 +293,7 @@ export class OrderedWrites {
    * for `drainStalledMs`: a log on a full disk may never answer.
    */
   async drain(): Promise<void> {
-    const count = (): number => this.latches.count('conditional');
+    const count = (): number => this.#latches.count('conditional');
     const ended = this.#until(() => count() === 0);
     for (let before = count(); before > 0 && !this.#isStalled; before = count()) {
       const steps = this.#steps;
@@ -304,14 +309,61 @@ export class OrderedWrites {
    */
   whenSent(): Promise<void> {
     const isWorking = (): boolean =>
-      this.#reading > 0 || working.some((mode) => this.latches.isHeld(mode, {}));
+      this.#reading > 0 || working.some((mode) => this.#latches.isHeld(mode, {}));
     return this.#until(() => this.#waiting === 0 || (this.#isStalled && !isWorking()));
   }
 
   /** Makes later writes of these keys wait, for an archive that lags. */
   hold(covers: (key: Uint8Array) => boolean, holdProcess: Runtime['hold']): Latch {
     // Only a timer ends the wait, and timers keep no process alive.
-    return this.latches.acquire('archive', covers, () => ({ cancel: holdProcess() }));
+    return this.#latches.acquire('archive', covers, () => ({ cancel: holdProcess() }));
+  }
+
+  /** Makes later writes wait, so that a read that is sent again shows none of them. */
+  latchRead(scope: readonly Uint8Array[] | KeyRange, startDeadline?: StartDeadline): Latch {
+    return this.#latches.acquire('read', scope, startDeadline);
+  }
+
+  /** Makes later writes wait, so that a watch whose start is sent again misses none of them. */
+  latchWatch(covers: (key: Uint8Array) => boolean, startDeadline: StartDeadline): Latch {
+    return this.#latches.acquire('watch', covers, startDeadline);
+  }
+
+  /** Resolves when the current reads in the scope have released their latches; null without any. */
+  whenRead(scope: readonly Uint8Array[] | KeyRange): Promise<void> | null {
+    return this.#latches.whenReleased('read', scope);
+  }
+
+  /** Makes a transaction commit after the reads that were called before it, and after watches. */
+  afterReads<T>(work: TransactionWork<T>): TransactionWork<T> {
+    const latches = this.#latches;
+    const before = latches.nextNumber;
+    const commit = (attempt: Attempt): Promise<void> => {
+      this.#writesCalled++;
+      if (latches.writeBlockers === 0) return work.commit(attempt);
+      const keys = keysOf(attempt.operations);
+      const reads = latches.whenReleased('read', keys, before);
+      const watches = latches.whenReleased('watch', keys);
+      if (reads === null && watches === null) return work.commit(attempt);
+      return Promise.all([reads, watches]).then(() => work.commit(attempt));
+    };
+    return { ...work, commit };
+  }
+
+  /** The returned function returns true once a later write was called. */
+  trackWrites(): () => boolean {
+    const before = this.#writesCalled;
+    return () => this.#writesCalled !== before;
+  }
+
+  /** Whether a split shard has returned a write of one of these keys, which must be sent first. */
+  hasMovedWrites(keys: readonly Uint8Array[]): boolean {
+    return !this.#latches.isFree('moved', keys);
+  }
+
+  /** Resolves when the returned writes of these keys are sent again; null without any. */
+  whenMovedSent(keys: readonly Uint8Array[]): Promise<void> | null {
+    return this.#latches.whenReleased('moved', keys);
   }
 
   /** Passes an error of `work` to `rejected`, too. */
@@ -325,14 +377,15 @@ export class OrderedWrites {
   }
 
   async #clear(call: ClearCall, run: (marked: () => void) => Promise<void>): Promise<void> {
-    const { latches } = this;
+    const latches = this.#latches;
     const { range, limit } = call;
     const leave = this.#admit(0);
     // A limit must not count keys that an earlier clear deletes.
     const clears = limit === Number.POSITIVE_INFINITY ? null : latches.whenReleased('clear', range);
     // Commits still pass during this wait: a conditional write may queue behind many of them.
     const conditionals = latches.whenReleased('conditional', range);
-    const [write, clear] = [latches.acquire('write', range), latches.acquire('clear', range)];
+    const write = latches.acquire('write', range);
+    const clear = latches.acquire('clear', range);
     try {
       if (clear.granted !== null) {
         await conditionals;
@@ -358,7 +411,7 @@ export class OrderedWrites {
     hooks?: WriteHooks,
     admitted?: Promise<void> | null,
   ): LatchedWrite {
-    const latch = this.latches.acquire(mode, keys);
+    const latch = this.#latches.acquire(mode, keys);
     return {
       ready: async (own) => {
         if (latch.granted !== null) await latch.granted;
@@ -392,7 +445,7 @@ export class OrderedWrites {
         'archive already; await some of them before you write more.';
       throw new ThemisError('THEMIS_OVERLOADED', message);
     }
-    this.writesCalled++;
+    this.#writesCalled++;
     this.#waiting++;
     this.#waitingBytes += memory;
     let isCounted = true;

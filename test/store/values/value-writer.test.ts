@@ -326,11 +326,12 @@ test('a large value follows a batch that a split returns while the devices work'
   const { writer, heard, hold } = played();
   const release = hold('key');
   const written = writer.put(key, large);
-  const moved = writer.order.latches.acquire('moved', [key]);
+  const moved = new Deferred();
+  void writer.order.queue({ operations: putOf('moved') }, 'moved', () => moved.promise);
   release();
   await turns();
   assert.equal(heard, ['blob 1 of key: 11 bytes']);
-  moved.release();
+  moved.resolve();
   await written;
 });
 

@@ -1,12 +1,12 @@
 /** Later writes wait for the reads of their keys, for a bounded time, and for no other read. */
+import { setImmediate } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ReadOrder } from '../../../src/cluster/router/read-order.js';
+import { ReadDeadlines } from '../../../src/cluster/router/read-deadlines.js';
 import type { Attempt } from '../../../src/protocols/transaction/index.js';
-import { codeOf } from '../../../src/runtime/base/index.js';
+import { codeOf, type KeyRange } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
-import { type Latch, OrderedWrites } from '../../../src/store/writes/index.js';
-import type { LatchScope } from '../../../src/store/writes/latches.js';
+import { OrderedWrites } from '../../../src/store/writes/index.js';
 import { ManualClock, memoryTimers } from '../../doubles/index.js';
 
 const [a, b] = [Buffer.from('a'), Buffer.from('b')];
@@ -14,15 +14,25 @@ const [a, b] = [Buffer.from('a'), Buffer.from('b')];
 function setUp() {
   const clock = new ManualClock();
   const timers = memoryTimers(clock);
-  const writes = new OrderedWrites({ timers, flush: () => null });
+  const order = new OrderedWrites({ timers, flush: () => null });
   const silent = { areElsewhere: async () => false };
-  const order = new ReadOrder({ timers, silent, order: writes, latchesReads: true });
-  const latches: Latch[] = [];
-  const write = (scope: LatchScope) => void latches.push(writes.latches.acquire('write', scope));
+  const deadlines = new ReadDeadlines({ timers, silent, order, latchesReads: true });
+  let unsent = 0;
+  const send = async () => void unsent--;
+  /** Deletes keys, or clears a range. */
+  const write = (scope: Buffer[] | KeyRange): void => {
+    unsent++;
+    if (Array.isArray(scope)) {
+      void order.write({ operations: scope.map((key) => ({ type: 'del', key })) }, 'write', send);
+    } else {
+      const limit = Number.POSITIVE_INFINITY;
+      void order.clear({ range: scope, limit, snapshot: undefined, beforeSend: undefined }, send);
+    }
+  };
   /** The number of writes that wait. */
-  const held = (): number => {
-    for (const latch of latches) if (latch.isGranted) latch.release();
-    return latches.filter(({ isGranted }) => !isGranted).length;
+  const held = async (): Promise<number> => {
+    await setImmediate();
+    return unsent;
   };
   /** The result answers the read, and resolves with its outcome. */
   const read = (keys: Buffer[]) => {
@@ -30,13 +40,13 @@ function setUp() {
     const answered = new Promise<string>((resolve) => {
       answer = resolve;
     });
-    const outcome = order.forKeys(keys, keys.length > 1, answered).catch(codeOf);
+    const outcome = deadlines.forKeys(keys, keys.length > 1, answered).catch(codeOf);
     return () => {
       answer('read');
       return outcome;
     };
   };
-  return { clock, held, order, read, write };
+  return { clock, deadlines, held, order, read, write };
 }
 
 test('a write waits for the earlier reads of its key only', async () => {
@@ -44,16 +54,16 @@ test('a write waits for the earlier reads of its key only', async () => {
   const [first, second] = [read([a]), read([a])];
   write([b]);
   write({ gt: a });
-  assert.is(held(), 0);
+  assert.is(await held(), 0);
   write({ gte: a });
   const later = read([a]);
   await second();
-  assert.is(held(), 1);
+  assert.is(await held(), 1);
   await first();
-  assert.is(held(), 0);
+  assert.is(await held(), 0);
   await later();
   write([a]);
-  assert.is(held(), 0);
+  assert.is(await held(), 0);
 });
 
 test('a transaction waits for earlier reads of the keys that it writes', async () => {
@@ -80,15 +90,15 @@ test('writes overtake a read that takes too long; one of several shards fails th
   const [one, several, unwritten] = [read([a]), read([a, b]), read([b, b])];
   write([a]);
   clock.advance(limits.readOrderMs);
-  assert.is(held(), 0);
+  assert.is(await held(), 0);
   const outcomes = await Promise.all([one(), several(), unwritten()]);
   assert.equal(outcomes, ['read', 'THEMIS_UNAVAILABLE', 'read']);
 });
 
 test('a late cut fails only if a key of its range was written meanwhile', async () => {
-  const { clock, order, write } = setUp();
+  const { clock, deadlines, order, write } = setUp();
   const [ofA, ofB, ofC] = [a, b, Buffer.from('c')].map((key) =>
-    order.forCut({ gte: key, lte: key }),
+    deadlines.forCut({ gte: key, lte: key }),
   );
   write([a]);
   clock.advance(limits.readOrderMs);

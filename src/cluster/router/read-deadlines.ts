@@ -1,22 +1,21 @@
 /**
- * Latches the keys of a read until it has its version, so that it shows no later write of the same
- * caller. A lost shard must not stop the writes to other shards, so the latch expires: after
- * `limits.readOrderMs`, or when a shard has been silent for longer than an election. A read of
- * several shards fails if a write has then overtaken it.
+ * Deadlines for the latches of a router's reads. Later writes wait for a read until it has its
+ * version (store/writes/ordered-writes.ts), but a lost shard must not stop the writes to other
+ * shards. So a read's latch expires after `limits.readOrderMs`, or when a shard has been silent for
+ * longer than an election. A read of several shards fails if a write has then overtaken it.
  */
 
-import type { Attempt, TransactionWork } from '../../protocols/transaction/index.js';
 import type { KeyRange } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { RunDeadline, type TimerHandle, type Timers } from '../../runtime/io/index.js';
-import { keysOf, type Latch, type OrderedWrites } from '../../store/writes/index.js';
+import type { Latch, OrderedWrites } from '../../store/writes/index.js';
 import { cutOvertaken } from './cut-errors.js';
 import type { SilentShards } from './silent-shards.js';
 
 /** The shards are probed after this many milliseconds. */
 const lateMs = 250;
 
-export interface ReadOrderDeps {
+export interface ReadDeadlinesDeps {
   readonly timers: Timers;
   readonly silent: Pick<SilentShards, 'areElsewhere'>;
   readonly order: OrderedWrites;
@@ -24,44 +23,26 @@ export interface ReadOrderDeps {
   readonly latchesReads: boolean;
 }
 
-export class ReadOrder {
-  readonly #deps: ReadOrderDeps;
+export class ReadDeadlines {
+  readonly #deps: ReadDeadlinesDeps;
   /** The latch of a cut has expired, and no cut was taken since: the next expire after `lateMs`. */
   #isFailing = false;
 
-  constructor(deps: ReadOrderDeps) {
+  constructor(deps: ReadDeadlinesDeps) {
     this.#deps = deps;
   }
 
-  /** The returned function tells whether a write was called since. */
+  /** The returned function returns true once a write was called that the read must not show. */
   trackWrites(): () => boolean {
     const { order, latchesReads } = this.#deps;
-    const { writesCalled } = order;
-    return () => latchesReads && writesCalled !== order.writesCalled;
-  }
-
-  /** Makes a transaction commit after the reads that were called before it, and after watches. */
-  afterReads<T>(work: TransactionWork<T>): TransactionWork<T> {
-    const { order } = this.#deps;
-    const { latches } = order;
-    const before = latches.nextNumber;
-    const commit = (attempt: Attempt): Promise<void> => {
-      order.writesCalled++;
-      if (latches.writeBlockers === 0) return work.commit(attempt);
-      const keys = keysOf(attempt.operations);
-      const reads = latches.whenReleased('read', keys, before);
-      const watches = latches.whenReleased('watch', keys);
-      if (reads === null && watches === null) return work.commit(attempt);
-      return Promise.all([reads, watches]).then(() => work.commit(attempt));
-    };
-    return { ...work, commit };
+    return latchesReads ? order.trackWrites() : () => false;
   }
 
   /** Latches each key on its own, because only the keys of healthy shards expire early. */
   async forKeys<T>(keys: readonly Uint8Array[], isOfShards: boolean, read: Promise<T>): Promise<T> {
     const { order, latchesReads } = this.#deps;
     if (!latchesReads) return read;
-    const latches = keys.map((key) => order.latches.acquire('read', [key], this.#keyDeadline));
+    const latches = keys.map((key) => order.latchRead([key], this.#keyDeadline));
     try {
       const values = await read;
       if (isOfShards && latches.some(({ isOvertaken }) => isOvertaken)) throw cutOvertaken();
@@ -77,7 +58,7 @@ export class ReadOrder {
    */
   forCut(range: KeyRange): (isTaken: boolean) => void {
     if (!this.#deps.latchesReads) return () => undefined;
-    const latch = this.#deps.order.latches.acquire('read', range);
+    const latch = this.#deps.order.latchRead(range);
     const deadline = this.#deadline(range, this.#isFailing ? lateMs : limits.readOrderMs, () => {
       if (latch.expire()) this.#isFailing = true;
     });
