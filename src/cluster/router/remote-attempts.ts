@@ -42,7 +42,7 @@ export function remoteAttempts(deps: RemoteAttemptsDeps): Attempts {
   };
   return {
     begin: (attempt) => new VersionedAttempt(shards, attempt),
-    mayHoldShards: false,
+    mayLockShards: false,
     takeTurn: (shard, keys) => {
       return routeTo(shard).leader.call(async ({ commits }) => {
         const ticket = await commits.takeTurn(keys).catch((error: unknown) => {

@@ -62,7 +62,7 @@ export abstract class AttemptShell implements Attempt {
   #conflict: ThemisError | null = null;
   #cursors: Set<StoreCursor> | null = null;
   /** The ranges of the cursors that have not reached their end, with the spans that each has read. */
-  #unfinished: Map<KeySpan, KeySpan[]> | null = null;
+  #partlyRead: Map<KeySpan, KeySpan[]> | null = null;
   #starts: ScanStarts | null = null;
   /** The expiries of the values that were read, by the names of their keys; null for none. */
   #expiries: Map<string, number> | null = null;
@@ -108,21 +108,21 @@ export abstract class AttemptShell implements Attempt {
   }
 
   /**
-   * The ranges that the attempt has read in part, and where it wrote a key that it had passed: the
-   * next attempt will read other keys there. An attempt without writes may have met its conflict
-   * before it could write one.
+   * The partly read ranges, if the attempt consumes them like a worker of a queue: it has written a
+   * key that its scan returned, so the next attempt will read other keys. An attempt without writes
+   * counts too, because it may have conflicted before its first write.
    */
-  contested(): KeySpan[] {
-    if (this.#unfinished === null) return [];
-    const read = joined([...this.#unfinished.values()].flat());
+  consumedRanges(): KeySpan[] {
+    if (this.#partlyRead === null) return [];
+    const read = joined([...this.#partlyRead.values()].flat());
     const names = [...this.writes.names()];
-    const isTaking = names.length === 0 || names.some((name) => isInSpans(name, read));
-    return isTaking ? this.unfinished() : [];
+    const isConsuming = names.length === 0 || names.some((name) => isInSpans(name, read));
+    return isConsuming ? this.partlyReadRanges() : [];
   }
 
   /** The whole ranges of the cursors that have not reached their end. */
-  unfinished(): KeySpan[] {
-    return joined([...(this.#unfinished?.keys() ?? [])]);
+  partlyReadRanges(): KeySpan[] {
+    return joined([...(this.#partlyRead?.keys() ?? [])]);
   }
 
   /** Refuses calls made after the callback has returned, because the commit would miss them. */
@@ -166,7 +166,7 @@ export abstract class AttemptShell implements Attempt {
     { open, track, check }: Pick<TransactionCursorDeps, 'open' | 'track' | 'check'>,
   ): StoreCursor {
     const [whole, read] = [spanOf(range), [] as KeySpan[]];
-    this.noteUnfinished(whole, read);
+    this.notePartlyRead(whole, read);
     this.#starts ??= new ScanStarts();
     const cursor = new TransactionCursor({
       checkOpen: () => this.checkCallback(),
@@ -179,7 +179,7 @@ export abstract class AttemptShell implements Attempt {
         track(span);
       },
       check,
-      finished: () => this.#unfinished?.delete(whole),
+      finished: () => this.#partlyRead?.delete(whole),
       closed: () => this.#cursors?.delete(cursor),
     });
     this.#cursors ??= new Set();
@@ -187,9 +187,9 @@ export abstract class AttemptShell implements Attempt {
     return cursor;
   }
 
-  protected noteUnfinished(whole: KeySpan, read: KeySpan[]): void {
-    this.#unfinished ??= new Map();
-    this.#unfinished.set(whole, read);
+  protected notePartlyRead(whole: KeySpan, read: KeySpan[]): void {
+    this.#partlyRead ??= new Map();
+    this.#partlyRead.set(whole, read);
   }
 
   protected noteExpiry(name: string, expiresMs: number): void {

@@ -25,7 +25,7 @@ export interface LeaderTurn {
 export interface Attempts {
   begin(deps: AttemptDeps): RunningAttempt;
   /** Whether a turn may block all writes of a shard. False for remote clients. */
-  readonly mayHoldShards: boolean;
+  readonly mayLockShards: boolean;
   /** Reserves the keys at the shard's leader. Null if no leader can grant that now. */
   takeTurn(shard: number, keys: Reads): Promise<LeaderTurn | null>;
 }

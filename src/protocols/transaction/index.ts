@@ -1,7 +1,8 @@
 /**
  * transaction: transactions within one shard, and atomic commits over several.
  *
- *   transaction-runner   retries within a budget, and turns for attempts that conflicted
+ *   transaction-runner   retries within a budget
+ *   retry-turns          the turns of attempts that follow a conflict
  *   transaction-attempt  one run of a callback: its reads, its own writes, its commit
  *   remote-reads         a leader's reads and validation for attempts in other processes
  *   commit-protocol      the protocols of commits over several shards, and the isolation of each
@@ -12,7 +13,7 @@
  *
  * Terms:
  *   attempt   one run of a transaction's callback; a conflict starts the next attempt
- *   turn      a reservation of keys for a retry, so that the retry does not starve
+ *   turn      a lock with a timeout on the keys of a retry, so that the retry does not starve
  *   part      the locks and writes that a cross-shard transaction has in one shard
  *   home      the shard whose log decides a cross-shard transaction (Percolator's primary)
  *   orphan    a part whose coordinator has failed or is too slow; the shards resolve it

@@ -7,7 +7,7 @@ import type { TransactionShards } from './transaction-shard.js';
 export function localAttempts(shards: TransactionShards): Attempts {
   return {
     begin: (deps) => new TransactionAttempt(shards, deps),
-    mayHoldShards: true,
+    mayLockShards: true,
     takeTurn: async (shard, keys) => {
       try {
         const { turns } = await shards.open(shard);

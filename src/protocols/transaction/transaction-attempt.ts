@@ -162,7 +162,7 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
     const [span] = reads.spans;
     begun.spans.push(span);
     this.#addRead(span.low.length + (span.high?.length ?? 0));
-    if (reads.isAtLimit) this.noteUnfinished(reads.whole, [span]);
+    if (reads.isAtLimit) this.notePartlyRead(reads.whole, [span]);
     return result;
   }
 

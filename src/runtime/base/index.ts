@@ -68,7 +68,6 @@ export {
   type KeyRange,
   keyAfter,
 } from './key-interval.js';
-export { KeyOrder } from './key-order.js';
 export { lowerBound } from './lower-bound.js';
 export { beginningOf, printableText } from './printable-bytes.js';
 export { type Probe, probe, probes, reachedProbes } from './probes.js';

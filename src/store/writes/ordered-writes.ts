@@ -256,7 +256,7 @@ export class OrderedWrites {
    * Sends the commit of a transaction, or rejects with THEMIS_TRANSACTION_CONFLICT during a clear
    * of one of its keys. A clear spares keys that are written after its mark, so the commit could
    * carry a cleared value over it. The transaction must not wait for the clear instead: the clear
-   * may wait for a conditional write, which needs the transaction's slot in the runner.
+   * may wait for a conditional write, which needs the transaction's permit in the runner.
    */
   commit(operations: Changeset, send: () => Promise<void>): Promise<void> {
     const keys = keysOf(operations);
