@@ -1,13 +1,27 @@
 /**
- * One run of a callback whose shards are behind connections. It reads at their leaders, which
- * record later writes meanwhile, and sends its reads and writes to one node that commits them.
+ * One attempt of a transaction whose shards are behind connections. It takes no locks while its
+ * callback runs. It keeps a read set for each shard, which the shard's leader validates later.
  *
- * The reads of one shard are of one moment. Under snapshot isolation so are those of all shards:
- * whenever another shard joins, all confirm that nothing read has changed. A serializable attempt
- * saves that round trip, and runs again if the commit finds a change, whether it returned or threw.
+ * Reads of keys. The attempt *joins* a shard with its first call to that leader. From then on the
+ * leader records the keys that others write, so it can say whether a read set is unchanged. All
+ * reads of one shard are valid at one version, or the attempt conflicts (shard-read-set.ts). The
+ * answers are cached, so a repeated read costs no call.
  *
- * All reads judge expiry by one time, which advances only when a shard joins. Nodes before 0.2.0
- * use their clock instead, so the attempt also checks that their answers fit that time.
+ * Reads of several shards. Their versions are unrelated, so the reads may not fit together:
+ *
+ *   snapshot isolation   Whenever the attempt joins another shard, all leaders validate their read
+ *                        sets before the callback gets the value.
+ *   serializable         Saves that round trip. The commit validates all read sets, also if the
+ *                        callback threw, and a change makes the callback run again.
+ *
+ * Scans. A cursor pins the newest version of each shard, which may be later than that of the read
+ * set. So the leaders validate the range of each page before the callback gets the page.
+ *
+ * Expiry. All reads judge it by one time, which advances only when the attempt joins a shard. The
+ * attempt conflicts if that time passes the expiry of a value that it has read. Nodes before 0.2.0
+ * use their own clock instead, so the attempt also checks that their answers fit its time.
+ *
+ * Commit. The attempt sends each shard's read set and writes to one node, which coordinates.
  */
 
 import { shownVersion } from '../../protocols/metadata/index.js';
@@ -27,6 +41,7 @@ import {
   spanOf,
   type TransactionOperation,
   type ValueRead,
+  type VersionedReads,
   writeConflict,
   writesByShard,
   writtenKeys,
@@ -43,7 +58,7 @@ import {
 import { readBy, type StoreCursor } from '../../storage/state/index.js';
 import type { TransactionCommit } from '../../store/contract/index.js';
 import { HeldVersion } from './held-shard.js';
-import { ShardLedger } from './shard-ledger.js';
+import { ShardReadSet } from './shard-read-set.js';
 import type { RoutedShards } from './shard-route.js';
 
 type UnnamedCommit = Omit<TransactionCommit, 'name'>;
@@ -55,14 +70,14 @@ export interface RemoteShards extends RoutedShards {
 }
 
 /** A read, with one call to each shard in `keys`. */
-interface Wanted {
+interface ShardsRead {
   readonly keys: ReadonlyMap<number, readonly Uint8Array[]>;
   readonly span?: KeySpan;
   readonly withVersions?: boolean;
   readonly keysOnly?: boolean;
 }
 
-interface KnownValue extends ValueRead {
+interface CachedRead extends ValueRead {
   /** The key has a value, whose bytes were not asked for. */
   readonly isOmitted: boolean;
 }
@@ -73,28 +88,28 @@ const nothingRead = { keys: [], ranges: [], tracked: null } as const;
 const noKeys: Reads = { keys: [], spans: [] };
 
 /**
- * Invariants: a key is fetched once for its value; an ended attempt holds no version of a shard.
+ * Invariants: a key is fetched once for its value; an ended attempt pins no version of a shard.
  */
 export class VersionedAttempt extends AttemptShell implements RunningAttempt {
   readonly unlocked = null;
   readonly #shards: RemoteShards;
   readonly #deps: AttemptDeps;
   readonly #isSerializable: boolean;
-  readonly #known = new Map<string, KnownValue>();
-  readonly #ledgers = new Map<number, ShardLedger>();
-  /** Under snapshot isolation no read may be in flight while the shards confirm the others. */
+  readonly #cache = new Map<string, CachedRead>();
+  readonly #readSets = new Map<number, ShardReadSet>();
+  /** Under snapshot isolation no read may be in flight while the leaders validate the others. */
   readonly #fetches = new SerialQueue();
-  /** By shard: the keys of a call that is not sent yet. */
-  readonly #versionsWanted = new Map<number, { keys: Uint8Array[]; fetched: Promise<void> }>();
+  /** By shard: the keys of a request for versions that is not sent yet. */
+  readonly #versionBatches = new Map<number, { keys: Uint8Array[]; fetched: Promise<void> }>();
   /** Versions that open cursors read. */
-  readonly #held = new Set<HeldVersion>();
-  #hasHeld = false;
+  readonly #pins = new Set<HeldVersion>();
+  #hasPinned = false;
   /** The earliest expiry that each cursor has read; under null, that of the reads of keys. */
-  readonly #expiresMsBy = new Map<StoreCursor | null, number>();
+  readonly #firstExpiryByCursor = new Map<StoreCursor | null, number>();
   /** Values count as expired by this time; 0 until a leader has named one. */
   #wallMs = 0;
-  /** Resolves when the shards of the last attempt have joined; null unless they join early. */
-  #joined: Promise<void> | null = null;
+  /** The join of the previous attempt's shards before the first read, if `#fetch` needs it. */
+  #earlyJoin: Promise<void> | null = null;
 
   constructor(shards: RemoteShards, deps: AttemptDeps) {
     super();
@@ -108,24 +123,25 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
   }
 
   touched(): Map<number, Reads> {
-    return this.withWritten(this.#ledgers.values(), this.#shards);
+    return this.withWritten(this.#readSets.values(), this.#shards);
   }
 
   async getMany(keys: readonly Uint8Array[], keysOnly = false): Promise<(Buffer | undefined)[]> {
     this.checkCallback();
     const names = keys.map(nameOf);
     const own = names.map((name) => this.writes.get(name));
-    const unknown = names.filter((name, at) => {
-      const known = this.#known.get(name);
-      return own[at] === undefined && (known === undefined || (known.isOmitted && !keysOnly));
+    const missing = names.filter((name, at) => {
+      return own[at] === undefined && !this.#isCached(name, keysOnly);
     });
-    if (unknown.length > 0)
-      await this.#fetch({ keys: this.#byShard(unknown.map(keyOf)), keysOnly });
-    // Another read may have fetched the values, and still wait for their confirmation.
-    else if (!this.#isSerializable) await this.#fetches.take(async () => this.checkOpen());
+    if (missing.length > 0) {
+      await this.#fetch({ keys: this.#byShard(missing.map(keyOf)), keysOnly });
+    } else if (!this.#isSerializable) {
+      // Another read may have cached the values, and still wait for their validation.
+      await this.#fetches.take(async () => this.checkOpen());
+    }
     return names.map((name, at) => {
       if (own[at] !== undefined) return own[at] ?? undefined;
-      const { value } = must(this.#known.get(name), 'it was read');
+      const { value } = must(this.#cache.get(name), 'it was read');
       return value === undefined ? undefined : Buffer.from(value);
     });
   }
@@ -133,45 +149,44 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
   async versionOf(key: Uint8Array): Promise<number> {
     this.checkCallback();
     const name = nameOf(key);
-    const known = this.#known.get(name);
-    if (known === undefined || (known.value !== undefined && known.version === 0)) {
+    const cached = this.#cache.get(name);
+    if (cached === undefined || lacksVersion(cached)) {
       await this.#fetchVersion(keyOf(name));
     }
-    const { version } = must(this.#known.get(name), 'it was read');
+    const { version } = must(this.#cache.get(name), 'it was read');
     return shownVersion(this.#shards.shardOf(key), version);
   }
 
   iterate(range: KeyRange): StoreCursor {
     this.checkCallback();
     const shards = this.#shards.places().shardsOf(range);
-    const ledgers = () => shards.map((shard) => must(this.#ledgers.get(shard), 'it was opened'));
+    const readSets = () => shards.map((shard) => must(this.#readSets.get(shard), 'it was opened'));
     let unchecked: KeySpan[] = [];
     const cursor = this.cursorOver(range, {
-      open: () => this.#orConflict(this.#openCursor(shards, range)),
+      open: () => this.#conflictIfNodeLost(this.#openCursor(shards, range)),
       track: (span) => {
-        for (const { spans } of ledgers()) spans.push(span);
+        for (const { spans } of readSets()) spans.push(span);
       },
       check: (span) => unchecked.push({ ...span }),
     });
-    // The cursor reads a later version than the keys before it, so each page is validated.
     return readBy(cursor, async (count) => {
-      const entries = await this.#orConflict(cursor.nextv(count));
+      const entries = await this.#conflictIfNodeLost(cursor.nextv(count));
       for (const [key, , expiresMs = 0] of entries) {
         if (expiresMs > 0) this.#noteExpiryBy(nameOf(key), expiresMs, cursor);
       }
       const spans = unchecked;
       unchecked = [];
-      // A shard that joined after the cursor was opened has advanced the time.
+      // A join may have advanced the time since the cursor was opened.
       if (this.#wallMs >= this.firstExpiryMs) throw this.conflicted(writeConflict());
-      const beforeMs = this.#expiryBeside(cursor);
-      if (spans.length > 0) await this.#confirm(ledgers(), { keys: [], spans }, beforeMs);
+      const beforeMs = this.#pageDeadline(cursor);
+      if (spans.length > 0) await this.#validate(readSets(), { keys: [], spans }, beforeMs);
       return entries;
     });
   }
 
   override end(error?: () => ThemisError): void {
     super.end(error);
-    this.#release(this.#held);
+    this.#unpin(this.#pins);
   }
 
   async commit(operations: readonly TransactionOperation[], onVersion?: OnVersion): Promise<void> {
@@ -180,44 +195,55 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
     if (operations.length === 0) return this.#commitReads();
     const written = writesByShard(operations, this.#shards);
     const shards = [...written.keys()].sort((a, b) => a - b);
-    if (!this.#isSerializable) await this.#trackWrittenShards(shards);
+    if (!this.#isSerializable) await this.#joinWrittenShards(shards);
     const { tickets, protocol, proposed } = this.#deps;
-    for (const { number, isEmpty } of this.#isSerializable ? this.#ledgers.values() : []) {
-      if (!isEmpty && !written.has(number)) shards.push(number);
+    if (this.#isSerializable) {
+      // Shards that were only read take part too, to validate their reads.
+      for (const { number, isEmpty } of this.#readSets.values()) {
+        if (!isEmpty && !written.has(number)) shards.push(number);
+      }
     }
-    const timed = this.#isSerializable ? this.#ledgers.values() : [writtenKeys(operations)];
-    const deadlines = this.deadlines(timed, this.#deps, this.#shards);
-    const expiresMs = firstOf(deadlines);
+    const validated = this.#isSerializable ? this.#readSets.values() : [writtenKeys(operations)];
+    const deadlines = this.deadlines(validated, this.#deps, this.#shards);
+    const expiresMs = earliestDeadline(deadlines);
     const parts = shards.map((shard) => {
       const own = written.get(shard) ?? [];
-      const guarded = this.#isSerializable ? undefined : writtenKeys(own);
-      const unchanged = this.#ledgers.get(shard)?.unchanged(guarded) ?? nothingRead;
-      const reads = expiresMs === undefined ? unchanged : { ...unchanged, expiresMs };
+      const reads = withDeadline(this.#readsToValidate(shard, own), expiresMs);
       return { shard, reads, operations: own, ticket: tickets.get(shard) ?? null };
     });
     const commit = { protocol: protocol.name, parts };
     const transaction = onVersion ? withVersion(commit, onVersion) : commit;
     try {
-      if (deadlines.held.size === 0) await this.#shards.commit(transaction, proposed);
-      // The turn must last until the leaders have validated the commit.
-      else await this.#shards.commit({ ...transaction, deadlines }, () => undefined);
+      if (deadlines.held.size === 0) {
+        await this.#shards.commit(transaction, proposed);
+      } else {
+        // `proposed` would end the turn, which must delay expiries until the commit is validated.
+        await this.#shards.commit({ ...transaction, deadlines }, () => undefined);
+      }
     } catch (error) {
       if (isRefused(error)) this.conflicted(error);
       throw error;
     }
   }
 
+  /** A serializable commit validates the read set; snapshot isolation, only the written keys. */
+  #readsToValidate(shard: number, written: readonly TransactionOperation[]): VersionedReads {
+    const readSet = this.#readSets.get(shard);
+    if (readSet === undefined) return nothingRead;
+    return this.#isSerializable ? readSet.unchanged() : readSet.unchanged(writtenKeys(written));
+  }
+
   /** Validates a read-only attempt. The reads of one shard need only a confirmed leadership. */
   async #commitReads(): Promise<void> {
-    const ledgers = [...this.#ledgers.values()];
-    if (ledgers.length === 1) await this.#confirm(ledgers, noKeys);
-    else if (this.#isSerializable) await this.#confirm(ledgers);
+    const readSets = [...this.#readSets.values()];
+    if (readSets.length === 1) await this.#validate(readSets, noKeys);
+    else if (this.#isSerializable) await this.#validate(readSets);
   }
 
   /** Written keys must be unchanged since the reads, so their shards must track writes, too. */
-  async #trackWrittenShards(shards: readonly number[]): Promise<void> {
-    if (this.#ledgers.size === 0) return;
-    const missing = shards.filter((shard) => !this.#ledgers.has(shard));
+  async #joinWrittenShards(shards: readonly number[]): Promise<void> {
+    if (this.#readSets.size === 0) return;
+    const missing = shards.filter((shard) => !this.#readSets.has(shard));
     if (missing.length > 0) await this.#fetch({ keys: withoutKeys(missing) });
   }
 
@@ -228,11 +254,12 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
         async (service) => new HeldVersion(service, await service.hold()),
         (late) => late.release(),
       );
-      this.#held.add(shard);
-      this.#hasHeld = true;
+      this.#pins.add(shard);
+      this.#hasPinned = true;
+      // Releases a pin that has arrived after the end.
       if (this.hasEnded) this.end();
       this.checkOpen();
-      this.#ledgers.get(number)?.held(await shard.held);
+      this.#readSets.get(number)?.held(await shard.held);
       return shard;
     });
     const held = await Promise.all(opened);
@@ -246,72 +273,55 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
     return {
       nextv: (count) => merged.nextv(count),
       seek: (target) => merged.seek(target),
-      close: () => merged.close().finally(() => this.#release(held)),
+      close: () => merged.close().finally(() => this.#unpin(held)),
     };
   }
 
-  #release(shards: Iterable<HeldVersion>): void {
-    for (const shard of shards) if (this.#held.delete(shard)) shard.release();
+  #unpin(shards: Iterable<HeldVersion>): void {
+    for (const shard of shards) if (this.#pins.delete(shard)) shard.release();
   }
 
   /** The keys that are asked for together share calls: a batch may have 65,536 conditions. */
   #fetchVersion(key: Uint8Array): Promise<void> {
     const shard = this.#shards.shardOf(key);
-    const open = this.#versionsWanted.get(shard);
+    const open = this.#versionBatches.get(shard);
     if (open !== undefined && open.keys.length < versionsAtOnce) {
       open.keys.push(key);
       return open.fetched;
     }
     const keys = [key];
     const fetched = Promise.resolve().then(() => {
-      this.#versionsWanted.delete(shard);
+      this.#versionBatches.delete(shard);
       return this.#fetch({ keys: new Map([[shard, keys]]), withVersions: true, keysOnly: true });
     });
-    this.#versionsWanted.set(shard, { keys, fetched });
+    this.#versionBatches.set(shard, { keys, fetched });
     return fetched;
   }
 
-  #fetch(wanted: Wanted): Promise<void> {
+  /** Reads keys into the cache, and joins their shards. */
+  #fetch(wanted: ShardsRead): Promise<void> {
+    if (!this.#isSerializable) return this.#fetches.take(() => this.#fetchForSnapshot(wanted));
     const { heldRanges, shardsBefore } = this.#deps;
-    if (this.#isSerializable) {
-      if (heldRanges.size === 0) return this.#track(wanted);
-      // Among short-lived values, a shard that joins later would conflict every time.
-      this.#joined ??= this.#track({ keys: withoutKeys(shardsBefore) });
-      return this.#joined.then(() => this.#track(wanted));
-    }
-    return this.#fetches.take(async () => {
-      const count = this.#ledgers.size;
-      // Begins at the shards of the last attempt: joining them later could conflict every time.
-      const early = withoutKeys(count === 0 ? shardsBefore : []);
-      await this.#track({ ...wanted, keys: new Map([...early, ...wanted.keys]) });
-      const ledgers = [...this.#ledgers.values()];
-      const isNew = ledgers.length > count || ledgers.some(({ isTracked }) => !isTracked);
-      if (isNew && ledgers.length > 1) await this.#confirm(ledgers);
-    });
+    if (heldRanges.size === 0) return this.#readShards(wanted);
+    // Values are short-lived here. A later join would advance the time past one in every attempt.
+    this.#earlyJoin ??= this.#readShards({ keys: withoutKeys(shardsBefore) });
+    return this.#earlyJoin.then(() => this.#readShards(wanted));
   }
 
-  async #track(wanted: Wanted): Promise<void> {
-    const { keys: byShard, span, withVersions = false, keysOnly = false } = wanted;
-    // The commit comes after the callback, and may wait for a turn.
-    const keepMs = 2 * this.#deps.timeoutMs;
-    const reads = Array.from(byShard, async ([shard, keys]) => {
-      const wallMs = (this.#ledgers.has(shard) && this.#wallMs) || undefined;
-      const request = { keys, span: span ?? null, withVersions, keepMs, keysOnly, wallMs };
-      const read = await this.#shards.routeTo(shard).calls.track(request);
-      // A shard that joins for the commit is not read.
-      if (this.isOpen && !this.#ledgers.has(shard)) {
-        this.#wallMs = Math.max(this.#wallMs, read.wallMs);
-      }
-      const ledger = this.#ledgers.get(shard) ?? new ShardLedger(shard, read.point);
-      this.#ledgers.set(shard, ledger);
-      const names = keys.map(nameOf);
-      if (!ledger.add(keys, names, read)) throw writeConflict();
-      for (const [at, name] of names.entries()) {
-        const value = must(read.values[at], 'each key has an answer');
-        if (value.expiresMs > 0) this.#noteExpiryBy(name, value.expiresMs, null);
-        this.#known.set(name, withRead(this.#known.get(name), value, request));
-      }
-    });
+  /** Also proves that the reads of all shards are of one point in time. */
+  async #fetchForSnapshot(wanted: ShardsRead): Promise<void> {
+    const joinedBefore = this.#readSets.size;
+    // Joins the shards of the previous attempt at once: a later join could conflict every time.
+    const early = withoutKeys(joinedBefore === 0 ? this.#deps.shardsBefore : []);
+    await this.#readShards({ ...wanted, keys: new Map([...early, ...wanted.keys]) });
+    const readSets = [...this.#readSets.values()];
+    if (readSets.length < 2) return;
+    const hasJoined = readSets.length > joinedBefore;
+    if (hasJoined || readSets.some(({ isTracked }) => !isTracked)) await this.#validate(readSets);
+  }
+
+  async #readShards(wanted: ShardsRead): Promise<void> {
+    const reads = Array.from(wanted.keys, ([shard, keys]) => this.#readShard(shard, keys, wanted));
     try {
       await Promise.all(reads);
       // A value that has expired by then must not be seen beside the writes or expiries after it.
@@ -323,16 +333,40 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
     this.checkOpen();
   }
 
-  /** Rejects with a conflict unless the leaders confirm that `reads`, or all, are unchanged. */
-  async #confirm(
-    ledgers: readonly ShardLedger[],
+  /** Adds a leader's answer to the shard's read set and to the cache. */
+  async #readShard(shard: number, keys: readonly Uint8Array[], wanted: ShardsRead): Promise<void> {
+    const { span = null, withVersions = false, keysOnly = false } = wanted;
+    // The leader must record writes until the commit, which may wait for a turn after the callback.
+    const keepMs = 2 * this.#deps.timeoutMs;
+    // At a join, the leader chooses the time.
+    const wallMs = this.#readSets.has(shard) && this.#wallMs > 0 ? this.#wallMs : undefined;
+    const request = { keys, span, withVersions, keepMs, keysOnly, wallMs };
+    const read = await this.#shards.routeTo(shard).calls.track(request);
+    let readSet = this.#readSets.get(shard);
+    if (readSet === undefined) {
+      readSet = new ShardReadSet(shard, read.point);
+      this.#readSets.set(shard, readSet);
+      // A join for the commit reads nothing, so it leaves the time as it is.
+      if (this.isOpen) this.#wallMs = Math.max(this.#wallMs, read.wallMs);
+    }
+    const names = keys.map(nameOf);
+    if (!readSet.add(keys, names, read)) throw writeConflict();
+    for (const [at, name] of names.entries()) {
+      const value = must(read.values[at], 'each key has an answer');
+      if (value.expiresMs > 0) this.#noteExpiryBy(name, value.expiresMs, null);
+      this.#cache.set(name, withRead(this.#cache.get(name), value, request));
+    }
+  }
+
+  /** Rejects with a conflict if `reads` have changed at a leader. Default: its whole read set. */
+  async #validate(
+    readSets: readonly ShardReadSet[],
     reads?: Reads,
     expiresMs?: number,
   ): Promise<void> {
-    const checks = ledgers.map((ledger) => {
-      const unchanged = ledger.unchanged(reads);
-      const timed = expiresMs === undefined ? unchanged : { ...unchanged, expiresMs };
-      return this.#shards.routeTo(ledger.number).calls.checkReads(timed);
+    const checks = readSets.map((readSet) => {
+      const unchanged = withDeadline(readSet.unchanged(reads), expiresMs);
+      return this.#shards.routeTo(readSet.number).calls.checkReads(unchanged);
     });
     try {
       await Promise.all(checks);
@@ -343,32 +377,43 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
   }
 
   /** A node that is lost takes its cursors with it, so the callback runs again at other nodes. */
-  async #orConflict<T>(work: Promise<T>): Promise<T> {
+  async #conflictIfNodeLost<T>(work: Promise<T>): Promise<T> {
     try {
       return await work;
     } catch (error) {
       this.checkOpen();
-      if (!isLeaderLost(error) || !this.#hasHeld) throw error;
+      if (!isLeaderLost(error) || !this.#hasPinned) throw error;
       const message = 'A node was lost that the transaction reads; it has to run again.';
       throw this.conflicted(new ThemisError('THEMIS_TRANSACTION_CONFLICT', message, error));
     }
   }
 
-  #noteExpiryBy(name: string, expiresMs: number, by: StoreCursor | null): void {
-    this.#expiresMsBy.set(by, Math.min(this.#expiresMsBy.get(by) ?? expiresMs, expiresMs));
+  /** `cursor` has read the value; null for a read of keys. */
+  #noteExpiryBy(name: string, expiresMs: number, cursor: StoreCursor | null): void {
+    const earlierMs = this.#firstExpiryByCursor.get(cursor) ?? expiresMs;
+    this.#firstExpiryByCursor.set(cursor, Math.min(earlierMs, expiresMs));
     this.noteExpiry(name, expiresMs);
   }
 
   /**
-   * The first expiry that was read outside this cursor: a node before 0.2.0 may have omitted that
-   * value from a page. Counting the cursor's own entries, or any value while they expire during
-   * each run, would keep the scan from ever ending.
+   * The time before which a page must be validated. A node before 0.2.0 omits from a page the
+   * values that have expired by its clock, which would contradict an earlier read of them.
+   *
+   * Two kinds of value set no deadline, or the scan might never end: the cursor's own entries, and
+   * all values of a transaction during whose every attempt some expire.
    */
-  #expiryBeside(cursor: StoreCursor): number | undefined {
+  #pageDeadline(cursor: StoreCursor): number | undefined {
     if (this.#deps.heldRanges.size > 0) return undefined;
-    let first: number | undefined;
-    for (const [by, ms] of this.#expiresMsBy) if (by !== cursor) first = Math.min(first ?? ms, ms);
-    return first;
+    let firstMs: number | undefined;
+    for (const [reader, expiresMs] of this.#firstExpiryByCursor) {
+      if (reader !== cursor) firstMs = Math.min(firstMs ?? expiresMs, expiresMs);
+    }
+    return firstMs;
+  }
+
+  #isCached(name: string, keysOnly: boolean): boolean {
+    const cached = this.#cache.get(name);
+    return cached !== undefined && (keysOnly || !cached.isOmitted);
   }
 
   #byShard(keys: readonly Uint8Array[]): Map<number, Uint8Array[]> {
@@ -385,29 +430,38 @@ function withVersion(commit: UnnamedCommit, onVersion: OnVersion): UnnamedCommit
 
 /** Adds a read of a key to the earlier reads, which may lack its version or the bytes of its value. */
 function withRead(
-  known: KnownValue | undefined,
+  cached: CachedRead | undefined,
   read: ValueRead,
   { withVersions, keysOnly }: { readonly withVersions: boolean; readonly keysOnly: boolean },
-): KnownValue {
-  if (known === undefined) return { ...read, isOmitted: keysOnly && read.value !== undefined };
-  const addsValue = known.isOmitted && !keysOnly;
-  const addsVersion = known.value !== undefined && known.version === 0 && withVersions;
-  if (!addsValue && !addsVersion) return known;
-  const version = known.version || read.version;
-  // It has expired meanwhile, or was replaced at a leader that tracks no reads.
+): CachedRead {
+  if (cached === undefined) return { ...read, isOmitted: keysOnly && read.value !== undefined };
+  const addsValue = cached.isOmitted && !keysOnly;
+  const addsVersion = lacksVersion(cached) && withVersions;
+  if (!addsValue && !addsVersion) return cached;
+  const version = cached.version || read.version;
+  // The value has expired meanwhile, or was replaced at a leader that tracks no reads.
   if (read.value === undefined || (read.version !== 0 && read.version !== version)) {
     throw writeConflict();
   }
-  return addsValue ? { ...read, version, isOmitted: false } : { ...known, version };
+  return addsValue ? { ...read, version, isOmitted: false } : { ...cached, version };
 }
 
-/** The earliest of all deadlines; undefined for none. */
-function firstOf({ beforeMs, held }: Deadlines): number | undefined {
+/** The version of a value is 0 until a read asks for it. */
+function lacksVersion({ value, version }: ValueRead): boolean {
+  return value !== undefined && version === 0;
+}
+
+function withDeadline(reads: VersionedReads, expiresMs: number | undefined): VersionedReads {
+  return expiresMs === undefined ? reads : { ...reads, expiresMs };
+}
+
+function earliestDeadline({ beforeMs, held }: Deadlines): number | undefined {
   let first = beforeMs;
   for (const { expiresMs } of held.values()) first = Math.min(first ?? expiresMs, expiresMs);
   return first;
 }
 
+/** A read of no keys only joins the shards. */
 function withoutKeys(shards: readonly number[]): Map<number, readonly Uint8Array[]> {
   return new Map(shards.map((shard) => [shard, []]));
 }

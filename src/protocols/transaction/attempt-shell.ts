@@ -29,8 +29,8 @@ export interface AttemptDeps {
   /** True if the attempt has a turn, which makes other transactions on its keys wait. */
   readonly hasTurn: boolean;
   /**
-   * By shard, the ranges in which its turn holds up expiries. Has every shard of the previous
-   * attempt if values expire from one attempt to the next; otherwise it is empty.
+   * By shard, the ranges in which the attempt's turn delays expiries. The map is empty unless
+   * values expire from one attempt to the next. Then it has every shard of the previous attempt.
    */
   readonly heldRanges: ReadonlyMap<number, readonly KeySpan[]>;
   /** Called when the commit is proposed, from when other transactions can read its writes. */
@@ -46,7 +46,10 @@ type AttemptState =
 export interface Deadlines {
   /** Every shard must validate the commit before this time; undefined for no limit. */
   readonly beforeMs: number | undefined;
-  /** By shard, the other values. Their time may be over, as long as no read has found that. */
+  /**
+   * By shard, the expiries that the attempt's turn delays; `beforeMs` leaves them out. The commit
+   * may come after their time, unless a read has already found one of these values expired.
+   */
   readonly held: ReadonlyMap<number, HeldExpiries>;
 }
 
@@ -133,8 +136,9 @@ export abstract class AttemptShell implements Attempt {
   /** Rejects all further reads and writes. */
   end(error = endedError): void {
     if (this.#state.kind !== 'ended') this.#state = { kind: 'ended', error };
-    for (const cursor of this.#cursors ?? [])
+    for (const cursor of this.#cursors ?? []) {
       cursor.close().catch(harmless('a pending read gets it'));
+    }
     this.#cursors = null;
   }
 
@@ -165,7 +169,8 @@ export abstract class AttemptShell implements Attempt {
     range: KeyRange,
     { open, track, check }: Pick<TransactionCursorDeps, 'open' | 'track' | 'check'>,
   ): StoreCursor {
-    const [whole, read] = [spanOf(range), [] as KeySpan[]];
+    const whole = spanOf(range);
+    const read: KeySpan[] = [];
     this.notePartlyRead(whole, read);
     this.#starts ??= new ScanStarts();
     const cursor = new TransactionCursor({
@@ -199,8 +204,8 @@ export abstract class AttemptShell implements Attempt {
   }
 
   /**
-   * The deadlines for a commit that guards these keys and ranges. A value that the commit puts is
-   * never held, because the put would revive it.
+   * The deadlines for a commit that validates these keys and ranges. The expiry of a key that the
+   * commit puts is never delayed, because the put would revive an expired value.
    */
   protected deadlines(
     guarded: Iterable<Reads>,
@@ -211,19 +216,23 @@ export abstract class AttemptShell implements Attempt {
     const all = [...guarded];
     const keys = new Set(all.flatMap((reads) => [...reads.keys]));
     const spans = joined(all.flatMap((reads) => reads.spans));
-    const mayHold = heldRanges.size > 0 && protocol.isolation === 'serializable';
-    const puts = mayHold ? this.committed.filter(({ type }) => type === 'put') : [];
+    const mayDelay = heldRanges.size > 0 && protocol.isolation === 'serializable';
+    const puts = mayDelay ? this.committed.filter(({ type }) => type === 'put') : [];
     const revived = new Set(puts.map(({ key }) => nameOf(key)));
     const held = new Map<number, HeldExpiries>();
     let beforeMs: number | undefined;
     for (const [name, ms] of this.#expiries) {
       if (!keys.has(name) && !isInSpans(name, spans)) continue;
-      const shard = mayHold && !revived.has(name) ? shards.shardOf(keyOf(name)) : null;
-      const ranges = shard !== null && tickets.has(shard) ? heldRanges.get(shard) : undefined;
-      if (shard !== null && ranges !== undefined && isInSpans(name, ranges)) {
-        const expiresMs = Math.min(held.get(shard)?.expiresMs ?? ms, ms);
-        held.set(shard, { spans: ranges, expiresMs });
-      } else beforeMs = Math.min(beforeMs ?? ms, ms);
+      if (mayDelay && !revived.has(name)) {
+        const shard = shards.shardOf(keyOf(name));
+        const ranges = heldRanges.get(shard) ?? [];
+        if (tickets.has(shard) && isInSpans(name, ranges)) {
+          const expiresMs = Math.min(held.get(shard)?.expiresMs ?? ms, ms);
+          held.set(shard, { spans: ranges, expiresMs });
+          continue;
+        }
+      }
+      beforeMs = Math.min(beforeMs ?? ms, ms);
     }
     return { beforeMs, held };
   }

@@ -12,7 +12,7 @@ import { UntrackedReads } from './legacy.js';
  * Invariant: all reads are of one ballot and valid at one version; `add` reports a read that is
  * not.
  */
-export class ShardLedger implements Reads {
+export class ShardReadSet implements Reads {
   readonly number: number;
   readonly keys: string[] = [];
   readonly spans: KeySpan[] = [];
