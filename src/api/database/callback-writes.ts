@@ -1,6 +1,16 @@
 /**
- * The writes of one run of a callback. They reach the attempt in call order for each key. The first
- * refused write fails the transaction, whether or not the callback awaits it.
+ * The writes of one run of a transaction's callback, from the calls on `tx` to the attempt.
+ *
+ * Most writes are validated, encoded and added to the attempt's write set within their call. A
+ * write is *pending* if it cannot end there: an update, a clear and a write with a condition must
+ * read first, and any write may queue behind an update of its key (call-order.ts).
+ *
+ * A callback need not await its writes, and may catch their errors. The transaction must still
+ * commit all of them or none. So `finish` runs between the callback and the commit: it waits for
+ * the pending writes, and throws the first error that any write had.
+ *
+ * A write may name a lease. `finish` reads the fence of each lease through the attempt, so the
+ * commit conflicts if the lease changes its holder. Listeners get their events after the commit.
  */
 
 import {
@@ -54,7 +64,7 @@ const done = Promise.resolve();
 const clearedAtOnce = 1000;
 
 /**
- * Invariants: `finish` succeeds only when no write is still reading and none was refused; no write
+ * Invariants: `finish` succeeds only when no write is pending and none has failed; no write
  * is accepted afterwards; `fences` only grows, and its first `#fencesRead` have been read.
  */
 export class CallbackWrites {
@@ -65,14 +75,13 @@ export class CallbackWrites {
   readonly #attempt: Attempt;
   readonly #clock: Clock;
   readonly #arbitration: LeaseArbitration;
-  readonly #events: WriteEvents = new Map();
-  /** The events `clear`, which follow the commit. */
-  #clears: (readonly [AnyLevel, object])[] | null = null;
-  /** Writes that wait for a read: updates, clears, and writes with a condition. */
-  #reading = 0;
-  readonly #onRead = new Waiters();
-  #refusal: { readonly error: unknown } | null = null;
-  #isOver = false;
+  readonly #writeEvents: WriteEvents = new Map();
+  #clearEvents: (readonly [AnyLevel, object])[] | null = null;
+  #pending = 0;
+  readonly #onNonePending = new Waiters();
+  /** The first error of a write, wrapped because an update may throw any value. */
+  #failure: { readonly error: unknown } | null = null;
+  #isFinished = false;
   /** The last write of each key, by its name; null until a condition needs it. */
   #written: Map<string, 'put' | 'del'> | null = null;
 
@@ -91,49 +100,44 @@ export class CallbackWrites {
     update?: PendingCall,
   ): Promise<void> {
     try {
-      if (this.#isOver) throw endedError();
+      if (this.#isFinished) throw endedError();
       const options: object = checkWrite(level, call, givenOptions, given);
       if (!Array.isArray(given)) {
         throw invalid('The operations of a batch are an array.');
       }
       // A batch may have no operation to carry its lease.
       this.requireLease(options);
-      const encoded = hookedOperations(level, given, options, this.#events);
+      const encoded = hookedOperations(level, given, options, this.#writeEvents);
       const { operations, conditions, fences } = checkedWrite(encoded, this.#clock);
       for (const fence of fences) this.fences = withFence(this.fences, fence);
-      const { order } = this;
-      const names = order.isIdle ? null : operations.map(({ key }) => nameOf(key));
-      // An update holds its own key already; its hooks may add others.
-      const isHeld = update !== undefined && operations.length === 1;
-      if (names === null || isHeld || !order.holds(names))
-        return this.#apply(operations, conditions);
-      const own = operations.map((one) => copyOf(one));
-      return this.awaited(order.run('write', names, () => this.#apply(own, conditions), update));
+      return this.#applyInOrder(operations, conditions, update);
     } catch (error) {
-      this.#refusal ??= { error: coded(error) };
+      this.#failure ??= { error: coded(error) };
       return Promise.reject(coded(error));
     }
   }
 
   /** Deletes the keys that a scan would give. Later calls of any key wait for it. */
-  clear(from: AnyLevel, given: object | undefined, second: unknown): Promise<void> {
-    const cleared = async (): Promise<void> => {
-      if (this.#isOver) throw endedError();
-      checkSoleOptions(second);
-      const checked = callOptions.newestClear.check<LimitedOptions>(given);
-      const level = levelIn(from, checked);
-      const options = { ...clearedRange(level, checked) };
-      checkSignal(options.signal);
-      const range = storedRange(level, options);
-      const limit = (options.limit ?? -1) < 0 ? Number.POSITIVE_INFINITY : Number(options.limit);
-      await this.order.run('write', 'all', () => this.#deleteAll(range, limit));
-      this.#clears ??= [];
-      this.#clears.push([level, options]);
-      if ('db' in level) {
-        this.#clears.push([level.db as AnyLevel, { ...range, limit, keyEncoding: 'buffer' }]);
-      }
-    };
-    return this.awaited(cleared());
+  clear(from: AnyLevel, given: object | undefined, extraArgument: unknown): Promise<void> {
+    return this.addPending(this.#clear(from, given, extraArgument));
+  }
+
+  async #clear(from: AnyLevel, given: object | undefined, extraArgument: unknown): Promise<void> {
+    if (this.#isFinished) throw endedError();
+    checkSoleOptions(extraArgument);
+    const checked = callOptions.newestClear.check<LimitedOptions>(given);
+    const level = levelIn(from, checked);
+    const options = { ...clearedRange(level, checked) };
+    checkSignal(options.signal);
+    const range = storedRange(level, options);
+    const limit = (options.limit ?? -1) < 0 ? Number.POSITIVE_INFINITY : Number(options.limit);
+    await this.order.run('write', 'all', () => this.#deleteAll(range, limit));
+    this.#clearEvents ??= [];
+    this.#clearEvents.push([level, options]);
+    // The database of a sublevel emits the event too, with the stored keys.
+    if ('db' in level) {
+      this.#clearEvents.push([level.db as AnyLevel, { ...range, limit, keyEncoding: 'buffer' }]);
+    }
   }
 
   async #deleteAll(range: KeyRange, limit: number): Promise<void> {
@@ -152,7 +156,7 @@ export class CallbackWrites {
    * if it needs `write`, which also reports any error.
    */
   writeAtOnce(level: AnyLevel, type: 'put' | 'del', key: unknown, value?: unknown): boolean {
-    if (this.#isOver || this.#written !== null || !this.order.isIdle) return false;
+    if (this.#isFinished || this.#written !== null || !this.order.isIdle) return false;
     if (isObserved(level)) return false;
     try {
       const stored = storedKey(level, key);
@@ -175,35 +179,35 @@ export class CallbackWrites {
   /** Makes the commit depend on the lease of a call, even if the call writes nothing. */
   requireLease({ lease }: { readonly lease?: unknown }): void {
     if (lease === undefined) return;
-    if (this.#isOver) throw endedError();
+    if (this.#isFinished) throw endedError();
     this.fences = withFence(this.fences, lease);
   }
 
-  /** Fails the transaction for a write that the callback made beside it. */
+  /** Fails the transaction because its callback wrote through the database instead of `tx`. */
   refuse(error: unknown): void {
-    this.#refusal ??= { error };
+    this.#failure ??= { error };
   }
 
-  /** Makes the commit wait for a write that reads first. */
-  async awaited<T>(write: Promise<T>): Promise<T> {
-    this.#reading++;
+  /** Makes `finish` wait for a write, and fail if the write fails. */
+  async addPending<T>(write: Promise<T>): Promise<T> {
+    this.#pending++;
     try {
       return await write;
     } catch (error) {
-      this.#refusal ??= { error };
+      this.#failure ??= { error };
       throw error;
     } finally {
-      if (--this.#reading === 0) this.#onRead.wake();
+      if (--this.#pending === 0) this.#onNonePending.wake();
     }
   }
 
-  /** Passes on the result of the callback when all writes are accepted, or throws a refusal. */
+  /** Passes on the result of the callback when all writes are accepted, or throws. */
   readonly finish = <T>(result: T): T | Promise<T> => {
-    if (this.#reading > 0 && this.#refusal === null) {
-      return this.#onRead.wait().then(() => this.finish(result));
+    if (this.#pending > 0 && this.#failure === null) {
+      return this.#onNonePending.wait().then(() => this.finish(result));
     }
-    this.#isOver = true;
-    if (this.#refusal !== null) throw this.#refusal.error;
+    this.#isFinished = true;
+    if (this.#failure !== null) throw this.#failure.error;
     return this.fences.length === 0 ? result : this.#readFences().then(() => result);
   };
 
@@ -223,34 +227,64 @@ export class CallbackWrites {
 
   /** Emits the events `clear`, and one event `write` at each level, after the commit. */
   committed(): void {
-    for (const [level, options] of this.#clears ?? []) level.emit('clear', options);
-    for (const [level, operations] of this.#events) {
+    for (const [level, options] of this.#clearEvents ?? []) level.emit('clear', options);
+    for (const [level, operations] of this.#writeEvents) {
       if (operations.length > 0) level.emit('write', operations);
     }
   }
 
+  /** Applies a write now, or a copy of it after the pending calls on its keys. */
+  #applyInOrder(
+    operations: readonly TransactionOperation[],
+    conditions: readonly VersionRead[],
+    update: PendingCall | undefined,
+  ): Promise<void> {
+    const { order } = this;
+    // An update holds its own key already; its hooks may add others.
+    const holdsItsKeys = update !== undefined && operations.length === 1;
+    if (order.isIdle || holdsItsKeys) return this.#apply(operations, conditions);
+    const names = operations.map(({ key }) => nameOf(key));
+    if (!order.holds(names)) return this.#apply(operations, conditions);
+    const copies = operations.map((operation) => copyOf(operation));
+    return this.addPending(
+      order.run('write', names, () => this.#apply(copies, conditions), update),
+    );
+  }
+
+  /** Adds the operations to the write set at once. A condition that fails later fails `finish`. */
   #apply(
     operations: readonly TransactionOperation[],
     conditions: readonly VersionRead[],
   ): Promise<void> {
-    const stored = conditions.filter((condition) => this.#isOnStored(condition));
+    const stored = conditions.filter((condition) => this.#needsStoredVersion(condition));
     this.#attempt.write(operations);
     for (const { key, type } of operations) this.#written?.set(nameOf(key), type);
     if (stored.length === 0) return done;
     const checks = stored.map((condition) => checkHolds(this.#attempt, condition));
-    return this.awaited(Promise.all(checks).then(() => undefined));
+    return this.addPending(Promise.all(checks).then(() => undefined));
   }
 
   /**
-   * Checks a condition against the earlier writes of the transaction; true if the stored version
-   * decides. A key that was put keeps that version until the commit, as `getEntry` shows.
+   * Checks a condition against the transaction's own writes. Returns true if the stored version
+   * must be checked, too. A key that was put keeps that version until the commit.
+   *
+   *   last own write   expects absence   expects a version
+   *   none             stored version    stored version
+   *   put              throws            stored version
+   *   del              holds             throws
    */
-  #isOnStored(condition: VersionRead): boolean {
+  #needsStoredVersion(condition: VersionRead): boolean {
     this.#written ??= new Map(this.#attempt.operations.map(({ key, type }) => [nameOf(key), type]));
-    const type = this.#written.get(nameOf(condition.key));
-    if (type === undefined) return true;
-    if ((type === 'del') === (condition.version === 0)) return type === 'put';
-    const state = `was ${type === 'put' ? 'written' : 'deleted'} in this transaction`;
-    throw versionConflict(condition, state);
+    const expectsAbsence = condition.version === 0;
+    switch (this.#written.get(nameOf(condition.key))) {
+      case 'put':
+        if (expectsAbsence) throw versionConflict(condition, 'was written in this transaction');
+        return true;
+      case 'del':
+        if (!expectsAbsence) throw versionConflict(condition, 'was deleted in this transaction');
+        return false;
+      default:
+        return true;
+    }
   }
 }

@@ -168,7 +168,7 @@ export class Transaction<K = string, V = string> {
       const options = callOptions.update.check(own, isHooked(this.#level as AnyLevel));
       return this.#update(kept, change, options, call);
     });
-    return this.#resuming(writes.awaited(updated));
+    return this.#resuming(writes.addPending(updated));
   }
 
   /** An update that is the only call of its transaction, and so needs no order. */
