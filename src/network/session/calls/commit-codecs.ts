@@ -1,4 +1,12 @@
-/** Arguments and answers of transactions as bytes. */
+/**
+ * The arguments and answers of commits as bytes; table.ts names the calls that use them. A client
+ * sends a whole transaction to a coordinator, which sends each shard's part to its leader.
+ *
+ * Fields have no tags: they follow each other in the order in which they are listed here. A
+ * released message therefore grows only at its end. An older node ignores the new fields, and a
+ * newer node reads a missing field as its default. An optional field, drawn with a `?`, must be
+ * written whenever a later field is.
+ */
 
 import {
   type CommandOperation,
@@ -12,16 +20,10 @@ import {
   type ProtocolName,
   type Reads,
   type ShardPart,
-  type TrackedRead,
-  type TrackedValues,
-  type TrackRequest,
-  type ValueRead,
   type VersionedReads,
 } from '../../../protocols/transaction/index.js';
 import { malformed, must, type ThemisError } from '../../../runtime/base/index.js';
 import {
-  type BodyReader,
-  type BodyWriter,
   bytes,
   type Codec,
   fields,
@@ -35,18 +37,7 @@ import {
 import { limits } from '../../../runtime/config/index.js';
 import type { CommitOutcome, TransactionCommit } from '../../../store/contract/index.js';
 import { type AnswerCodec, answerOf, orDone, readError, writeError } from '../../frames/index.js';
-import {
-  expiry,
-  keys,
-  keysIn,
-  keysOnly,
-  operations,
-  readValues,
-  trackedPoint,
-  trailing,
-  trailingFlag,
-  writeValues,
-} from './codecs.js';
+import { expiry, operations, trailing, trailingFlag } from './codecs.js';
 
 /** Checked, because it becomes part of a key. */
 export const transactionName: Codec<string> = {
@@ -58,10 +49,10 @@ export const transactionName: Codec<string> = {
   },
 };
 
-/** In the order of their numbers. */
+/** A protocol's index is its number on the wire. */
 const protocols: readonly ProtocolName[] = ['two-phase', 'percolator', 'three-phase'];
 
-/** A caller that leaves it out gets the default. */
+/** A message that ends before this field has the default protocol. */
 export const protocol: Codec<ProtocolName> = {
   write: (body, name) => body.varint(protocols.indexOf(name)),
   read: (body) => {
@@ -80,11 +71,13 @@ export const budget = fields({ timeoutMs: varint, attemptsMax: varint });
 const keysAndSpans = { keys: listOf(keyName), spans: listOf(keySpan) };
 export const turnKeys = fields<Reads>(keysAndSpans);
 
+/** A leader of feature level 0 records no writes, so each read names the version that it saw. */
 const untrackedFields = {
   keys: listOf(fields({ key: bytes, version: varint })),
   ranges: listOf(fields({ span: keySpan, version: varint })),
 };
 
+/** The reads that a leader must validate. All `tracked` reads are of one ballot and version. */
 export const reads = fields<VersionedReads>({
   ...untrackedFields,
   tracked: orNull(fields({ ballot: varint, version: varint, ...keysAndSpans })),
@@ -103,8 +96,11 @@ export const untrackedReads = fields<VersionedReads>({
   expiresMs: absent(undefined),
 });
 
-/** Copies, because a prepared part would keep a whole frame. A longer message has its own memory. */
-const keptOperations: Codec<readonly CommandOperation[]> = {
+/**
+ * A prepared part outlives its call, and views of its operations would keep the whole frame in
+ * memory. So they are copied, unless the message is longer than a frame and has its own buffer.
+ */
+const copiedOperations: Codec<readonly CommandOperation[]> = {
   write: operations.write,
   read: (body) => {
     if (body.bytes.length > limits.frameBytesMax) return operations.read(body);
@@ -116,20 +112,21 @@ const keptOperations: Codec<readonly CommandOperation[]> = {
   },
 };
 
-const partFields = { reads, operations: keptOperations, ticket: varintOrNull };
-const part = fields<Omit<ShardPart, 'graceMs'>>(partFields);
+const partFields = { reads, operations: copiedOperations, ticket: varintOrNull };
+const shardPart = fields<Omit<ShardPart, 'graceMs'>>(partFields);
 
-/** Feature levels below 4 ignore `graceMs`. */
+/** One shard's part, as its leader gets it. Feature levels below 4 ignore `graceMs`. */
 export const commitRequest = fields<CommitRequest>({
   home: varintOrNull,
   ...partFields,
   graceMs: trailing(varint),
 });
 
+/** One shard's part in the calls of feature level 0. */
 export const untrackedRequest = fields<Omit<CommitRequest, 'graceMs'>>({
   home: varintOrNull,
   reads: untrackedReads,
-  operations: keptOperations,
+  operations: copiedOperations,
   ticket: absent(null),
 });
 
@@ -143,10 +140,8 @@ const heldByShard = listOf(fields({ shard: varint, held: heldExpiries }));
 const deadlines: Codec<Deadlines> = {
   write: (body, { beforeMs, held }) => {
     expiry.write(body, beforeMs);
-    heldByShard.write(
-      body,
-      Array.from(held, ([shard, one]) => ({ shard, held: one })),
-    );
+    const entries = Array.from(held, ([shard, expiries]) => ({ shard, held: expiries }));
+    heldByShard.write(body, entries);
   },
   read: (body) => ({
     beforeMs: expiry.read(body),
@@ -155,43 +150,59 @@ const deadlines: Codec<Deadlines> = {
 };
 
 /**
- * The shards come first, so that CallCheck reads no more than them. The flag marks the commit
- * of a restore, whose only operation has the manifest of a staged value. Earlier feature levels
- * read nothing after that flag.
+ * A whole transaction, as a client sends it to the coordinator:
+ *
+ *   | shards | a part for each shard | name | protocol | ballot | has manifest? | deadlines? |
+ *
+ * The shards come first, so that CallCheck need not decode the rest. Three calls share the layout,
+ * and differ only in their ballot. `has manifest` marks the commit of a restore, whose only
+ * operation puts the manifest of a staged large value.
  */
-const commitCodec = (ballotCodec: Codec<number | null>): Codec<TransactionCommit> => ({
-  write: (body, commit) => {
-    const shards = commit.parts.map(({ shard }) => shard);
-    shardList.write(body, shards);
-    for (const one of commit.parts) part.write(body, one);
-    transactionName.write(body, commit.name);
-    protocol.write(body, commit.protocol);
-    ballotCodec.write(body, commit.ballot ?? null);
-    const hasManifest = commit.parts[0]?.operations[0]?.type === 'blob';
-    (commit.deadlines === undefined ? trailingFlag : flag).write(body, hasManifest);
-    if (commit.deadlines !== undefined) deadlines.write(body, commit.deadlines);
-  },
-  read: (body) => {
-    const parts = shardList.read(body).map((shard) => ({ shard, ...part.read(body) }));
-    const commit = { name: transactionName.read(body), protocol: protocol.read(body), parts };
-    const ballot = ballotCodec.read(body);
-    if (trailingFlag.read(body)) parts[0] = withManifest(parts[0]);
-    const bound = ballot === null ? commit : { ...commit, ballot };
-    return body.left === 0 ? bound : { ...bound, deadlines: deadlines.read(body) };
-  },
-});
+function commitCodec(ballotCodec: Codec<number | null>): Codec<TransactionCommit> {
+  return {
+    write: (body, commit) => {
+      const shards = commit.parts.map(({ shard }) => shard);
+      shardList.write(body, shards);
+      for (const part of commit.parts) shardPart.write(body, part);
+      transactionName.write(body, commit.name);
+      protocol.write(body, commit.protocol);
+      ballotCodec.write(body, commit.ballot ?? null);
+      const hasManifest = commit.parts[0]?.operations[0]?.type === 'blob';
+      if (commit.deadlines === undefined) {
+        trailingFlag.write(body, hasManifest);
+      } else {
+        flag.write(body, hasManifest);
+        deadlines.write(body, commit.deadlines);
+      }
+    },
+    read: (body) => {
+      const parts = shardList.read(body).map((shard) => ({ shard, ...shardPart.read(body) }));
+      const name = transactionName.read(body);
+      let commit: TransactionCommit = { name, protocol: protocol.read(body), parts };
+      const ballot = ballotCodec.read(body);
+      if (ballot !== null) commit = { ...commit, ballot };
+      const hasManifest = trailingFlag.read(body);
+      if (hasManifest) parts[0] = withManifest(parts[0]);
+      if (body.left > 0) commit = { ...commit, deadlines: deadlines.read(body) };
+      return commit;
+    },
+  };
+}
 
-export const transactionCommit = commitCodec(absent(null));
-export const commitUnderBallot = commitCodec({
+const requiredBallot: Codec<number | null> = {
   write: (body, ballot) => body.varint(must(ballot, 'the commit has a ballot')),
   read: varint.read,
-});
+};
+
+export const transactionCommit = commitCodec(absent(null));
+export const commitUnderBallot = commitCodec(requiredBallot);
 export const commitForVersion = commitCodec(varintOrNull);
 
-function withManifest<Part extends ShardPart>(one: Part | undefined): Part {
-  const [only, ...others] = one?.operations ?? [];
-  if (one !== undefined && only?.type === 'put' && others.length === 0) {
-    return { ...one, operations: [{ ...only, type: 'blob' }] };
+/** A manifest travels as the value of a put. Restores the type of that operation. */
+function withManifest<Part extends ShardPart>(part: Part | undefined): Part {
+  const [only, ...others] = part?.operations ?? [];
+  if (part !== undefined && only?.type === 'put' && others.length === 0) {
+    return { ...part, operations: [{ ...only, type: 'blob' }] };
   }
   throw malformed('The commit names no single large value.');
 }
@@ -202,9 +213,12 @@ export const commitFailure = orDone(null, answerOf({ write: writeError, read: re
 /** The version of a commit, or the reason why it failed. */
 export const commitVersion = answerOf<number | ThemisError, number | ThemisError>({
   write: (body, answer) => {
-    const isVersion = typeof answer === 'number';
-    varintOrNull.write(body, isVersion ? answer : null);
-    if (!isVersion) writeError(body, answer);
+    if (typeof answer === 'number') {
+      varintOrNull.write(body, answer);
+    } else {
+      varintOrNull.write(body, null);
+      writeError(body, answer);
+    }
   },
   read: (body) => varintOrNull.read(body) ?? readError(body),
 });
@@ -217,76 +231,10 @@ const failedOutcome = answerOf<CommitOutcome, CommitOutcome>({
   read: (body) => ({ knownMs: varintOrNull.read(body), failure: readError(body) }),
 });
 
+/** For a client that has lost the answer to its commit. No body means that it has committed. */
 export const commitOutcome: AnswerCodec<CommitOutcome> = {
   encode: (outcome) => (outcome.failure === null ? undefined : failedOutcome.encode(outcome)),
   decode: (body, asked) => {
     return body === null ? { failure: null, knownMs: null } : failedOutcome.decode(body, asked);
   },
 };
-
-/** The version and expiry of each key, and then the values. */
-function writeValueReads(body: BodyWriter, all: readonly ValueRead[]): void {
-  for (const { version, expiresMs } of all) {
-    body.varint(version);
-    body.varint(expiresMs);
-  }
-  const values = all.map(({ value }) => value);
-  writeValues(body, values);
-}
-
-function readValueReads(body: BodyReader, asked: readonly Uint8Array[]): ValueRead[] {
-  const heads = asked.map(() => ({ version: body.varint(), expiresMs: body.varint() }));
-  const values = readValues(body, asked.length);
-  return heads.map((head, at) => ({ ...head, value: values[at] }));
-}
-
-export const valueReads = answerOf({
-  write: writeValueReads,
-  read: (body, asked) => readValueReads(body, keysIn(asked)),
-});
-
-const trackedKeys = fields({ keys, span: orNull(keySpan), withVersions: flag, keepMs: varint });
-
-/** Earlier feature levels ignore `keysOnly` and `wallMs`. */
-export const trackRequest: Codec<TrackRequest> = {
-  write: (body, request) => {
-    const { wallMs } = request;
-    trackedKeys.write(body, request);
-    (wallMs === undefined ? trailingFlag : flag).write(body, request.keysOnly === true);
-    if (wallMs !== undefined) body.varint(wallMs);
-  },
-  read: (body) => {
-    const request = { ...trackedKeys.read(body), keysOnly: keysOnly.read(body) };
-    return body.left === 0 ? request : { ...request, wallMs: body.varint() };
-  },
-};
-
-const trackedHead = fields<Omit<TrackedRead, 'values'>>({
-  point: orNull(trackedPoint),
-  since: varint,
-  wallMs: varint,
-  lapsedMs: varint,
-});
-
-export const trackedRead = answerOf<TrackedRead, TrackedRead>({
-  write: (body, read) => {
-    trackedHead.write(body, read);
-    writeValueReads(body, read.values);
-  },
-  read: (body, [, request]) => ({
-    ...trackedHead.read(body),
-    values: readValueReads(body, (request as TrackRequest).keys),
-  }),
-});
-
-/** The expiry of each key, and then the values. */
-export const attemptValues = answerOf<TrackedValues, TrackedValues>({
-  write: (body, { expiries, values }) => {
-    for (const expiresMs of expiries) body.varint(expiresMs);
-    writeValues(body, values);
-  },
-  read: (body, asked) => {
-    const expiries = keysIn(asked).map(() => body.varint());
-    return { expiries, values: readValues(body, expiries.length) };
-  },
-});

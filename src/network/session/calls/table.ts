@@ -57,6 +57,7 @@ import type { Right } from '../../security/index.js';
 import * as c from './codecs.js';
 import * as t from './commit-codecs.js';
 import * as j from './join-codecs.js';
+import { attemptValues, trackedRead, trackRequest, valueReads } from './tracked-read-codecs.js';
 
 export interface MethodTraits {
   /** Null: nodes refuse the call; only the process that has a store open answers it. */
@@ -166,7 +167,7 @@ export const methods = {
 
   // Transactions whose attempts run at the other end: see served-transaction.ts.
   transaction: row(11, both, [shard, resource, t.budget, t.protocol], done, changes),
-  readInTransaction: row(22, both, [resource, attempt, keys, keysOnly], t.attemptValues),
+  readInTransaction: row(22, both, [resource, attempt, keys, keysOnly], attemptValues),
   versionInTransaction: row(23, both, [resource, attempt, lastBytes], aNumber),
   cursorInTransaction: row(24, both, [resource, attempt, resource, range], done),
   /** Null aborts. The answer says whether another attempt runs. */
@@ -250,7 +251,7 @@ export const methods = {
   commitUnderBallot: row(139, both, [t.commitUnderBallot], t.commitFailure, commitsSince2),
   commitForVersion: row(161, both, [t.commitForVersion], t.commitVersion, commitsSince2),
   commitOutcome: row(130, both, [t.transactionName], t.commitOutcome, since1),
-  trackReads: row(120, read, [shard, t.trackRequest], t.trackedRead, readsSince1),
+  trackReads: row(120, read, [shard, trackRequest], trackedRead, readsSince1),
   checkTracked: row(121, read, [shard, t.reads], done, since1),
   prepareTracked: row(122, both, [shard, t.transactionName, t.commitRequest], done, changesSince1),
   takeTurn: row(123, both, [shard, t.turnKeys], aNumberOrNull, changesSince1),
@@ -267,7 +268,7 @@ export const methods = {
   resolveCommit: row(77, both, [shard, text], jsonAnswer<boolean | null>(), changes),
 
   // Earlier forms of the calls above: see legacy/commits.ts.
-  readForCommit: row(81, read, [shard, keys], t.valueReads),
+  readForCommit: row(81, read, [shard, keys], valueReads),
   checkReads: row(72, read, [shard, t.untrackedReads], done),
   prepareCommit: row(73, both, [shard, t.transactionName, t.untrackedRequest], done, changes),
   isCommitted: row(70, both, [shard, allOf(text)], flags, changes),

@@ -1,0 +1,94 @@
+/**
+ * The reads of transactions as bytes. An answer repeats neither its keys nor their count, so its
+ * decoder takes them from the arguments of the call.
+ */
+
+import {
+  keySpan,
+  type TrackedRead,
+  type TrackedValues,
+  type TrackRequest,
+  type ValueRead,
+} from '../../../protocols/transaction/index.js';
+import {
+  type BodyReader,
+  type BodyWriter,
+  type Codec,
+  fields,
+  flag,
+  orNull,
+  varint,
+} from '../../../runtime/codec/index.js';
+import { answerOf } from '../../frames/index.js';
+import { keys, keysIn, keysOnly, readValues, trackedPoint, writeValues } from './codecs.js';
+
+/** The version and expiry of each key, and then the values. */
+function writeValueReads(body: BodyWriter, all: readonly ValueRead[]): void {
+  for (const { version, expiresMs } of all) {
+    body.varint(version);
+    body.varint(expiresMs);
+  }
+  const values = all.map(({ value }) => value);
+  writeValues(body, values);
+}
+
+function readValueReads(body: BodyReader, asked: readonly Uint8Array[]): ValueRead[] {
+  const heads = asked.map(() => ({ version: body.varint(), expiresMs: body.varint() }));
+  const values = readValues(body, asked.length);
+  return heads.map((head, at) => ({ ...head, value: values[at] }));
+}
+
+export const valueReads = answerOf({
+  write: writeValueReads,
+  read: (body, asked) => readValueReads(body, keysIn(asked)),
+});
+
+const trackedKeys = fields({ keys, span: orNull(keySpan), withVersions: flag, keepMs: varint });
+
+/** Earlier feature levels ignore `keysOnly` and `wallMs`. */
+export const trackRequest: Codec<TrackRequest> = {
+  write: (body, request) => {
+    const { wallMs } = request;
+    trackedKeys.write(body, request);
+    if (wallMs === undefined) {
+      keysOnly.write(body, request.keysOnly);
+    } else {
+      flag.write(body, request.keysOnly === true);
+      body.varint(wallMs);
+    }
+  },
+  read: (body) => {
+    const request = { ...trackedKeys.read(body), keysOnly: keysOnly.read(body) };
+    return body.left === 0 ? request : { ...request, wallMs: body.varint() };
+  },
+};
+
+const trackedHead = fields<Omit<TrackedRead, 'values'>>({
+  point: orNull(trackedPoint),
+  since: varint,
+  wallMs: varint,
+  lapsedMs: varint,
+});
+
+export const trackedRead = answerOf<TrackedRead, TrackedRead>({
+  write: (body, read) => {
+    trackedHead.write(body, read);
+    writeValueReads(body, read.values);
+  },
+  read: (body, [, request]) => ({
+    ...trackedHead.read(body),
+    values: readValueReads(body, (request as TrackRequest).keys),
+  }),
+});
+
+/** The expiry of each key, and then the values. */
+export const attemptValues = answerOf<TrackedValues, TrackedValues>({
+  write: (body, { expiries, values }) => {
+    for (const expiresMs of expiries) body.varint(expiresMs);
+    writeValues(body, values);
+  },
+  read: (body, asked) => {
+    const expiries = keysIn(asked).map(() => body.varint());
+    return { expiries, values: readValues(body, expiries.length) };
+  },
+});
