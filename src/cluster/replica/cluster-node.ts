@@ -464,6 +464,7 @@ export class ClusterNode {
       },
       changed: () => void disks?.round(),
     });
+    this.#log.onFull(() => disk.logFull());
     this.#opened.undo.add(() => disk.close());
     return new DiskRoom({
       node: this.self.node,

@@ -114,6 +114,7 @@ export class Log {
   #watching = false;
   #ended = false;
   #failing: Promise<void> | null = null;
+  #fullListener: (() => void) | null = null;
 
   constructor(memory: Uint8Array, control: Int32Array, driver: LogDriver, inline?: InlineCommit) {
     this.memory = memory;
@@ -124,8 +125,13 @@ export class Log {
     this.#inline = inline;
   }
 
-  /** Called when records arrive at a level above `ok`, and repeatedly at the level `blocked`. */
-  onFull: () => void = () => undefined;
+  /**
+   * Calls `listener` when records arrive at a level above `ok`, and repeatedly at `blocked`. The
+   * listener frees space in the stores, which are built after their log.
+   */
+  onFull(listener: () => void): void {
+    this.#fullListener = listener;
+  }
 
   /** Whether the state is waiting for disk space; only deletes are accepted meanwhile. */
   isStateFull: () => boolean = () => false;
@@ -211,7 +217,7 @@ export class Log {
     const refusal = this.#refusal;
     if (!isDelete && this.isStateFull()) throw fullError();
     const level = refusal & refusalBits.level;
-    if (level > spaceLevels.ok) this.onFull();
+    if (level > spaceLevels.ok) this.#fullListener?.();
     if ((refusal & refusalBits.noResources) !== 0) {
       const advice = 'raise their limits (ulimit -n), or write again later';
       const message = `The system has no file descriptors or memory for the log; ${advice}.`;
@@ -371,7 +377,8 @@ export class Log {
     this.#driver.watch(this.#durable, () => {
       this.#watching = false;
       this.#settle();
-      if (this.#inFlight.size > 0 && this.spaceLevel === spaceLevels.blocked) this.onFull();
+      if (this.#inFlight.size > 0 && this.spaceLevel === spaceLevels.blocked)
+        this.#fullListener?.();
       if (this.#hasFailed) this.#fail();
       else this.#watch();
     });

@@ -683,5 +683,6 @@ function watchDisk(
       if (log.inFlight > 0) committer.logBlocked();
     },
   });
+  log.onFull(() => watch.logFull());
   undo.add(() => watch.close());
 }

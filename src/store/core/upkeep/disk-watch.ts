@@ -12,7 +12,7 @@ import { type Log, type SpaceLevel, spaceLevels } from '../../../storage/wal/ind
 import { SpaceRelief, type SpaceReliefOptions } from './space-relief.js';
 
 export interface DiskWatchDeps extends Omit<SpaceReliefOptions, 'isWanted'> {
-  readonly log: Pick<Log, 'spaceLevel' | 'spaceLeft' | 'mustShed' | 'onFull' | 'makeRoom'>;
+  readonly log: Pick<Log, 'spaceLevel' | 'spaceLeft' | 'mustShed' | 'makeRoom'>;
   readonly events: EventRecorder;
   /** Interval at which a full disk is checked. */
   readonly checkMs: number;
@@ -38,11 +38,6 @@ export class DiskWatch {
   constructor(deps: DiskWatchDeps) {
     this.#deps = deps;
     this.#relief = new SpaceRelief({ ...deps, isWanted: () => this.level > spaceLevels.ok });
-    deps.log.onFull = () => {
-      this.#filled();
-      this.#relief.start();
-      if (deps.log.mustShed) deps.shed();
-    };
   }
 
   get level(): SpaceLevel {
@@ -52,6 +47,13 @@ export class DiskWatch {
   /** Bytes that may be written before the level rises from `ok`. */
   get spaceLeft(): number {
     return this.#deps.log.spaceLeft;
+  }
+
+  /** Frees space for a log that has reported a full disk. It may be called repeatedly. */
+  logFull(): void {
+    this.#filled();
+    this.#relief.start();
+    if (this.#deps.log.mustShed) this.#deps.shed();
   }
 
   /** Releases the log's ballast for a state that has run out of space. */

@@ -5,7 +5,7 @@ import { spaceLevels } from '../../../../src/storage/wal/index.js';
 import { DiskWatch } from '../../../../src/store/core/index.js';
 
 function fullDisk() {
-  const log = { spaceLevel: spaceLevels.deletesOnly as number, mustShed: false, onFull: () => {} };
+  const log = { spaceLevel: spaceLevels.deletesOnly as number, mustShed: false };
   const calls: string[] = [];
   const checks = new Set<() => void>();
   const watch = new DiskWatch({
@@ -29,7 +29,7 @@ function fullDisk() {
     for (const check of checks) check();
     return calls.splice(0);
   };
-  log.onFull();
+  watch.logFull();
   assert.equal(calls.splice(0), ['disk full', 'changed']);
   return { watch, log, calls, checks, checkAt };
 }
@@ -46,18 +46,18 @@ test('a change is reported at the next check, and a blocked log from the second 
 });
 
 test('the log is shed only at its request', () => {
-  const { log, calls } = fullDisk();
-  log.onFull();
+  const { watch, log, calls } = fullDisk();
+  watch.logFull();
   assert.equal(calls, []);
   log.mustShed = true;
-  log.onFull();
+  watch.logFull();
   assert.equal(calls, ['shed']);
 });
 
 test('a closed watch starts no timer', async () => {
-  const { watch, log, checks } = fullDisk();
+  const { watch, checks } = fullDisk();
   await watch.close();
-  log.onFull();
+  watch.logFull();
   assert.is(checks.size, 0);
 });
 
