@@ -55,6 +55,13 @@ interface Command {
 
 type Runner = TransactionRunner;
 
+interface SerialPlan {
+  /** Opens of the store. Each but the last ends in a power cut. */
+  readonly lives: number;
+  readonly clients: number;
+  readonly commandsPerClient: number;
+}
+
 export interface SerialResult {
   readonly committed: number;
   readonly attempts: number;
@@ -82,7 +89,7 @@ export class SerialWorld {
   }
 
   /** Throws at the first read that no serial order explains. */
-  async run(lives: number, clients: number, commands: number): Promise<SerialResult> {
+  async run({ lives, clients, commandsPerClient }: SerialPlan): Promise<SerialResult> {
     let machine = newMachine();
     for (let life = 1; life <= lives; life++) {
       const opened = await openOn(machine);
@@ -90,7 +97,7 @@ export class SerialWorld {
       const runner = this.#runnerOn(opened);
       const called: Command[] = [];
       const working = Array.from({ length: clients }, () =>
-        this.#client(store, runner, called, commands),
+        this.#client(store, runner, called, commandsPerClient),
       );
       if (life < lives) {
         await turns(this.#random.below(400));

@@ -6,9 +6,10 @@ import { codeOf } from '../../../src/runtime/base/index.js';
 import { type Plant, SerialWorld } from './serial-world.js';
 
 test('every read is that of its place in the log', async () => {
-  let [attempts, committed] = [0, 0];
+  let attempts = 0;
+  let committed = 0;
   for (let seed = 1; seed <= 40; seed++) {
-    const result = await new SerialWorld(seed).run(1, 6, 12);
+    const result = await new SerialWorld(seed).run({ lives: 1, clients: 6, commandsPerClient: 12 });
     attempts += result.attempts;
     committed += result.committed;
   }
@@ -16,7 +17,8 @@ test('every read is that of its place in the log', async () => {
 });
 
 test('a commit is there wholly or not at all after a power cut', async () => {
-  for (let seed = 1; seed <= 30; seed++) await new SerialWorld(seed).run(3, 5, 6);
+  for (let seed = 1; seed <= 30; seed++)
+    await new SerialWorld(seed).run({ lives: 3, clients: 5, commandsPerClient: 6 });
 });
 
 /** The shard with some of its members replaced. */
@@ -65,7 +67,9 @@ const bugs: Readonly<Record<string, Plant>> = {
 for (const [name, plant] of Object.entries(bugs)) {
   test(`planted: ${name}`, async () => {
     for (let seed = 1; seed <= 300; seed++) {
-      const found = await new SerialWorld(seed, plant).run(2, 6, 8).catch((error) => error);
+      const found = await new SerialWorld(seed, plant)
+        .run({ lives: 2, clients: 6, commandsPerClient: 8 })
+        .catch((error) => error);
       if (found instanceof Error && codeOf(found) === undefined) return;
     }
     assert.unreachable('no seed has found it');
