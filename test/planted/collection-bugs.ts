@@ -17,7 +17,7 @@ export const collectionBugs: readonly PlantedBug[] = [
   {
     name: 'a page takes a record that was written after its entry',
     file: 'src/modules/collection/queries.js',
-    find: 'if (hasStampOf(pointer, value))',
+    find: 'if (layout.hasStampOf(pointer, value))',
     replace: 'if (value !== undefined)',
     test: 'test/promises/connect.test.js',
     filter,

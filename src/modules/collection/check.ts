@@ -19,7 +19,7 @@ import {
 import { ownField } from './field-paths.js';
 import type { ScannedEntry } from './filled-page.js';
 import { decodedRecord } from './foreign-values.js';
-import { asBuffers, type CollectionLayout, hasStampOf, isPointer } from './layout.js';
+import { asBuffers, type CollectionLayout, isPointer } from './layout.js';
 import { commitStep, type TransactionStarter } from './passes.js';
 import { readOptions } from './queries.js';
 import { recordsPerStep, wholeSpan } from './ranges.js';
@@ -121,7 +121,7 @@ class CollectionCheck {
     const values = await from.getMany(owners, readOptions(options));
     const stale = pointing.filter(([key, pointer], at) => {
       const value = values[at];
-      if (!hasStampOf(pointer, value)) return true;
+      if (!this.#layout.hasStampOf(pointer, value)) return true;
       return !this.#entryKeys(index, owners[at] as Buffer, value)?.some((one) => one.equals(key));
     });
     return [...stale, ...entries.filter(([, pointer]) => !isPointer(pointer))];

@@ -28,7 +28,7 @@ import {
   ThemisError,
   warnOnce,
 } from '../../runtime/base/index.js';
-import type { StateQuery } from '../../storage/state/index.js';
+import { recordKeyOf, type StampedJoin, stampedRecord } from '../../storage/state/index.js';
 import { cborEncoding, PageDecoder, unusual } from '../common/index.js';
 import { isList, isPath, ownField, valuesAtPath } from './field-paths.js';
 import { RecordShape, type Revisions, storedCopy } from './record-shape.js';
@@ -94,7 +94,7 @@ export class CollectionLayout {
   readonly groupKey: Buffer;
   readonly shape: RecordShape;
   /** Leads from entries to their records. */
-  readonly join: StateQuery['join'];
+  readonly join: StampedJoin;
   readonly #prefixes = new Map<string, Buffer>();
 
   constructor(name: string, key: readonly string[], shape = new RecordShape()) {
@@ -206,7 +206,12 @@ export class CollectionLayout {
 
   /** The key of the record to which an entry points. */
   keyAt(pointer: Buffer): Buffer {
-    return followedBy(this.records, pointer, stampBytes);
+    return recordKeyOf(this.join, pointer);
+  }
+
+  /** Whether the entry and the record are of one commit. */
+  hasStampOf(pointer: Buffer, value: Buffer | undefined): value is Buffer {
+    return stampedRecord(this.join, pointer, value) !== null;
   }
 }
 
@@ -301,14 +306,7 @@ export function isPointer({ length }: Buffer): boolean {
   return length > stampBytes && length <= stampBytes + tupleBytesMax;
 }
 
-/** Whether the entry and the record are of one commit. */
-export function hasStampOf(pointer: Buffer, value: Buffer | undefined): value is Buffer {
-  for (let at = 0; at < stampBytes; at++)
-    if (pointer[at] !== value?.[header.length + at]) return false;
-  return true;
-}
-
-/** The same for an entry's value and a record's value in one memory. */
+/** Whether an entry's value and a record's value in one memory are of one commit. */
 export function hasStampAt(memory: DataView, pointerAt: number, valueAt: number): boolean {
   const stampAt = valueAt + header.length;
   return (

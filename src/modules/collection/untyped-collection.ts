@@ -33,7 +33,6 @@ import {
   CollectionLayout,
   definitionsPrefix,
   type Fields,
-  hasStampOf,
   invalidRecord,
   isPointer,
   versionOfRecord,
@@ -218,7 +217,9 @@ export class UntypedCollection {
     const values = await this.#db.getMany(keys, options);
     return entries.flatMap(([, pointer, expiresMs], at): ScannedEntry[] => {
       const value = values[at];
-      return hasStampOf(pointer, value) ? [[keys[at] as Buffer, value, expiresMs]] : [];
+      return this.#layout.hasStampOf(pointer, value)
+        ? [[keys[at] as Buffer, value, expiresMs]]
+        : [];
     });
   }
 
