@@ -4,10 +4,11 @@ import { invalid, messageOf, ThemisError } from '../../runtime/base/index.js';
 import { cborEncoding, copyOfData, hasFields, optionsAmong } from '../common/index.js';
 
 type PlainRecord = Readonly<Record<string, unknown>>;
+type MigrateRecord = (record: PlainRecord) => unknown;
 type ComputeField = (record: PlainRecord, migrated?: unknown) => unknown;
 
 type MigrationStep =
-  | { readonly kind: 'function'; readonly change: (record: PlainRecord) => unknown }
+  | { readonly kind: 'function'; readonly change: MigrateRecord }
   | { readonly kind: 'defaults'; readonly defaults: PlainRecord };
 
 /** A revision is the number of the last migration that a record or a program has; 0 for none. */
@@ -52,8 +53,9 @@ export class RecordShape implements Revisions {
     const kept = Object.fromEntries(this.computed.map((field) => [field, stored[field]]));
     for (let number = revision + 1; number <= this.revision; number++) {
       const step = this.#steps[number - this.removed - 1] as MigrationStep;
-      const given = hiding(this.computed, this.withoutComputed(record) as PlainRecord);
-      record = { ...afterStep(given, step, number) };
+      const given = this.withoutComputed(record) as PlainRecord;
+      if (step.kind === 'defaults') record = withDefaults(given, step.defaults);
+      else record = { ...changed(hiding(this.computed, given), step.change, number) };
       for (const field of this.computed) {
         if (step.kind === 'function') kept[field] = record[field] ?? kept[field];
         else kept[field] ??= record[field];
@@ -107,11 +109,10 @@ function hiding(computed: readonly string[], record: PlainRecord): PlainRecord {
   return record;
 }
 
-function afterStep(record: PlainRecord, step: MigrationStep, number: number): PlainRecord {
-  if (step.kind === 'defaults') return withDefaults(record, step.defaults);
+function changed(record: PlainRecord, change: MigrateRecord, number: number): PlainRecord {
   let result: unknown;
   try {
-    result = step.change(record);
+    result = change(record);
   } catch (cause) {
     const message = `Migration ${number} threw for a record: ${messageOf(cause)}.`;
     throw new ThemisError('THEMIS_RECORD_INVALID', message, cause);

@@ -82,11 +82,14 @@ async function derivedFrom(
 ): Promise<string[]> {
   const transformed = kept.filter((field) => output[field] !== undefined);
   if (transformed.length === 0) return [];
+  const results = Object.fromEntries(transformed.map((field) => [field, output[field]]));
+  const firstInputs = Object.fromEntries(
+    transformed.map((field) => [field, beforeFactor(input[field], output[field])]),
+  );
+  // The variants differ only in numbers.
+  const variants = isDeepStrictEqual(results, firstInputs) ? [results] : [results, firstInputs];
   const derived: string[] = [];
-  for (const vary of [(_: unknown, result: unknown) => result, beforeFactor]) {
-    const others = Object.fromEntries(
-      transformed.map((field) => [field, vary(input[field], output[field])]),
-    );
+  for (const others of variants) {
     const before = await resultFor(schema, copyOfData({ ...stored, ...others }));
     const after = await resultFor(schema, copyOfData({ ...input, ...others }));
     const repeated = await resultFor(schema, copyOfData(input));
