@@ -83,7 +83,7 @@ export class CallOrder {
     };
     owners[0]?.inner.push(ended);
     const before = [...queues, this.#scans].flatMap((queue) => {
-      const at = placeIn(queue, blocked);
+      const at = insertionIndex(queue, blocked);
       if (queue !== this.#scans || keys === 'all') queue.splice(at, 0, call);
       return queue[at - 1] ?? [];
     });
@@ -134,7 +134,10 @@ function dependentsOf(calls: readonly PendingCall[]): (call: PendingCall) => boo
 }
 
 /** The blocked calls are the tail of a queue, because each call waits for the one before it. */
-function placeIn(queue: readonly PendingCall[], blocked: (call: PendingCall) => boolean): number {
+function insertionIndex(
+  queue: readonly PendingCall[],
+  blocked: (call: PendingCall) => boolean,
+): number {
   return queue.findLastIndex((call) => !blocked(call)) + 1;
 }
 
@@ -143,7 +146,7 @@ function checkNoCycle(
   blocked: (call: PendingCall) => boolean,
   owners: readonly PendingCall[],
 ): void {
-  const passed = queue[placeIn(queue, blocked)];
+  const passed = queue[insertionIndex(queue, blocked)];
   if (passed?.state !== 'running' || owners.includes(passed)) return;
   throw invalid("Two updates of a transaction use each other's keys; await one, then the other.");
 }

@@ -142,7 +142,7 @@ export class CutMover {
     cut.checkOpen();
     const next = take(cut.range);
     try {
-      const [before, after] = await Promise.all([cut.base.places(), next.places()]);
+      const [before, after] = await Promise.all([cut.base.shardCuts(), next.shardCuts()]);
       // The draining node has not handed over all its shards yet.
       if (await next.mustMove?.()) throw cutUnavailable();
       const names = await this.#writtenKeys(cut, before, after, spend);

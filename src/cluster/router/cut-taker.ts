@@ -28,7 +28,7 @@ export interface CutTakerDeps extends RoutedShards {
   /** How long the attempts may take, in milliseconds. */
   readonly leaderWaitMs: number;
   /** Resolves when there is a later slot map than this one. */
-  readonly moved: (places: KeyShards) => Promise<void>;
+  readonly moved: (keyShards: KeyShards) => Promise<void>;
   /** Picks a client's coordinator among the leaders, so that clients use different ones. */
   readonly pick: number;
 }
@@ -47,7 +47,7 @@ export class CutTaker {
   readonly #range: KeyRange | null;
   readonly #startMs: number;
   #form: RouterForm;
-  #places: KeyShards;
+  #keyShards: KeyShards;
   /** The leaders that the newest attempt needs. */
   #leaders: readonly ShardLeader[] = [];
   /** The range lies in one shard, but a transaction over several shards is committing in it. */
@@ -64,19 +64,19 @@ export class CutTaker {
     this.#deps = deps;
     this.#range = range;
     this.#form = deps.form;
-    this.#places = deps.places();
+    this.#keyShards = deps.keyShards();
     this.#startMs = deps.clock.monotonicMs();
   }
 
   /** Throws what `taken` would reject with. */
   take(): Cut {
-    const { places, leaderOf, pick, clock } = this.#deps;
+    const { keyShards, leaderOf, pick, clock } = this.#deps;
     const range = this.#range;
     this.#attempts++;
     this.#attemptMs = clock.monotonicMs();
-    this.#places = places();
-    const only = range === null || this.#needsAll ? null : this.#places.shardOfRange(range);
-    const shards = only === null ? this.#places.slots.shards : [only];
+    this.#keyShards = keyShards();
+    const only = range === null || this.#needsAll ? null : this.#keyShards.shardOfRange(range);
+    const shards = only === null ? this.#keyShards.slots.shards : [only];
     if (this.#scan !== null && range !== null) {
       this.#leaders = shards.map(leaderOf);
       return new UnchangedRange({ ...this.#scan, range, leaders: this.#leaders });
@@ -100,12 +100,12 @@ export class CutTaker {
       this.#form === 'embedded'
         ? holdShards(services, range !== null)
         : this.#unlessDeposed(services, pauseShards(services, pause, only !== null, clock));
-    return new ShardsCut(held, this.#places, this.#deps.memory);
+    return new ShardsCut(held, this.#keyShards, this.#deps.memory);
   }
 
   /** Resolves when another attempt may succeed. Throws or rejects to end the attempts. */
   recover(error: unknown): Promise<void> {
-    if (isThemisError(error, 'THEMIS_SLOT_MOVED')) return this.#deps.moved(this.#places);
+    if (isThemisError(error, 'THEMIS_SLOT_MOVED')) return this.#deps.moved(this.#keyShards);
     if (this.#scan !== null && !isLeaderLost(error)) return this.#recoverScan(this.#scan, error);
     if (needsEarlierCut(error) && this.#form === 'client') this.#form = 'node';
     else if (isThemisError(error, 'THEMIS_TRANSACTION_CONFLICT')) this.#needsAll = true;

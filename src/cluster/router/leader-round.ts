@@ -1,7 +1,7 @@
 /**
  * Reads a range at one point in time, in one round trip. The client keeps a committed version of
  * each shard from an earlier answer. Each leader reads the range, unless a key of it is locked or
- * was written after that version. So all answers held at the moment when the calls were sent.
+ * was written after that version. So all answers held at the instant when the calls were sent.
  *
  * Each node gets one call, and merges the shards that it leads. A node that leads all of them needs
  * no earlier version: it takes their committed versions within one tick.

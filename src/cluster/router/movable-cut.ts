@@ -35,8 +35,8 @@ export class MovableCut implements Cut {
   base: Cut;
   /** Null before the first move. */
   saved: LaterWrites | null = null;
-  /** The places of the first cut; null before the first move. */
-  #places: readonly ShardCut[] | null = null;
+  /** The versions of the first cut; null before the first move. */
+  #shardCuts: readonly ShardCut[] | null = null;
   readonly #cursors = new Set<MovableCursor>();
   readonly #ended: () => void;
   #users = 1;
@@ -78,8 +78,8 @@ export class MovableCut implements Cut {
     return cursor;
   }
 
-  places(): readonly ShardCut[] | Promise<readonly ShardCut[]> {
-    return this.#places ?? this.base.places();
+  shardCuts(): readonly ShardCut[] | Promise<readonly ShardCut[]> {
+    return this.#shardCuts ?? this.base.shardCuts();
   }
 
   release(): void {
@@ -110,13 +110,13 @@ export class MovableCut implements Cut {
     });
   }
 
-  /** Takes over `next`, unless it throws. `places` are those of `base`. */
-  moveTo(next: Cut, saved: LaterWrites, places: readonly ShardCut[]): void {
+  /** Takes over `next`, unless it throws. `shardCuts` are those of `base`. */
+  moveTo(next: Cut, saved: LaterWrites, shardCuts: readonly ShardCut[]): void {
     this.checkOpen();
     this.base.release();
     this.base = next;
     this.saved = saved;
-    this.#places ??= places;
+    this.#shardCuts ??= shardCuts;
     for (const cursor of this.#cursors) cursor.detach();
   }
 }

@@ -1,5 +1,5 @@
 /**
- * One moment of shards in several processes. A version is an index in the shard's own log, so two
+ * A cut of shards in several processes. A version is an index in the shard's own log, so two
  * of them cannot be compared. Instead, all shards pause at the same time:
  *
  *   1  each holds its newest proposed version. It keeps committing, but acknowledges no later write
@@ -10,7 +10,7 @@
  * version has a write that was called after it. Likewise no version has a transaction's writes
  * unless home's has the commit; then all others have at least its record.
  *
- * Reads are sent with 2, so a moment costs two round trips between nodes, and another one with 3.
+ * Reads are sent with 2, so a cut costs two round trips between nodes, and another one with 3.
  */
 
 import { committedWrites, recordKeys } from '../../protocols/transaction/index.js';

@@ -96,10 +96,10 @@ export class RetriedCut implements Cut {
     };
   }
 
-  places(): readonly ShardCut[] | Promise<readonly ShardCut[]> {
+  shardCuts(): readonly ShardCut[] | Promise<readonly ShardCut[]> {
     const state = this.#state;
-    if (state.kind === 'taken') return state.cut.places();
-    return this.#use(() => this.#read(async (cut) => cut.places()));
+    if (state.kind === 'taken') return state.cut.shardCuts();
+    return this.#use(() => this.#read(async (cut) => cut.shardCuts()));
   }
 
   async mustMove(): Promise<boolean> {

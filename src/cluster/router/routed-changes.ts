@@ -51,7 +51,7 @@ export class RoutedChanges implements WatchedLogs {
   }
 
   shardsOf(range: KeyRange): readonly number[] {
-    return this.#deps.places().shardsOf(range);
+    return this.#deps.keyShards().shardsOf(range);
   }
 
   /**
@@ -115,7 +115,7 @@ export class RoutedChanges implements WatchedLogs {
       get version() {
         return feed.version;
       },
-      read: (place, range) => ask(() => this.#read(shard, feed, place, range)),
+      read: (position, range) => ask(() => this.#read(shard, feed, position, range)),
       areGone: (keys) => ask(() => feed.areGone(keys)),
       follow: () => {
         const follower = feed.follow();
@@ -141,15 +141,15 @@ export class RoutedChanges implements WatchedLogs {
 
   #startAt(snapshot: number, shown: WatchStart['shown']): StartVersions {
     const { cuts, followed } = this.#deps;
-    const versionsOf = (places: readonly ShardCut[]): Versions => {
-      for (const { laterKeys, laterEntries } of places) {
+    const versionsOf = (shardCuts: readonly ShardCut[]): Versions => {
+      for (const { laterKeys, laterEntries } of shardCuts) {
         for (const [at, key] of laterKeys.entries()) shown(key, laterEntries?.[at] ?? undefined);
       }
-      return new Map(places.map(({ shard, version }) => [shard, version]));
+      return new Map(shardCuts.map(({ shard, version }) => [shard, version]));
     };
-    const places = cuts.of(snapshot).places();
-    if (!(places instanceof Promise)) return versionsOf(places);
-    return places.then(async (all) => {
+    const shardCuts = cuts.of(snapshot).shardCuts();
+    if (!(shardCuts instanceof Promise)) return versionsOf(shardCuts);
+    return shardCuts.then(async (all) => {
       // The node that took the snapshot may know of a split that this router does not.
       while (all.length > followed.current.shards.length) await followed.follow(followed.current);
       return versionsOf(all);
@@ -160,17 +160,19 @@ export class RoutedChanges implements WatchedLogs {
   async #read(
     shard: number,
     feed: ChangeFeed,
-    place: FeedPosition,
+    position: FeedPosition,
     range: KeyRange,
   ): Promise<ChangePage> {
     try {
-      return await feed.read(place, range);
+      return await feed.read(position, range);
     } catch (error) {
       if (!isThemisError(error, 'THEMIS_REVISION_COMPACTED')) throw error;
       for (const service of this.#leaderOf(shard).services) {
         // If no replica answers, the caller gets the leader's error.
-        const page = await service.history(place.after, range).catch(harmless('the next is asked'));
-        if (page && page.upTo > place.after) return page;
+        const page = await service
+          .history(position.after, range)
+          .catch(harmless('the next is asked'));
+        if (page && page.upTo > position.after) return page;
       }
       throw error;
     }

@@ -75,8 +75,8 @@ function throwUnfinished(error: unknown): never {
   throw new ThemisError('THEMIS_OUTCOME_UNKNOWN', message, error);
 }
 
-async function markAll({ places, routeTo }: RoutedShards): Promise<Marks> {
-  const routes = places().slots.shards.map(routeTo);
+async function markAll({ keyShards, routeTo }: RoutedShards): Promise<Marks> {
+  const routes = keyShards().slots.shards.map(routeTo);
   const marked = routes.map(async ({ leader, writer }) => {
     await writer.whenEnded();
     // Nodes of earlier releases mark without waiting for decided commits; `confirm` waits.

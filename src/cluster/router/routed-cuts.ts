@@ -42,8 +42,8 @@ export class RoutedCuts {
 
   /** See NodeCoordinator. */
   take(range: KeyRange | null): Cut {
-    const { form, places } = this.#deps;
-    const isOneShard = range !== null && places().shardOfRange(range) !== null;
+    const { form, keyShards } = this.#deps;
+    const isOneShard = range !== null && keyShards().shardOfRange(range) !== null;
     return form === 'node' && !isOneShard ? this.#shared() : this.#retried(range, null);
   }
 

@@ -79,9 +79,9 @@ export class RoutedJoins {
 
   #ask(query: JoinQuery) {
     const { gte, lt, reverse, limit, join } = query;
-    const { leaderOf, shardOf, places, scans } = this.#deps;
+    const { leaderOf, shardOf, keyShards, scans } = this.#deps;
     const leaders = this.#shardsOf(query).map(leaderOf);
-    const share = places().shardOfRange(query) === null ? 1 / leaders.length : 1;
+    const share = keyShards().shardOfRange(query) === null ? 1 / leaders.length : 1;
     const condition = query.condition && {
       shard: shardOf(query.condition.key),
       key: query.condition.key,
@@ -108,10 +108,10 @@ export class RoutedJoins {
 
   /** The shards of the range and of the condition. */
   #shardsOf(query: JoinQuery): readonly number[] {
-    const places = this.#deps.places();
-    const only = places.shardOfRange(query);
-    if (only === null) return places.slots.shards;
-    const other = query.condition === undefined ? only : places.shardOf(query.condition.key);
+    const keyShards = this.#deps.keyShards();
+    const only = keyShards.shardOfRange(query);
+    if (only === null) return keyShards.slots.shards;
+    const other = query.condition === undefined ? only : keyShards.shardOf(query.condition.key);
     return other === only ? [only] : [only, other];
   }
 }

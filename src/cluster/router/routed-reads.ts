@@ -60,8 +60,8 @@ export class RoutedReads {
   }
 
   #isInOneShard(keys: readonly Uint8Array[]): boolean {
-    const first = keys[0] === undefined ? 0 : this.#deps.places().shardOf(keys[0]);
-    return keys.length < 2 || keys.every((key) => this.#deps.places().shardOf(key) === first);
+    const first = keys[0] === undefined ? 0 : this.#deps.keyShards().shardOf(keys[0]);
+    return keys.length < 2 || keys.every((key) => this.#deps.keyShards().shardOf(key) === first);
   }
 
   /**
@@ -85,14 +85,14 @@ export class RoutedReads {
   #readAtLeaders(keys: readonly Uint8Array[], keysOnly: boolean): Promise<Values> {
     const { readNear } = this.#deps;
     if (readNear !== null) {
-      return readByShard(keys, this.#deps.places(), (shard, own) => {
+      return readByShard(keys, this.#deps.keyShards(), (shard, own) => {
         return readInParts(own, (part) => readNear(this.#deps.leaderOf(shard), part, keysOnly));
       });
     }
     const [first] = keys;
     if (first === undefined) return Promise.resolve([]);
     if (!this.#isInOneShard(keys)) return readTogether(this.#deps.transactions, keys, keysOnly);
-    const leader = this.#deps.leaderOf(this.#deps.places().shardOf(first));
+    const leader = this.#deps.leaderOf(this.#deps.keyShards().shardOf(first));
     return leader.read((service) => service.getMany(keys, newest, keysOnly));
   }
 

@@ -110,7 +110,7 @@ export class RoutedStore implements DataStore {
   readonly #deps: RoutedStoreDeps;
   readonly #routes = new Map<number, Route>();
   readonly #shards: RoutedShards = {
-    places: () => this.#places,
+    keyShards: () => this.#keyShards,
     shardOf: (key) => this.shardOf(key),
     routeTo: (shard) => this.routeTo(shard),
     leaderOf: (shard) => this.routeTo(shard).leader,
@@ -128,7 +128,7 @@ export class RoutedStore implements DataStore {
   readonly watches: Watches;
   /** Unlike `transactions`, it neither follows a split nor waits for earlier reads. */
   readonly #runner: Transactions;
-  #knownPlaces: KeyShards | null = null;
+  #cachedKeyShards: KeyShards | null = null;
   readonly transactions: Transactions;
   readonly arbitration: RoutedLeases;
   /** A node's service to its clients. */
@@ -277,7 +277,7 @@ export class RoutedStore implements DataStore {
   }
 
   getEach(keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]> {
-    return readByShard(keys, this.#places, (_, own) => this.getMany(own));
+    return readByShard(keys, this.#keyShards, (_, own) => this.getMany(own));
   }
 
   async hasMany(keys: readonly Uint8Array[], snapshot?: number): Promise<boolean[]> {
@@ -520,16 +520,16 @@ export class RoutedStore implements DataStore {
     return this.#followed.current;
   }
 
-  get #places(): KeyShards {
+  get #keyShards(): KeyShards {
     const slots = this.#slots;
-    if (this.#knownPlaces?.slots !== slots) {
-      this.#knownPlaces = new KeyShards(slots, this.#deps.kernel);
+    if (this.#cachedKeyShards?.slots !== slots) {
+      this.#cachedKeyShards = new KeyShards(slots, this.#deps.kernel);
     }
-    return this.#knownPlaces;
+    return this.#cachedKeyShards;
   }
 
   shardOf(key: Uint8Array): number {
-    return this.#places.shardOf(key);
+    return this.#keyShards.shardOf(key);
   }
 }
 

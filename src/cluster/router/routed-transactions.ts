@@ -22,7 +22,7 @@ interface RoutedTransactionsDeps extends RemoteAttemptsDeps, Pick<Runtime, 'time
 }
 
 export function routedTransactions(deps: RoutedTransactionsDeps): Transactions {
-  const { form, timers, hold, conflicted, places, routeTo, shardOf } = deps;
+  const { form, timers, hold, conflicted, keyShards, routeTo, shardOf } = deps;
   const runner = { timers, hold, conflicted };
   if (form !== 'embedded') {
     return new TransactionRunner({ ...runner, attempts: remoteAttempts(deps) });
@@ -35,7 +35,7 @@ export function routedTransactions(deps: RoutedTransactionsDeps): Transactions {
       return opened ?? leader.call(async (service) => service.transactionShard());
     },
     several: {
-      shardsOf: (range) => places().shardsOf(range),
+      shardsOf: (range) => keyShards().shardsOf(range),
       nameAt: (home, { ballot }) => routeTo(home).commits.newName(ballot),
       peerOf: (shard) => routeTo(shard).calls,
       write: (shard, { ballot }, ...write) => routeTo(shard).commits.write(ballot, ...write),
@@ -56,7 +56,7 @@ export function writeBlind(
 /** Attempts of a read of several shards; after them a snapshot is cheaper than a retry. */
 const readAttemptsMax = 2;
 
-/** Reads keys of several shards at one moment, without pausing any of them. */
+/** Reads keys of several shards at one point in time, without pausing any of them. */
 export function readTogether(
   transactions: Transactions,
   keys: readonly Uint8Array[],

@@ -385,9 +385,9 @@ export class SessionWriter {
       if (this.#losses >= limits.fruitlessAttachmentsMax) throw keepsFailing(this.#loss);
       // The work changes the session, so it must not go on at two nodes.
       await this.#leader.callToEnd(async (service) => {
-        const place = await this.#leader.unlessDeposed(service, service.attachSession(client));
-        await this.#keepValues(service, place);
-        this.#resume(service, place);
+        const position = await this.#leader.unlessDeposed(service, service.attachSession(client));
+        await this.#keepValues(service, position);
+        this.#resume(service, position);
       });
     } catch (error) {
       if (isThemisError(error, 'THEMIS_SESSION_GAP')) return;

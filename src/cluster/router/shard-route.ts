@@ -19,7 +19,7 @@ export interface Route {
 
 /** The shards of a router, under the slot map that it uses at the time of each call. */
 export interface RoutedShards {
-  readonly places: () => KeyShards;
+  readonly keyShards: () => KeyShards;
   readonly shardOf: (key: Uint8Array) => number;
   readonly routeTo: (shard: number) => Route;
   readonly leaderOf: (shard: number) => ShardLeader;

@@ -14,36 +14,36 @@ export class ShardsCut implements Cut {
   readonly taken: Promise<void> | null;
   readonly #shards: ReadonlyMap<number, HeldShard>;
   /** Keys that move later are read at their former shard. */
-  readonly #places: KeyShards;
+  readonly #keyShards: KeyShards;
   readonly #memory: ScanMemory;
 
-  constructor({ shards, taken }: HeldShards, places: KeyShards, memory: ScanMemory) {
+  constructor({ shards, taken }: HeldShards, keyShards: KeyShards, memory: ScanMemory) {
     this.#memory = memory;
     this.taken = taken;
     this.#shards = new Map(shards.map((shard) => [shard.service.group, shard]));
-    this.#places = places;
+    this.#keyShards = keyShards;
   }
 
   async getMany(keys: readonly Uint8Array[], keysOnly?: boolean): Promise<(Buffer | undefined)[]> {
-    return readByShard(keys, this.#places, (shard, own) =>
+    return readByShard(keys, this.#keyShards, (shard, own) =>
       this.#held(shard).getMany(own, keysOnly),
     );
   }
 
   getSync(key: Uint8Array): Buffer | undefined {
-    return this.#held(this.#places.shardOf(key)).getSync(key);
+    return this.#held(this.#keyShards.shardOf(key)).getSync(key);
   }
 
   iterate(range: KeyRange): StoreCursor {
-    const only = this.#places.shardOfRange(range);
+    const only = this.#keyShards.shardOfRange(range);
     const shards = only === null ? [...this.#shards.values()] : [this.#held(only)];
     const cursors = shards.map((shard) => shard.iterate(range));
     return new BoundedMerge(cursors, range.reverse === true, this.#memory);
   }
 
-  places(): readonly ShardCut[] | Promise<readonly ShardCut[]> {
+  shardCuts(): readonly ShardCut[] | Promise<readonly ShardCut[]> {
     const shards = [...this.#shards.values()];
-    const placesAt = (versions: readonly number[]): ShardCut[] => {
+    const shardCutsAt = (versions: readonly number[]): ShardCut[] => {
       return shards.map(({ service: { group: shard, node }, later }, at) => {
         const version = versions[at] as number;
         const [laterKeys, laterEntries] = [later?.keys ?? [], later?.entries ?? []];
@@ -51,10 +51,10 @@ export class ShardsCut implements Cut {
       });
     };
     const held = shards.map((shard) => shard.held);
-    if (held.every((version) => typeof version === 'number')) return placesAt(held);
+    if (held.every((version) => typeof version === 'number')) return shardCutsAt(held);
     return Promise.all(held).then(async (versions) => {
       await this.taken;
-      return placesAt(versions);
+      return shardCutsAt(versions);
     });
   }
 
@@ -70,11 +70,11 @@ export class ShardsCut implements Cut {
 /** Reads the keys of each shard with one call, all at once. */
 export async function readByShard(
   keys: readonly Uint8Array[],
-  places: KeyShards,
+  keyShards: KeyShards,
   read: (shard: number, keys: readonly Uint8Array[]) => Promise<(Buffer | undefined)[]>,
 ): Promise<(Buffer | undefined)[]> {
   const values: (Buffer | undefined)[] = new Array(keys.length).fill(undefined);
-  const byShard = groupBy(keys.keys(), (at) => places.shardOf(keys[at] as Uint8Array));
+  const byShard = groupBy(keys.keys(), (at) => keyShards.shardOf(keys[at] as Uint8Array));
   const reads = Array.from(byShard, async ([shard, indexes]) => {
     const wanted = indexes.map((at) => keys[at] as Uint8Array);
     const found = await read(shard, wanted);

@@ -5,7 +5,7 @@ import { limits } from '../../runtime/config/index.js';
 import { runTimers, type Timers, within } from '../../runtime/io/index.js';
 import type { RoutedShards } from './shard-route.js';
 
-type SilentShardsDeps = Pick<RoutedShards, 'places' | 'leaderOf'>;
+type SilentShardsDeps = Pick<RoutedShards, 'keyShards' | 'leaderOf'>;
 
 /**
  * A shard counts as silent after the time of an election, plus this many times its usual latency.
@@ -25,11 +25,11 @@ export class SilentShards {
 
   /** Whether some shard is silent, while a shard that has one of these keys answers. */
   async areElsewhere(keys: KeyRange | readonly Uint8Array[]): Promise<boolean> {
-    const places = this.#deps.places();
-    const { shards } = places.slots;
-    const only = 'length' in keys ? null : places.shardOfRange(keys);
+    const keyShards = this.#deps.keyShards();
+    const { shards } = keyShards.slots;
+    const only = 'length' in keys ? null : keyShards.shardOfRange(keys);
     if (only !== null || shards.length === 1) return false;
-    const own = 'length' in keys ? keys.map((key) => places.shardOf(key)) : shards;
+    const own = 'length' in keys ? keys.map((key) => keyShards.shardOf(key)) : shards;
     this.#round ??= this.#silentOf(shards).finally(() => {
       this.#round = null;
     });

@@ -65,7 +65,7 @@ export class UnchangedRange implements Cut {
     this.#cursors.then(close, harmless('a failure has closed the cursors'));
   }
 
-  async places(): Promise<ShardCut[]> {
+  async shardCuts(): Promise<ShardCut[]> {
     await this.taken;
     return this.#answered.flatMap(({ led, answer }) => {
       return led.map(({ service }, at) => {

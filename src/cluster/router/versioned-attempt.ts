@@ -159,7 +159,7 @@ export class VersionedAttempt extends AttemptShell implements RunningAttempt {
 
   iterate(range: KeyRange): StoreCursor {
     this.checkCallback();
-    const shards = this.#shards.places().shardsOf(range);
+    const shards = this.#shards.keyShards().shardsOf(range);
     const readSets = () => shards.map((shard) => must(this.#readSets.get(shard), 'it was opened'));
     let unchecked: KeySpan[] = [];
     const cursor = this.cursorOver(range, {

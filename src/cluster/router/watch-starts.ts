@@ -18,7 +18,7 @@ import type { FollowedSlots, KeyShards } from './followed-slots.js';
 
 export interface WatchStartsDeps {
   readonly timers: Timers;
-  readonly places: () => KeyShards;
+  readonly keyShards: () => KeyShards;
   readonly order: OrderedWrites;
   /** Writes that have waited this many milliseconds for an answer are rejected. */
   readonly leaderWaitMs: number;
@@ -53,10 +53,12 @@ export class WatchStarts {
       fresh.askers.push(isWanted);
       return fresh.versions;
     }
-    const places = this.#deps.places();
+    const keyShards = this.#deps.keyShards();
     const askers = [isWanted];
-    const versions = this.#versionsOf(shard, places.slots, () => askers.some((wants) => wants()));
-    const latch = this.#latch(shard, places);
+    const versions = this.#versionsOf(shard, keyShards.slots, () =>
+      askers.some((wants) => wants()),
+    );
+    const latch = this.#latch(shard, keyShards);
     const release = (): void => {
       this.#open.delete(latch);
       latch.release();
@@ -74,9 +76,9 @@ export class WatchStarts {
   }
 
   /** Covers the keys that the shard has in this map, so also those that a split moves away. */
-  #latch(shard: number, places: KeyShards): Latch {
+  #latch(shard: number, keyShards: KeyShards): Latch {
     const { timers, order, leaderWaitMs } = this.#deps;
-    const isOfShard = (key: Uint8Array): boolean => places.shardOf(key) === shard;
+    const isOfShard = (key: Uint8Array): boolean => keyShards.shardOf(key) === shard;
     return order.latchWatch(isOfShard, (latch) => {
       return new RunDeadline(timers, leaderWaitMs, () => latch.refuseWaiters(unanswered(shard)));
     });

@@ -57,19 +57,19 @@ function readIdentity(greeting: BodyReader): NodeIdentity {
 }
 
 /** Throws THEMIS_CLUSTER_FOREIGN, or THEMIS_UNAVAILABLE for a node that has no cluster yet. */
-export function checkCluster(place: string, found: string, wanted: string): void {
+export function checkCluster(address: string, found: string, wanted: string): void {
   if (found === wanted) return;
-  if (found === '') throw new ThemisError('THEMIS_UNAVAILABLE', `${place} has no cluster yet.`);
+  if (found === '') throw new ThemisError('THEMIS_UNAVAILABLE', `${address} has no cluster yet.`);
   const message =
-    `${place} belongs to cluster ${found}, not to ${wanted}: the cluster was created again, or ` +
+    `${address} belongs to cluster ${found}, not to ${wanted}: the cluster was created again, or ` +
     'the address leads elsewhere from here. Check the address, and connect again.';
   throw new ThemisError('THEMIS_CLUSTER_FOREIGN', message);
 }
 
 /** Throws as `checkCluster`, and THEMIS_UNAVAILABLE for another node of the cluster. */
-export function checkIdentity(place: string, found: NodeIdentity, wanted: NodeIdentity): void {
-  checkCluster(place, found.clusterId, wanted.clusterId);
+export function checkIdentity(address: string, found: NodeIdentity, wanted: NodeIdentity): void {
+  checkCluster(address, found.clusterId, wanted.clusterId);
   if (found.node === wanted.node) return;
-  const message = `${place} leads to node ${found.node}, not to node ${wanted.node}.`;
+  const message = `${address} leads to node ${found.node}, not to node ${wanted.node}.`;
   throw new ThemisError('THEMIS_UNAVAILABLE', message);
 }

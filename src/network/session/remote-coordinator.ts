@@ -48,7 +48,7 @@ function remoteCut(caller: Caller, answered: Answered, range: KeyRange | null): 
       const cursor = new RemoteCursor(caller, number, opened);
       return readThrough(cursor, (step) => answered(step));
     },
-    places: () => answered(() => caller.call(methods.cutPlaces, cut)),
+    shardCuts: () => answered(() => caller.call(methods.cutPlaces, cut)),
     // Not through `answered`, which would replace a lost connection.
     mustMove: async () => caller.call(methods.mustMove, cut),
     release,

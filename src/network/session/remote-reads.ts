@@ -73,7 +73,7 @@ export class RemoteReads {
     const source = { caller, group, range };
     const feed: ChangeFeed = {
       version: await caller.call(methods.version, group, range),
-      read: async (place, wanted) => caller.call(methods.changes, group, wanted, place),
+      read: async (position, wanted) => caller.call(methods.changes, group, wanted, position),
       areGone: async (keys) => caller.call(methods.areGone, group, range, keys),
       follow: () => orPolling(remoteFollower(source), source, feed),
     };

@@ -47,13 +47,15 @@ export function coordinatorHandlers(
         calls.addCursor(cursor, cut.iterate(range), range, calls.holder('iterator', served.pin));
       });
     },
-    cutPlaces: (number) => cutAt(number).use(async (cut) => cut.places()),
+    cutPlaces: (number) => cutAt(number).use(async (cut) => cut.shardCuts()),
     mustMove: async (number) => {
       const cursor = calls.resources.find(number, ServedCursor);
       await cursor?.check();
-      const places =
-        cursor === undefined ? await cutAt(number).use(async (cut) => cut.places()) : [];
-      return drains?.isDraining() === true || places.some(({ node }) => drains?.isDraining(node));
+      const shardCuts =
+        cursor === undefined ? await cutAt(number).use(async (cut) => cut.shardCuts()) : [];
+      return (
+        drains?.isDraining() === true || shardCuts.some(({ node }) => drains?.isDraining(node))
+      );
     },
   });
 }

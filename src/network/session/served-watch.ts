@@ -17,8 +17,8 @@ export function watchHandlers(
 ): Handlers {
   return handlersOf({
     version: async (shard, range) => (await shardOf(shard).changes(range)).version,
-    changes: async (shard, range, place) => {
-      return (await shardOf(shard).changes(range)).read(place, range);
+    changes: async (shard, range, position) => {
+      return (await shardOf(shard).changes(range)).read(position, range);
     },
     areGone: async (shard, range, keys) => (await shardOf(shard).changes(range)).areGone(keys),
     nextChanges: (group, range, number, edit) => {

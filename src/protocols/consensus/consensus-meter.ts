@@ -35,7 +35,7 @@ class Timed {
 export class ConsensusMeter {
   readonly #instruments: PaxosInstruments;
   readonly #blocks = new Timed();
-  readonly #turns = new Timed();
+  readonly #proposalTimes = new Timed();
   #role: GroupRole;
   #roleSinceMs = 0;
   #highest: Ballot = 0;
@@ -96,7 +96,7 @@ export class ConsensusMeter {
   #propose(count: number, lastIndex: number, nowMs: number): void {
     if (this.#counted === this.#proposed) this.#counted = lastIndex - count;
     this.#proposed = lastIndex;
-    this.#turns.begin(lastIndex, nowMs);
+    this.#proposalTimes.begin(lastIndex, nowMs);
   }
 
   #effect(effect: GroupEffect, nowMs: number): void {
@@ -128,7 +128,7 @@ export class ConsensusMeter {
       return;
     }
     for (const ms of this.#blocks.take(index, nowMs)) acceptSeconds.observe(ms / 1000);
-    for (const ms of this.#turns.take(index, nowMs)) proposalSeconds.observe(ms / 1000);
+    for (const ms of this.#proposalTimes.take(index, nowMs)) proposalSeconds.observe(ms / 1000);
     const counted = Math.min(index, this.#proposed);
     if (counted <= this.#counted) return;
     proposals.success.add(counted - this.#counted);
@@ -139,7 +139,7 @@ export class ConsensusMeter {
     const lost = this.#proposed - Math.max(fromIndex - 1, this.#counted);
     if (lost > 0) this.#instruments.proposals.failure.add(lost);
     this.#counted = this.#proposed;
-    this.#turns.clear();
+    this.#proposalTimes.clear();
   }
 
   #become(role: GroupRole, nowMs: number): void {

@@ -1,9 +1,9 @@
 /**
  * One run of a transaction's callback. It reads the newest committed values, tracks its reads and
- * buffers its writes. All reads are of one moment: a later write to a key or range that was read
+ * buffers its writes. All reads are of one instant: a later write to a key or range that was read
  * ends the attempt.
  *
- * Within an attempt a read either gives the value of that moment, or throws
+ * Within an attempt a read either gives the value of that instant, or throws
  * THEMIS_TRANSACTION_CONFLICT: the callback never sees two versions.
  */
 
@@ -103,10 +103,10 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
     const values = names.map((name) => this.writes.get(name));
     const missing = [...keys.keys()].filter((at) => values[at] === undefined);
     const byShard = groupBy(missing, (at) => this.#shards.shardOf(keys[at] as Uint8Array));
-    const reads = Array.from(byShard, async ([shard, places]) => {
-      const wanted = places.map((at) => names[at] as string);
+    const reads = Array.from(byShard, async ([shard, indexes]) => {
+      const wanted = indexes.map((at) => names[at] as string);
       const stored = await this.#stored(shard, wanted, keysOnly);
-      for (const [i, at] of places.entries()) values[at] = stored[i];
+      for (const [i, at] of indexes.entries()) values[at] = stored[i];
     });
     await Promise.all(reads);
     return values.map((value) => value ?? undefined);
@@ -290,7 +290,7 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
     return this.#deps.protocol.isolation === 'serializable';
   }
 
-  /** Confirms that the reads of these shards are committed and of one moment. */
+  /** Confirms that the reads of these shards are committed and of one instant. */
   async #confirm(begun: readonly ShardReads[]): Promise<void> {
     // Under snapshot isolation, each read was already checked for that.
     if (this.#isSerializable && begun.length > 1) this.#checkTogether(begun);
@@ -379,7 +379,7 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
 
   #beginAt(number: number, shard: TransactionShard): ShardReads {
     this.checkOpen();
-    // Keeps the reads of all shards consistent with this moment.
+    // Keeps the reads of all shards consistent with this instant.
     if (this.#begun.length > 0) this.#checkTogether(this.#begun);
     if (this.isOpen) {
       // This shard may have deleted values that expired together with one that was read.

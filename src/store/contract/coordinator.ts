@@ -37,7 +37,7 @@ export interface Cut {
   /** Only within a process. */
   getSync(key: Uint8Array): Buffer | undefined;
   iterate(range: KeyRange): StoreCursor;
-  places(): readonly ShardCut[] | Promise<readonly ShardCut[]>;
+  shardCuts(): readonly ShardCut[] | Promise<readonly ShardCut[]>;
   /**
    * Behind a connection: whether a node that holds a part of the cut is draining. Rejects if the
    * cut can no longer be read, and with THEMIS_CALL_UNKNOWN before 0.2.0.

@@ -12,7 +12,7 @@ const lostMs = limits.leaderWaitMs;
 /** Two shards that answer after these times; a key is the number of its shard. */
 async function areElsewhere(answersMs: number[], key: number, usualMs = 0): Promise<boolean> {
   const time = new VirtualTime();
-  const places: Partial<KeyShards> = {
+  const keyShards: Partial<KeyShards> = {
     slots: { shards: [0, 1] } as Pick<KeyShards['slots'], 'shards'> as KeyShards['slots'],
     shardOf: ([shard = 0]) => shard,
   };
@@ -21,7 +21,10 @@ async function areElsewhere(answersMs: number[], key: number, usualMs = 0): Prom
     const leader: Partial<ShardLeader> = { usualMs, read };
     return leader as ShardLeader;
   };
-  const silent = new SilentShards({ places: () => places as KeyShards, leaderOf }, time.timers);
+  const silent = new SilentShards(
+    { keyShards: () => keyShards as KeyShards, leaderOf },
+    time.timers,
+  );
   return time.until(silent.areElsewhere([Uint8Array.of(key)]));
 }
 

@@ -228,7 +228,7 @@ function coordinator(recorder: Recorder): never {
     taken: Promise.resolve(),
     getMany: valuesOf,
     iterate: () => cursor(recorder),
-    places: () => [{ shard: 1, version: 300, laterKeys: [b('a')] }],
+    shardCuts: () => [{ shard: 1, version: 300, laterKeys: [b('a')] }],
     release: ignores,
   };
   return recorder.stub('coordinator', {

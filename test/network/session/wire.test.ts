@@ -197,7 +197,7 @@ const commitSteps: Steps = {
   cut: async () => {
     const [cut, ofRange] = [coordinator.cut(null), coordinator.cut(range)];
     await Promise.all([cut.taken, ofRange.taken]);
-    const read = [await cut.getMany(keys), await scan(cut.iterate(range)), await cut.places()];
+    const read = [await cut.getMany(keys), await scan(cut.iterate(range)), await cut.shardCuts()];
     cut.release();
     ofRange.release();
     return read;

@@ -186,9 +186,9 @@ test('nobody guesses while the shard that decides has no leader', async () => {
 
 test('under three-phase commit a majority ends it', async () => {
   const shards = new Shards(3);
-  for (const [place, shard] of shards.participants.entries()) {
+  for (const [rank, shard] of shards.participants.entries()) {
     shard.lock('a', { keys, operations });
-    await shard.ask('a', { kind: 'prepare', position: { shards: [0, 1, 2], place } });
+    await shard.ask('a', { kind: 'prepare', position: { shards: [0, 1, 2], rank } });
   }
   await shards.participants[2]?.ask('a', { kind: 'attempt', number: 1, verdict: 'commit' });
   const status = { id: 'a', protocol: 'three-phase', state: 'preparing', home: 0 };
@@ -329,9 +329,9 @@ test('many that were left under three-phase commit take few writes, too', async 
   for (let i = 0; i < count; i++) {
     const own = { writes: [`${i}`], reads: { keys: [], spans: [] } };
     const put = [{ type: 'put', key: Buffer.from(`${i}`), value: Buffer.from('v') }] as const;
-    for (const [place, shard] of shards.participants.entries()) {
+    for (const [rank, shard] of shards.participants.entries()) {
       shard.lock(`t${i}`, { keys: own, operations: put });
-      await shard.ask(`t${i}`, { kind: 'prepare', position: { shards: [0, 1, 2], place } });
+      await shard.ask(`t${i}`, { kind: 'prepare', position: { shards: [0, 1, 2], rank } });
       if (i % 2 === 1) continue;
       await shard.ask(`t${i}`, { kind: 'attempt', number: 1, verdict: 'commit' });
     }

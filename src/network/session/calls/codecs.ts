@@ -354,10 +354,10 @@ export const rangesAnswer = withFirstPage(
 );
 
 export const pausedAt = fields({ version: varint, hasTransactions: flag });
-export const sessionPlace = fields({ client: varint, newest: varint });
+export const sessionPosition = fields({ client: varint, newest: varint });
 export const slotPage = fields<SlotPage>({ upTo: orNull(bytes), entries });
 
-export const cutPlaces = listOf(
+export const shardCuts = listOf(
   fields<Omit<ShardCut, 'laterEntries' | 'node'>>({
     shard: varint,
     version: varint,
@@ -398,7 +398,7 @@ export const followedChanges = answerOf(
   ({ page }) => page.memory.length + pageHeadBytes,
 );
 
-export const changePlace = fields<FeedPosition>({ after: varint, position: varintOrNull });
+export const feedPosition = fields<FeedPosition>({ after: varint, position: varintOrNull });
 
 export const spanEdit = fields<SpanEdit>({
   removed: listOf(varint),
@@ -424,7 +424,7 @@ export const repairRequest = kindsOf<RepairRequest>(
 );
 
 export const repairStep = oneOf(repairSteps, 'The step of the repair is unknown.');
-export const repairPlace = fields({ after: varint, value: varint, stripes: varint });
+export const repairPosition = fields({ after: varint, value: varint, stripes: varint });
 export const repairFence = fields({ group: varint, ballot: varint });
 
 const fragmentFields = { blob: varint, stripe: varint, number: varint };

@@ -129,8 +129,8 @@ const isWrite = { isWrite: true } as const;
 const since1 = { since: 1 } as const;
 const usesPin = { usesPin: true } as const;
 const pinSince1 = { ...usesPin, ...since1 };
-const atPoint = (place: number): ChosenTraits => ({
-  usesPin: (asked) => (asked[place] as ReadPoint).kind === 'held',
+const atPoint = (index: number): ChosenTraits => ({
+  usesPin: (asked) => (asked[index] as ReadPoint).kind === 'held',
 });
 const changesSince1 = { ...changes, ...since1 };
 const commitsSince2 = { ...commits, since: 2 };
@@ -156,7 +156,7 @@ export const methods = {
 
   // Watches. In a whole store, the range selects the shard.
   version: row(6, read, [shard, range], aNumber),
-  changes: row(7, read, [shard, range, c.changePlace], c.changes),
+  changes: row(7, read, [shard, range, c.feedPosition], c.changes),
   areGone: row(8, read, [shard, range, keys], flags),
   /** Answers after the next commit; feature level 0 has it in place of `nextChanges`. */
   follow: row(9, read, [shard, resource, version, range], done),
@@ -212,7 +212,7 @@ export const methods = {
   ask: row(52, owner, [json<{ name: string; argument: unknown }>()], jsonAnswer<unknown>()),
 
   // Writes to a shard: see ShardService.
-  attachSession: row(30, write, [shard, varintOrNull], answerOf(c.sessionPlace), changes),
+  attachSession: row(30, write, [shard, varintOrNull], answerOf(c.sessionPosition), changes),
   /** | shard | client | sequence | after | operations | */
   writeInSession: byHand(31, write, { ...writes, load: 'write' }),
   writeValuesInSession: row(
@@ -242,7 +242,7 @@ export const methods = {
   openCut: row(126, read, [resource, orNull(range)], done, since1),
   readCut: row(127, read, [resource, keys, keysOnly], c.values, pinSince1),
   cursorInCut: row(128, read, [resource, resource, range], done, pinSince1),
-  cutPlaces: row(129, read, [resource], answerOf(c.cutPlaces), pinSince1),
+  cutPlaces: row(129, read, [resource], answerOf(c.shardCuts), pinSince1),
   /** See Cut. The resource is a cut or a cursor. */
   mustMove: row(135, read, [resource], c.yesOrNo, { ...usesPin, since: 2 }),
 
@@ -289,7 +289,7 @@ export const methods = {
   repairValues: row(
     69,
     write,
-    [shard, c.repairStep, c.repairPlace],
+    [shard, c.repairStep, c.repairPosition],
     jsonAnswer<RepairStepReport>(),
   ),
 

@@ -70,7 +70,7 @@ class PollingFollower implements ChangeFollower {
   readonly #spans = new SpanIndex<null>();
   readonly #removals = new Map<number, () => void>();
   /** Null before the first page. */
-  #place: FeedPosition | null = null;
+  #position: FeedPosition | null = null;
   /** The resource of the pending `follow`; closing it ends that call. */
   #waiting: number | null = null;
 
@@ -86,19 +86,19 @@ class PollingFollower implements ChangeFollower {
       this.#removals.delete(number);
     }
     for (const { number, span } of added) this.#removals.set(number, this.#spans.add(span, null));
-    const place = this.#place;
-    if (place === null) return this.#skipTo(this.#feed.version);
+    const position = this.#position;
+    if (position === null) return this.#skipTo(this.#feed.version);
     this.#waiting = caller.newResource();
     try {
-      await caller.call(methods.follow, group, this.#waiting, place.after, range);
+      await caller.call(methods.follow, group, this.#waiting, position.after, range);
     } finally {
       this.#waiting = null;
     }
     const { hull } = this.#spans;
     try {
-      const page = await this.#feed.read(place, hull === null ? range : rangeOf(hull));
-      this.#place = { after: page.upTo, position: page.position };
-      return { after: place.after, page };
+      const page = await this.#feed.read(position, hull === null ? range : rangeOf(hull));
+      this.#position = { after: page.upTo, position: page.position };
+      return { after: position.after, page };
     } catch (error) {
       if (!isThemisError(error, 'THEMIS_REVISION_COMPACTED')) throw error;
       return this.#skipTo(await caller.call(methods.version, group, range));
@@ -114,7 +114,7 @@ class PollingFollower implements ChangeFollower {
   }
 
   #skipTo(after: number): FollowedPage {
-    this.#place = { after, position: null };
+    this.#position = { after, position: null };
     return { after, page: new ChangePageBuilder({}, after).build(null) };
   }
 }

@@ -11,8 +11,8 @@
  *   written    | 4 | home |                                             replaces `staged`
  *
  *   three-phase
- *   enlisted   | 5 | place | shards | keys read | ranges read | operations |
- *   finished   | 6 | place | shards |                                   replaces `enlisted`
+ *   enlisted   | 5 | rank | shards | keys read | ranges read | operations |
+ *   finished   | 6 | rank | shards |                                   replaces `enlisted`
  *   vote       | 7 | elected | number of the attempt, 0 for none | its verdict, 1 to commit |
  *
  * A vote has a record of its own, so that the operations are not written again. Numbers are

@@ -30,10 +30,10 @@ export interface Vote {
   readonly attempt: { readonly number: number; readonly verdict: CommitVerdict } | null;
 }
 
-/** The shards that a transaction writes, and this shard's index among them. */
+/** The shards that a transaction writes, and this shard's index among them: its rank. */
 export interface ParticipantPosition {
   readonly shards: readonly number[];
-  readonly place: number;
+  readonly rank: number;
 }
 
 export type VotingState =

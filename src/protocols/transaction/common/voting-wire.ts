@@ -15,7 +15,7 @@ const verdict: Codec<CommitVerdict> = {
 };
 
 export const position: Codec<ParticipantPosition> = fields({
-  place: varint,
+  rank: varint,
   shards: listOf(varint),
 });
 

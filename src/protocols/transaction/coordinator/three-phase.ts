@@ -68,8 +68,8 @@ async function prepare({ name, home, others }: CrossShardCommit, { shards }: Vot
     const locked = shard.lock(name);
     if (locked !== null) await locked;
   }
-  const prepared = [home, ...others].map((shard, place) => {
-    return shard.ask(name, { kind: 'prepare', position: { shards, place } });
+  const prepared = [home, ...others].map((shard, rank) => {
+    return shard.ask(name, { kind: 'prepare', position: { shards, rank } });
   });
   const answers = await allEnded(prepared);
   if (answers.some(({ kind }) => kind !== 'done')) throw abortedByShards();

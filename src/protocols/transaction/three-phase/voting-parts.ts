@@ -159,7 +159,7 @@ export class VotingParts {
     const part = this.#add(transaction, position, state, operations, lock);
     part.isOrphan = true;
     // Scans wait for orphans, so an applied part is due at once: it needs no election.
-    part.sweepsLeft = isPrepared ? sweepsRestored + position.place : -1;
+    part.sweepsLeft = isPrepared ? sweepsRestored + position.rank : -1;
   }
 
   /** Called when this replica starts serving as leader. */
@@ -220,7 +220,7 @@ export class VotingParts {
         number,
         protocol: 'three-phase',
         state: state.kind === 'written' ? 'committed' : 'preparing',
-        home: position.place === 0 ? null : (position.shards[0] ?? null),
+        home: position.rank === 0 ? null : (position.shards[0] ?? null),
         others: position.shards,
         ageMs: Math.floor(nowMs() - sinceMs),
         waiting: lock === null ? 0 : locks.waitingFor(lock),
@@ -242,7 +242,7 @@ export class VotingParts {
       const verdict = await this.#takeOver(transaction, part);
       if (verdict !== null) return verdict === 'commit';
       // Staggers competing shards; the first one retries at once.
-      await pause(this.#deps.timers, part.position.place * electionPauseMs);
+      await pause(this.#deps.timers, part.position.rank * electionPauseMs);
     }
     return tooFewAnswer();
   }
@@ -329,7 +329,7 @@ export class VotingParts {
     const command = [...(isWritten ? operations : []), record, vote];
     if (!(await this.#write(command, propose, { proposed, delayed }))) return false;
     if (isWritten) locks.ended(lock, endsAt);
-    if (position.place > 0) return true;
+    if (position.rank > 0) return true;
     if (isWritten) meter.voting.committed((nowMs() - part.sinceMs) / 1000);
     else meter.voting.aborted();
     return true;
@@ -368,7 +368,7 @@ export class VotingParts {
       state,
       operations,
       isOrphan: false,
-      sweepsLeft: sweepsMax + position.place + (lock?.graceMs ?? 0) / sweepMs,
+      sweepsLeft: sweepsMax + position.rank + (lock?.graceMs ?? 0) / sweepMs,
       elected: 0,
       sinceMs: this.#deps.nowMs(),
     };
@@ -416,7 +416,7 @@ export class VotingParts {
     if (state.kind !== 'prepared') return null;
     const { vote } = state;
     this.#deps.meter.voting.takenOver(vote.attempt === null ? 'prepare' : 'pre-commit');
-    part.sweepsLeft = sweepsRestored + position.place;
+    part.sweepsLeft = sweepsRestored + position.rank;
     const voters = this.#votersOf(transaction, part);
     const number = Math.max(vote.elected, part.elected) + 1;
     const held = holdAt('commit: recovery');
@@ -435,7 +435,7 @@ export class VotingParts {
   async #forget(transaction: string, part: VotingPart): Promise<void> {
     const { position } = part;
     const voters = this.#votersOf(transaction, part);
-    part.sweepsLeft = part.isOrphan ? sweepsRestored + position.place : sweepsLeaderless;
+    part.sweepsLeft = part.isOrphan ? sweepsRestored + position.rank : sweepsLeaderless;
     const finish = { kind: 'finish', verdict: 'commit' } as const;
     const answers = await answersOf(voters, finish, () => false);
     if (answers.size === position.shards.length)

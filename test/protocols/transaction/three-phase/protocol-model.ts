@@ -131,7 +131,7 @@ export class ProtocolModel {
     const locked = this.#parts.of({ ...lost, state: { kind: 'locked' } });
     const first: World = {
       parts: Array.from({ length: this.#limits.shards }, () => locked),
-      sent: this.#bitOf('coordinator', { kind: 'prepare', position: { shards: [], place: 0 } }),
+      sent: this.#bitOf('coordinator', { kind: 'prepare', position: { shards: [], rank: 0 } }),
       known: 0n,
     };
     const seen = new Set([nameOf(first)]);

@@ -5,7 +5,7 @@ import type { CommitVerdict } from '../../../../src/protocols/transaction/common
 import { VotedCommits } from '../../../../src/protocols/transaction/three-phase/voted-commits.js';
 import { codeOf } from '../../../../src/runtime/base/index.js';
 
-const position = { place: 0, shards: [1, 2, 3] };
+const position = { rank: 0, shards: [1, 2, 3] };
 
 /** Votes of shards that have prepared; null for none. */
 function committedBy(...votes: readonly (readonly [number, CommitVerdict] | null)[]): string[] {
