@@ -173,7 +173,8 @@ export class ClusterNode {
 
   /** The service through which routers call a shard; undefined if the node lacks the shard. */
   serviceOf(shard: number): ShardService | undefined {
-    const [host, generation] = [this.#hosts[groupOf(shard)], generationOf(shard)];
+    const host = this.#hosts[groupOf(shard)];
+    const generation = generationOf(shard);
     if (host === undefined || generation > generationsMax) return undefined;
     const service = this.#services.get(shard);
     if (service !== undefined) return service;

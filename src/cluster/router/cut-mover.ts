@@ -146,7 +146,8 @@ export class CutMover {
       // The draining node has not handed over all its shards yet.
       if (await next.mustMove?.()) throw cutUnavailable();
       const names = await this.#writtenKeys(cut, before, after, spend);
-      const [entries, copies] = [new Map(cut.saved?.byName), new Map(reader.copies)];
+      const entries = new Map(cut.saved?.byName);
+      const copies = new Map(reader.copies);
       await cut.readEach(names, async (name, entry) => {
         entries.set(name, entry === undefined ? null : await this.#keep(entry, copies, spend));
       });

@@ -103,7 +103,8 @@ export class MovableCut implements Cut {
     const length = Math.ceil(sorted.length / lanes);
     await inLanes(lanes, lanes, async (lane) => {
       const run = sorted.slice(lane * length, (lane + 1) * length);
-      const [first, last] = [run[0], run.at(-1)];
+      const first = run[0];
+      const last = run.at(-1);
       if (first === undefined || last === undefined) return;
       const cursor = this.iterate(asInternal({ gte: keyOf(first), lte: keyOf(last) }));
       await cursor.readEach(run, false, save).finally(() => cursor.close());

@@ -90,7 +90,8 @@ export class RoutedRepair {
     { kind: step, shard }: Exclude<RepairRequest, { kind: 'key' }>,
     leaderless: Leaderless,
   ): Promise<JobProgress> {
-    let [documentsTotal, bytes] = [0, 0];
+    let documentsTotal = 0;
+    let bytes = 0;
     const onStep: StepListener = (counted) => {
       documentsTotal += counted.values;
       bytes += counted.bytes;

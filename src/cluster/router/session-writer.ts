@@ -508,7 +508,8 @@ class KeptOperations {
       this.#piece = new Uint8Array(Math.max(bytes, pieceBytes));
       this.#used = 0;
     }
-    const [piece, offset] = [this.#piece, this.#used];
+    const piece = this.#piece;
+    const offset = this.#used;
     const end = writeCommand(piece, offset, operations);
     assert(end === offset + bytes, 'a command fills exactly its room');
     this.#used += bytes;

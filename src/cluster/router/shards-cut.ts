@@ -46,7 +46,8 @@ export class ShardsCut implements Cut {
     const shardCutsAt = (versions: readonly number[]): ShardCut[] => {
       return shards.map(({ service: { group: shard, node }, later }, at) => {
         const version = versions[at] as number;
-        const [laterKeys, laterEntries] = [later?.keys ?? [], later?.entries ?? []];
+        const laterKeys = later?.keys ?? [];
+        const laterEntries = later?.entries ?? [];
         return { shard, version, laterKeys, laterEntries, node };
       });
     };

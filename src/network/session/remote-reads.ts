@@ -69,7 +69,8 @@ export class RemoteReads {
   }
 
   async changes(range: KeyRange): Promise<ChangeFeed> {
-    const [caller, group] = [this.caller, this.#group];
+    const caller = this.caller;
+    const group = this.#group;
     const source = { caller, group, range };
     const feed: ChangeFeed = {
       version: await caller.call(methods.version, group, range),

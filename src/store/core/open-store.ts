@@ -284,7 +284,8 @@ function createReplicatedLog(opening: StoreOpening, { log, report, lastIndex }: 
 
 function stateServeOf({ shared }: StoreOpening, recovered: Recovered): StateServe {
   const { setting, report, prepared, lastIndex } = recovered;
-  const [{ directory }, { segmentBytes, tail, replayFrom }] = [setting, report];
+  const { directory } = setting;
+  const { segmentBytes, tail, replayFrom } = report;
   const state = { statePath: stateDirectory(directory), meta: prepared.meta };
   const log = { stream: commandStream, lastIndex, directory, segmentBytes, tail, replayFrom };
   return { kind: 'store', ...state, ...log, metrics: shared.metrics.layout('themis_state_') };

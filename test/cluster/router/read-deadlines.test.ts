@@ -9,7 +9,8 @@ import { limits } from '../../../src/runtime/config/index.js';
 import { OrderedWrites } from '../../../src/store/writes/index.js';
 import { ManualClock, memoryTimers } from '../../doubles/index.js';
 
-const [a, b] = [Buffer.from('a'), Buffer.from('b')];
+const a = Buffer.from('a');
+const b = Buffer.from('b');
 
 function setUp() {
   const clock = new ManualClock();
@@ -51,7 +52,8 @@ function setUp() {
 
 test('a write waits for the earlier reads of its key only', async () => {
   const { held, read, write } = setUp();
-  const [first, second] = [read([a]), read([a])];
+  const first = read([a]);
+  const second = read([a]);
   write([b]);
   write({ gt: a });
   assert.is(await held(), 0);
@@ -77,7 +79,8 @@ test('a transaction waits for earlier reads of the keys that it writes', async (
   };
   const earlier = begin('earlier', a);
   const answer = read([a]);
-  const [same, other] = [begin('same key', a), begin('other key', b)];
+  const same = begin('same key', a);
+  const other = begin('other key', b);
   write([a]);
   const commits = [same(), other(), earlier()];
   assert.equal(committed, ['other key', 'earlier']);
@@ -87,7 +90,9 @@ test('a transaction waits for earlier reads of the keys that it writes', async (
 
 test('writes overtake a read that takes too long; one of several shards fails then', async () => {
   const { clock, held, read, write } = setUp();
-  const [one, several, unwritten] = [read([a]), read([a, b]), read([b, b])];
+  const one = read([a]);
+  const several = read([a, b]);
+  const unwritten = read([b, b]);
   write([a]);
   clock.advance(limits.readOrderMs);
   assert.is(await held(), 0);

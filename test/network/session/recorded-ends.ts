@@ -74,7 +74,8 @@ export class Recorder {
   /** The calling end of a connection whose other end goes to `serve`. */
   connect(serve: (port: FramePort) => void): FramePort {
     const [near, far] = memoryFramePorts({ defer: setImmediate });
-    const [call, answer] = [near.send.bind(near), far.send.bind(far)];
+    const call = near.send.bind(near);
+    const answer = far.send.bind(far);
     const refused = new RefusedCalls((body) => {
       return this.lacked.has(body.u8()) ? new ThemisError('THEMIS_CALL_UNKNOWN', 'No.') : null;
     });
@@ -95,7 +96,8 @@ export class Recorder {
   #record(frame: Buffer): void {
     for (let at = 0, end = 0; at < frame.length; at = end) {
       end = at + headBytes + frame.readUInt32LE(at);
-      const [kind, number] = [frame[at + 4], frame.readUInt32LE(at + 5)];
+      const kind = frame[at + 4];
+      const number = frame.readUInt32LE(at + 5);
       const body = frame.subarray(at + headBytes, end);
       if (kind === kinds.call) {
         this.methods.add(body.readUInt8(0));

@@ -195,7 +195,8 @@ const commitSteps: Steps = {
   },
   outcome: () => Promise.all([coordinator.outcomeOf('a'), coordinator.outcomeOf('b')]),
   cut: async () => {
-    const [cut, ofRange] = [coordinator.cut(null), coordinator.cut(range)];
+    const cut = coordinator.cut(null);
+    const ofRange = coordinator.cut(range);
     await Promise.all([cut.taken, ofRange.taken]);
     const read = [await cut.getMany(keys), await scan(cut.iterate(range)), await cut.shardCuts()];
     cut.release();
@@ -258,7 +259,8 @@ const storeSteps: Steps = {
   has: () => Promise.all(keys.map((key) => store.has(key))),
   'clear a store': () => Promise.all([store.clear(range, 200), store.clear({}, 1 / 0)]),
   'at a snapshot': async () => {
-    const [snapshot, backup] = [store.acquireSnapshot(), store.acquireForBackup()];
+    const snapshot = store.acquireSnapshot();
+    const backup = store.acquireForBackup();
     const read = [await store.has(b('a'), snapshot), await store.getMany(keys, snapshot)];
     await store.clear(range, 0, snapshot);
     store.releaseSnapshot(snapshot);

@@ -304,7 +304,9 @@ test('a commit replaces a stream, unless it is that of an earlier conditional wr
 
 test('a commit follows earlier writes, but none that waits for a conditional write', async () => {
   const { writer, heard, hold } = played();
-  const [release, decided, other] = [hold('key'), new Deferred(), Buffer.from('other')];
+  const release = hold('key');
+  const decided = new Deferred();
+  const other = Buffer.from('other');
   const calls = [
     writer.order.writeIf({ operations: putOf('if', other) }, () => decided.promise),
     writer.put(key, large),

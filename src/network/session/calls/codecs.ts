@@ -412,7 +412,8 @@ export const byteRange: Codec<ByteRange> = {
     body.varint(end === undefined ? 0 : Math.min(end + 1, Number.MAX_SAFE_INTEGER));
   },
   read: (body) => {
-    const [start, end] = [body.varint(), varintOrNull.read(body)];
+    const start = body.varint();
+    const end = varintOrNull.read(body);
     return end === null ? { start } : { start, end };
   },
 };

@@ -71,7 +71,8 @@ export class CommitWaves {
 
   #inWave<T>(weight: number, step: () => T | Promise<T>): Promise<T> {
     if (this.#weight + weight > limits.commitWaveBytes) {
-      const [timers, ended] = [this.#timers, Promise.allSettled(this.#steps)];
+      const timers = this.#timers;
+      const ended = Promise.allSettled(this.#steps);
       this.#begun = this.#begun
         // A shard without a leader must not keep the others locked.
         .then(() => within(timers, limits.commitWaveMsMax, ended))

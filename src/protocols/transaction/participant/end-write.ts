@@ -98,7 +98,8 @@ export class EndWriter {
   /** Proposes all of these writes as one command, or none of them. */
   async #write(ends: readonly EndWrite[], operations: readonly CommandOperation[]): Promise<void> {
     const { writes, locks, meter, nowMs, nextIndex, term } = this.#deps;
-    const [startMs, startTerm] = [nowMs(), term()];
+    const startMs = nowMs();
+    const startTerm = term();
     let endsAt = 0;
     const delayed = (): void => {
       for (const end of ends) if (this.#isOpen(end)) end.part.isOrphan = true;
