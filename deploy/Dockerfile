@@ -7,6 +7,10 @@ RUN npm install --global --ignore-scripts /tmp/themis.tgz \
   && npm cache clean --force \
   && rm /tmp/themis.tgz \
   && install -d -o 1000 -g 1000 /data
+# Only root can write the package's cache of bytecode. A store's first two runs fill it.
+RUN themis put key value --dir /tmp/store \
+  && themis put key value --dir /tmp/store \
+  && rm -r /tmp/store
 USER 1000:1000
 VOLUME /data
 EXPOSE 7101 9101

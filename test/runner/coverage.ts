@@ -2,7 +2,7 @@
  * The lines of `src` that each part runs, from V8's block coverage and the compiler's source maps.
  *
  * A line counts when one process or thread ran all of it, so `if (bad) throw error;` counts only
- * where it threw. Code that runs from `dist/bundle` has no source map and does not count: the
+ * where it threw. Code that runs from `dist/bundle` does not count: the
  * engine's threads, and processes of the command line. Neither does a process that is killed.
  */
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';

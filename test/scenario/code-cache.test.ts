@@ -12,7 +12,7 @@ function tinyPackage() {
   const root = temporaryFolder();
   const [bundle, cache] = [join(root, 'bundle'), join(root, 'cache')];
   fs.mkdirSync(bundle);
-  fs.copyFileSync(join(packageFolder, 'workers/code-cache.cjs'), join(bundle, 'code-cache.cjs'));
+  fs.copyFileSync(join(packageFolder, 'scripts/code-cache.cjs'), join(bundle, 'code-cache.cjs'));
   const main = `const loaded = require('./code-cache.cjs').load(require.resolve('./word.cjs'));
     process.stdout.write(loaded === require('./word.cjs') ? loaded() : 'loaded twice');`;
   fs.writeFileSync(join(bundle, 'main.cjs'), main);

@@ -4,7 +4,15 @@
  */
 // long: it packs and installs the package
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readdirSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -16,6 +24,7 @@ import * as assert from 'uvu/assert';
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const folder = realpathSync(mkdtempSync(join(tmpdir(), 'themis-package-')));
 const consumer = join(folder, 'consumer');
+const installed = join(consumer, 'node_modules', 'themis-engine');
 
 /** What the command printed; its whole output is in the error when it fails. */
 function run(command: string, args: readonly string[], cwd: string): string {
@@ -49,12 +58,11 @@ test.before(() => {
 test.after(() => rmSync(folder, { recursive: true, force: true }));
 
 test('the package holds its code once, and neither sources, tests nor packages of others', () => {
-  const installed = join(consumer, 'node_modules', 'themis-engine');
   const files = readdirSync(installed, { recursive: true, encoding: 'utf8' });
   const strange = files.filter(
     (file) =>
       /^(?:src|test|dist\/(?!bundle))(?:\/|$)/.test(file) ||
-      /(?:^|\/)(?:node_modules|build|results|binding\.gyp)(?:\/|$)|\.map$/.test(file),
+      /(?:^|\/)(?:node_modules|build|results|binding\.gyp)(?:\/|$)/.test(file),
   );
   assert.equal(strange.slice(0, 10), []);
   assert.ok(files.includes('protos/themis/v1/sharding.proto'));
@@ -99,6 +107,31 @@ test('a node loads grpc-js, and a store with replicas does not', () => {
       await node.stop();
     })();`;
   assert.equal(runScript('node.cjs', text), ['false', 'true 1']);
+});
+
+test('with source maps, a stack leads to the line of the source', () => {
+  const text = `import { openQueue } from 'themis-engine/queue';
+    try { openQueue(null, ''); } catch (error) { console.log(error.stack); }`;
+  const stack = runScript('stack.mjs', text, '--enable-source-maps').join('\n');
+  const [, file, line] = /themis-engine\/(src\/modules\/queue\/\S+\.ts):(\d+)/.exec(stack) ?? [];
+  assert.ok(file, stack);
+  const lines = readFileSync(join(root, file), 'utf8').split('\n');
+  assert.match(lines[Number(line) - 1] ?? '', 'checkName(');
+});
+
+test('the CycloneDX file lists every package in the source maps, and no dependency', () => {
+  const read = (path: string) => JSON.parse(readFileSync(join(installed, path), 'utf8'));
+  const components: { name: string }[] = read('dist/bundle/sbom.cdx.json').components;
+  const listed = components.map(({ name }) => name);
+  const bundled = readdirSync(installed, { recursive: true, encoding: 'utf8' })
+    .filter((file) => file.endsWith('.map'))
+    .flatMap((file): string[] => read(file).sources)
+    .flatMap((source) => /.*node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(source)?.[1] ?? []);
+  assert.ok(bundled.includes('cbor-x'));
+  for (const name of [...bundled, 'preact', 'leveldb', 'snappy'])
+    assert.ok(listed.includes(name), name);
+  for (const name of Object.keys(read('package.json').dependencies))
+    assert.not(listed.includes(name), name);
 });
 
 test('a bundle that took the package in says how to leave it out', async () => {

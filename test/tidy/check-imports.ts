@@ -76,7 +76,7 @@ export function checkInnerOrder(tree: Tree): string[] {
   return problems;
 }
 
-/** A thread entry names the very file that it starts: a thread loads no more than it needs. */
+/** A thread entry and an `import()` name the very file that they need, so that no more is loaded. */
 export function checkThroughIndex(tree: Tree): string[] {
   const problems: string[] = [];
   for (const file of typeScriptBelow(tree, 'src/')) {
@@ -85,7 +85,9 @@ export function checkThroughIndex(tree: Tree): string[] {
       if (target === null || !target.startsWith('src/') || kind === 'url') continue;
       const folder = folderOf(target);
       const index = `src/${folder}/index.ts`;
-      if (folder === own && target === index) {
+      if (kind === 'dynamic') {
+        if (target === index) problems.push(`${file.path}: loads all of ${folder}; name the file`);
+      } else if (folder === own && target === index) {
         problems.push(`${file.path}: imports its own index; import the sibling instead`);
       } else if (folder !== own && target !== index) {
         problems.push(`${file.path}: imports ${specifier}; go through ${index}`);

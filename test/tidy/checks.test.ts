@@ -151,6 +151,16 @@ rejects(
   'src/storage/wal/a.ts: imports its own index; import the sibling instead',
 );
 
+rejects(
+  checkThroughIndex,
+  'an import() of an index',
+  {
+    'src/storage/wal/a.ts':
+      "import('../../runtime/io/index.js');\nimport('../../runtime/io/b.js');",
+  },
+  'src/storage/wal/a.ts: loads all of runtime/io; name the file',
+);
+
 accepts(checkThroughIndex, 'a thread entry that names the file it starts', {
   'workers/log.ts': "import { run } from '../src/storage/wal/loop.js';",
 });

@@ -17,6 +17,7 @@ export type Tree = ReadonlyMap<string, SourceFile>;
 const folders = [
   'src',
   'workers',
+  'scripts',
   'protos',
   'bench',
   'test',

@@ -62,8 +62,8 @@ export async function observeCluster(
   options: Pick<ConnectOptions, 'certificates' | 'insecure'>,
 ) {
   const places = validateConnectOptions(endpoints, options);
-  const { clusterAt } = await import('../../network/rpc/index.js');
-  const { addressesAt } = await import('../../network/discovery/index.js');
+  const { clusterAt } = await import('../../network/rpc/client/cluster-questions.js');
+  const { addressesAt } = await import('../../network/discovery/resolver-of.js');
   const [files, clock, timers] = [nodeBackgroundFiles(), nodeClock(), nodeTimers()];
   const given = await addressesAt(places, files, timers);
   const describe = (client: RpcClient, known?: KnownCluster): Promise<KnownCluster> => {

@@ -24,7 +24,7 @@ export interface ThreadPort {
 }
 
 function send(port: MessagePort, { id, task }: ThreadRequest, outcome: Outcome<unknown>): void {
-  // Has workers/code-cache.cjs save this thread's code: after the answer, the process may exit.
+  // Has scripts/code-cache.cjs save this thread's code: after the answer, the process may exit.
   if (task === 'open' && outcome.kind === 'ok') channel('themis:warm').publish(null);
   port.postMessage({ id, outcome });
 }

@@ -30,7 +30,6 @@ export { damageText } from './damage-verdict.js';
 export { absolute, databaseOptions, pinnedOptions, wholePaths } from './database-options.js';
 export {
   identityIn,
-  needsMigration,
   openFolder,
   prepareFolder,
   requireWritable,

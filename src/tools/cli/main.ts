@@ -51,11 +51,11 @@ const environment: CommandEnvironment = {
   isInteractive: () => isatty(0) && isatty(2),
   env: process.env,
   openStore: async (folder, options) => {
-    (await import('../../network/session/index.js')).declareCommand();
+    (await import('../../network/session/command-callers.js')).declareCommand();
     return (await import('./open-folder.js')).openForCommand(folder, options);
   },
   startNode: async (options) => {
-    const node = await (await import('../../api/server/index.js')).startNode(options);
+    const node = await (await import('../../api/server/start-node.js')).startNode(options);
     // Not earlier: under other flags, V8 rejects the cached code that speeds up the start.
     node.whenReady().then(tuneHeap).catch(harmless('a node also works with the default flags'));
     return node;
@@ -66,11 +66,11 @@ const environment: CommandEnvironment = {
     });
   },
   connectStore: async (endpoints, options) => {
-    const { connectWithin } = await import('../../api/client/index.js');
+    const { connectWithin } = await import('../../api/client/connect.js');
     // A command reports a wrong address at once.
     return connectWithin<string, string>(endpoints, options, 0);
   },
-  attachStore: async (folder) => (await import('../../api/database/index.js')).attach(folder),
+  attachStore: async (folder) => (await import('../../api/database/attach.js')).attach(folder),
   exitOnSignal() {
     for (const name of signals) process.removeAllListeners(name);
   },

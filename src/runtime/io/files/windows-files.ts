@@ -2,7 +2,6 @@
  * Files on Windows, with the behaviour that FileSystem promises. docs/internals/WINDOWS.md has the
  * rules of Windows and their sources.
  */
-import { randomUUID } from 'node:crypto';
 import { dirname } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { codeOf } from '../../base/index.js';
@@ -30,7 +29,8 @@ export function withSlashes(path: string): string {
 
 /** A new name for a file that is being deleted. */
 export function deletedPathIn(folder: string): string {
-  return `${folder}/${deletedPrefix}${randomUUID()}`;
+  // The global loads at its first use; an import would slow the start of every thread.
+  return `${folder}/${deletedPrefix}${crypto.randomUUID()}`;
 }
 
 function hasHeldCode(error: unknown): boolean {

@@ -69,7 +69,7 @@ export function readStore<T>(
 
 /** Loaded on demand, like the engine. */
 async function wouldMigrate(fileSystem: FileSystem, folder: string): Promise<boolean> {
-  return (await import('../../../store/core/index.js')).needsMigration(fileSystem, folder);
+  return (await import('../../../store/core/folder/folder.js')).needsMigration(fileSystem, folder);
 }
 
 /** False for a folder that may not be listed. */

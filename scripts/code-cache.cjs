@@ -35,6 +35,8 @@ let folder = null;
 function isUsable(entry) {
   const { NODE_DISABLE_COMPILE_CACHE: isDisabled, NODE_V8_COVERAGE: isCovered } = process.env;
   if (isDisabled || isCovered || process.versions.bun || process.versions.deno) return false;
+  // Node.js reads the source maps of only those files that it loads itself.
+  if (process.sourceMapsEnabled) return false;
   // Node.js gives no `require.cache` to a module whose source comes from a loader hook.
   if (require.cache === undefined) return false;
   return entry instanceof Module && runInThisContext('Object') === Object;

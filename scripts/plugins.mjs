@@ -1,0 +1,42 @@
+/** The imports that the bundle resolves in its own way. */
+import { resolve } from 'node:path';
+
+const stringWidthShim = resolve('scripts/late-string-width.mjs');
+
+export const lateStringWidth = {
+  name: 'late-string-width',
+  resolveId: {
+    filter: { id: /^string-width$/ },
+    handler: (_, importer) => (importer === stringWidthShim ? null : stringWidthShim),
+  },
+};
+
+const prefix = 'required-package:';
+
+/**
+ * Keeps these packages out of the bundle.
+ *
+ * An `import()` of one of them or of a built-in module leads to a chunk that requires it. A real
+ * `import()` fails under Jest, and excludes its file from the code cache. Rolldown's option
+ * `dynamicImportInCjs` would also convert the imports by which benchmarks load ES modules.
+ */
+export function externalPackages(names) {
+  return {
+    name: 'external-packages',
+    resolveDynamicImport(name) {
+      return names.includes(name) || name.startsWith('node:') ? `${prefix}${name}` : null;
+    },
+    load: {
+      filter: { id: new RegExp(`^${prefix}`) },
+      handler: (id) => ({
+        code: `module.exports = require('${id.slice(prefix.length)}');`,
+        moduleSideEffects: true,
+      }),
+    },
+    // The option `external` would take effect before the hook above.
+    resolveId: {
+      filter: { id: names.map((name) => new RegExp(`^${name}(/|$)`)) },
+      handler: (id) => ({ id, external: true, moduleSideEffects: false }),
+    },
+  };
+}
