@@ -94,7 +94,9 @@ await runCommand(async () => {
   if (done > 0 && suites.length === 0) return null;
 
   extendPath();
-  if (values.install) install(suites.flatMap(({ needs = [], uses = [] }) => [...needs, ...uses]));
+  const wanted = suites.flatMap(({ needs = [], uses = [] }) => [...needs, ...uses]);
+  // Packages of npm need no rights and no further tool.
+  install(wanted.filter(({ from }) => values.install || from === 'npm'));
   const lacking = suites.map(({ needs = [] }) => {
     return needs.flatMap((need) => (isMet(need) ? [] : [describeNeed(need)])).join(', ');
   });

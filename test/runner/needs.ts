@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { repository } from './execute.js';
 
-type Source = 'debian' | 'conda-forge' | 'conda-forge, win-64';
+type Source = 'debian' | 'conda-forge' | 'conda-forge, win-64' | 'npm';
 
 export type Need =
   /** Packages, which are there if the shell command `probe` succeeds. */
@@ -29,7 +29,17 @@ function conda(packages: string, programs: string): Need {
 /** native/windows/wine.mjs runs the Node.js in this folder. */
 const windowsPrefix = 'build/windows/node';
 
+/** The newest long-term release of Node.js; a new one begins each October. */
+const newestMajor = 26;
+const npmPrefix = 'build/npm';
+export const newestNode = join(repository, npmPrefix, 'node_modules', '.bin', 'node');
+
 export const needs = {
+  newestNode: {
+    from: 'npm',
+    packages: `node@${newestMajor}`,
+    probe: `${npmPrefix}/node_modules/.bin/node --version | grep '^v${newestMajor}'`,
+  },
   prometheus: debian('prometheus', 'prometheus promtool'),
   strace: debian('strace'),
   fileSystems: debian('e2fsprogs xfsprogs btrfs-progs', 'mkfs.ext4 mkfs.xfs mkfs.btrfs'),
@@ -97,8 +107,8 @@ export function describeNeed(need: Need): string {
 }
 
 /**
- * For `--install`. Installs Debian's packages as root or by a `sudo` that asks for no password, and
- * those of conda-forge by `micromamba` into `build/conda`. A failure leaves the need unmet.
+ * Installs Debian's packages as root or by a `sudo` that asks for no password, those of conda-forge
+ * by `micromamba` into `build/conda`, and npm's into `build/npm`. A failure leaves the need unmet.
  */
 export function install(wanted: readonly Need[]): void {
   const missing = [...new Set(wanted)].filter((need) => !isMet(need));
@@ -114,6 +124,10 @@ export function install(wanted: readonly Need[]): void {
   if (forge.length > 0) {
     const verb = existsSync(join(condaPrefix, 'conda-meta')) ? 'install' : 'create';
     succeeds(['micromamba', verb, '-y', '-q', '-p', condaPrefix, '-c', 'conda-forge', ...forge]);
+  }
+  const ofNpm = packagesFrom('npm');
+  if (ofNpm.length > 0) {
+    succeeds(['npm', 'install', '--no-audit', '--prefix', join(repository, npmPrefix), ...ofNpm]);
   }
   const forWindows = packagesFrom('conda-forge, win-64');
   if (forWindows.length > 0) {

@@ -9,6 +9,7 @@ import { recordCosts, withCosts } from './costs.js';
 import { noCounts } from './counts.js';
 import { findTestFiles, quickFiles, testRoot } from './discover.js';
 import { repository } from './execute.js';
+import { newestNode } from './needs.js';
 import type { Part, PartResult } from './part.js';
 import { Passes } from './passes.js';
 import { longestFirst, runParts } from './schedule.js';
@@ -53,10 +54,18 @@ test('without a deadline, every part of every suite runs once', async () => {
   assert.is(results.length, all.length);
 });
 
-test('test:all runs every test file once', () => {
-  const words = daily.flatMap(({ parts }) => parts).flatMap(({ command }) => command);
-  const files = findTestFiles(testRoot).map(({ path }) => path);
-  assert.equal(words.filter((word) => word.endsWith('.test.js')).sort(), files.sort());
+test('test:all runs every test file once, and those of npm test also on the newest Node.js', () => {
+  const commands = daily.flatMap(({ parts }) => parts).map(({ command }) => command);
+  const files = findTestFiles(testRoot);
+  const quick = files.filter(({ suite }) => suite === 'quick');
+  for (const [node, expected] of [
+    [process.execPath, files],
+    [newestNode, quick],
+  ] as const) {
+    const words = commands.filter(([program]) => program === node).flat();
+    const paths = expected.map(({ path }) => path);
+    assert.equal(words.filter((word) => word.endsWith('.test.js')).sort(), paths.sort());
+  }
 });
 
 test('on a host that is three times slower, the deadline fails no part', async () => {
@@ -75,10 +84,10 @@ test('npm test takes under 4 minutes by the recorded costs, and no rule is idle'
   assert.equal(idle, []);
 });
 
-test('test:all takes under 75 minutes by the recorded costs', async () => {
+test('test:all takes under 80 minutes by the recorded costs', async () => {
   const parts = withCosts(daily.flatMap((suite) => suite.parts));
   const { now } = await simulate(longestFirst(parts), Number.POSITIVE_INFINITY);
-  assert.ok(now < 75 * 60, `${now} s: shorten tests, or move some to the nightly suites`);
+  assert.ok(now < 80 * 60, `${now} s: shorten tests, or move some to the nightly suites`);
 });
 
 test('a nightly run resumes with the parts that have not passed on this tree', () => {

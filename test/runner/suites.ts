@@ -11,7 +11,7 @@ import { storeScenarios } from '../release/store-scenarios.js';
 import type { Profile } from '../simulation/swarm.js';
 import { withCosts } from './costs.js';
 import { findTestFiles, partsOf, type TestFile, testRoot } from './discover.js';
-import { type Need, needs } from './needs.js';
+import { type Need, needs, newestNode } from './needs.js';
 import type { Part } from './part.js';
 
 export interface Suite {
@@ -220,14 +220,25 @@ function single(
   return { name, parts: [script(name, seconds, command, traits)], ...wanted };
 }
 
+/** The same parts in another Node.js. Their child processes inherit it by `process.execPath`. */
+function onNewestNode({ parts }: Suite): Suite {
+  const name = 'newest-node';
+  const moved = withCosts(parts).map((part) => {
+    return { ...part, name: `${name}/${part.name}`, command: part.command.with(0, newestNode) };
+  });
+  return { name, parts: moved, needs: [needs.newestNode] };
+}
+
 /** The suites of `npm run test:all`. */
 export function dailySuites(): Suite[] {
   const files = findTestFiles(testRoot);
   const ofFiles = (name: TestFile['suite'], uses: readonly Need[]): Suite => {
     return { name, parts: partsOf(files.filter(({ suite }) => suite === name)), uses };
   };
+  const quick = ofFiles('quick', []);
   return [
-    ofFiles('quick', []),
+    quick,
+    onNewestNode(quick),
     ofFiles('files', [...needsOfCi, needs.helm]),
     ofFiles('real-time', needsOfCi),
     ofFiles('long', needsOfCi),
