@@ -92,6 +92,42 @@ export function readCommand(memory: Uint8Array, offset: number): CommandOperatio
   return operations;
 }
 
+/**
+ * The operations of a command, left as bytes. A new leader may keep those of 100,000 records, and
+ * a view of each key and value would cost the garbage collector more than their later decoding.
+ */
+export class EncodedOperations {
+  /** The number of operations. */
+  readonly length: number;
+  readonly #memory: ArrayBufferLike;
+  readonly #offset: number;
+  readonly #bytes: number;
+
+  /** The bytes of `command` must not change afterwards. */
+  constructor(command: Uint8Array) {
+    this.length = commandOperations(command, 0);
+    this.#memory = command.buffer;
+    this.#offset = command.byteOffset;
+    this.#bytes = command.length;
+  }
+
+  decode(): CommandOperation[] {
+    return readCommand(new Uint8Array(this.#memory, this.#offset, this.#bytes), 0);
+  }
+}
+
+/** The names (key-span.ts) of the keys that a command writes. */
+export function writtenNames(command: Buffer): string[] {
+  const names = new Array<string>(commandOperations(command, 0));
+  let at = commandHeaderBytes;
+  for (let index = 0; index < names.length; index++) {
+    const keyAt = at + operationHeaderBytes;
+    names[index] = command.toString('latin1', keyAt, keyAt + operationKeyBytes(command, at));
+    at = nextOperation(command, at);
+  }
+  return names;
+}
+
 /** The length of the command that has these operations. */
 export function commandBytesOf(operations: readonly CommandOperation[]): number {
   let bytes = commandHeaderBytes;

@@ -27,6 +27,7 @@ import {
   type Codec,
   fields,
   kindsOf,
+  lastBytes,
   listOf,
   varint,
 } from '../../../runtime/codec/index.js';
@@ -43,10 +44,10 @@ import type { Reads } from './recent-writes.js';
 import type { ParticipantPosition, Vote } from './voting-messages.js';
 import { position, vote } from './voting-wire.js';
 
-type Operations = readonly CommandOperation[];
+type OperationList = readonly CommandOperation[];
 
 /** Records of transactions that one shard, `home`, decides. */
-export type DecidedRecord =
+export type DecidedRecord<Operations = OperationList> =
   | {
       readonly kind: 'prepared';
       readonly home: number;
@@ -69,7 +70,7 @@ export type DecidedRecord =
   | { readonly kind: 'written'; readonly home: number };
 
 /** Records of three-phase commit, which a majority of the shards decides. */
-export type VotingRecord =
+export type VotingRecord<Operations = OperationList> =
   | {
       readonly kind: 'enlisted';
       readonly position: ParticipantPosition;
@@ -79,7 +80,9 @@ export type VotingRecord =
   | { readonly kind: 'finished'; readonly position: ParticipantPosition }
   | { readonly kind: 'vote'; readonly vote: Vote };
 
-export type TransactionRecord = DecidedRecord | VotingRecord;
+export type TransactionRecord<Operations = OperationList> =
+  | DecidedRecord<Operations>
+  | VotingRecord<Operations>;
 
 /** Keys of all records. */
 export const recordKeys: KeyRange = {
@@ -125,7 +128,9 @@ export function transactionOf(key: Uint8Array): string {
   return name.endsWith(voteSuffix) ? name.slice(0, -voteSuffix.length) : name;
 }
 
-export function isVotingRecord(record: TransactionRecord): record is VotingRecord {
+export function isVotingRecord<Operations>(
+  record: TransactionRecord<Operations>,
+): record is VotingRecord<Operations> {
   return 'position' in record || 'vote' in record;
 }
 
@@ -136,27 +141,32 @@ const reads: Codec<Reads> = fields({
 });
 
 /** Operations are the last field of a record. */
-const operations: Codec<Operations> = {
+const operationList: Codec<OperationList> = {
   write: (body, all) => writeCommand(body.room(commandBytesOf(all)), 0, all),
   read: (body) => readCommand(body.rest(), 0),
 };
 
-const records = kindsOf<TransactionRecord>(
-  {
-    prepared: { home: varint, reads, operations },
-    committed: { others: listOf(varint), operations },
-    staged: { home: varint, others: listOf(varint), operations },
-    written: { home: varint },
-    enlisted: { position, reads, operations },
-    finished: { position },
-    vote: { vote },
-  },
-  1,
-  (kind) => {
-    const message = `The record of a transaction has the kind ${kind}; a newer Themis wrote it.`;
-    return new ThemisError('THEMIS_FORMAT_NEWER', message);
-  },
-);
+function recordsWith<Operations>(operations: Codec<Operations>) {
+  return kindsOf<TransactionRecord<Operations>>(
+    {
+      prepared: { home: varint, reads, operations },
+      committed: { others: listOf(varint), operations },
+      staged: { home: varint, others: listOf(varint), operations },
+      written: { home: varint },
+      enlisted: { position, reads, operations },
+      finished: { position },
+      vote: { vote },
+    },
+    1,
+    (kind) => {
+      const message = `The record of a transaction has the kind ${kind}; a newer Themis wrote it.`;
+      return new ThemisError('THEMIS_FORMAT_NEWER', message);
+    },
+  );
+}
+
+const records = recordsWith(operationList);
+const recordHeads = recordsWith<Buffer>({ write: lastBytes.write, read: (body) => body.rest() });
 
 /** Initial buffer size for the fields before the operations. Many reads make the buffer grow. */
 const headBytes = 64;
@@ -181,4 +191,9 @@ export function encodeRecord(record: TransactionRecord): Uint8Array {
 
 export function decodeRecord(value: Buffer): TransactionRecord {
   return records.read(bodyReader(value));
+}
+
+/** Leaves the operations encoded, as a view of their command. */
+export function decodeRecordHead(value: Buffer): TransactionRecord<Buffer> {
+  return recordHeads.read(bodyReader(value));
 }

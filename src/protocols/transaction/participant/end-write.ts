@@ -13,6 +13,7 @@ import {
   type EndedState,
   isStagedAtHome,
   type LoggedState,
+  operationsOf,
   type Part,
   stagingMeter,
   stateAfter,
@@ -22,11 +23,13 @@ export interface EndWrite {
   readonly part: Part;
   readonly isCommitted: boolean;
   /** The part's operations when this write was planned; a change shows that the plan is stale. */
-  readonly operations: readonly CommandOperation[];
+  readonly operations: Part['operations'];
   /** The part's state afterwards; null when it is deleted. */
   readonly ended: EndedState | null;
   readonly command: readonly CommandOperation[];
 }
+
+const noOperations: readonly CommandOperation[] = [];
 
 /** Plans the final write of a part; null if that write was already proposed. */
 export function endWriteOf(part: Part, state: LoggedState, isCommitted: boolean): EndWrite | null {
@@ -37,7 +40,7 @@ export function endWriteOf(part: Part, state: LoggedState, isCommitted: boolean)
   const key = recordKey(part.transaction);
   const record: CommandOperation =
     ended === null ? { type: 'del', key } : { type: 'put', key, value: recordOf(ended) };
-  const command = isCommitted ? [...operations, record] : [record];
+  const command = isCommitted ? [...operationsOf(part), record] : [record];
   return { part, isCommitted, operations, ended, command };
 }
 
@@ -154,7 +157,7 @@ export class EndWriter {
     }
     if (ended === null) this.#deps.drop(part);
     else part.state = ended;
-    part.operations = [];
+    part.operations = noOperations;
     part.isCommitted = isCommitted;
   }
 }

@@ -1,6 +1,6 @@
 /** States of a shard's part in a cross-shard transaction. See participant.ts for their order. */
 
-import type { CommandOperation } from '../common/command-operations.js';
+import { type CommandOperation, EncodedOperations } from '../common/command-operations.js';
 import type { Lock } from '../common/key-locks.js';
 import type { StagingMeter, TransactionMeter } from '../common/metrics.js';
 import type { DecidedRecord } from '../common/record.js';
@@ -31,8 +31,8 @@ export interface Part {
   state: PartState;
   /** The protocol that metrics and lists name for a staged part. Its record does not store it. */
   stagedFor: StagingProtocol;
-  /** The writes that are not applied yet. */
-  operations: readonly CommandOperation[];
+  /** The writes that are not applied yet. Those of a restored part stay encoded. */
+  operations: readonly CommandOperation[] | EncodedOperations;
   /** The shards finish the transaction independently, so they may apply it at different times. */
   isOrphan: boolean;
   /** The part is in the queue of orphan recovery. */
@@ -59,6 +59,10 @@ export interface PartOutcome {
   readonly isCommitted: boolean;
 }
 
+export function operationsOf({ operations }: Part): readonly CommandOperation[] {
+  return operations instanceof EncodedOperations ? operations.decode() : operations;
+}
+
 /** Whether this is the home shard's staged part, which determines the outcome. */
 export function isStagedAtHome(state: PartState): boolean {
   return state.kind === 'staged' && state.others.length > 0;
@@ -72,7 +76,7 @@ export function stagingMeter(meter: TransactionMeter, { stagedFor }: Part): Stag
 export class RestoredStates {
   readonly #known = new Map<number | string, LoggedState>();
 
-  of(record: DecidedRecord): LoggedState {
+  of(record: DecidedRecord<unknown>): LoggedState {
     if (record.kind === 'written') return record;
     const home = record.kind === 'committed' ? '' : record.home;
     const name = record.kind === 'prepared' ? home : `${home}:${record.others.join()}`;
@@ -89,7 +93,7 @@ export class RestoredStates {
   }
 }
 
-function stateOfRecord(record: Exclude<DecidedRecord, { kind: 'written' }>): LoggedState {
+function stateOfRecord(record: Exclude<DecidedRecord<unknown>, { kind: 'written' }>): LoggedState {
   const { kind } = record;
   if (kind === 'prepared') return { kind, home: record.home };
   const { others } = record;

@@ -16,15 +16,19 @@
 
 import { assert, must, probe, ThemisError } from '../../../runtime/base/index.js';
 import type { TimerHandle, Timers } from '../../../runtime/io/index.js';
-import type { CommandOperation } from '../common/command-operations.js';
+import {
+  type CommandOperation,
+  EncodedOperations,
+  readCommand,
+  writtenNames,
+} from '../common/command-operations.js';
 import { sweepMs } from '../common/cross-shard-commit.js';
 import { type KeyLocks, keysLocked, type Lock, type LockedKeys } from '../common/key-locks.js';
-import { nameOf } from '../common/key-span.js';
 import { CommitGrace } from '../common/long-commit.js';
 import type { AbortReason, TransactionMeter } from '../common/metrics.js';
 import {
   type DecidedRecord,
-  decodeRecord,
+  decodeRecordHead,
   encodeRecord,
   isVotingRecord,
   recordKey,
@@ -44,6 +48,7 @@ import { type EndWrite, EndWriter, endWriteOf } from './end-write.js';
 import { ForgottenRecords } from './forgotten-records.js';
 import { Orphans } from './orphans.js';
 import {
+  operationsOf,
   type Part,
   type PartEnd,
   type PartOutcome,
@@ -78,6 +83,7 @@ export interface PreparedPart {
 /** Sweeps that a part survives before it counts as abandoned. */
 const sweepsMax = 4;
 
+const noReads: LockedKeys['reads'] = { keys: [], spans: [] };
 const done = Promise.resolve();
 
 /**
@@ -164,9 +170,18 @@ export class Participant implements TransactionPeer, PartsOfShard {
   /** Restores a record of an earlier leader, before this replica serves. */
   restore(key: Uint8Array, value: Buffer): void {
     probe('transaction part restored');
-    const record = decodeRecord(value);
-    if (isVotingRecord(record)) this.#voting.restore(transactionOf(key), record);
-    else this.#restore(transactionOf(key), record);
+    const transaction = transactionOf(key);
+    const record = decodeRecordHead(value);
+    if (record.kind === 'enlisted') {
+      this.#voting.restore(transaction, {
+        ...record,
+        operations: readCommand(record.operations, 0),
+      });
+    } else if (isVotingRecord(record)) {
+      this.#voting.restore(transaction, record);
+    } else {
+      this.#restore(transaction, record);
+    }
   }
 
   /** Called when this replica starts serving as leader. */
@@ -245,7 +260,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
     const value = encodeRecord({
       kind: 'committed',
       others,
-      operations: writes ? [] : part.operations,
+      operations: writes ? [] : operationsOf(part),
     });
     const before = part.state;
     const written = writes
@@ -278,7 +293,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
     if (part?.state.kind !== 'locked') throw keysLocked();
     part.stagedFor = protocol;
     const state = { kind: 'staged', home, others } as const;
-    const value = encodeRecord({ ...state, operations: part.operations });
+    const value = encodeRecord({ ...state, operations: operationsOf(part) });
     const meter = stagingMeter(this.#deps.meter, part);
     const check = (): void => {
       options.check();
@@ -307,7 +322,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
 
   async #logWithWrites(transaction: string, part: Part, value: Uint8Array, options: WriteCheck) {
     const { locks, nextIndex } = this.#deps;
-    const { operations } = part;
+    const operations = operationsOf(part);
     let endsAt = 0;
     const check = (): void => {
       options.check();
@@ -501,12 +516,12 @@ export class Participant implements TransactionPeer, PartsOfShard {
     this.#deps.locks.release(part.lock, null);
   }
 
-  #restore(transaction: string, record: DecidedRecord): void {
+  #restore(transaction: string, record: DecidedRecord<Buffer>): void {
     const state = this.#restored.of(record);
-    // Copy to save memory: the decoded array has much unused capacity.
-    const operations = record.kind === 'written' ? [] : record.operations.slice();
-    const writes = operations.map(({ key }) => nameOf(key));
-    const reads = record.kind === 'prepared' ? record.reads : { keys: [], spans: [] };
+    const isWritten = record.kind === 'written';
+    const operations = isWritten ? [] : new EncodedOperations(record.operations);
+    const writes = isWritten ? [] : writtenNames(record.operations);
+    const reads = record.kind === 'prepared' ? record.reads : noReads;
     const lock = this.#deps.locks.restore({ writes, reads });
     this.#add(transaction, state, operations, lock).isOrphan = true;
     if (record.kind === 'staged') this.#deps.meter.percolator.intents(operations.length);
