@@ -11,17 +11,24 @@ const gatherMs = 20;
 /** A batch smaller than `deletedMin` waits up to `gathersMax` times: each costs a log round. */
 const deletedMin = 32;
 const gathersMax = 10;
+/**
+ * Callers wait for the locks of orphans, and nobody waits for these deletions. So a backlog of
+ * orphans goes first, but only for this many waits: it may be stuck at a lost shard.
+ */
+const gathersInBacklogMax = 100;
 
 /** Invariant: at most one timer is pending. */
 export class ForgottenRecords {
   readonly #writes: TickWrites;
   readonly #timers: Timers;
+  readonly #hasBacklog: () => boolean;
   #names: string[] = [];
   #gathering: TimerHandle | null = null;
 
-  constructor(writes: TickWrites, timers: Timers) {
+  constructor(writes: TickWrites, timers: Timers, hasBacklog: () => boolean) {
     this.#writes = writes;
     this.#timers = timers;
+    this.#hasBacklog = hasBacklog;
   }
 
   add(transaction: string): void {
@@ -33,9 +40,14 @@ export class ForgottenRecords {
     assert(this.#gathering === null, 'one timer gathers the records');
     this.#gathering = this.#timers.after(gatherMs, () => {
       this.#gathering = null;
-      if (this.#names.length < deletedMin && round < gathersMax) this.#gather(round + 1);
+      if (this.#waitsAfter(round)) this.#gather(round + 1);
       else this.#deleteAll().catch(harmless('the next leader deletes the records'));
     });
+  }
+
+  #waitsAfter(round: number): boolean {
+    if (this.#hasBacklog()) return round < gathersInBacklogMax;
+    return this.#names.length < deletedMin && round < gathersMax;
   }
 
   /** Drops the queue when leadership is lost; the next leader deletes the records. */

@@ -32,6 +32,14 @@ export class OrphanQueue {
     this.#deps = deps;
   }
 
+  /** Whether a full batch waits behind a running batch. */
+  get hasBacklog(): boolean {
+    for (const { isRunning, batches } of this.#lanes.values()) {
+      if (isRunning && batches[0]?.length === batchSizeMax) return true;
+    }
+    return false;
+  }
+
   add(part: Part): void {
     if (part.isQueued) return;
     part.isQueued = true;

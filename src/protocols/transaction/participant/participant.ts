@@ -123,7 +123,11 @@ export class Participant implements TransactionPeer, PartsOfShard {
       term: () => this.#reach,
       confirm: () => this.#confirm(),
     });
-    this.#forgotten = new ForgottenRecords(this.#writes, deps.timers);
+    this.#forgotten = new ForgottenRecords(
+      this.#writes,
+      deps.timers,
+      () => this.#orphans.queue.hasBacklog,
+    );
     this.#orphans = new Orphans({
       partOf: (transaction) => this.#parts.get(transaction),
       reach: () => this.#reach,

@@ -11,6 +11,7 @@ import {
   Participant,
   type TransactionPeer,
 } from '../../../../src/protocols/transaction/index.js';
+import { Deferred } from '../../../../src/runtime/base/index.js';
 import { MetricsArena } from '../../../../src/runtime/telemetry/index.js';
 import { ManualClock, memoryTimers } from '../../../doubles/index.js';
 
@@ -73,5 +74,30 @@ for (const isCommitted of [true, false]) {
     assert.ok(locks.isEmpty);
   });
 }
+
+test('the deletion of ended records yields to a backlog, for a bounded time', async () => {
+  const { participant, clock, logged, start } = newLeader();
+  const records = 4_000;
+  const record = Buffer.from(encodeRecord({ kind: 'committed', others: [2], operations: [] }));
+  for (let at = 0; at < records; at++) participant.restore(recordKey(`t${at}`), record);
+  const deletedAfter = async (ms: number): Promise<number> => {
+    await setImmediate();
+    clock.advance(ms);
+    await setImmediate();
+    return logged.length;
+  };
+  const peerReturned = new Deferred();
+  let firstBatch = 0;
+  start({
+    finishAll: async (ends) => {
+      if (firstBatch === 0) firstBatch = ends.length;
+      else await peerReturned.promise;
+    },
+  });
+  assert.is(await deletedAfter(1_000), 0);
+  assert.is(await deletedAfter(2_000), firstBatch);
+  peerReturned.resolve();
+  assert.is(await deletedAfter(50), records);
+});
 
 test.run();
