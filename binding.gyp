@@ -47,6 +47,7 @@
         "native/leveldb/index_tree.cc",
         "native/leveldb/levels.cc",
         "native/leveldb/order.cc",
+        "native/leveldb/order_check.cc",
         "native/leveldb/reader/block.cc",
         "native/leveldb/reader/lookups.cc",
         "native/leveldb/reader/reader.cc",

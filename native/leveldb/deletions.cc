@@ -190,7 +190,7 @@ void Deletions::begin_pass(DBImpl& db) {
 Status Deletions::probe(DBImpl& db, DeletionStep& step) {
   const std::string key = probes_.back();
   const Droppable droppable = droppable_in(db);
-  leveldb::ReadOptions options = Store::options();
+  leveldb::ReadOptions options = read_options();
   options.fill_cache = false;
   const std::unique_ptr<leveldb::Iterator> entries(Internals::entries(db, options));
   const Extent below = measure(*entries, key, true, droppable, kProbedTablesMax * table_bytes_);

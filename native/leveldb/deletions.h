@@ -11,7 +11,7 @@
 //   4. It rewrites in place the tables of the last level that step 3 has not reached.
 #pragma once
 
-#include "store.h"
+#include "leveldb.h"
 
 #ifdef THEMIS_LEVELDB
 #include <cstdint>

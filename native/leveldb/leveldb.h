@@ -33,4 +33,17 @@ namespace themis::store {
 using ::close, ::fsync, ::open;
 }
 #endif
+
+namespace themis::store {
+
+// Options for reading at snapshot `at`, or the current state. Every block read from a file is
+// verified by its checksum.
+inline leveldb::ReadOptions read_options(const leveldb::Snapshot* at = nullptr) {
+  leveldb::ReadOptions options;
+  options.snapshot = at;
+  options.verify_checksums = true;
+  return options;
+}
+
+}  // namespace themis::store
 #endif

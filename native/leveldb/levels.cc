@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <memory>
 
 #include "internals.h"
 #include "order.h"
@@ -119,10 +120,10 @@ bool is_manifest_long(const VersionSet& versions, const std::string& folder) {
   return bytes >= kManifestBytesMax + tables * kManifestBytesPerTable;
 }
 
-Status flush(const Store& store) { return static_cast<DBImpl&>(store.db()).TEST_CompactMemTable(); }
+Status flush(leveldb::DB& db) { return static_cast<DBImpl&>(db).TEST_CompactMemTable(); }
 
-void compact_range(const Store& store, const leveldb::Slice& from, const leveldb::Slice& to) {
-  DBImpl& db = static_cast<DBImpl&>(store.db());
+void compact_range(leveldb::DB& opened, const leveldb::Slice& from, const leveldb::Slice& to) {
+  DBImpl& db = static_cast<DBImpl&>(opened);
   const uint64_t first_new = HeldVersion(db).next_file;
   db.CompactRange(&from, &to);
   if (from == to) return;
@@ -139,9 +140,9 @@ void compact_range(const Store& store, const leveldb::Slice& from, const leveldb
   }
 }
 
-Status link_tables(const Store& store, const std::string& target, const std::string& key,
-                   std::string& value) {
-  const HeldVersion held(static_cast<DBImpl&>(store.db()));
+Status link_tables(leveldb::DB& db, const std::string& folder, const std::string& target,
+                   const std::string& key, std::string& value) {
+  const HeldVersion held(static_cast<DBImpl&>(db));
   leveldb::VersionEdit edit;
   edit.SetComparatorName(leveldb::BytewiseComparator()->Name());
   edit.SetLogNumber(0);
@@ -152,7 +153,7 @@ Status link_tables(const Store& store, const std::string& target, const std::str
     std::vector<FileMetaData*> files;
     held.tables->GetOverlappingInputs(level, nullptr, nullptr, &files);
     for (const FileMetaData* file : files) {
-      const std::string from = leveldb::TableFileName(store.path(), file->number);
+      const std::string from = leveldb::TableFileName(folder, file->number);
       if (link(from.c_str(), leveldb::TableFileName(target, file->number).c_str()) != 0) {
         const bool is_lost = access(from.c_str(), F_OK) != 0 && errno == ENOENT;
         return is_lost ? Status::DamagedFile(from, "it is missing") : Status::OK();
@@ -163,7 +164,7 @@ Status link_tables(const Store& store, const std::string& target, const std::str
   leveldb::StringValueSink sink(&value);
   leveldb::Version::GetStats unused;
   const leveldb::LookupKey wanted(key, held.sequence);
-  const Status status = held.tables->Get(Store::options(), wanted, &sink, &unused);
+  const Status status = held.tables->Get(read_options(), wanted, &sink, &unused);
   return status.ok() ? write_manifest(leveldb::DescriptorFileName(target, 1), edit) : status;
 }
 

@@ -1,9 +1,10 @@
 // The set of a LevelDB's tables: how large its levels grow, its MANIFEST, and links to all of it.
 #pragma once
 
-#include "store.h"
+#include "leveldb.h"
 
 #ifdef THEMIS_LEVELDB
+#include <string>
 #include <vector>
 
 namespace leveldb {
@@ -40,18 +41,18 @@ double level_bytes_max(const std::vector<leveldb::FileMetaData*>* files,
 bool is_manifest_long(const leveldb::VersionSet& versions, const std::string& folder);
 
 // Writes the memtable to a table.
-leveldb::Status flush(const Store& store);
+leveldb::Status flush(leveldb::DB& db);
 
 // LevelDB's CompactRange leaves a table of the last level alone unless a newer one overlaps it. The
 // first memtable of a state is written straight to that level, with all its replaced values. So if
 // the range has more than one key, this also rewrites such a table if it was left alone.
-void compact_range(const Store& store, const leveldb::Slice& from, const leveldb::Slice& to);
+void compact_range(leveldb::DB& db, const leveldb::Slice& from, const leveldb::Slice& to);
 
 // Makes `target` a LevelDB folder with hard links to the current tables and a MANIFEST of them, but
 // without CURRENT. The caller syncs the folder. `value` is that of `key` in those tables. It stays
 // empty, and the folder is incomplete, if the file system refuses a link for whatever reason.
-leveldb::Status link_tables(const Store& store, const std::string& target, const std::string& key,
-                            std::string& value);
+leveldb::Status link_tables(leveldb::DB& db, const std::string& folder, const std::string& target,
+                            const std::string& key, std::string& value);
 
 }  // namespace themis::store
 #endif

@@ -14,7 +14,7 @@
 // pointer into a MANIFEST with a higher number when it opens the folder, and so cancels the mark.
 #pragma once
 
-#include "store.h"
+#include "leveldb.h"
 
 #ifdef THEMIS_LEVELDB
 #include <cstdint>
@@ -53,17 +53,6 @@ class NewestVersion {
   uint64_t sequence_ = 0;
   std::string value_;
 };
-
-struct OrderStep {
-  uint64_t bytes = 0;
-  bool ends_pass = false;
-  // A key that was out of order, and is compacted now.
-  bool has_fixed = false;
-  std::string fixed;
-};
-
-// Verifies about `bytes_max` of the tables from the mark on, and moves the mark.
-leveldb::Status check_order(const Store& store, uint64_t bytes_max, OrderStep& step);
 
 }  // namespace themis::store
 #endif

@@ -17,7 +17,7 @@ namespace {
 constexpr size_t kNodeCacheBytes = 256 * 1024;
 
 leveldb::ReadOptions uncached() {
-  leveldb::ReadOptions options = Store::options();
+  leveldb::ReadOptions options = read_options();
   options.fill_cache = false;
   return options;
 }

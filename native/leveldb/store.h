@@ -86,9 +86,6 @@ class Store {
   const std::string& path() const;
   // Tables that reads and compactions have repaired since the folder was opened.
   uint32_t repairs() const;
-  // Options for reading at snapshot `at`, or the current state. Every block read from a file is
-  // verified by its checksum.
-  static leveldb::ReadOptions options(const leveldb::Snapshot* at = nullptr);
 
   // Entries, in the order of the writes; those without a value delete their key.
   leveldb::Status write(leveldb::Slice entries) const;

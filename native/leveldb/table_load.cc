@@ -125,10 +125,10 @@ Status TableLoad::begin() {
   Status status = store_.write_batch(batch);
   if (!status.ok()) return status;
   sequence_ = HeldVersion(db).sequence;
-  status = flush(store_);
+  status = flush(store_.db());
   if (!status.ok()) return status;
 
-  const std::unique_ptr<leveldb::Iterator> at(Internals::entries(db, Store::options()));
+  const std::unique_ptr<leveldb::Iterator> at(Internals::entries(db, read_options()));
   at->Seek(leveldb::LookupKey(kReservedStart, leveldb::kMaxSequenceNumber).internal_key());
   at->Valid() ? at->Prev() : at->SeekToLast();
   if (at->Valid()) unused_from_ = ExtractUserKey(at->key()).ToString() + '\0';
@@ -176,7 +176,7 @@ Status TableLoad::add_table() {
   const std::unique_ptr<Output> table = std::move(output_);
   Status status = table->close();
   if (status.ok()) status = write_expiries();
-  if (status.ok() && table->has_expiries) status = flush(store_);
+  if (status.ok() && table->has_expiries) status = flush(store_.db());
   if (!status.ok()) return status;
 
   leveldb::InternalKey last;

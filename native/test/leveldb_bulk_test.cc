@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "../leveldb/levels.h"
+#include "../leveldb/order_check.h"
 #include "../leveldb/reader/record.h"
 #include "../leveldb/record_check.h"
 #include "../leveldb/sorted_input.h"
@@ -161,7 +162,7 @@ using Contents = std::map<std::string, std::string>;
 // By a scan, and confirmed by gets.
 Contents contents_of(const store::Store& opened) {
   Contents found;
-  const std::unique_ptr<leveldb::Iterator> at(opened.db().NewIterator(store::Store::options()));
+  const std::unique_ptr<leveldb::Iterator> at(opened.db().NewIterator(store::read_options()));
   for (at->SeekToFirst(); at->Valid(); at->Next()) {
     leveldb::StringValueSink sink(&found[at->key().ToString()]);
     CHECK(opened.db().Get({}, at->key(), &sink).ok() && found.rbegin()->second == at->value());
@@ -176,7 +177,7 @@ CASE(compaction_drops_replaced_values_beside_sorted_input) {
   const std::string meta = packed(kMetaKey, "v");
   for (const std::string& memtable :
        {packed("x", "secret") + packed("x", kValue), packed("a", kValue) + packed("b", kValue)}) {
-    CHECK(opened->write(memtable + meta).ok() && store::flush(*opened).ok());
+    CHECK(opened->write(memtable + meta).ok() && store::flush(opened->db()).ok());
   }
   opened->compact("a", "z");
   auto& db = static_cast<leveldb::DBImpl&>(opened->db());

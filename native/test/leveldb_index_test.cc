@@ -43,7 +43,7 @@ void check_reads(Fixture& fixture, const Table& table, leveldb::SequenceNumber s
   }
   leveldb::SnapshotList snapshots;
   const leveldb::SnapshotImpl* const at = snapshots.New(sequence);
-  const std::unique_ptr<leveldb::Iterator> all(fixture.db->NewIterator(store::Store::options(at)));
+  const std::unique_ptr<leveldb::Iterator> all(fixture.db->NewIterator(store::read_options(at)));
   const auto check_at = [&](Values::iterator entry) {
     CHECK(all->status().ok() && all->Valid() == (entry != expected.end()));
     CHECK(!all->Valid() || (all->key() == entry->first && all->value() == entry->second));

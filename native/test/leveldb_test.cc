@@ -65,7 +65,7 @@ CASE(scan_ends_at_a_failure) {
     fs::resize_file(fixture.table_path(2), bytes);
     flip_byte(fixture.table_path(2), bytes / 2);
     fixture.open();
-    const std::unique_ptr<leveldb::Iterator> all(fixture.db->NewIterator(store::Store::options()));
+    const std::unique_ptr<leveldb::Iterator> all(fixture.db->NewIterator(store::read_options()));
     int count = 0;
     is_reverse ? all->SeekToLast() : all->SeekToFirst();
     for (; all->Valid(); is_reverse ? all->Prev() : all->Next()) count += 1;
@@ -601,8 +601,9 @@ CASE(threads_share_a_folder) {
         const int least = written;
         std::string value;
         fs::create_directory(target);
-        CHECK(store::flush(*opened).ok());
-        CHECK(store::link_tables(*opened, target, key_of(turn % kKeys), value).ok());
+        CHECK(store::flush(opened->db()).ok());
+        const std::string key = key_of(turn % kKeys);
+        CHECK(store::link_tables(opened->db(), opened->path(), target, key, value).ok());
         check_value(turn % kKeys, least, value);
         fs::remove_all(target);
       },

@@ -36,22 +36,31 @@ function layerProblem(path: string, target: string): string | null {
 
 /** Reports each cycle once, also one through `import()`, from its alphabetically first file. */
 export function checkCycles(tree: Tree): string[] {
-  const problems: string[] = [];
+  const targetsOf = (path: string): string[] => {
+    const imports = tree.get(path)?.imports ?? [];
+    return imports.flatMap(({ target, kind }) => (kind === 'url' ? [] : (target ?? [])));
+  };
+  return cyclesAmong([...tree.keys()], targetsOf).map((cycle) => `import cycle: ${cycle}`);
+}
+
+export function cyclesAmong(
+  paths: readonly string[],
+  targetsOf: (path: string) => Iterable<string>,
+): string[] {
+  const cycles: string[] = [];
   const done = new Set<string>();
   const walk = (path: string, trail: readonly string[]): void => {
     const start = trail.indexOf(path);
     if (start >= 0) {
-      problems.push(`import cycle: ${[...trail.slice(start), path].join(' -> ')}`);
+      cycles.push([...trail.slice(start), path].join(' -> '));
       return;
     }
     if (done.has(path)) return;
-    for (const { target, kind } of tree.get(path)?.imports ?? []) {
-      if (target !== null && kind !== 'url') walk(target, [...trail, path]);
-    }
+    for (const target of targetsOf(path)) walk(target, [...trail, path]);
     done.add(path);
   };
-  for (const path of [...tree.keys()].sort()) walk(path, []);
-  return problems;
+  for (const path of paths.toSorted()) walk(path, []);
+  return cycles;
 }
 
 /** The folders inside a floor, its own included, have an order: they import no loop. */

@@ -1,4 +1,6 @@
-/** Checks on the addon: two build files list its sources, and its kernel knows no Node. */
+/** Checks on the addon: the lists of its sources, and their includes. */
+import { posix } from 'node:path';
+import { cyclesAmong } from './check-imports.js';
 import { lineAt, type Tree } from './tree.js';
 
 /** Sources of the addon, not of its tests, nor what only prebuilds need. */
@@ -39,4 +41,21 @@ export function checkKernelIncludes(tree: Tree): string[] {
     }
   }
   return problems;
+}
+
+/** A header and its source count as one unit. */
+export function checkIncludeCycles(tree: Tree): string[] {
+  const included = new Map<string, Set<string>>();
+  for (const { path, text } of tree.values()) {
+    const unit = /^(native\/leveldb\/.*)\.(?:cc|h)$/.exec(path)?.[1];
+    if (unit === undefined) continue;
+    const targets = included.get(unit) ?? new Set();
+    for (const [, name = ''] of text.matchAll(/^#include "(.*)\.h"/gm)) {
+      targets.add(posix.join(posix.dirname(path), name));
+    }
+    targets.delete(unit);
+    included.set(unit, targets);
+  }
+  const cycles = cyclesAmong([...included.keys()], (unit) => included.get(unit) ?? []);
+  return cycles.map((cycle) => `include cycle: ${cycle}`);
 }

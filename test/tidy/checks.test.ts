@@ -20,7 +20,7 @@ import {
   checkUnusedExports,
 } from './check-imports.js';
 import { checkLock, checkVersion } from './check-lock.js';
-import { checkKernelIncludes, checkNativeSources } from './check-native.js';
+import { checkIncludeCycles, checkKernelIncludes, checkNativeSources } from './check-native.js';
 import { checkBanned, checkFallbacks, checkHeaders, checkIndexes } from './check-text.js';
 import { checkCommentOpenings, checkTypeNames } from './check-words.js';
 import { applyExceptions, type Check, checks } from './checks.js';
@@ -347,6 +347,15 @@ rejects(
   'native/gone.cc: listed, but there is no such file',
   'native/kernel/a.cc: not listed in native/CMakeLists.txt',
   'native/kernel/crc.cc: not listed in binding.gyp',
+);
+rejects(
+  checkIncludeCycles,
+  'a source that includes the header of its user',
+  {
+    'native/leveldb/a.cc': '#include "a.h"\n#include "inner/b.h"\n',
+    'native/leveldb/inner/b.h': '#include "../a.h"\n',
+  },
+  'include cycle: native/leveldb/a -> native/leveldb/inner/b -> native/leveldb/a',
 );
 rejects(
   checkKernelIncludes,

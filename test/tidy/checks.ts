@@ -18,7 +18,7 @@ import {
   checkUnusedExports,
 } from './check-imports.js';
 import { checkLock, checkVersion } from './check-lock.js';
-import { checkKernelIncludes, checkNativeSources } from './check-native.js';
+import { checkIncludeCycles, checkKernelIncludes, checkNativeSources } from './check-native.js';
 import { checkBanned, checkFallbacks, checkHeaders, checkIndexes } from './check-text.js';
 import { checkCommentOpenings, checkTypeNames } from './check-words.js';
 import type { Exception, Rule } from './exceptions.js';
@@ -56,6 +56,7 @@ export const checks: readonly Check[] = [
   { says: 'thread entries stay under 60 lines', run: checkWorkers },
   { says: 'binding.gyp and CMakeLists.txt list the same sources', run: checkNativeSources },
   { says: 'the native kernel includes nothing of Node', run: checkKernelIncludes },
+  { says: 'no cycles of includes in native/leveldb', run: checkIncludeCycles },
   { says: 'the layer map of the docs is the order that is checked', run: checkLayerMap },
   { says: 'links between our own files resolve', run: checkLinks },
   { says: 'links of packed pages resolve in the package', run: checkPackedLinks },

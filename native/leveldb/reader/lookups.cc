@@ -47,7 +47,7 @@ Found in_foreign_tables(const Sources& sources, Slice user_key) {
   leveldb::Version::GetStats unused;
   const leveldb::LookupKey key(user_key, sources.sequence);
   sources.effort.spend(2 * Effort::kFileRead);
-  return get.result(sources.version.Get(Store::options(), key, &get, &unused));
+  return get.result(sources.version.Get(read_options(), key, &get, &unused));
 }
 
 void find_leaf(const Sources& sources, const Run& run, Lookup& lookup) {
