@@ -119,7 +119,8 @@ bool Gaps::ends_table_before(Slice internal_key, uint64_t table_bytes) {
   return ends_.size() < ahead && table_bytes >= table_bytes_min_;
 }
 
-Join next_join(const std::vector<FileMetaData*>* files, const leveldb::Options& options) {
+Join next_join(const std::vector<FileMetaData*>* files, const leveldb::Options& options,
+               size_t surplus_max) {
   Join longest;
   size_t surplus = 0;
   for (int level = kNumLevels - 1; level > 0; level -= 1) {
@@ -130,7 +131,26 @@ Join next_join(const std::vector<FileMetaData*>* files, const leveldb::Options& 
       first += count;
     }
   }
-  return surplus > kSurplusTablesMax ? longest : Join();
+  return surplus > surplus_max ? longest : Join();
+}
+
+leveldb::Status join_tables(leveldb::DB& opened, bool& has_joined) {
+  DBImpl& db = static_cast<DBImpl&>(opened);
+  Join join;
+  std::string first, last;
+  {
+    const HeldVersion held(db);
+    const std::vector<FileMetaData*>* levels = &Internals::tables(*held.tables, 0);
+    join = next_join(levels, Internals::options(db), kSurplusTablesAtRest);
+    has_joined = join.count > 0;
+    if (!has_joined) return leveldb::Status::OK();
+    first = levels[join.level][join.first]->smallest.user_key().ToString();
+    last = levels[join.level][join.first + join.count - 1]->largest.user_key().ToString();
+  }
+  const Slice from(first), to(last);
+  db.TEST_CompactRange(join.level, &from, &to, /*in_place=*/true);
+  const leveldb::MutexLock locked(&Internals::lock(db));
+  return Internals::background_error(db);
 }
 
 }  // namespace themis::store

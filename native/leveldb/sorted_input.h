@@ -7,6 +7,7 @@
 //   2. A compaction ends a table where sorted input may go on, so that no table spans that gap.
 //   3. Such tables are only as long as a compressed memtable. A state may have a fixed number of
 //      tables more than it needs. Beyond that, neighbours are joined, which rewrites them once.
+//      The surplus is small once writes pause, so a short load does not wait for those rewrites.
 #pragma once
 
 #include "leveldb.h"
@@ -48,6 +49,8 @@ class Gaps {
 };
 
 inline constexpr size_t kSurplusTablesMax = 32;
+// Not 0, or each pause would rewrite a long table to add a short one.
+inline constexpr size_t kSurplusTablesAtRest = 1;
 
 // Neighbours in one level.
 struct Join {
@@ -56,7 +59,11 @@ struct Join {
 };
 
 // The most tables that fit into one; none within the surplus. `files` are those of each level.
-Join next_join(const std::vector<leveldb::FileMetaData*>* files, const leveldb::Options& options);
+Join next_join(const std::vector<leveldb::FileMetaData*>* files, const leveldb::Options& options,
+               size_t surplus_max = kSurplusTablesMax);
+
+// Runs the next join of a state at rest, which writes one table.
+leveldb::Status join_tables(leveldb::DB& db, bool& has_joined);
 
 }  // namespace themis::store
 #endif

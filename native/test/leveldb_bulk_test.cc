@@ -75,8 +75,11 @@ struct Cost {
   size_t tables;
 };
 
+enum class Until { kLastWrite, kRest };
+
 // Writes as the applier does, with the meta record in each batch. Three memtables fit a table.
-Cost cost_of(const std::vector<Table>& before, int memtables, int (*number_at)(int)) {
+Cost cost_of(const std::vector<Table>& before, int memtables, int (*number_at)(int),
+             Until until = Until::kLastWrite) {
   constexpr int kMemtableKeys = 32;
   Fixture fixture;
   fixture.lay_out(before);
@@ -90,6 +93,9 @@ Cost cost_of(const std::vector<Table>& before, int memtables, int (*number_at)(i
     if (i % kMemtableKeys != 0) continue;
     CHECK(fixture.db->TEST_CompactMemTable().ok());
     fixture.env.settle();
+  }
+  for (bool has_joined = until == Until::kRest; has_joined;) {
+    CHECK(store::join_tables(*fixture.db, has_joined).ok());
   }
   Cost cost{static_cast<double>(fixture.env.table_bytes) / (keys * KiB), 0};
   fixture.close();
@@ -127,6 +133,14 @@ CASE(short_tables_are_joined) {
   // Levels end in the middle of a group.
   CHECK(cost.tables <= kMemtables / 3 + store::kSurplusTablesMax + kReservedTables + kNumLevels);
   CHECK(cost.written < 2);
+}
+
+CASE(tables_at_rest_are_long_and_written_twice) {
+  for (const int memtables : {24, 150}) {
+    const Cost cost = cost_of({}, memtables, ascending, Until::kRest);
+    CHECK(cost.tables <= memtables / 3 + store::kSurplusTablesAtRest + kNumLevels);
+    CHECK(cost.written < 2.2);
+  }
 }
 
 // Entries and stores

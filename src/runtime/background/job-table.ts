@@ -25,6 +25,7 @@ const policies = {
   snapshot: { priority: 'needed', passMs: minuteMs },
   history: { priority: 'needed', passMs: minuteMs },
   tombstones: { priority: 'needed', passMs: hourMs },
+  tables: { priority: 'needed', passMs: minuteMs },
   spare: { priority: 'routine', passMs: minuteMs },
   comparison: { priority: 'routine', passMs: limits.comparisonIntervalMs },
   audit: { priority: 'routine', passMs: limits.scrubPassMs },

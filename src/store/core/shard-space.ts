@@ -76,22 +76,34 @@ export class ShardSpace implements StoreSpace {
    * See idle-cleanup.ts. Resolves with the size of the state, which bounds the log's reserves. It
    * is infinite while the state lags or is damaged, and so may need all of them.
    */
-  async cleanUp(): Promise<number> {
+  async cleanUp(isPaused: () => boolean): Promise<number> {
     const { backend, log, state, checkpoint } = this.#deps;
     const isApplied = checkpoint.mayCompact && (await state.client.tryToApply(log.committedIndex));
     if (!isApplied) return Number.POSITIVE_INFINITY;
-    const replacedBytes = await checkpoint.alone(async () => {
+    await checkpoint.alone(async () => {
       const { logBytes } = checkpoint;
       if (logBytes - this.#flushedBytes >= limits.pauseFlushBytesMin) {
         // No table contains the empty key, so its compaction only flushes.
         await (state.store.tables?.flush() ?? state.store.compact(firstKey, firstKey));
         this.#flushedBytes = logBytes;
       }
+    });
+    await this.#joinTables(isPaused);
+    const replacedBytes = await checkpoint.alone(async () => {
       if (checkpoint.newest?.kind !== 'links') return 0;
       return backend.compute('measure-replaced', { ...state.setting, statePath: state.path });
     });
     await checkpoint.renew(replacedBytes);
     return checkpoint.newest?.bytes ?? 0;
+  }
+
+  /** LevelDB bounds the surplus of short tables, and so the steps (native/leveldb/sorted_input.h). */
+  async #joinTables(isPaused: () => boolean): Promise<void> {
+    const { backend, state, checkpoint } = this.#deps;
+    if (state.store.tables === undefined) return;
+    const pass = backend.background.begin('tables');
+    const join = () => isPaused() && checkpoint.mayCompact && state.store.tables?.join();
+    while (await pass.step(join));
   }
 
   /**

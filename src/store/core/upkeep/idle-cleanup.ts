@@ -3,8 +3,9 @@
  * When writes pause, a cleanup
  *
  *   1  flushes the memtables, which deletes LevelDB's own logs;
- *   2  renews each linked snapshot that keeps replaced tables, or much log;
- *   3  lets the log compress its history, and shrink its spares, ballast and reserve.
+ *   2  joins the short tables that sorted input has left;
+ *   3  renews each linked snapshot that keeps replaced tables, or much log;
+ *   4  lets the log compress its history, and shrink its spares, ballast and reserve.
  *
  * Compactions go on for a while after the last write, so a long pause has several cleanups.
  */
@@ -17,7 +18,7 @@ export interface IdleCleanupDeps {
   readonly backend: Pick<Backend, 'timers' | 'events'>;
   readonly log: Pick<Log, 'appendedBytes' | 'spaceLevel' | 'rest'>;
   /** The states of the log that are open; see ShardSpace.cleanUp. */
-  readonly shards: () => readonly { cleanUp(): Promise<number> }[];
+  readonly shards: () => readonly { cleanUp(isPaused: () => boolean): Promise<number> }[];
 }
 
 /** The lengths of a pause at which a cleanup runs, in units of `pauseMs`. */
@@ -67,12 +68,13 @@ export class IdleCleanup {
   async #run(): Promise<void> {
     const { backend, log, shards } = this.#deps;
     const beganBytes = log.appendedBytes;
+    const isPaused = () => this.#isPausedSince(beganBytes);
     this.#isRunning = true;
     try {
       let stateBytes = 0;
       for (const shard of shards()) {
-        stateBytes += await shard.cleanUp();
-        if (!this.#isPausedSince(beganBytes)) return;
+        stateBytes += await shard.cleanUp(isPaused);
+        if (!isPaused()) return;
       }
       await log.rest(stateBytes);
     } catch (error) {

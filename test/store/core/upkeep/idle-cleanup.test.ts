@@ -1,5 +1,6 @@
 // real-time: stores on real files, whose threads work while the test waits
 /** The space that a store frees when its writes pause. The test ends each period of the pause. */
+import { randomBytes } from 'node:crypto';
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
@@ -79,7 +80,7 @@ test('a paused store keeps no replaced table, no log of LevelDB and small reserv
       .map((file) => statSync(join(folder, name, file)));
   try {
     await store.write(puts);
-    await store.space.cleanUp();
+    await store.space.cleanUp(() => true);
     await store.takeSnapshot();
     await store.write(puts);
     // Unlike `compactRange`, a compaction in the background leaves the snapshot as it is.
@@ -102,6 +103,38 @@ test('a paused store keeps no replaced table, no log of LevelDB and small reserv
   }
   const db = await open(folder);
   await readers['iterator']?.(db, records).finally(() => db.close());
+});
+
+test('a pause joins the tables of sorted input, also in the snapshot', async () => {
+  const folder = join(temporaryFolder(), 'store');
+  const options = validateOptions(folder, {});
+  const { kernel, coder, computeThreads, deviceThreads } = options;
+  const sizes = { computeThreads, deviceThreads, cacheBytes: MiB };
+  const backend = createNodeBackend({ kernel, coder, ...sizes });
+  const store = await openStoreOn(backend, options);
+  const rounds = 8;
+  const perRound = 400;
+  const longTables = () =>
+    readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((file) => {
+      const size = statSync(join(folder, file), { throwIfNoEntry: false })?.size ?? 0;
+      return file.endsWith('.ldb') && size > 64 * KiB;
+    }).length;
+  const entries = Array.from({ length: rounds * perRound }, (_, at) => {
+    return { type: 'put', key: Buffer.from(`${10_000 + at}`), value: randomBytes(KiB) } as const;
+  });
+  try {
+    for (let first = 0; first < entries.length; first += perRound) {
+      await store.write(entries.slice(first, first + perRound));
+      await store.space.cleanUp(() => false);
+    }
+    await store.takeSnapshot();
+    if (backend.repairsTables) assert.ok(longTables() >= 2 * rounds, 'writes postpone the join');
+    await store.space.cleanUp(() => true);
+    await until('the tables are joined', () => longTables() < rounds);
+    for (const { key, value } of entries) assert.ok((await store.get(key))?.equals(value));
+  } finally {
+    await store.close();
+  }
 });
 
 for (const options of [{}, { replicas: 1 }]) {
