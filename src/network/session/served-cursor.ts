@@ -1,6 +1,6 @@
 /** A cursor that a caller reads page by page. */
 
-import { assert, harmless, type KeyRange, SerialQueue } from '../../runtime/base/index.js';
+import { assert, harmless, type KeyRange, KiB, SerialQueue } from '../../runtime/base/index.js';
 import { BodyWriter } from '../../runtime/codec/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { BlobReference, omittedValue, type StoreEntry } from '../../storage/state/index.js';
@@ -10,6 +10,9 @@ import { entry } from './calls/codecs.js';
 
 /** Most entries of one read from the store. */
 const entriesMax = 1_000;
+/** The first memory of a page. A full page ends with the entry that exceeds its size. */
+const shortPageBytes = 2 * KiB;
+const fullPageBytes = limits.messagePartBytes + 16 * KiB;
 
 /** Runs the read of a page when the node has memory for it. */
 export type AdmitPage = (
@@ -27,6 +30,8 @@ export class ServedCursor implements Resource {
   /** Serializes the reads of pages. */
   readonly #pages = new SerialQueue();
   #isAtEnd = false;
+  /** The last page has reached its size, so the next will probably do so, too. */
+  #isFull = false;
   /** A sent entry has a TTL or a large value, so the caller may not reuse it after a seek. */
   #hasVolatile = false;
 
@@ -72,7 +77,7 @@ export class ServedCursor implements Resource {
       this.#ahead = [];
       this.#aheadAt = 0;
     }
-    const page = new BodyWriter(2 * 1024);
+    const page = new BodyWriter(this.#isFull ? fullPageBytes : shortPageBytes);
     for (let left = count; left > 0 && page.at < limits.messagePartBytes; left--) {
       const next = this.#ahead[this.#aheadAt] ?? (await this.#read(left));
       this.#isAtEnd = next === undefined;
@@ -82,6 +87,7 @@ export class ServedCursor implements Resource {
       entry.write(page, sent);
       this.#aheadAt++;
     }
+    this.#isFull = page.at >= limits.messagePartBytes;
     // In place, since the promise of the last read has the same array.
     this.#ahead.splice(0, this.#aheadAt);
     this.#aheadAt = 0;

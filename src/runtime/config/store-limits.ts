@@ -213,6 +213,8 @@ export const tableChunkBytes = 1 * MiB;
 export const recordCheckBytes = 2 * MiB;
 /** Bytes that an iterator of the state fetches in one thread hop. */
 export const stateFetchBytes = 64 * KiB;
+/** A long scan fetches an eighth of the bytes that it has read so far, up to this. */
+export const stateFetchBytesMax = 256 * KiB;
 /** A cursor that merges others ends its page with the entry that reaches this size. */
 export const mergedPageBytes = MiB;
 /** Keys that one call reads at a node. More would delay its heartbeats. */
