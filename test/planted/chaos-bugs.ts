@@ -175,7 +175,7 @@ const watch: readonly ChaosBug[] = [
   {
     name: 'chaos: a watch since a snapshot begins at its call',
     file: 'src/cluster/router/routed-changes.js',
-    find: 'return this.#startAt(snapshot, shown);',
+    find: 'return this.#startAt(snapshot, listeners);',
     replace: ';',
     words: 'no-faults',
     checks: ['snapshots'],

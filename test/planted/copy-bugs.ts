@@ -1,4 +1,4 @@
-/** Bugs of copies that write their tables directly. */
+/** Bugs of copies that write their tables directly, and of an archive under load. */
 import type { PlantedBug } from './run-planted.js';
 
 const test = 'test/store/backup/direct-tables.test.js';
@@ -27,5 +27,21 @@ export const copyBugs: readonly PlantedBug[] = [
     replace: '',
     test,
     expects: 'each kind of entry replaces each other kind in the next backup',
+  },
+  {
+    name: 'a write after a stall precedes the overdue cut',
+    file: 'src/store/backup/archive/running-cuts.js',
+    find: 'if (this.#isOverdue(nowMs))',
+    replace: 'if (false)',
+    test: 'test/store/backup/archive/stalls.test.js',
+    expects: 'each second of a stall is restored as it was: {}',
+  },
+  {
+    name: 'a slow cut has the time of its end',
+    file: 'src/store/backup/archive/store-cuts.js',
+    find: 'Math.max(beganMs, heldMs)',
+    replace: 'Infinity',
+    test: 'test/simulation/archive/archive-seeds.test.js',
+    expects: 'slow cuts leave no gap, and have the writes of their times',
   },
 ];

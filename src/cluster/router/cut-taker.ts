@@ -98,7 +98,7 @@ export class CutTaker {
       service.pause(this.#limitMs, only === null ? undefined : (range ?? undefined));
     const held =
       this.#form === 'embedded'
-        ? holdShards(services, range !== null)
+        ? holdShards(services, range !== null, this.#attempts > 1 ? this.#attemptMs : undefined)
         : this.#unlessDeposed(services, pauseShards(services, pause, only !== null, clock));
     return new ShardsCut(held, this.#keyShards, this.#deps.memory);
   }
@@ -115,12 +115,12 @@ export class CutTaker {
   }
 
   /** An attempt does not wait for a silent leader once another node leads. */
-  #unlessDeposed(services: readonly ShardService[], { shards, taken }: HeldShards): HeldShards {
-    const paused = must(taken, 'a pause takes time');
+  #unlessDeposed(services: readonly ShardService[], held: HeldShards): HeldShards {
+    const paused = must(held.taken, 'a pause takes time');
     const answers = this.#leaders.map((leader, at) =>
       leader.unlessDeposed(must(services[at], 'a leader has its service'), paused),
     );
-    return { shards, taken: Promise.race(answers) };
+    return { ...held, taken: Promise.race(answers) };
   }
 
   async #recoverScan({ scans }: ScanOfCut, error: unknown): Promise<void> {
@@ -150,7 +150,11 @@ export class CutTaker {
  * Holds the versions of all shards within one tick. For a scan, the leaders also confirm their
  * leadership.
  */
-function holdShards(services: readonly ShardService[], isScan: boolean): HeldShards {
+function holdShards(
+  services: readonly ShardService[],
+  isScan: boolean,
+  heldMs: number | undefined,
+): HeldShards {
   const shards: HeldShard[] = [];
   try {
     for (const service of services) shards.push(new HeldVersion(service, service.hold()));
@@ -162,6 +166,7 @@ function holdShards(services: readonly ShardService[], isScan: boolean): HeldSha
   if (isScan) for (const service of services) awaited.push(service.getMany([], { kind: 'newest' }));
   return {
     shards,
+    heldMs: () => heldMs,
     taken: awaited.length === 0 ? null : Promise.all(awaited).then(() => undefined),
   };
 }

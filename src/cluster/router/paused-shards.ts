@@ -30,6 +30,8 @@ export interface HeldShards {
   readonly shards: readonly HeldShard[];
   /** See Cut. */
   readonly taken: Promise<void> | null;
+  /** See ShardCut. Valid once `taken` has resolved. */
+  readonly heldMs: () => number | undefined;
 }
 
 /**
@@ -43,6 +45,7 @@ export function pauseShards(
   clock: Clock,
 ): HeldShards {
   const pauses = services.map(pauseAt);
+  let heldMs: number | undefined;
   const paused = Promise.all(pauses);
   const resume = () => Promise.all(pauses.map(async (pause) => (await pause).resume()));
   const resumed = paused.then(resume, (error: unknown) => {
@@ -51,6 +54,7 @@ export function pauseShards(
     throw error;
   });
   const later = paused.then((all) => {
+    heldMs = clock.monotonicMs();
     if (!all.some(({ hasTransactions }) => hasTransactions)) return;
     if (isAlone) throw committing();
     return overlay(shards, clock);
@@ -58,7 +62,8 @@ export function pauseShards(
   const shards: PausedVersion[] = services.map((service, at) => {
     return new PausedVersion(service, pauses[at] as Promise<PausedShard>, later);
   });
-  return { shards, taken: Promise.all([resumed, later]).then(() => undefined) };
+  const taken = Promise.all([resumed, later]).then(() => undefined);
+  return { shards, taken, heldMs: () => heldMs };
 }
 
 async function overlay(shards: readonly PausedVersion[], clock: Clock): Promise<void> {

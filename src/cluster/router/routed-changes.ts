@@ -87,8 +87,8 @@ export class RoutedChanges implements WatchedLogs {
     if (this.#numberOf(shard) !== number) await this.writeRecord(shard, key, value);
   }
 
-  start({ range, snapshot, isWanted, shown }: WatchStart): StartVersions {
-    if (snapshot !== undefined) return this.#startAt(snapshot, shown);
+  start({ range, snapshot, isWanted, ...listeners }: WatchStart): StartVersions {
+    if (snapshot !== undefined) return this.#startAt(snapshot, listeners);
     const known = new Map<number, number>();
     const asked: Promise<Versions>[] = [];
     for (const shard of this.shardsOf(range)) {
@@ -139,9 +139,14 @@ export class RoutedChanges implements WatchedLogs {
     );
   }
 
-  #startAt(snapshot: number, shown: WatchStart['shown']): StartVersions {
+  #startAt(
+    snapshot: number,
+    { shown, heldAt }: Pick<WatchStart, 'shown' | 'heldAt'>,
+  ): StartVersions {
     const { cuts, followed } = this.#deps;
     const versionsOf = (shardCuts: readonly ShardCut[]): Versions => {
+      const heldMs = shardCuts[0]?.heldMs;
+      if (heldMs !== undefined) heldAt?.(heldMs);
       for (const { laterKeys, laterEntries } of shardCuts) {
         for (const [at, key] of laterKeys.entries()) shown(key, laterEntries?.[at] ?? undefined);
       }

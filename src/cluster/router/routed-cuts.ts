@@ -19,7 +19,7 @@ export interface RoutedCutsDeps extends CutTakerDeps, Omit<CutMoverDeps, 'take'>
 
 /**
  * Invariants: the number of a snapshot is never reused; a node takes one cut of all shards at a
- * time.
+ * time, apart from those of its archive.
  */
 export class RoutedCuts {
   /** Only a client's readers move: the nodes of an embedded cluster never drain. */
@@ -35,8 +35,7 @@ export class RoutedCuts {
   constructor(deps: RoutedCutsDeps) {
     this.#deps = deps;
     // The writes of this client need not wait for the later cut, which shows none of them.
-    const take = (range: KeyRange | null) =>
-      this.#retried(range, null, null, () => () => undefined);
+    const take = (range: KeyRange | null) => this.#unordered(range);
     this.mover = deps.form === 'client' ? new CutMover({ ...deps, take }) : null;
   }
 
@@ -51,6 +50,12 @@ export class RoutedCuts {
   acquire(): number {
     const cut = this.take(null);
     this.#snapshots.set(++this.#lastSnapshot, this.mover?.adopt(cut, null) ?? cut);
+    return this.#lastSnapshot;
+  }
+
+  /** See PublicStore. */
+  acquireForArchive(): number {
+    this.#snapshots.set(++this.#lastSnapshot, this.#unordered(null));
     return this.#lastSnapshot;
   }
 
@@ -130,6 +135,11 @@ export class RoutedCuts {
     const running: Promise<void> = must(cut.taken, 'a pause takes time').then(ended, ended);
     this.#running = running;
     return cut;
+  }
+
+  /** A cut for which later writes do not wait. */
+  #unordered(range: KeyRange | null): RetriedCut {
+    return this.#retried(range, null, null, () => () => undefined);
   }
 
   #retried(

@@ -367,6 +367,10 @@ export class RoutedStore implements DataStore {
     return this.#cuts.acquire();
   }
 
+  acquireForArchive(): number {
+    return this.#cuts.acquireForArchive();
+  }
+
   releaseSnapshot(snapshot: number): void {
     this.#cuts.release(snapshot);
   }

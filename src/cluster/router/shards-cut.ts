@@ -16,10 +16,12 @@ export class ShardsCut implements Cut {
   /** Keys that move later are read at their former shard. */
   readonly #keyShards: KeyShards;
   readonly #memory: ScanMemory;
+  readonly #heldMs: HeldShards['heldMs'];
 
-  constructor({ shards, taken }: HeldShards, keyShards: KeyShards, memory: ScanMemory) {
+  constructor({ shards, taken, heldMs }: HeldShards, keyShards: KeyShards, memory: ScanMemory) {
     this.#memory = memory;
     this.taken = taken;
+    this.#heldMs = heldMs;
     this.#shards = new Map(shards.map((shard) => [shard.service.group, shard]));
     this.#keyShards = keyShards;
   }
@@ -48,7 +50,7 @@ export class ShardsCut implements Cut {
         const version = versions[at] as number;
         const laterKeys = later?.keys ?? [];
         const laterEntries = later?.entries ?? [];
-        return { shard, version, laterKeys, laterEntries, node };
+        return { shard, version, laterKeys, laterEntries, node, heldMs: this.#heldMs() };
       });
     };
     const held = shards.map((shard) => shard.held);

@@ -4,6 +4,10 @@ import { shareOfMemory } from './memory.js';
 
 /** Interval between two moments that can be restored. */
 export const archiveCutMs = 1_000;
+/** This long after a cut has begun, the next waits neither for its end nor for the timer. */
+export const archiveOverdueCutMs = 2_500;
+/** Cuts that run at a time. Each may read the writes of all running commits. */
+export const archiveRunningCutsMax = 8;
 /** An idle store extends the span of its archive this often at first, and at least that often. */
 export const archiveIdleMs = 5_000;
 export const archiveIdleMsMax = 120_000;

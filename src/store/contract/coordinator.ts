@@ -23,6 +23,11 @@ export interface ShardCut {
   readonly laterEntries?: readonly (StoreEntry | null)[];
   /** The node that holds the version. Only the node that took the cut has its number. */
   readonly node?: number;
+  /**
+   * The monotonic time at which all shards held their versions. Only the node that took the cut has
+   * it, and only if they did not hold them within the call.
+   */
+  readonly heldMs?: number | undefined;
 }
 
 /** One version of each shard, all of one point in time. Reads may be called before it is taken. */

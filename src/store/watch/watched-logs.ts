@@ -35,6 +35,8 @@ export interface WatchStart {
   readonly isWanted: () => boolean;
   /** Called first for each key whose next change the snapshot shows already: see ShardCut. */
   readonly shown: (key: Uint8Array, entry?: StoreEntry) => void;
+  /** Called first if the snapshot got its versions later than it was acquired: see ShardCut. */
+  readonly heldAt?: (monotonicMs: number) => void;
 }
 
 export type StartVersions = Versions | Promise<Versions>;

@@ -104,13 +104,15 @@ export type WriteOrder = Pick<
   | 'retry'
   | 'hold'
   | 'throttle'
+  | 'beforeWrite'
   | 'drain'
   | 'whenSent'
 >;
 
 export class OrderedWrites {
-  /** Set by the archive of an embedded store, which starts after the store has opened. */
+  /** Both are set by the archive of an embedded store, which starts after the store has opened. */
   throttle: WriteThrottle | null = null;
+  beforeWrite: (() => void) | null = null;
   readonly #deps: OrderedWritesDeps;
   readonly #latches = new Latches();
   readonly #streams = new StreamedValues();
@@ -135,7 +137,7 @@ export class OrderedWrites {
 
   /** Call it for each small write: true if it may be sent at once, without `write`. */
   mayBypass(hooks: WriteHooks | undefined): boolean {
-    this.#writesCalled++;
+    this.#noteWrite();
     return this.#waiting === 0 && this.#latches.writeBlockers === 0 && hooks === undefined;
   }
 
@@ -339,7 +341,7 @@ export class OrderedWrites {
     const latches = this.#latches;
     const before = latches.nextNumber;
     const commit = (attempt: Attempt): Promise<void> => {
-      this.#writesCalled++;
+      this.#noteWrite();
       if (latches.writeBlockers === 0) return work.commit(attempt);
       const keys = keysOf(attempt.operations);
       const reads = latches.whenReleased('read', keys, before);
@@ -445,7 +447,7 @@ export class OrderedWrites {
         'archive already; await some of them before you write more.';
       throw new ThemisError('THEMIS_OVERLOADED', message);
     }
-    this.#writesCalled++;
+    this.#noteWrite();
     this.#waiting++;
     this.#waitingBytes += memory;
     let isCounted = true;
@@ -457,6 +459,12 @@ export class OrderedWrites {
       assert(this.#waiting > 0 || this.#waitingBytes === 0, 'only waiting writes count as memory');
       this.#onLeft.wake();
     };
+  }
+
+  /** Every kind of write passes here before it is sent or queued. */
+  #noteWrite(): void {
+    this.beforeWrite?.();
+    this.#writesCalled++;
   }
 
   async #until(holds: () => boolean): Promise<void> {

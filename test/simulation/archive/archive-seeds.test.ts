@@ -3,9 +3,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'uvu';
 import { readinessOf } from '../../../src/cluster/member/index.js';
+import { ReplicaService } from '../../../src/cluster/replica/shards/replica-service.js';
 import { MiB, must } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
-import { seededRandom } from '../../../src/runtime/io/index.js';
+import { pause, seededRandom } from '../../../src/runtime/io/index.js';
 import { loadKernel } from '../../../src/runtime/kernel/index.js';
 import type { Archiver } from '../../../src/store/backup/index.js';
 import { DirectedCluster } from '../nodes/directed-cluster.js';
@@ -135,6 +136,43 @@ test('every loaded node limits its writes while the archive lags, and none in it
     loadUntil(() => limited() === 0 && ended === calls.length);
   };
   return DirectedCluster.with(1, script, {}, { archiverFor });
+});
+
+test('slow cuts leave no gap, and have the writes of their times', async () => {
+  const { archiverFor, bucketOf } = simulatedArchive();
+  const { prototype } = ReplicaService;
+  const pauseShard = prototype.pause;
+  const script = (cluster: DirectedCluster): void => {
+    const operator = new SimLife('operator', new SimClock(cluster.run.scheduler, 1, 0));
+    const oracles = new ArchiveOracles(bucketOf(), operator, Number.POSITIVE_INFINITY);
+    cluster.pass(3_000);
+    // A long transaction would delay the same step, but is compressed outside virtual time.
+    prototype.pause = async function (...given) {
+      const paused = await pauseShard.apply(this, given);
+      const delay = () => pause(operator.timers, 1.6 * limits.archiveGapMs);
+      return { ...paused, resume: () => paused.resume().then(delay) };
+    };
+    const times: number[] = [];
+    for (let second = 0; second < 25; second++) {
+      cluster.wait(cluster.db.put('second', `${second}`));
+      oracles.changed({ second: `${second}` });
+      cluster.pass(1_000);
+      times.push(Math.floor(oracles.nowMs));
+    }
+    prototype.pause = pauseShard;
+    cluster.pass(20_000);
+    const events = cluster.machines.flatMap((machine) => machine.events);
+    assert.ok(events.every(({ event }) => event !== 'archive gap'));
+    for (const atMs of times) {
+      assert.ok(cluster.wait(oracles.pointAt(atMs)) !== null);
+      cluster.wait(oracles.checkTime(atMs));
+    }
+  };
+  try {
+    await DirectedCluster.with(1, script, {}, { archiverFor });
+  } finally {
+    prototype.pause = pauseShard;
+  }
 });
 
 test('nodes that have lost their disks serve nobody until they get another archive', () => {

@@ -358,7 +358,7 @@ export const sessionPosition = fields({ client: varint, newest: varint });
 export const slotPage = fields<SlotPage>({ upTo: orNull(bytes), entries });
 
 export const shardCuts = listOf(
-  fields<Omit<ShardCut, 'laterEntries' | 'node'>>({
+  fields<Omit<ShardCut, 'laterEntries' | 'node' | 'heldMs'>>({
     shard: varint,
     version: varint,
     laterKeys: keys,

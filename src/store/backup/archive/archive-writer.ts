@@ -1,7 +1,7 @@
 /** Writes a store's archive. A writer lives for one `open`, or one term of the metadata leader. */
 
 import { randomUUID } from 'node:crypto';
-import { harmless, isThemisError, must, SerialQueue } from '../../../runtime/base/index.js';
+import { harmless, isThemisError, must } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
 import { floorOf, versionFloorKey } from '../../../storage/state/index.js';
@@ -13,6 +13,7 @@ import { isBlank, type Standing, StoreHistories } from './histories.js';
 import { type ChainBreak, ChainWatch } from './holes.js';
 import type { JobDeps } from './lacking-values.js';
 import { fencedByCopy, isAbandoned, requireOwner, sharedWithCopy } from './ownership.js';
+import { RunningCuts } from './running-cuts.js';
 import {
   type ArchiveHeader,
   type ArchiveSegment,
@@ -21,7 +22,7 @@ import {
   segmentName,
 } from './segments.js';
 import { Shipper } from './shipper.js';
-import { type ArchivedStore, type CutVersions, HeldCut, logsOf } from './store-cuts.js';
+import { type ArchivedStore, type CutVersions, type HeldCut, logsOf } from './store-cuts.js';
 import { gapsSince, type TimeSpan } from './timeline.js';
 import { OwnProgress } from './writer-progress.js';
 
@@ -80,6 +81,7 @@ const endIsLost = 'the newest segments of its log are missing';
  */
 export class ArchiveWriter {
   readonly keeper: BaseKeeper;
+  readonly cuts: RunningCuts;
   readonly progress: OwnProgress;
   readonly term: number;
   /** The check for missing objects, which runs concurrently with the rounds. */
@@ -88,7 +90,6 @@ export class ArchiveWriter {
   readonly #watch: ChainWatch;
   readonly #deps: ArchiveWriterDeps;
   readonly #id = randomUUID();
-  readonly #cutting = new SerialQueue();
   /** Of idle cuts only the last stays. */
   readonly #queue = new CutQueue();
   #link: ArchiveLink | null = null;
@@ -119,6 +120,11 @@ export class ArchiveWriter {
     this.#deps = deps;
     this.term = deps.term;
     this.keeper = new BaseKeeper(deps);
+    const taken = (cut: CutVersions): void => {
+      this.#queue.add(cut);
+      deps.cutTaken();
+    };
+    this.cuts = new RunningCuts({ store: deps.store, clock: deps.clock, taken });
     this.progress = new OwnProgress(deps.clock);
     this.#watch = new ChainWatch(deps.clock);
     this.#cutMs = this.#changedMs = deps.clock.monotonicMs();
@@ -148,8 +154,9 @@ export class ArchiveWriter {
    * Queues a cut for a later round, so that each second stays restorable while the archive is slow.
    */
   cutAside(): void {
-    if (this.progress.isCutting || this.#link?.shipper.isBegun === false) return;
-    this.#cut().then((held) => {
+    if (!this.cuts.mayBegin || this.#link?.shipper.isBegun === false) return;
+    this.cuts.begin().then((held) => {
+      if (held === null) return;
       // Without a link the archive fails, and snapshots would hold on to replaced values for long.
       const hasLarge =
         this.#link !== null && (this.#keepsSnapshot || this.#link.shipper.hasMetLarge);
@@ -378,7 +385,7 @@ export class ArchiveWriter {
     const isOwed = !this.hasBase || (kind === 'close' && due === 'expiry');
     const job = isRoutine(kind) || isOwed ? due : null;
     if (kind === 'backlog' && job === null && (await this.#shipBacklog(shipper))) return;
-    const held = await this.#cut();
+    const held = await this.cuts.next();
     const { cut } = held;
     const kept = job !== null || this.#keepsSnapshot || this.#queue.cuts.length > 2 ? held : null;
     if (kept === null) held.release();
@@ -465,16 +472,6 @@ export class ArchiveWriter {
     this.#isLossReported = false;
     this.#hasWritten = true;
     return written;
-  }
-
-  #cut(): Promise<HeldCut> {
-    const { store, clock } = this.#deps;
-    return this.#cutting.take(async () => {
-      const held = await this.progress.timeCut(() => HeldCut.take(store, clock));
-      this.#queue.add(held.cut);
-      this.#deps.cutTaken();
-      return held;
-    });
   }
 }
 

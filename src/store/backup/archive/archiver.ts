@@ -193,6 +193,7 @@ export class Archiver implements RunningArchive {
   async startFor(store: DataStore, events: EventRecorder): Promise<void> {
     if (this.#options.restore === 'if-missing') this.#order = store.order;
     store.order.throttle = this.backpressure.throttle;
+    store.order.beforeWrite = () => this.#writer?.cuts.beforeWrite(this.#cutAside);
     const subject = { events, store: () => store, term: () => 0 };
     if (await isBlank(store)) {
       if (await this.#within(limits.archiveBlankOpenMs, this.#begin(subject))) return;
@@ -241,8 +242,9 @@ export class Archiver implements RunningArchive {
 
   /** Null unless this process writes the archive, and slower writes would lower its lag. */
   progress(): ArchiveProgress | null {
-    if (ruleIn(this.#state).slows !== true) return null;
-    return this.#writer?.progress.sample(this.#access.objects.answered) ?? null;
+    if (this.#writer === null || ruleIn(this.#state).slows !== true) return null;
+    const { progress, cuts } = this.#writer;
+    return progress.sample(this.#access.objects.answered, cuts.durationMs);
   }
 
   get holdsWrites(): boolean {
@@ -395,8 +397,12 @@ export class Archiver implements RunningArchive {
     this.#holdWrites();
     this.#slowWrites(subject);
     if (this.#running === null && this.#waitTicks-- <= 0) this.#run(subject, 'tick');
-    else if (ruleIn(this.#state).ships) this.#writer?.cutAside();
+    else this.#cutAside();
   }
+
+  readonly #cutAside = (): void => {
+    if (ruleIn(this.#state).ships && !this.#stop.signal.aborted) this.#writer?.cutAside();
+  };
 
   #lead(subject: ArchiveSubject, term: number | null): void {
     this.#writer?.close();

@@ -52,10 +52,16 @@ export class CutQueue {
   }
 }
 
+/** The longest cut does not count, since a single transaction may exceed any bound. */
 function exceeds(cuts: readonly CutVersions[], bytesMax: number): boolean {
   let bytes = 0;
-  for (const { later } of cuts) for (const one of later) bytes += commandOperationBytes(one);
-  return cuts.length >= limits.archiveCutsMax || bytes >= bytesMax;
+  let longest = 0;
+  for (const { later } of cuts) {
+    const own = later.reduce((sum, one) => sum + commandOperationBytes(one), 0);
+    bytes += own;
+    longest = Math.max(longest, own);
+  }
+  return cuts.length >= limits.archiveCutsMax || bytes - longest >= bytesMax;
 }
 
 /** The fewest of these cuts that leave no new gap, with the first and the last. */

@@ -27,7 +27,7 @@ import {
   type StateCheck,
 } from './segments.js';
 import { type CutVersions, type HeldCut, ShardLogReader } from './store-cuts.js';
-import { advanced, beginsSpan, type Timeline } from './timeline.js';
+import { advanced, beginsSpan, type NextMoment, stallStartMs, type Timeline } from './timeline.js';
 
 export interface ShipperDeps {
   readonly archive: ArchiveObjects;
@@ -214,7 +214,8 @@ export class Shipper {
     const { timeMs, takenMs, later } = cut;
     const line = this.line ?? { timeMs: timeMs - 1 };
     const elapsedMs = takenMs - (this.#marked?.takenMs ?? -Infinity);
-    if (beginsSpan(line, { timeMs, elapsedMs })) {
+    const isFirst = beginsSpan(line, { timeMs, elapsedMs });
+    if (isFirst) {
       if (this.#moments.length > 0) await this.flush();
       this.check = null;
     }
@@ -222,16 +223,25 @@ export class Shipper {
     const isWritten = ({ reader, marked }: ShippedShard): boolean => {
       return reader.history.point.written > (marked ?? -1);
     };
-    this.line = advanced(line, {
-      timeMs,
-      segment: (this.head?.number ?? 0) + 1,
-      elapsedMs,
-      hasWrites: later.length > 0 || shards.some(isWritten),
-      retentionMs: this.#deps.retentionMs,
-    });
+    const hasWrites = later.length > 0 || shards.some(isWritten);
+    const stallMs = hasWrites && !isFirst ? stallStartMs(line, cut) : null;
+    if (stallMs === null) this.#addMoment(line, { timeMs, elapsedMs, hasWrites });
+    else {
+      const stalledMs = timeMs - stallMs;
+      const start = { timeMs: stallMs, elapsedMs: elapsedMs - stalledMs, hasWrites };
+      const before = this.#addMoment(line, start);
+      this.#addMoment(before, { timeMs, elapsedMs: stalledMs, hasWrites: false });
+    }
     for (const shard of shards) shard.marked = shard.reader.version;
-    [this.#marked, this.#floor] = [cut, cut.floor];
+    this.#marked = cut;
+    this.#floor = cut.floor;
+  }
+
+  #addMoment(line: Timeline, next: Omit<NextMoment, 'segment' | 'retentionMs'>): Timeline {
+    const segment = (this.head?.number ?? 0) + 1;
+    this.line = advanced(line, { ...next, segment, retentionMs: this.#deps.retentionMs });
     this.#moments.push({ timeMs: this.line.timeMs, end: this.#commands.length });
+    return this.line;
   }
 
   #addShard(group: number, after: number, start: HistoryPoint): ShippedShard {

@@ -21,7 +21,13 @@ import type { Run } from './runs.js';
 
 export type ArchivedStore = Pick<
   PublicStore,
-  'acquireSnapshot' | 'releaseSnapshot' | 'iterate' | 'get' | 'blobs' | 'watches'
+  | 'acquireSnapshot'
+  | 'acquireForArchive'
+  | 'releaseSnapshot'
+  | 'iterate'
+  | 'get'
+  | 'blobs'
+  | 'watches'
 >;
 
 export function logsOf({ watches }: ArchivedStore): WatchedLogs {
@@ -34,6 +40,8 @@ export interface CutVersions {
   readonly timeMs: number;
   /** The same time by the monotonic clock. */
   readonly takenMs: number;
+  /** No write was called for so long before this time; 0 if that is unknown. */
+  readonly quietMs: number;
   /** By group, ascending: a shard comes after the one that it was split from. */
   readonly versions: ReadonlyMap<number, number>;
   /** Writes of committed transactions that their shards log after these versions. */
@@ -58,19 +66,30 @@ export class HeldCut {
     this.cut = cut;
   }
 
-  /** Throws THEMIS_RESTORE_UNFINISHED, since a half-restored state must not be archived. */
-  static async take(store: ArchivedStore, clock: Clock): Promise<HeldCut> {
-    const snapshot = store.acquireSnapshot();
+  /**
+   * `calledMs` is the monotonic time of the last write's call, if it is known. Throws
+   * THEMIS_RESTORE_UNFINISHED, since a half-restored state must not be archived.
+   */
+  static async take(store: ArchivedStore, clock: Clock, calledMs: number | null): Promise<HeldCut> {
+    const snapshot = store.acquireForArchive?.() ?? store.acquireSnapshot();
+    const beganMs = clock.monotonicMs();
+    const beganWallMs = clock.wallMs();
+    let takenMs = beganMs;
+    let quietMs = beganMs - (calledMs ?? beganMs);
+    const heldAt = (heldMs: number): void => {
+      takenMs = Math.min(Math.max(beganMs, heldMs), clock.monotonicMs());
+      quietMs = 0;
+    };
     try {
       const later: CommandOperation[] = [];
       const shown = (key: Uint8Array, entry?: StoreEntry): void => {
         later.push(entry === undefined ? { type: 'del', key } : operationOf(entry));
       };
-      const start = { range: {}, snapshot, isWanted: () => true, shown };
+      const start = { range: {}, snapshot, isWanted: () => true, shown, heldAt };
       const byShard = await logsOf(store).start(start);
       const pairs = Array.from(byShard, ([shard, version]) => [groupOf(shard), version] as const);
       const versions = new Map(pairs.sort(([a], [b]) => a - b));
-      const [timeMs, takenMs] = [Math.ceil(clock.wallMs()), clock.monotonicMs()];
+      const timeMs = Math.ceil(beganWallMs + (takenMs - beganMs));
       const [record, restore] = await Promise.all([
         store.get(versionFloorKey, snapshot),
         unfinishedRestore(store, snapshot),
@@ -82,7 +101,7 @@ export class HeldCut {
         throw new ThemisError('THEMIS_RESTORE_UNFINISHED', message);
       }
       const floor = record?.toString('base64') ?? null;
-      return new HeldCut(store, snapshot, { timeMs, takenMs, versions, later, floor });
+      return new HeldCut(store, snapshot, { timeMs, takenMs, quietMs, versions, later, floor });
     } catch (error) {
       store.releaseSnapshot(snapshot);
       throw error;

@@ -79,6 +79,20 @@ export function advanced(line: Timeline, next: NextMoment): Timeline {
   return { timeMs, ageMs, span: line.span, gaps };
 }
 
+/**
+ * An earlier time for which a late cut is a moment, too, and which leaves no gap before it. Null if
+ * the cut is not late, or has a write that was called too late for that.
+ */
+export function stallStartMs(
+  line: Timeline,
+  cut: { readonly timeMs: number; readonly quietMs: number },
+): number | null {
+  const latestMs = line.timeMs + limits.archiveGapMs;
+  const calledMs = Math.ceil(cut.timeMs - cut.quietMs);
+  if (cut.timeMs <= latestMs || calledMs > latestMs) return null;
+  return Math.max(calledMs, line.timeMs + limits.archiveCutMs);
+}
+
 /** The parts of `times` that lie in none of the gaps. */
 export function withoutGaps(times: TimeSpan, gaps: readonly TimeSpan[] = []): TimeSpan[] {
   const inside = gaps.filter(({ fromMs, toMs }) => toMs > times.fromMs && fromMs < times.toMs);

@@ -13,8 +13,6 @@ export class OwnProgress {
   /** The time of the newest cut that needs no more shipping. */
   shippedMs: number;
   #fastestRoundMs: number | null = null;
-  #lastCutMs = 0;
-  #cuttingSinceMs: number | null = null;
   #answers = 0;
   #answeredMs: number;
 
@@ -22,21 +20,6 @@ export class OwnProgress {
     this.#clock = clock;
     this.shippedMs = clock.monotonicMs();
     this.#answeredMs = this.shippedMs;
-  }
-
-  get isCutting(): boolean {
-    return this.#cuttingSinceMs !== null;
-  }
-
-  async timeCut<T>(take: () => Promise<T>): Promise<T> {
-    const sinceMs = this.#clock.monotonicMs();
-    this.#cuttingSinceMs = sinceMs;
-    try {
-      return await take();
-    } finally {
-      this.#cuttingSinceMs = null;
-      this.#lastCutMs = this.#clock.monotonicMs() - sinceMs;
-    }
   }
 
   roundTook(ms: number): void {
@@ -47,7 +30,7 @@ export class OwnProgress {
    * `answers` counts the archive's successful requests. Null while neither those nor the shipped
    * time advance: the archive hangs, or a shard has no leader, and slower writes would not help.
    */
-  sample(answers: number): ArchiveProgress | null {
+  sample(answers: number, cutMs: number): ArchiveProgress | null {
     const nowMs = this.#clock.monotonicMs();
     if (answers > this.#answers) this.#answeredMs = nowMs;
     this.#answers = answers;
@@ -56,7 +39,7 @@ export class OwnProgress {
     return {
       lagMs: nowMs - this.shippedMs,
       targetMs: Math.min(reachableMs, limits.archiveTargetMsMax),
-      cutMs: Math.max(this.#lastCutMs, nowMs - (this.#cuttingSinceMs ?? nowMs)),
+      cutMs,
     };
   }
 }

@@ -46,6 +46,12 @@ export function codeFrom(work: Promise<unknown>): Promise<string | undefined> {
   return work.then(() => 'ok', codeOf);
 }
 
+interface SteppedOptions extends ArchiveOptions {
+  readonly objects?: ObjectStore;
+  /** Starts the archiver as `open` does, and not as a node does. */
+  readonly isEmbedded?: boolean;
+}
+
 /** A store and its archiver, whose clock advances a second with each step. */
 export class Stepped {
   readonly store: PublicStore;
@@ -62,7 +68,7 @@ export class Stepped {
 
   static async open(
     folder: string,
-    { objects, ...archive }: ArchiveOptions & { readonly objects?: ObjectStore },
+    { objects, isEmbedded, ...archive }: SteppedOptions,
     options: ThemisOptions = {},
     nowMs = Date.now(),
     term = 0,
@@ -85,7 +91,8 @@ export class Stepped {
     });
     const store = await openAnyStore(validateOptions(folder, optionsFor(options)));
     const stepped = new Stepped(store, must(archiver, 'it has an archive'), time);
-    if (archive.restore === 'if-missing') await stepped.archiver.startFor(store, stepped.events);
+    if (isEmbedded ?? archive.restore === 'if-missing')
+      await stepped.archiver.startFor(store, stepped.events);
     else stepped.archiver.start({ events: stepped.events, store: () => store, term: () => term });
     await stepped.archiver.flush();
     return stepped;

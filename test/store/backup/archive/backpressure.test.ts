@@ -58,7 +58,7 @@ class ModelArchive {
       worst.backlogBytes = Math.max(worst.backlogBytes, this.#admittedBytes - this.#shippedBytes);
       if (ms % 1_000 > 0) continue;
       this.#cuts.push({ atMs: this.clock.monotonicMs(), bytes: this.#admittedBytes });
-      for (const node of this.nodes) node.update(this.#progress.sample(this.#shippedBytes));
+      for (const node of this.nodes) node.update(this.#progress.sample(this.#shippedBytes, 0));
     }
     return { ...worst, rate: (this.#admittedBytes - before) / MiB / seconds };
   }
@@ -173,10 +173,21 @@ test('cuts with long transactions are thinned without a gap', () => {
   const queue = new CutQueue();
   const later = [{ type: 'put', key: Buffer.from('a'), value: Buffer.alloc(2 * MiB) }] as const;
   for (let timeMs = 0; timeMs < 60_000; timeMs += 1_100) {
-    queue.add({ timeMs, takenMs: timeMs, versions: new Map(), later, floor: null });
+    queue.add({ timeMs, takenMs: timeMs, quietMs: 0, versions: new Map(), later, floor: null });
   }
   const steps = queue.cuts.map(({ timeMs }, at) => timeMs - (queue.cuts[at - 1]?.timeMs ?? 0));
   assert.ok(steps.length < 20 && Math.max(...steps) <= limits.archiveGapMs, steps.join());
+});
+
+test('one transaction beyond the bound of the queue costs no cut', () => {
+  const queue = new CutQueue();
+  const put = { type: 'put', key: Buffer.from('a'), value: Buffer.alloc(MiB) } as const;
+  const huge = Array.from({ length: limits.archiveCutBytesMax / MiB + 1 }, () => put);
+  for (const [at, later] of [[], huge, [], []].entries()) {
+    const timeMs = at * limits.archiveGapMs;
+    queue.add({ timeMs, takenMs: timeMs, quietMs: 0, versions: new Map(), later, floor: null });
+  }
+  assert.is(queue.cuts.length, 4);
 });
 
 test.run();
