@@ -1,10 +1,16 @@
 /** Checks the arguments of modules. No hook gets their options, so an unknown one is refused. */
-import type { Themis } from '../../api/database/index.js';
+import type { AbstractSublevelOptions } from 'abstract-level';
+import type { SublevelOf } from '../../api/database/index.js';
 import { isOptions, meantBy, shown } from '../../api/level/index.js';
 import { invalid } from '../../runtime/base/index.js';
 
 /** A database in any form and with any encodings. */
-export type AnyDatabase = Pick<Themis, 'sublevel'>;
+export type AnyDatabase = {
+  sublevel<K, V>(
+    name: string | string[],
+    options?: AbstractSublevelOptions<K, V>,
+  ): SublevelOf<unknown, K, V>;
+};
 
 /** Names become a part of a sublevel's name, in which `$` separates them. */
 export function checkName(name: unknown, what: string): asserts name is string {
