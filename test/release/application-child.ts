@@ -1,7 +1,7 @@
 /**
  * An application on one build of Themis, which runs the steps that its parent sends.
  *
- *   node application-child.js <entry module of the build>
+ *   node application-child.js <entry module of the build> [--modules]
  */
 import assert from 'node:assert/strict';
 import { availableParallelism, loadavg } from 'node:os';
@@ -10,6 +10,7 @@ import { pathToFileURL } from 'node:url';
 import { inspect } from 'node:util';
 import type { Commit } from '../../src/api/database/watch.js';
 import type * as Api from '../../src/index.js';
+import type * as Queues from '../../src/modules/queue/index.js';
 import {
   type Database,
   fill,
@@ -18,7 +19,18 @@ import {
   type Versions,
   verifyContents,
 } from './contents.js';
+import { blockJob, claimMs, finishJobs, leaveJobs, takeOverJob } from './jobs.js';
 import { codeOf, type Ledger, Load, verifyLedger, writeBulk } from './load.js';
+import { type Orders, openOrders } from './orders.js';
+import {
+  addDearestProduct,
+  dearestProduct,
+  fillProducts,
+  migrateProducts,
+  readFirstPage,
+  readSecondPage,
+  verifyProducts,
+} from './products.js';
 
 export type Steps = typeof steps;
 
@@ -29,7 +41,12 @@ export interface StepCall {
 
 export type StepReply = { readonly result: unknown } | { readonly error: string };
 
-const themis: typeof Api = await import(pathToFileURL(process.argv[2] ?? '').href);
+const entry = pathToFileURL(process.argv[2] ?? '');
+const usesModules = process.argv[3] === '--modules';
+const themis: typeof Api = await import(entry.href);
+const queues: typeof Queues | null = usesModules
+  ? await import(new URL('queue.js', entry).href)
+  : null;
 const encoding = { valueEncoding: 'buffer' } as const;
 let db: Database;
 let load: Load;
@@ -43,11 +60,24 @@ const steps = {
     db = await themis.connect<string, Buffer>(endpoints, { ...options, ...encoding });
   },
   close: () => db.close(),
-  fill: () => despiteBusyHost(() => fill(db)),
+  async fill(): Promise<Versions> {
+    if (usesModules) await despiteBusyHost(() => fillProducts(db));
+    return despiteBusyHost(() => fill(db));
+  },
+  verifyProducts: () => despiteBusyHost(() => verifyProducts(db)),
+  readFirstPage: () => readFirstPage(db),
+  readSecondPage: (cursor: string) => readSecondPage(db, cursor),
+  dearestProduct: () => dearestProduct(db),
+  addDearestProduct: () => addDearestProduct(db),
+  migrateProducts: () => migrateProducts(db),
+  leaveJobs: () => leaveJobs(queue('mails', { attemptsMax: 1 })),
+  finishJobs: () => finishJobs(queue('mails', {})),
+  blockJob: () => blockJob(queue('reports', { claimMs })),
+  takeOverJob: () => takeOverJob(queue('reports', { claimMs })),
   startSagas: () => startSagas(db),
   finishSagas: () => finishSagas(db),
   async startLoad(name: string, allowsUnknown = false): Promise<void> {
-    load = new Load(db, name, allowsUnknown);
+    load = new Load(db, await orders(), name, allowsUnknown);
   },
   async advanceLoad(count: number): Promise<Ledger> {
     await load.advance(count);
@@ -58,7 +88,8 @@ const steps = {
   writeBulk: (name: string) => writeBulk(db, name),
   async verify(versions: Versions | null, ledger: Ledger): Promise<void> {
     await despiteBusyHost(() => verifyContents(db, versions));
-    await despiteBusyHost(() => verifyLedger(db, ledger));
+    if (usesModules) await steps.verifyProducts();
+    await despiteBusyHost(async () => verifyLedger(db, await orders(), ledger));
   },
   async backup(folder: string): Promise<void> {
     await despiteBusyHost(() => db.backup(folder));
@@ -147,6 +178,15 @@ const steps = {
     while (!(await despiteBusyHost(() => isSettled(shards)))) await delay(50);
   },
 };
+
+function queue(name: string, options: Queues.QueueOptions): Queues.Queue<unknown> {
+  assert.ok(queues !== null, 'the release has no queues');
+  return queues.openQueue(db, name, options);
+}
+
+async function orders(): Promise<Orders | null> {
+  return queues === null ? null : openOrders(db, queues.openQueue);
+}
 
 function assertPut(next: IteratorResult<Commit<string, Buffer>, undefined>, key: string): void {
   const changes = next.value?.changes.map((change) => [change.type, change.key]);

@@ -17,6 +17,8 @@ import { childEnvironment } from '../runner/execute.js';
 /**
  * `coordinator`: nodes commit for their clients, and finish those commits before they stop.
  * `current folders`: it opens a folder that this checkout has written.
+ * `modules`: collections and queues.
+ * `rollback`: it opens every such folder, and its nodes can replace current ones under load.
  */
 type Feature =
   | 'archive'
@@ -24,6 +26,8 @@ type Feature =
   | 'current folders'
   | 'drain'
   | 'leases'
+  | 'modules'
+  | 'rollback'
   | 'sagas in backups'
   | 'shared folders'
   | 'versioned writes';
@@ -35,7 +39,13 @@ export interface Release {
   readonly lacks: readonly Feature[];
 }
 
-const since020: readonly Feature[] = ['current folders', 'shared folders', 'versioned writes'];
+const since030: readonly Feature[] = ['modules', 'rollback'];
+const since020: readonly Feature[] = [
+  'current folders',
+  'shared folders',
+  'versioned writes',
+  ...since030,
+];
 
 export const releases: readonly Release[] = [
   {
@@ -44,7 +54,7 @@ export const releases: readonly Release[] = [
     lacks: ['archive', 'coordinator', 'drain', 'leases', 'sagas in backups', ...since020],
   },
   { name: '0.1.0c', commit: 'dcc745e3c666522e1b40ddc54b69f1b5893da2e2', lacks: since020 },
-  { name: '0.2.0', commit: '1ca27a3d47d49cd73764bbfe1d3ac3cc102d5f7f', lacks: [] },
+  { name: '0.2.0', commit: '1ca27a3d47d49cd73764bbfe1d3ac3cc102d5f7f', lacks: since030 },
   { name: '0.3.0', commit: 'c04613983d104bdd944de62b31d0ba2f221b714c', lacks: [] },
 ];
 
@@ -57,6 +67,8 @@ export interface Build extends Pick<Release, 'name' | 'lacks'> {
   readonly entry: string;
   /** The program of the `themis` command. */
   readonly command: string;
+  /** Whether contents and loads have collections and queues. Both builds must have them. */
+  readonly usesModules: boolean;
 }
 
 export interface Builds {
@@ -71,17 +83,22 @@ export function findBuilds(release: Release, cache = join(repository, 'build')):
   const folder = join(cache, `release-${release.name}`);
   if (!isBuilt(folder)) build(release, folder);
   const { version } = JSON.parse(readFileSync(join(repository, 'package.json'), 'utf8'));
+  const usesModules = has(release, 'modules');
   return {
-    release: buildIn(folder, release),
-    current: buildIn(repository, { name: version, lacks: [] }),
+    release: buildIn(folder, release, usesModules),
+    current: buildIn(repository, { name: version, lacks: [] }, usesModules),
   };
 }
 
-function buildIn(folder: string, { name, lacks }: Pick<Release, 'name' | 'lacks'>): Build {
+function buildIn(
+  folder: string,
+  { name, lacks }: Pick<Release, 'name' | 'lacks'>,
+  usesModules: boolean,
+): Build {
   const bundle = join(folder, 'dist', 'bundle');
   const entry = join(bundle, 'index.js');
   if (!existsSync(entry)) throw new RangeError(`${folder} is not built: run "npm ci" there.`);
-  return { name, lacks, entry, command: join(bundle, 'admin', 'cli', 'main.js') };
+  return { name, lacks, usesModules, entry, command: join(bundle, 'admin', 'cli', 'main.js') };
 }
 
 /** A build that links to this checkout's packages is outdated once one of them is upgraded. */

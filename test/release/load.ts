@@ -4,6 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { bytesOf, type Database } from './contents.js';
+import type { Orders } from './orders.js';
 
 /** Acknowledged operations, by the key prefix of their writer. */
 export type Ledger = Readonly<Record<string, number>>;
@@ -71,14 +72,21 @@ export class Load {
   readonly #allowsUnknown: boolean;
   readonly #acknowledged = new Map<string, number>();
   readonly #failures: string[] = [];
-  readonly #writers: readonly Promise<void>[];
+  readonly #tasks: Promise<void>[] = [];
+  readonly #stop = new AbortController();
   #onProgress = (): void => undefined;
-  #isStopped = false;
 
   /** `name` must differ from that of every earlier load on the same store. */
-  constructor(db: Database, name: string, allowsUnknown: boolean) {
+  constructor(db: Database, orders: Orders | null, name: string, allowsUnknown: boolean) {
     this.#allowsUnknown = allowsUnknown;
-    this.#writers = kinds.map((kind) => this.#write(db, kind, `load/${name}/${kind}`));
+    for (const kind of kinds) {
+      this.#startWriter(`load/${name}/${kind}`, async (writer, operation) => {
+        while (!(await this.#attempt(db, kind, writer, operation))) this.repeated++;
+      });
+    }
+    if (orders === null) return;
+    this.#startWriter(`load/${name}/orders`, orders.place);
+    this.#start(`load/${name}/worker`, () => orders.work(this.#stop.signal));
   }
 
   get ledger(): Ledger {
@@ -101,24 +109,29 @@ export class Load {
 
   /** Rejects if a call failed. */
   async stop(): Promise<Ledger> {
-    this.#isStopped = true;
-    await Promise.all(this.#writers);
+    this.#stop.abort();
+    await Promise.all(this.#tasks);
     await this.advance(0);
     return this.ledger;
   }
 
-  async #write(db: Database, kind: Kind, writer: string): Promise<void> {
-    try {
-      for (let operation = 0; !this.#isStopped; operation++) {
+  #startWriter(writer: string, write: (writer: string, operation: number) => Promise<void>): void {
+    this.#start(writer, async () => {
+      for (let operation = 0; !this.#stop.signal.aborted; operation++) {
         this.#acknowledged.set(writer, operation);
         this.#onProgress();
-        while (!(await this.#attempt(db, kind, writer, operation))) this.repeated++;
+        await write(writer, operation);
         this.#acknowledged.set(writer, operation + 1);
       }
-    } catch (error) {
-      this.#failures.push(`${writer}: ${codeOf(error)} ${String(error)}`);
+    });
+  }
+
+  #start(name: string, task: () => Promise<void>): void {
+    const ended = task().catch((error: unknown) => {
+      this.#failures.push(`${name}: ${codeOf(error)} ${String(error)}`);
       this.#onProgress();
-    }
+    });
+    this.#tasks.push(ended);
   }
 
   async #attempt(db: Database, kind: Kind, writer: string, operation: number): Promise<boolean> {
@@ -137,8 +150,16 @@ export function codeOf(error: unknown): string {
 }
 
 /** Every acknowledged operation is there; each later one is whole or absent, without a gap. */
-export async function verifyLedger(db: Database, ledger: Ledger): Promise<void> {
+export async function verifyLedger(
+  db: Database,
+  orders: Orders | null,
+  ledger: Ledger,
+): Promise<void> {
   for (const [writer, acknowledged] of Object.entries(ledger)) {
+    if (orders !== null && writer.endsWith('/orders')) {
+      await orders.verify(writer, acknowledged);
+      continue;
+    }
     const found = new Map(await db.iterator({ gte: `${writer}/`, lt: `${writer}0` }).all());
     let operations = 0;
     for (; found.size > 0; operations++) {

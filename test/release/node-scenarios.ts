@@ -170,7 +170,8 @@ async function verifyReleases(cluster: Cluster, current: Build, names: readonly 
 /**
  * The steps of docs/run/UPGRADES.md, while a client of each build writes and holds a lease, and the
  * nodes ship an archive. No call may fail. Only a release without a coordinator may leave the
- * outcome of a commit over several shards unknown.
+ * outcome of a commit over several shards unknown. Where the release allows it, the nodes then go
+ * back in the same way.
  */
 async function upgradeNodeByNode({ release, current }: Builds, root: string): Promise<void> {
   const archive = has(release, 'archive') ? join(root, 'archive') : null;
@@ -189,13 +190,16 @@ async function upgradeNodeByNode({ release, current }: Builds, root: string): Pr
   };
   await advance();
   const names = cluster.nodes.map(() => release.name);
-  for (const [at, node] of cluster.nodes.entries()) {
-    await node.stop();
-    await advance();
-    await node.restart(current);
-    await advance();
-    names[at] = current.name;
-    await verifyReleases(cluster, current, names);
+  for (const build of has(release, 'rollback') ? [current, release] : [current]) {
+    for (const [at, node] of cluster.nodes.entries()) {
+      await node.stop();
+      await advance();
+      await node.restart(build);
+      await advance();
+      names[at] = build.name;
+      await verifyReleases(cluster, current, names);
+      if (has(release, 'modules')) await shareModules(old, upgraded);
+    }
   }
   const ledgers = await Promise.all(clients.map((client) => client.run('stopLoad')));
   const ledger = Object.assign({}, ...ledgers);
@@ -210,6 +214,15 @@ async function upgradeNodeByNode({ release, current }: Builds, root: string): Pr
   console.log(
     `Commits with an unknown outcome, release and current client: ${repeated.join(', ')}`,
   );
+}
+
+/** Each client queries the collection, and runs the jobs of the other. */
+async function shareModules(old: Application, upgraded: Application): Promise<void> {
+  await Promise.all([old.run('verifyProducts'), upgraded.run('verifyProducts')]);
+  await old.run('leaveJobs');
+  await upgraded.run('finishJobs');
+  await upgraded.run('leaveJobs');
+  await old.run('finishJobs');
 }
 
 /**

@@ -89,7 +89,7 @@ export class Application {
   constructor(build: Build) {
     this.#child = new Child(
       `${build.name} application`,
-      [applicationProgram, build.entry],
+      [applicationProgram, build.entry, ...(build.usesModules ? ['--modules'] : [])],
       ['ipc'],
     );
   }

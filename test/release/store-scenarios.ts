@@ -64,6 +64,7 @@ export function storeScenarios(release: Release): Scenarios {
     ...everyRelease,
     ...(has(release, 'leases') && withLeases),
     ...(has(release, 'archive') && withArchive),
+    ...(has(release, 'modules') && withModules),
     ...(has(release, 'shared folders') && { 'shared: a rolling restart, and back': shareFolder }),
   };
 }
@@ -105,6 +106,13 @@ const withArchive: Scenarios = {
   },
 };
 
+const withModules: Scenarios = {
+  'modules: of a plain store, and back': (builds, root) => upgradeModules(builds, root, {}),
+  'modules: of two shards, and back': (builds, root) => {
+    return upgradeModules(builds, root, { replicas: 3, shards: 2 });
+  },
+};
+
 async function upgradeStore({ release, current }: Builds, root: string, store: StoreCase) {
   const folder = join(root, 'store');
   const options = store.options(root);
@@ -141,7 +149,8 @@ async function upgradeStore({ release, current }: Builds, root: string, store: S
   await upgraded.run('verify', versions, { ...ledger, ...written });
   await upgraded.run('close');
   // Only a large store has tables of this checkout.
-  if (store.isLarge !== true || !has(release, 'current folders')) return;
+  const readsTables = store.isLarge === true && has(release, 'current folders');
+  if (!readsTables && !has(release, 'rollback')) return;
   const returned = new Application(release);
   await returned.run('open', folder, {});
   await returned.run('verify', versions, { ...ledger, ...written });
@@ -266,6 +275,42 @@ async function upgradeLeaseAndWatch(
   assert.ok((await upgraded.run('takeLease', 'job', ttlMs)) > token);
   await assert.rejects(upgraded.run('writeUnderToken', 'job', token), /THEMIS_FENCED/);
   await upgraded.run('close');
+}
+
+/** The builds take turns at a collection and two queues, until a migration excludes the release. */
+async function upgradeModules({ release, current }: Builds, root: string, options: ThemisOptions) {
+  const folder = join(root, 'store');
+  const old = new Application(release);
+  await old.run('open', folder, options);
+  await old.run('fill');
+  const cursor = await old.run('readFirstPage');
+  await old.run('leaveJobs');
+  await old.run('blockJob');
+  await old.kill();
+
+  const upgraded = new Application(current);
+  await upgraded.run('open', folder, {});
+  await upgraded.run('readSecondPage', cursor);
+  await upgraded.run('takeOverJob');
+  await upgraded.run('finishJobs');
+  await upgraded.run('leaveJobs');
+  await upgraded.run('dearestProduct');
+  await upgraded.run('close');
+
+  const returned = new Application(release);
+  await returned.run('open', folder, {});
+  await returned.run('verifyProducts');
+  await returned.run('finishJobs');
+  const added = await returned.run('addDearestProduct');
+  await returned.run('close');
+
+  await upgraded.run('open', folder, {});
+  assert.equal(await upgraded.run('dearestProduct'), added);
+  await upgraded.run('migrateProducts');
+  await upgraded.run('close');
+  await command(current, 'collection', 'check', 'products', '--dir', folder);
+  await returned.run('open', folder, {});
+  await assert.rejects(returned.run('addDearestProduct'), /THEMIS_FORMAT_NEWER/);
 }
 
 async function readWithoutMigration(
