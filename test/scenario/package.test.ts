@@ -17,7 +17,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { crc32 } from 'node:zlib';
-import { build } from 'esbuild';
+import { build, transformSync } from 'esbuild';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 
@@ -90,6 +90,12 @@ test('works from CommonJS, also where that cannot load ES modules', () => {
   const text = `const { open, Themis, ThemisError } = require('themis-engine');
     (async () => {${body}})();`;
   assert.equal(runScript('use.cjs', text, '--no-experimental-require-module'), printed);
+});
+
+test('the example of the README runs', () => {
+  const [, example = ''] = readFileSync(join(installed, 'README.md'), 'utf8').split('```ts\n');
+  const { code } = transformSync(example.slice(0, example.indexOf('```')), { loader: 'ts' });
+  assert.equal(runScript('readme.mjs', code), ['270n']);
 });
 
 test('a node loads grpc-js, and a store with replicas does not', () => {
