@@ -22,6 +22,7 @@ import {
   clusterName,
   openStore,
   pinnedOptions,
+  refuseCopyInProgress,
   requireWritable,
   unchangingStore,
 } from '../../store/core/index.js';
@@ -47,6 +48,7 @@ export const openAnyStore: OpenStore = async (given, use = {}) => {
   if (!given.readOnly) requireSyncs();
   const options = pinnedOptions(given);
   checkOpen(options);
+  if (use.writesCopy !== true) refuseCopyInProgress(options.location);
   const isArchived = archiveOptionNames.some((name) => options[name] !== undefined);
   if (!isArchived && options.restore === 'never') return openEmbedded(options, use);
   const { openArchived } = await import('./open-archived.js');

@@ -86,7 +86,8 @@ const retryMs = 500;
 
 /**
  * Copies the source into the folder of the target. When a node of a cluster stops, its snapshots
- * are lost; the copy then continues from a snapshot at the next leader.
+ * are lost; the copy then continues from a snapshot at the next leader. It also continues after
+ * the state of the target was rebuilt.
  */
 export async function backUp(
   ports: BackupPorts,
@@ -345,7 +346,10 @@ class Copy {
   async #opened<T>(work: (store: PublicStore, copied: CopiedValues) => Promise<T>): Promise<T> {
     const { openStore, fileSystem } = this.#ports;
     const given = { ...this.#target.options, createIfMissing: true, errorIfExists: false };
-    const store = await openStore(validateOptions(this.#folder, given), { keepsExpired: true });
+    const use = { keepsExpired: true, writesCopy: true };
+    const store = await openStore(validateOptions(this.#folder, given), use).catch((error) => {
+      throw asDamagedTarget(error, this.#target.folder);
+    });
     try {
       return await work(store, CopiedValues.open(fileSystem, this.#folder));
     } finally {
@@ -380,6 +384,23 @@ async function scrubLarge(store: PublicStore): Promise<void> {
   const { success, errorMessage } = await store.blobs.repair({ kind: 'scrub' }, () => undefined);
   if (success) return;
   throw new ThemisError('THEMIS_BLOB_LOST', `Large values cannot be read back: ${errorMessage}`);
+}
+
+const damageCodes: readonly string[] = [
+  'THEMIS_SUPERBLOCK_CORRUPT',
+  'THEMIS_LOG_CORRUPT',
+  'THEMIS_LOG_UNKNOWN',
+  'THEMIS_SNAPSHOT_CORRUPT',
+  'THEMIS_STATE_CORRUPT',
+];
+
+/** The advice for a damaged store would be taken to mean the source. */
+function asDamagedTarget(error: unknown, folder: string): unknown {
+  if (!isThemisError(error) || !damageCodes.includes(error.code)) return error;
+  const message =
+    `The copy at ${folder} is damaged (${error.code}); the source needs no repair. Check that ` +
+    `disk, and choose a new folder; ${givingUp(folder, 'to free the space of this attempt')}.`;
+  return new ThemisError('THEMIS_FOLDER_INVALID', message);
 }
 
 function diskIsFull(folder: string): string {

@@ -11,7 +11,7 @@
  *   the first entry with a TTL             the format in the meta record
  *   reserved keys                          they share tables with the meta record
  */
-import { harmless } from '../../runtime/base/index.js';
+import { harmless, isThemisError, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { BlobReference, isReserved, LoadedRecords } from '../../storage/state/index.js';
 import type { DirectTables } from '../contract/index.js';
@@ -69,12 +69,22 @@ export class TableWriter {
   }
 
   async #send({ isLast }: { readonly isLast: boolean }): Promise<void> {
-    const { tables, requireSpace } = this.#deps;
+    const { requireSpace } = this.#deps;
     const { packed } = this.#records;
     await this.#loading;
     if (packed.length > 0) requireSpace();
-    this.#loading = tables.load(packed.bytes, isLast);
+    this.#loading = this.#load(packed.bytes, isLast);
     this.#loading.catch(harmless('the next chunk awaits it'));
     packed.clear();
+  }
+
+  /** A rebuild closes the state, and drops the loaded tables: the log does not have their entries. */
+  async #load(records: Uint8Array, isLast: boolean): Promise<void> {
+    try {
+      await this.#deps.tables.load(records, isLast);
+    } catch (error) {
+      if (!isThemisError(error, 'THEMIS_CLOSED')) throw error;
+      throw new ThemisError('THEMIS_UNAVAILABLE', 'The copy was damaged, and has been rebuilt.');
+    }
   }
 }

@@ -34,7 +34,13 @@ export {
   prepareFolder,
   requireWritable,
 } from './folder/folder.js';
-export { checkFolderAt, decisionAt, givingUp, rejoinAdvice } from './folder/folder-doors.js';
+export {
+  checkFolderAt,
+  decisionAt,
+  givingUp,
+  refuseCopyInProgress,
+  rejoinAdvice,
+} from './folder/folder-doors.js';
 export {
   auditFileName,
   clusterName,

@@ -3,6 +3,7 @@
  * that was saved or nothing at all, and says which.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import * as fs from 'node:fs';
 import * as path from 'node:path';
 import { Readable } from 'node:stream';
@@ -77,6 +78,35 @@ test('of a damaged backup everything is restored, or nothing and a reason', asyn
     fs.rmSync(damaged, { recursive: true });
     fs.rmSync(restored, { recursive: true, force: true });
   }
+});
+
+test('a damaged backup is replaced, or refused as the target', async () => {
+  const db = await open(path.join(root, 'replacing'));
+  const entries = Array.from(
+    { length: 1_200 },
+    (_, i) => [`k${1_000 + i}`, randomBytes(7_500).toString('base64')] as const,
+  );
+  await db.batch(entries.map(([key, value]) => ({ type: 'put', key, value })));
+  const outcomes = [
+    [/^state\/.*\.ldb$/, 'ok'],
+    [/^superblock$/, 'THEMIS_FOLDER_INVALID'],
+  ] as const;
+  const backup = path.join(root, 'replaced');
+  await db.backup(backup);
+  for (const [name, outcome] of outcomes) {
+    const files = fs
+      .readdirSync(backup, { recursive: true })
+      .map(String)
+      .filter((file) => name.test(file))
+      .map((file) => path.join(backup, file));
+    cut(String(files.toSorted((a, b) => fs.statSync(a).size - fs.statSync(b).size).at(-1)));
+    assert.is(await db.backup(backup).then(() => 'ok', codeOf), outcome, String(name));
+    if (outcome !== 'ok') continue;
+    const copy = await open(backup, { readOnly: true });
+    assert.equal(await copy.iterator().all(), entries);
+    await copy.close();
+  }
+  await db.close();
 });
 
 test('a sound source has no findings, and stays as it is', async () => {

@@ -1,5 +1,5 @@
 /** Folders of copies that were interrupted or removed. */
-import { existsSync, mkdirSync } from 'node:fs';
+import { existsSync, mkdirSync, renameSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open, restore, startNode } from '../../../src/index.js';
@@ -22,6 +22,17 @@ test('no node founds a cluster in the place of an unfinished restore', async () 
   const started = startNode({ directory, listen: '127.0.0.1:0', certificates: null });
   assert.is(await started.then((node) => node.stop(), codeOf), 'THEMIS_RESTORE_UNFINISHED');
   assert.not(existsSync(directory));
+});
+
+test('the copy inside a work folder passes neither for a store nor for a backup', async () => {
+  const root = temporaryFolder();
+  await (await open(`${root}/begun`)).close();
+  const copy = `${root}/.themis-new/store`;
+  mkdirSync(`${root}/.themis-new`);
+  renameSync(`${root}/begun`, copy);
+  const uses = [open(copy), open(`${copy}/`, { readOnly: true }), restore(copy, `${root}/new`)];
+  const codes = await Promise.all(uses.map((use) => use.then(() => 'ok', codeOf)));
+  assert.equal(codes, Array(uses.length).fill('THEMIS_RESTORE_UNFINISHED'));
 });
 
 test('a restore from a missing or emptied folder says that no backup is there', async () => {

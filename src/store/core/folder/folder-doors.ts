@@ -172,6 +172,13 @@ function noBackup(path: string): ThemisError {
   return new ThemisError('THEMIS_FOLDER_INVALID', message);
 }
 
+/** The copy inside a work folder has all the files of a store, long before it has the entries. */
+export function refuseCopyInProgress(path: string): void {
+  if (!path.endsWith(`${workName}/store`)) return;
+  const message = `${path} is a part of an unfinished restore or backup. Wait for its end, or run it again.`;
+  throw new ThemisError('THEMIS_RESTORE_UNFINISHED', message);
+}
+
 /** Advice on an unfinished copy. While a backup is replaced, the work folder has the old one. */
 export function givingUp(folder: string, purpose: string): string {
   if (nodeFileSystem().stat(`${folder}/${workName}`) !== null) {
