@@ -7,21 +7,17 @@
 import { TimeLeft } from '../../../runtime/base/index.js';
 import type { Timing } from '../../../runtime/io/index.js';
 import type { BackupProgress } from '../../../store/backup/index.js';
-import { startProgress } from '../text/progress.js';
+import { startLoggedProgress } from '../text/progress.js';
 import type { Terminal } from '../text/terminal.js';
 import { bytesText, countText } from '../text/units-text.js';
 
-const lineMs = 10_000;
 const phases = { check: 'Checking', copy: 'Copying', verify: 'Verifying' } as const;
 
 export function startCopyDisplay(terminal: Terminal, { clock, timers }: Timing, verb: string) {
-  const bar = startProgress(terminal, clock, verb);
   let latest: BackupProgress | null = null;
   let timeLeft = new TimeLeft();
   const words = () => progressText(latest, timeLeft.seconds(clock.monotonicMs()));
-  const log = () =>
-    terminal.note(`${verb}, ${Math.round(bar.elapsedMs() / 1_000)} s: ${words()}\n`);
-  const lines = terminal.noteColumns === 0 ? timers.every(lineMs, log) : null;
+  const bar = startLoggedProgress(terminal, { clock, timers }, verb, words);
   return {
     elapsedMs: bar.elapsedMs,
     update(progress: BackupProgress): void {
@@ -29,12 +25,9 @@ export function startCopyDisplay(terminal: Terminal, { clock, timers }: Timing, 
       if (phase !== latest?.phase) timeLeft = new TimeLeft();
       latest = progress;
       if (total !== undefined) timeLeft.note(total.entries - entries, clock.monotonicMs());
-      bar.update(total === undefined ? 0 : entries / Math.max(1, total.entries), words);
+      bar.update(total === undefined ? 0 : entries / Math.max(1, total.entries));
     },
-    end(): void {
-      lines?.cancel();
-      bar.clear();
-    },
+    end: bar.end,
   };
 }
 

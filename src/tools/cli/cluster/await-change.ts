@@ -6,7 +6,7 @@ import type { GroupHealth, Health } from '../../../store/contract/index.js';
 import { judge, named } from '../../../store/health/index.js';
 import type { Answer, CommandContext } from '../common/command.js';
 import { exitCodes } from '../common/exit-codes.js';
-import { startProgress } from '../text/progress.js';
+import { startLoggedProgress } from '../text/progress.js';
 import { readReport } from './read.js';
 
 type ShardChange = Extract<ClusterChange, { kind: 'split' | 'move' }>;
@@ -37,7 +37,10 @@ export async function awaitChange(context: CommandContext, change: ShardChange):
 async function follow(context: CommandContext, change: ShardChange): Promise<GroupHealth> {
   const { terminal, signal } = context;
   const { clock, timers } = context.environment;
-  const progress = startProgress(terminal, clock, change.kind === 'split' ? 'Splitting' : 'Moving');
+  const label = change.kind === 'split' ? 'Splitting' : 'Moving';
+  let sentence: string | undefined;
+  const words = () => sentence ?? 'No node answers.';
+  const progress = startLoggedProgress(terminal, { clock, timers }, label, words);
   try {
     for (let before: Health | null = null; ; ) {
       const health = await healthUnlessDown(context);
@@ -45,12 +48,13 @@ async function follow(context: CommandContext, change: ShardChange): Promise<Gro
       if (group && health && before && hasEnded(change, health, before)) return group;
       const activity = health && activityOf(change, health);
       const ratio = activity?.total ? activity.done / activity.total : 0;
-      progress.update(ratio, () => (activity ?? health)?.sentence ?? 'No node answers.');
+      sentence = (activity ?? health)?.sentence;
+      progress.update(ratio);
       before = health;
       await untilAborted(signal, heldPause({ timers, hold: holdProcess }, pollMs));
     }
   } finally {
-    progress.clear();
+    progress.end();
   }
 }
 

@@ -6,12 +6,13 @@
  * On a terminal the line is redrawn at most ten times a second; elsewhere (a file, a pipe, CI)
  * nothing is drawn, so that logs stay readable.
  */
-import type { Clock } from '../../../runtime/io/index.js';
+import type { Clock, Timing } from '../../../runtime/io/index.js';
 import { gauge } from './chart.js';
 import type { Terminal } from './terminal.js';
 import { fit } from './text-width.js';
 
 const redrawMs = 100;
+const lineMs = 10_000;
 const gaugeWidth = 20;
 
 export function startProgress(terminal: Terminal, clock: Clock, label: string) {
@@ -34,6 +35,27 @@ export function startProgress(terminal: Terminal, clock: Clock, label: string) {
     clear(): void {
       if (isDrawn) terminal.redraw('');
       isDrawn = false;
+    },
+  };
+}
+
+/** For work of minutes: without a terminal, logs `words` every ten seconds, also if they stay. */
+export function startLoggedProgress(
+  terminal: Terminal,
+  { clock, timers }: Timing,
+  label: string,
+  words: () => string,
+) {
+  const bar = startProgress(terminal, clock, label);
+  const log = () =>
+    terminal.note(`${label}, ${Math.round(bar.elapsedMs() / 1_000)} s: ${words()}\n`);
+  const lines = terminal.noteColumns === 0 ? timers.every(lineMs, log) : null;
+  return {
+    elapsedMs: bar.elapsedMs,
+    update: (ratio: number): void => bar.update(ratio, words),
+    end(): void {
+      lines?.cancel();
+      bar.clear();
     },
   };
 }
