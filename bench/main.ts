@@ -254,7 +254,9 @@ const suites: Readonly<Record<BenchPlan['suite'], (bench: Bench) => Promise<Suit
       oneNodeInFlight: plan.quick ? 64 : 1024,
       accounts: plan.quick ? 1_000 : 10_000,
       kills: plan.quick ? 1 : 30,
-      rates: plan.quick ? { unary: 200, client: 200 } : { unary: 5_000, client: 10_000 },
+      rates: plan.quick
+        ? { unary: 200, client: 200, steady: 200 }
+        : { unary: 5_000, client: 10_000, steady: 500 },
     }),
 
   txn: ({ plan, folder }) =>

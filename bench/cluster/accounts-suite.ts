@@ -1,9 +1,8 @@
 /** Transactions and scans on three nodes with four shards, beside etcd with its Node client. */
 import path from 'node:path';
 import { rowsOf, type Sample, type SuiteResult, timingOf } from '../harness/index.js';
-import { loadEtcdClient } from './accounts.js';
 import { type AccountWorkload, scannersBesideWriters } from './accounts-run.js';
-import { type EtcdMembers, startEtcdPeer } from './etcd-members.js';
+import { type EtcdMembers, startEtcdForClient } from './etcd-members.js';
 import { type ClusterOptions, majority } from './options.js';
 import { pidsOf } from './processes.js';
 import { runAccountsInChild } from './run-in-child.js';
@@ -23,10 +22,7 @@ export async function measureAccounts(options: ClusterOptions, result: SuiteResu
   const themis = { nodes: nodes.addresses, servers: pidsOf(nodes.processes) };
   let members: EtcdMembers | null = null;
   try {
-    const client = await loadEtcdClient();
-    if (client === null) result.notes.push('etcd needs its client etcd3 (npm run bench:peers)');
-    else members = await startEtcdPeer(options, result);
-    if (client !== null && members !== null) result.versions['etcd3'] = client.version;
+    members = await startEtcdForClient(options, result, 3);
     for (const workload of options.workloads as AccountWorkload[]) {
       for (const inFlight of options.writers ?? inFlightOf[workload]) {
         progress(`cluster: ${workload}, ${inFlight} in flight`);

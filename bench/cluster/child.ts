@@ -4,12 +4,14 @@ import { runAccounts } from './accounts-run.js';
 import { runClient } from './client-run.js';
 import type { ChildRun } from './run-in-child.js';
 import { runHandshakes, runPaced } from './secure-run.js';
+import { runSteady } from './steady-run.js';
 import { runYcsb } from './ycsb-run.js';
 
 serveIsolated((request) => {
   const run = request as ChildRun;
   if ('accounts' in run) return runAccounts(run);
   if ('ycsb' in run) return runYcsb(run);
+  if ('product' in run) return runSteady(run);
   if ('putsPerSecond' in run) return runPaced(run);
   return 'atOnce' in run ? runHandshakes(run) : runClient(run);
 });

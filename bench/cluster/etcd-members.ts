@@ -4,6 +4,7 @@ import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { must, ThemisError } from '../../src/runtime/base/index.js';
 import type { SuiteResult } from '../harness/index.js';
+import { loadEtcdClient } from './accounts.js';
 import type { ClusterOptions } from './options.js';
 import { endProcesses, freeAddresses, type KillableMembers } from './processes.js';
 
@@ -27,10 +28,11 @@ export interface EtcdMembers extends KillableMembers {
   close(): Promise<void>;
 }
 
-/** Three members; null where peers are not wanted, or with a note where etcd is missing. */
+/** Null where peers are not wanted, or with a note where etcd is missing. */
 export async function startEtcdPeer(
   { folder, peers }: ClusterOptions,
   { notes, versions }: SuiteResult,
+  count = 3,
 ): Promise<EtcdMembers | null> {
   const version = peers.includes('none') ? null : etcdVersion();
   if (version === null) {
@@ -38,7 +40,23 @@ export async function startEtcdPeer(
     return null;
   }
   versions['etcd'] = version;
-  return startEtcd(path.join(folder, 'etcd'), 3);
+  return startEtcd(path.join(folder, 'etcd'), count);
+}
+
+/** Also null, with a note, where etcd's client for Node.js is missing. */
+export async function startEtcdForClient(
+  options: ClusterOptions,
+  result: SuiteResult,
+  count: number,
+): Promise<EtcdMembers | null> {
+  const client = await loadEtcdClient();
+  if (client === null) {
+    result.notes.push('etcd needs its client etcd3 (npm run bench:peers)');
+    return null;
+  }
+  const members = await startEtcdPeer(options, result, count);
+  if (members !== null) result.versions['etcd3'] = client.version;
+  return members;
 }
 
 async function startEtcd(folder: string, count: number): Promise<EtcdMembers> {

@@ -19,8 +19,8 @@ export interface ClusterOptions extends SuiteOptions, Timing {
   readonly kills: number;
   /** Ends those workloads. */
   readonly signal: AbortSignal;
-  /** Of `paced` and `secure`, a second. */
-  readonly rates: { readonly unary: number; readonly client: number };
+  /** Of `paced`, `secure` and `steady`, a second. */
+  readonly rates: { readonly unary: number; readonly client: number; readonly steady: number };
 }
 
 export const majority = 'sync of a majority';

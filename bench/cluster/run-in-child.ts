@@ -3,9 +3,10 @@ import { entryUrl, runIsolated, type Sample } from '../harness/index.js';
 import type { AccountSamples, AccountsRun } from './accounts-run.js';
 import type { ClientRun } from './client-run.js';
 import type { HandshakeRun, PacedRun } from './secure-run.js';
+import type { SteadyRun } from './steady-run.js';
 import type { YcsbRun } from './ycsb-run.js';
 
-type SampledRun = ClientRun | YcsbRun | PacedRun | HandshakeRun;
+type SampledRun = ClientRun | YcsbRun | PacedRun | HandshakeRun | SteadyRun;
 export type ChildRun = SampledRun | AccountsRun;
 
 export function runInChild(request: SampledRun, name: string): Promise<Sample> {

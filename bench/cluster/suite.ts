@@ -14,6 +14,7 @@ import { measureLeaderFaults } from './kills.js';
 import type { ClusterOptions } from './options.js';
 import { measureRestore } from './restore.js';
 import { measureSecure } from './secure.js';
+import { measureSteady } from './steady.js';
 
 /** Adds the rows of `options.workloads` to the result. */
 type Measure = (options: ClusterOptions, result: SuiteResult) => Promise<void>;
@@ -24,6 +25,7 @@ const groups: readonly (readonly [readonly string[], Measure])[] = [
   [accountWorkloads, measureAccounts],
   [['one'], measureOne],
   [['secure', 'secure-one'], measureSecure],
+  [['steady'], measureSteady],
   [['memory'], measureMemory],
   [['idle'], measureIdle],
   [['kill'], measureLeaderFaults('kill')],

@@ -1,5 +1,5 @@
 /** The rows of the manual's tables, and the measurement that each one shows. */
-import { ThemisError } from '../../src/runtime/base/index.js';
+import { KiB, ThemisError } from '../../src/runtime/base/index.js';
 import type { Row } from '../harness/index.js';
 import type { SectionName } from './sections.js';
 
@@ -35,6 +35,8 @@ export interface Figure {
   readonly contestant?: string;
   /** A peer's column that stays empty, since the peer has no such operation. */
   readonly without?: string;
+  /** Chooses among the rows of a workload that has several shapes. */
+  readonly parameters?: Readonly<Record<string, number>>;
 }
 
 export interface Table {
@@ -215,6 +217,33 @@ export const nodes: Table = {
   ],
 };
 
+export const steady: Table = {
+  name: 'steady',
+  columns: { Themis: ['themis client'], etcd: ['etcd'] },
+  peers: ['etcd'],
+  figures: of(
+    'steady',
+    ['median', p50, 'steady'],
+    ['p99', p99, 'steady'],
+    ['processor time of a put', cpu, 'steady'],
+  ),
+};
+
+const coders = ['gfni512', 'gfni256', 'avx512', 'avx2', 'ssse3', 'neon', 'scalar'];
+
+export const coding: Table = {
+  name: 'coding',
+  columns: { Themis: coders.map((coder) => `themis ${coder}`), 'ISA-L': ['ISA-L'] },
+  peers: ['ISA-L'],
+  figures: of(
+    'coding',
+    ['encoding, from memory', rate, 'encode cold'],
+    ['encoding, in cache', rate, 'encode warm'],
+    ['decoding, from memory', rate, 'decode cold'],
+    ['decoding, in cache', rate, 'decode warm'],
+  ).map((figure) => ({ ...figure, parameters: { data: 4, parity: 2, shard: 64 * KiB } })),
+};
+
 const alone: Table = {
   name: 'alone',
   columns: { Themis: [] },
@@ -260,8 +289,10 @@ export const tables = [
   ...Object.values(sizes),
   soak,
   nodes,
+  steady,
   alone,
   restarts,
+  coding,
 ];
 
 /** A median, and half the range of its rounds in percent; 0 where that is not known. */
@@ -304,7 +335,11 @@ export function cellsOf(section: SectionName, rows: readonly Row[]): Cells {
 function shows(figure: Figure, contestants: readonly string[], row: Row): boolean {
   const { inFlight = row.parameters['writers'] } = row.parameters;
   if (row.workload !== figure.workload || (figure.inFlight ?? inFlight) !== inFlight) return false;
-  return contestants.includes(row.contestant);
+  const wanted = Object.entries(figure.parameters ?? {});
+  return (
+    wanted.every(([name, value]) => row.parameters[name] === value) &&
+    contestants.includes(row.contestant)
+  );
 }
 
 function cellOf(figure: Figure, row: Row): Cell {

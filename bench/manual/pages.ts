@@ -9,11 +9,13 @@ import { chartOf } from './chart.js';
 import {
   byMerit,
   cached,
+  coding,
   type Figure,
   large,
   nodes,
   queries,
   sizes,
+  steady,
   type Table,
   tables,
   writes,
@@ -123,6 +125,8 @@ const jobs: readonly (readonly [job: string, Table, title: string])[] = [
   ['Disk for 1 GB of JSON', sizes['1 GB'], 'disk'],
   ['Puts on three nodes', nodes, 'puts, 64 in flight'],
   ['Gets on three nodes', nodes, 'gets, 64 in flight'],
+  ['p99 of one node at 500 puts a second', steady, 'p99'],
+  ['Reed-Solomon 4+2, stripes of 256 KiB', coding, 'encoding, from memory'],
 ];
 
 function headlines(results: Results): string[] {

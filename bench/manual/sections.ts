@@ -39,6 +39,7 @@ const sections = {
     { suite: 'cluster', workloads: ['secure-one'], rounds: 1, warmupMs: 4_000, windows: 20 },
     { suite: 'cluster', workloads: ['secure'], rounds: 1, warmupMs: 5_000, windows: 5 },
   ],
+  steady: [{ suite: 'cluster', workloads: ['steady'], rounds: 1, warmupMs: 15_000, windows: 30 }],
   footprint: [
     { suite: 'cluster', workloads: ['memory'], warmupMs: 0, windows: 20 },
     { suite: 'cluster', workloads: ['idle'], windows: 60 },
@@ -46,6 +47,7 @@ const sections = {
   restarts: [
     { suite: 'recovery', workloads: ['cluster', 'metadata', 'transactions'], isKilledOnly: true },
   ],
+  coding: [{ suite: 'erasure', workloads: ['encode', 'decode'] }],
 } satisfies Record<string, readonly Step[]>;
 
 export type SectionName = keyof typeof sections;

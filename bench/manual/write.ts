@@ -33,6 +33,7 @@ async function measure(section: SectionName): Promise<BenchReport> {
 function methodOf({ rows }: BenchReport, section: SectionName): string {
   const { suite } = sourceOf(section);
   if (suite === 'size' || suite === 'soak') return '1';
+  if (suite === 'erasure') return `${rounds}`;
   if (suite !== 'defaults') return `${rounds}, in windows of ${durationMs / 1000} s`;
   // A saved report may have other rounds and windows than this command line.
   const seconds = median(rows.map(({ result }) => result.elapsedMs / 1000));

@@ -102,7 +102,7 @@ test('cluster kills a leader, wants certificates, restores, and runs YCSB', asyn
   const report = await runBench({
     ...tiny,
     suite: 'cluster',
-    workload: ['kill', 'secure', 'secure-one', 'memory', 'idle', 'restore', 'ycsb-e'],
+    workload: ['kill', 'secure', 'secure-one', 'steady', 'memory', 'idle', 'restore', 'ycsb-e'],
     seconds: 0.5,
     keys: 200,
   });
@@ -112,6 +112,8 @@ test('cluster kills a leader, wants certificates, restores, and runs YCSB', asyn
       ['secure', 'themis client'],
       ['secure', 'handshakes'],
       ...['themis client', 'handshakes', 'resumed', 'connect'].map((name) => ['secure-one', name]),
+      ['steady', 'themis client'],
+      ...('etcd3' in report.versions ? [['steady', 'etcd']] : []),
       ['memory', 'one node'],
       ['idle', 'three nodes'],
       ['kill', 'themis client'],
