@@ -37,7 +37,7 @@ export function resultOf(section: SectionName, report: BenchReport, method: stri
     method,
     isDisturbed: median(rows.flatMap(({ result }) => result.otherCores ?? [])) > otherCoresMax,
     versions: Object.entries(versions)
-      .filter(([name]) => !/^themis|-(?:group|tuned|blocking)$/.test(name))
+      .filter(([name]) => !/^themis|^C\+\+$|-(?:group|tuned|blocking)$/.test(name))
       .map((entry) => entry.join(' ')),
     cells: cellsOf(section, rows),
   };
