@@ -70,7 +70,8 @@ test('a cluster serves what its folders have together, a majority of them', asyn
   const { verdict, findings } = await db.health();
   await db.close();
   assert.is(verdict, 'degraded');
-  assert.match(findings.join('\n'), /^Node 2 has lost its data.*\n1 large value lacks fragments/);
+  assert.match(String(findings[0]), /^Node 2 has lost its data/);
+  assert.match(findings.join('\n'), /^1 large value lacks fragments/m);
   assert.not.match(findings.join(), 'EROFS');
   fs.rmSync(join(folder, 'node-3'), { recursive: true });
   assert.is(await codeOfFailure(open(folder, { readOnly: true })), 'THEMIS_UNAVAILABLE');

@@ -74,7 +74,7 @@ async function drain(
 
 /** A store with one table of 2,000 keys, open, of which only the first block was read. */
 async function withTable(change: (table: string) => void): Promise<KeyValueStore> {
-  const folder = join(temporaryFolder(), 'state');
+  const folder = `${temporaryFolder()}/state`;
   const first = await openLevelStore(folder, undefined, undefined, { compression: false });
   await write(
     first,
@@ -90,7 +90,7 @@ async function withTable(change: (table: string) => void): Promise<KeyValueStore
 }
 
 testAddon('peeks equal the reads of a thread, in memtables, tables and snapshots', async () => {
-  const store = await openLevelStore(join(temporaryFolder(), 'state'));
+  const store = await openLevelStore(`${temporaryFolder()}/state`);
   const number = fc.nat(60);
   const changes = fc.array(fc.tuple(number, fc.option(fc.string({ maxLength: 900 }), { freq: 3 })));
   const shape = { before: changes, after: changes, compacts: fc.boolean(), peeks: fc.nat(9) };
