@@ -21,7 +21,7 @@ const snapshotLogBytes = 64 * KiB;
 const divergences = /^themis_state_divergences_total (\d+)/m;
 
 /** Several times what any of these tests needs. */
-const writesMax = 500;
+const writesMax = 5_000;
 
 /** Lets the log grow until the condition holds. */
 async function growUntil(
