@@ -30,6 +30,7 @@ class PlayedReplica {
   readonly blocks: EntryBlock[] = [];
   canPropose = true;
   leader: number | null = 1;
+  readonly membership = { members: [1, 2, 3] };
 
   get last(): EntryName {
     return this.blocks.at(-1)?.last ?? logStart;
@@ -87,12 +88,12 @@ function world(ringBytes = 4 * KiB, blockBytesMax = 1 * KiB, checkDeletes = (): 
   const endTurn = (): void => {
     for (let task = tasks.shift(); task !== undefined; task = tasks.shift()) task();
   };
-  const put = (key: string, canWait = false): number => {
+  const put = (key: string, canWait = false, client = 0): number => {
     const command = commandOf([{ key: Buffer.from(key), value: Buffer.from(key) }]);
     const offset = log.reserve(command.length);
     if (offset < 0) return -1;
     memory.set(command, offset);
-    return log.propose(command.length, undefined, canWait);
+    return log.propose(command.length, { client, sequence: 0 }, canWait);
   };
   return { clock, rounds, replica, memory, log, told, endTurn, put };
 }
@@ -344,6 +345,32 @@ for (const [name, start] of Object.entries(roundStarters)) {
     one.endTurn();
     assert.is(one.replica.blocks.length, 1);
     assert.ok(one.rounds.isEmpty);
+  });
+}
+
+const streams = [
+  { name: "a client's writes to three replicas", client: 7, replicas: 3, isSpaced: true },
+  { name: "a client's writes to one replica", client: 7, replicas: 1, isSpaced: false },
+  { name: 'commands without a client', client: 0, replicas: 3, isSpaced: false },
+];
+
+for (const { name, client, replicas, isSpaced } of streams) {
+  test(`a stream of ${name} ${isSpaced ? 'shares rounds' : 'waits for no round'}`, () => {
+    const { clock, replica, log, put, endTurn } = world(256 * KiB);
+    const writes = 1_000;
+    const roundMs = 3;
+    const lastIndexes: number[] = [];
+    replica.membership.members.length = replicas;
+    log.serve(20);
+    for (let write = 0; write < writes; write++) {
+      put('a', false, client);
+      endTurn();
+      lastIndexes.push(replica.last.index);
+      clock.advance(1);
+      log.groupCommitted([], lastIndexes.at(-roundMs) ?? 0);
+    }
+    const rounds = replica.blocks.length;
+    assert.ok(isSpaced ? rounds < 0.6 * writes : rounds === writes, `${rounds} rounds`);
   });
 }
 
