@@ -124,7 +124,7 @@ const records = `
   import { Keyv } from 'keyv';
   import { type Collection, open, typed } from 'themis-engine';
   import { KeyvThemis } from 'themis-engine/keyv';
-  import { openQueue } from 'themis-engine/queue';
+  import { listQueues, openQueue, queueMetrics } from 'themis-engine/queue';
   import { sessionStore } from 'themis-engine/session';
   import { z } from 'zod';
 
@@ -243,6 +243,8 @@ const records = `
   export const mails = openQueue<{ to: string }>(db, 'mails');
   export const added = await db.transaction((tx) => tx.in(mails).add({ to: 'ada' }));
   await mails.work(({ data }) => data.to.length);
+  const typedDb = await open<[number], Order>('./typed');
+  await Promise.all([listQueues(typedDb), queueMetrics(typedDb)]);
   export const store = sessionStore(db);
   await fastify().register(fastifySession, { store, secret: '' });
   new Keyv({ store: new KeyvThemis(db) });

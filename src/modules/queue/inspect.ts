@@ -10,7 +10,7 @@ export const jobStatuses = ['waiting', 'delayed', 'running', 'failed'] as const;
 const pageJobs = 100;
 
 /** The names of the queues that have a job, a schedule or a failure. */
-export async function listQueues(db: Pick<Themis, 'keys'>): Promise<string[]> {
+export async function listQueues<K, V>(db: Themis<K, V>): Promise<string[]> {
   const names: string[] = [];
   await using keys = db.keys<string>({ prefix: '!$$queue{', keyEncoding: 'utf8' });
   for (let key = await keys.next(); key !== undefined; key = await keys.next()) {

@@ -129,7 +129,7 @@ export function openQueue<Data = unknown>(
  * The metrics of all queues in Prometheus' text format, to append to those of `db.metrics()`. Runs
  * are counted for the workers on this handle.
  */
-export async function queueMetrics(db: Pick<Themis, 'keys' | 'sublevel'>): Promise<string> {
+export async function queueMetrics<K, V>(db: Themis<K, V>): Promise<string> {
   const own = crews.get(db);
   const measured: MeasuredQueue[] = [];
   for (const queue of new Set([...(await listQueues(db)), ...(own?.keys() ?? [])])) {
