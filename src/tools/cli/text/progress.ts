@@ -12,7 +12,7 @@ import type { Terminal } from './terminal.js';
 import { fit } from './text-width.js';
 
 const redrawMs = 100;
-const lineMs = 10_000;
+export const lineMs = 10_000;
 const gaugeWidth = 20;
 
 export function startProgress(terminal: Terminal, clock: Clock, label: string) {

@@ -9,6 +9,7 @@ import { connect, type RunningNode, startNode, type Themis } from '../../../../s
 import { Deferred, MiB, must } from '../../../../src/runtime/base/index.js';
 import { holdProcess, nodeTimers, type Timers } from '../../../../src/runtime/io/index.js';
 import { pollMs } from '../../../../src/tools/cli/cluster/await-change.js';
+import { lineMs } from '../../../../src/tools/cli/text/progress.js';
 import { freeAddresses } from '../../../api/server/free-ports.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
 import { Machine } from '../in-process.js';
@@ -45,14 +46,25 @@ function wait(command: string, environment: Parameters<Machine['run']>[1] = {}) 
   return new Machine().run([...command.split(' '), ...flags], environment);
 }
 
-/** Timers that call `polled` whenever the command has decided to go on waiting. */
+/**
+ * Timers that call `polled` whenever the command has decided to go on waiting. Its log then gets a
+ * line, too.
+ */
 function observedTimers(polled: () => void): Timers {
   const timers = nodeTimers();
+  let logLine: (() => void) | undefined;
   const after: Timers['after'] = (delayMs, callback) => {
-    if (delayMs === pollMs) polled();
+    if (delayMs === pollMs) {
+      logLine?.();
+      polled();
+    }
     return timers.after(delayMs, callback);
   };
-  return { ...timers, after };
+  const every: Timers['every'] = (periodMs, callback) => {
+    if (periodMs === lineMs) logLine = callback;
+    return timers.every(periodMs, callback);
+  };
+  return { ...timers, after, every };
 }
 
 test('a move is awaited until the new replica votes and the old one has gone', async () => {
@@ -81,11 +93,12 @@ test('a split is awaited until the moved keys are deleted', async () => {
   const timers = observedTimers(() => {
     if (isClearing && --pollsLeft === 0) resumed.resolve();
   });
-  const { exit, out } = await wait('shard split 1', { timers }).finally(() => {
+  const { exit, out, err } = await wait('shard split 1', { timers }).finally(() => {
     ShardTerritory.prototype.clear = clear;
     resumed.resolve();
   });
   assert.equal([exit, out], [0, 'Half of the keys of shard 1 have moved to a new shard.\n']);
+  assert.match(err, /^Splitting, \d+ s: .*shard 1/im);
   assert.ok(pollsLeft <= 0, 'it waited during the deletion');
   assert.ok((await db.events()).some(({ event }) => event === 'split ended'));
 });
