@@ -21,6 +21,7 @@ export { descriptorName } from './archive/descriptor-name.js';
 export { readsBlank } from './archive/histories.js';
 export { wholeTimes } from './archive/holes.js';
 export { keysText, lackingKeys } from './archive/lacking-values.js';
+export type { ReplayListener } from './archive/moment.js';
 export { releaseArchive } from './archive/ownership.js';
 export { rehearse } from './archive/rehearsal.js';
 export { restoreWriter } from './archive/segments.js';

@@ -82,4 +82,13 @@ test('a copy logs its phase, its total and its time every ten seconds', async ()
   ]);
 });
 
+test('a restore logs how much of the log of an archive it has read', () => {
+  const { stderr, clock, terminal } = start(null);
+  const display = startCopyDisplay(terminal, { clock, timers: memoryTimers(clock) }, 'Restore');
+  display.replayed(300, 1_200);
+  clock.advance(10_000);
+  display.end();
+  assert.is(stderr.text, 'Restore, 10 s: Reading the log: 300 of at most 1,200 segments\n');
+});
+
 test.run();

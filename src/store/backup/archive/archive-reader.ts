@@ -7,7 +7,7 @@ import { nodeClock, nodeRuntime, spooledObjects } from '../../../runtime/io/inde
 import type { BeforeFinish, RestoreSource } from '../restore-source.js';
 import { ArchiveObjects, accessTo, noArchive, readSecret } from './archive-objects.js';
 import { listNotes } from './large-values.js';
-import { ArchiveMoment } from './moment.js';
+import { ArchiveMoment, type ReplayListener } from './moment.js';
 import { handOver, seemsRunning } from './ownership.js';
 import { readHead } from './segments.js';
 import {
@@ -73,6 +73,7 @@ export interface RestoreChoice {
   /** Whether the source is read only once. Otherwise downloads are kept in temporary files. */
   readonly readsOnce?: boolean;
   readonly sortBytes?: number;
+  readonly onReplay?: ReplayListener;
 }
 
 async function requireWritable(archive: ArchiveObjects): Promise<void> {

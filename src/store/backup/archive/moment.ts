@@ -21,6 +21,9 @@ import {
 import { SortedLog } from './sorted-log.js';
 import { type ArchiveSpan, timeText } from './spans.js';
 
+/** `segmentsMax` reaches to the end of the span, so an earlier time needs fewer. */
+export type ReplayListener = (segments: number, segmentsMax: number) => void;
+
 export interface MomentChoice {
   readonly span: ArchiveSpan;
   readonly route: ReplayRoute;
@@ -33,6 +36,7 @@ export interface MomentChoice {
   /** Null for all keys. */
   readonly range: KeyRange | null;
   readonly sortBytes?: number | undefined;
+  readonly onReplay?: ReplayListener | undefined;
 }
 
 /**
@@ -144,7 +148,7 @@ export class ArchiveMoment {
     throw new ThemisError('THEMIS_BLOB_LOST', message);
   }
 
-  async #replay({ span, route, atMs, known, later = [] }: MomentChoice): Promise<void> {
+  async #replay({ span, route, atMs, known, later = [], onReplay }: MomentChoice): Promise<void> {
     const archive = this.#archive;
     const numbers = segmentsOn(route, span.last.number);
     const read = async (number = 0) => {
@@ -155,7 +159,9 @@ export class ArchiveMoment {
     let openBytes = 0;
     if (this.base.segment >= span.first && this.timeMs >= atMs) return;
     const last = numbers.length - 1;
+    let replayed = 0;
     for await (const segment of readAhead(0, last, segmentsAhead, (at) => read(numbers[at]))) {
+      onReplay?.(++replayed, numbers.length);
       const { number, header, commands, fingerprint } = segment;
       if (number === previous.number + 1) requireLink(archive, previous.fingerprint, segment);
       previous = { number, fingerprint };

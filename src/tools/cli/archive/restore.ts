@@ -23,6 +23,7 @@ import {
   type BackupReport,
   descriptorName,
   parseTime,
+  type ReplayListener,
   type RestorePoint,
   restorePointAt,
   timeText,
@@ -53,7 +54,9 @@ export type RestoreWork = (
 
 export interface RestoreRunner {
   /** Shows the progress of `work`, and times it. */
-  shown(work: (options: RestoreOptions) => Promise<BackupReport>): Promise<Answer>;
+  shown(
+    work: (options: RestoreOptions, onReplay: ReplayListener) => Promise<BackupReport>,
+  ): Promise<Answer>;
   /** Runs a restore on the target that the flags name; `isLive`: that is an existing store. */
   into(work: RestoreWork, options: RestoreOptions, isLive: boolean): Promise<BackupReport>;
 }
@@ -70,9 +73,9 @@ export function restoreArchive(context: CommandContext, run: RestoreRunner): Pro
   return withArchive(context, async (archive) => {
     const choice = { atMs, range, takesOver, allowsGap, readsOnce, isUnattended };
     const chosen = new Deferred<RestorePoint>();
-    const answer = await run.shown(async (options) => {
+    const answer = await run.shown(async (options, onReplay) => {
       // This reads and sorts the log, which may take as long as the copy.
-      const point = await restorePointAt(archive, choice);
+      const point = await restorePointAt(archive, { ...choice, onReplay });
       chosen.resolve(point);
       try {
         for (const warning of point.warnings) context.terminal.note(`warning: ${warning}\n`);

@@ -16,10 +16,17 @@ const phases = { check: 'Checking', copy: 'Copying', verify: 'Verifying' } as co
 export function startCopyDisplay(terminal: Terminal, { clock, timers }: Timing, verb: string) {
   let latest: BackupProgress | null = null;
   let timeLeft = new TimeLeft();
-  const words = () => progressText(latest, timeLeft.seconds(clock.monotonicMs()));
+  let preparation = 'Preparing';
+  const words = () =>
+    latest === null ? preparation : progressText(latest, timeLeft.seconds(clock.monotonicMs()));
   const bar = startLoggedProgress(terminal, { clock, timers }, verb, words);
   return {
     elapsedMs: bar.elapsedMs,
+    /** An archive's log is read before the first phase. */
+    replayed(segments: number, segmentsMax: number): void {
+      preparation = `Reading the log: ${countText(segments)} of at most ${countText(segmentsMax)} segments`;
+      bar.update(segments / segmentsMax);
+    },
     update(progress: BackupProgress): void {
       const { phase, entries, total } = progress;
       if (phase !== latest?.phase) timeLeft = new TimeLeft();
@@ -31,8 +38,7 @@ export function startCopyDisplay(terminal: Terminal, { clock, timers }: Timing, 
   };
 }
 
-function progressText(progress: BackupProgress | null, secondsLeft: number | null): string {
-  if (progress === null) return 'Preparing';
+function progressText(progress: BackupProgress, secondsLeft: number | null): string {
   const { phase, entries, bytes, total } = progress;
   const of = total ? ` of ${total.isExact ? '' : 'about '}${countText(total.entries)}` : '';
   const left = total && secondsLeft ? `, about ${countText(secondsLeft)} s left in this phase` : '';

@@ -1,7 +1,12 @@
 /** themis backup <folder>, and the progress of every copy. */
 
 import { backUpStoppedNode } from '../../../api/database/index.js';
-import { type BackupOptions, type BackupReport, refuseUrl } from '../../../store/backup/index.js';
+import {
+  type BackupOptions,
+  type BackupReport,
+  type ReplayListener,
+  refuseUrl,
+} from '../../../store/backup/index.js';
 import { refuseSeveralClusters } from '../cluster/read.js';
 import { absolute } from '../common/absolute.js';
 import type { Answer, CommandContext } from '../common/command.js';
@@ -28,14 +33,15 @@ export async function backup(context: CommandContext): Promise<Answer> {
 export async function copied(
   context: CommandContext,
   verb: string,
-  work: (options: BackupOptions) => Promise<BackupReport>,
+  work: (options: BackupOptions, onReplay: ReplayListener) => Promise<BackupReport>,
 ): Promise<Answer> {
   const { terminal, environment, settings, signal } = context;
   const display = startCopyDisplay(terminal, environment, verb);
   const bytesPerSecond = settings.number('bytesPerSecond');
   try {
     const options = { signal, onProgress: display.update, ...lostListener(context) };
-    const done = await work(bytesPerSecond === null ? options : { ...options, bytesPerSecond });
+    const paced = bytesPerSecond === null ? options : { ...options, bytesPerSecond };
+    const done = await work(paced, display.replayed);
     const report = { ...done, durationMs: display.elapsedMs() };
     return { value: report, isLine: true, text: sentence(context, report) };
   } catch (error) {

@@ -61,6 +61,25 @@ for (const options of [{}, { replicas: 3, shards: 2 }]) {
     }));
 }
 
+test('a replay reports each segment, and ends at its total', () =>
+  inFolder(async (at) => {
+    const stepped = await Stepped.open(at('db'), { archive: at('archive') });
+    for (const key of ['a', 'b', 'c']) {
+      await stepped.store.put(bytes(key), bytes('value'));
+      await stepped.step();
+    }
+    await stepped.close();
+    const left: number[] = [];
+    const point = await restorePointAt(await openArchive(at('archive')), {
+      atMs: null,
+      range: null,
+      takesOver: false,
+      onReplay: (segments, segmentsMax) => left.push(segmentsMax - segments),
+    });
+    await point.close();
+    assert.equal(left.slice(-3), [2, 1, 0]);
+  }));
+
 test('a restored store has the sagas and the archive, and a range goes back into it', () =>
   inFolder(async (at) => {
     const options = { ...small, archive: at('archive') };
