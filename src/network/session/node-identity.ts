@@ -11,6 +11,7 @@
  *   1      0.1.0c   ends after the node
  *   2      0.2.0    all fields
  *   3, 4   0.3.0    all fields
+ *   5      0.4.0    all fields
  */
 import { ThemisError } from '../../runtime/base/index.js';
 import { type BodyReader, bodyOf } from '../../runtime/codec/index.js';
