@@ -3,7 +3,7 @@
  * opens the files for each call, so an idle watch holds no file and pins no segment.
  */
 
-import { isThemisError, type KeyRange, lowerBound } from '../../../runtime/base/index.js';
+import { isThemisError, type KeyRange } from '../../../runtime/base/index.js';
 import { unlessRefused } from '../../../runtime/io/index.js';
 import {
   historySequence,
@@ -113,19 +113,36 @@ function readPage(query: ChangeQuery, deps: LogFiles, position: number): ChangeP
   }
 }
 
-/** The newest segment that begins at or before the first change after `after`. */
+/**
+ * The newest segment that begins at or before the first change after `after`, or else the oldest.
+ *
+ * A segment without records of the stream does not tell on which side the change lies, and has to
+ * be read whole. From then on the search walks back from the newest candidate, because readers of a
+ * new or quiet shard mostly want recent changes.
+ */
 function startOf(
   after: number,
   sequences: readonly number[],
   firstIn: PageSource<unknown>['firstIn'],
 ): number {
-  const isEarly = (sequence: number): boolean => {
-    const startsInTime = () => (firstIn(sequence) ?? Number.POSITIVE_INFINITY) <= after + 1;
-    // No watch gets past a damaged segment, so only a later start can succeed.
-    return unlessRefused(startsInTime, 'THEMIS_LOG_CORRUPT') ?? true;
+  const judge = (sequence: number): 'early' | 'late' | 'empty' => {
+    const first = firstIn(sequence);
+    if (first === null) return 'empty';
+    return first <= after + 1 ? 'early' : 'late';
   };
-  const late = lowerBound(1, sequences.length, (at) => isEarly(sequences[at] as number));
-  return sequences[late - 1] ?? 0;
+  let early = 0;
+  let late = sequences.length;
+  let isWalking = false;
+  while (late - early > 1) {
+    const at: number = isWalking ? late - 1 : (early + late) >>> 1;
+    // No watch gets past a damaged segment, so only a later start can succeed.
+    const side =
+      unlessRefused(() => judge(sequences[at] as number), 'THEMIS_LOG_CORRUPT') ?? 'early';
+    if (side === 'early') early = at;
+    else if (side === 'late' || isWalking) late = at;
+    else isWalking = true;
+  }
+  return sequences[early] ?? 0;
 }
 
 /** The first index that `indexOf` finds in the stream's records of a segment; null without one. */

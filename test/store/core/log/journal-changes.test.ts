@@ -17,7 +17,7 @@ import {
 import type { LogWriter } from '../../../../src/storage/wal/index.js';
 import { readJournalChanges } from '../../../../src/store/core/log/journal-changes.js';
 import { commitsOf } from '../../../../src/store/watch/index.js';
-import type { MemoryFileSystem } from '../../../doubles/index.js';
+import { FaultyFileSystem, type FileCall, type MemoryFileSystem } from '../../../doubles/index.js';
 import {
   append,
   dir,
@@ -37,9 +37,11 @@ interface Logged {
 class Journal {
   readonly entries: Logged[] = [];
   readonly writer: LogWriter;
+  readonly readFiles = new Set<string>();
   readonly #fileSystem: MemoryFileSystem;
   #committed = 0;
   #sequence = 0;
+  #otherIndex = 0;
 
   constructor(fileSystem: MemoryFileSystem, historyBytes: number) {
     this.writer = openLog(fileSystem, { historyBytes }).writer;
@@ -68,10 +70,25 @@ class Journal {
     for (const stream of [1, 2]) this.writer.truncate(stream, index);
   }
 
+  /** Another shard fills about so many segments. */
+  stayQuiet(segments: number): void {
+    const payload = new Uint8Array(segmentBytes / 4).fill(1);
+    for (
+      const end = this.writer.status().position + segments * segmentBytes;
+      this.writer.status().position < end;
+    ) {
+      append(this.writer, [{ stream: 3, index: ++this.#otherIndex, payload }]);
+      this.writer.truncate(3, this.#otherIndex);
+    }
+  }
+
   /** Reads up to each of the versions, and continues at the page's position. */
   keysAfter(after: number, ...ends: number[]): string[] {
     const log = { directory: dir, segmentBytes, limit: this.writer.status().position };
-    const deps = optionsOf(this.#fileSystem);
+    const onCall = ({ operation, path }: FileCall): void => {
+      if (operation === 'read') this.readFiles.add(path);
+    };
+    const deps = optionsOf(new FaultyFileSystem(this.#fileSystem, { onCall }));
     const keys: string[] = [];
     let place = { after, position: null as number | null };
     for (const end of [...ends, this.entries.length].filter((end) => end > after)) {
@@ -98,6 +115,7 @@ function draftOf(key: string) {
 }
 
 const step = fc.record({
+  quietSegments: fc.constantFrom(0, 0, 0, 0, 0, 2),
   replaced: fc.nat(4),
   count: fc.integer({ min: 1, max: 5 }),
   committed: fc.nat(5),
@@ -108,13 +126,24 @@ test('a reader gets the entries that stayed, from any version on', () => {
   const steps = fc.array(step, { minLength: 15, maxLength: 40 });
   const property = fc.property(steps, (all) => {
     const journal = new Journal(folder(), 2 ** 30);
-    for (const one of all) journal.accept(one);
+    for (const one of all) {
+      journal.stayQuiet(one.quietSegments);
+      journal.accept(one);
+    }
     const keys = journal.entries.map(({ key }) => key);
     for (let after = 0; after < keys.length; after += 4) {
       assert.equal(journal.keysAfter(after, journal.committed >> 1), keys.slice(after));
     }
   });
   fc.assert(property, { numRuns: 20 });
+});
+
+test('the reader of a new shard skips the history from before it', () => {
+  const journal = new Journal(folder(), 2 ** 30);
+  journal.stayQuiet(60);
+  journal.accept({ count: 2, committed: 2 });
+  assert.equal(journal.keysAfter(0), ['1.0', '1.1']);
+  assert.ok(journal.readFiles.size <= 3, `${journal.readFiles.size} segments were read`);
 });
 
 test('the history has its configured length, and yields to a full disk', () => {
