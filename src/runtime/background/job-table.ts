@@ -38,7 +38,8 @@ export const backgroundJobs: Readonly<Record<BackgroundJob, JobPolicy>> = polici
 
 /**
  * The share of the time in which one job may work, by the load. Jobs that together exceed `total`
- * are scaled down alike. A job that is `behind` its deadline is not. An idle store limits no job.
+ * are scaled down alike. A job that is `behind` its deadline is not. An idle store limits only
+ * routine jobs, and only beside urgent ones: as if it were busy.
  */
 export const jobShares = {
   busy: { urgent: 0.5, needed: 0.25, routine: 0.05, total: 0.5, behind: 0.5 },

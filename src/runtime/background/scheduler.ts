@@ -17,7 +17,7 @@ import { limits } from '../config/index.js';
 import type { Runtime, TimerHandle } from '../io/index.js';
 import { familyOf, type MetricFamily } from '../telemetry/index.js';
 import { ForegroundLoad } from './foreground-load.js';
-import { type BackgroundJob, backgroundJobs, jobShares } from './job-table.js';
+import { type BackgroundJob, backgroundJobs, type JobPriority, jobShares } from './job-table.js';
 import { BackgroundPass, type EndStep, type PassOptions, type StepGate } from './pass.js';
 import {
   createThrottle,
@@ -59,6 +59,8 @@ export class BackgroundScheduler {
   #waiting: WaitingStep[] = [];
   /** The time up to which the debts are repaid. */
   #repaidMs: number;
+  /** Until this time, urgent work counts as under way. */
+  #urgentUntilMs = Number.NEGATIVE_INFINITY;
   #timer: { readonly handle: TimerHandle; readonly atMs: number } | null = null;
   #releaseProcess: (() => void) | null = null;
 
@@ -79,6 +81,11 @@ export class BackgroundScheduler {
   /** The time of the pass runs from this call. */
   begin(job: BackgroundJob, options: PassOptions = {}): BackgroundPass {
     return new BackgroundPass(this.#gate, job, options);
+  }
+
+  /** Reports a step of urgent work, also of one that another node's scheduler paces. */
+  noteUrgentStep(): void {
+    this.#urgentUntilMs = this.#runtime.clock.monotonicMs() + 2 * limits.loadWindowMs;
   }
 
   /** The label is not `job`, which Prometheus sets itself. */
@@ -122,15 +129,21 @@ export class BackgroundScheduler {
     const nowMs = this.#runtime.clock.monotonicMs();
     const { level } = this.load;
     const accounts = [...this.#accounts.values()];
-    for (const account of accounts) {
+    // Without calls, routine work still yields to urgent work.
+    const yields = (priority: JobPriority): boolean =>
+      level !== 'idle' || (priority === 'routine' && nowMs < this.#urgentUntilMs);
+    for (const [job, account] of this.#accounts) {
       this.#chargeThreads(account);
       const debtMs = account.debtMs - account.share * (nowMs - this.#repaidMs);
-      account.debtMs = level === 'idle' ? 0 : Math.max(debtMs, -limits.backgroundCreditMs);
+      const keepsDebt = yields(backgroundJobs[job].priority);
+      account.debtMs = keepsDebt ? Math.max(debtMs, -limits.backgroundCreditMs) : 0;
     }
     this.#repaidMs = nowMs;
-    if (level !== 'idle') divide(accounts, this.#waiting, jobShares[level], nowMs);
+    if (yields('routine')) {
+      divide(accounts, this.#waiting, jobShares[level === 'idle' ? 'busy' : level], nowMs);
+    }
     const isLimited = (pass: BackgroundPass): boolean =>
-      level !== 'idle' && pass.standing(nowMs) !== 'unlimited';
+      yields(pass.priority) && pass.standing(nowMs) !== 'unlimited';
     const stepDelayMs = this.#beginSteps(isLimited, nowMs);
     const threadDelaysMs = accounts.map((account) => setThrottles(account, isLimited));
     this.#wakeAfter(Math.min(stepDelayMs, ...threadDelaysMs), nowMs);
@@ -172,6 +185,7 @@ export class BackgroundScheduler {
     const { overlap = 1 } = backgroundJobs[pass.job];
     const step = { pass, throttle: null };
     const advanceMs = account.lastStepMs;
+    if (pass.priority === 'urgent') this.noteUrgentStep();
     pass.spend(bytes);
     account.running.add(step);
     if (isCharged) account.debtMs += advanceMs;

@@ -81,6 +81,17 @@ for (const job of ['backup', 'tombstones', 'audit'] as const) {
   });
 }
 
+test('without calls, routine work yields to urgent work until that has ended', async () => {
+  const rig = new Rig();
+  rig.work(rig.scheduler.begin('comparison'));
+  rig.work(rig.scheduler.begin('backup'), { steps: 9_000 / stepMs });
+  const beside = await rig.shares('idle');
+  assertNear(beside('backup'), 1);
+  assert.ok(beside('comparison') > 0 && beside('comparison') <= jobShares.busy.routine);
+  const alone = await rig.shares('idle');
+  assertNear(alone('comparison'), 1);
+});
+
 test('the passes of many shards divide one share evenly', async () => {
   const rig = new Rig();
   await rig.run('busy', 1);

@@ -117,6 +117,7 @@ export class ShardTerritory {
     const { client, liveSnapshots } = state;
     const version = log.committedIndex;
     const range = { ...(after === null ? {} : { gt: after }), lt: transactionKeysStart };
+    this.#deps.backend.background.noteUrgentStep();
     liveSnapshots.acquire(version);
     try {
       await client.whenApplied(version);
