@@ -1,4 +1,5 @@
 /** Writes fixed-width little-endian fields in sequence. ByteReader reads them. */
+import { copyShared } from '../../runtime/base/index.js';
 export class FieldWriter {
   readonly bytes: Uint8Array;
   #at: number;
@@ -45,7 +46,7 @@ export class FieldWriter {
   }
 
   put(bytes: Uint8Array): void {
-    this.bytes.set(bytes, this.#at);
+    copyShared(this.bytes, this.#at, bytes);
     this.#at += bytes.length;
   }
 

@@ -44,7 +44,7 @@ export function utf8Bytes(string: string): Buffer {
 /** Below this, a loop beats making a view of the source. */
 const loopBytesMax = 192;
 
-/** Copies a range of bytes to an offset in the target. */
+/** Copies a range of bytes to an offset in the target. The two ranges must not overlap. */
 export function copyBytes(
   target: Uint8Array,
   targetAt: number,
@@ -53,10 +53,25 @@ export function copyBytes(
   length: number,
 ): void {
   if (length > loopBytesMax) {
-    target.set(new Uint8Array(memory.buffer, memory.byteOffset + at, length), targetAt);
+    const { buffer } = memory;
+    const source = new Uint8Array(buffer, memory.byteOffset + at, length);
+    if (buffer instanceof ArrayBuffer) target.set(source, targetAt);
+    else copyShared(target, targetAt, source);
     return;
   }
   for (let i = 0; i < length; i++) target[targetAt + i] = memory[at + i] as number;
+}
+
+/** From this length on, `memcpy` makes up for the call into Node.js. */
+const memcpyBytesMin = 384;
+
+/**
+ * Like `target.set(source, at)`, for shared memory that no other thread uses meanwhile. V8 copies
+ * that byte by byte unless both sides are aligned alike, while `fill` calls `memcpy`.
+ */
+export function copyShared(target: Uint8Array, at: number, source: Uint8Array): void {
+  if (source.length < memcpyBytesMin) target.set(source, at);
+  else Buffer.prototype.fill.call(target, source, at, at + source.length);
 }
 
 /** A copy of a part of some bytes. */

@@ -11,6 +11,7 @@ export {
   compareBytes,
   copiedPart,
   copyBytes,
+  copyShared,
   GiB,
   isBytes,
   isZero,

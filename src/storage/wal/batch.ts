@@ -25,7 +25,14 @@
  * be all zero, so the mask is 0x9e3779b1, and the batch takes one block of 4096 bytes.
  */
 
-import { alignUp, assert, readU64, viewOf, writeU64 } from '../../runtime/base/index.js';
+import {
+  alignUp,
+  assert,
+  copyShared,
+  readU64,
+  viewOf,
+  writeU64,
+} from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import { nextChain, recordBytes, recordHeaderBytes, recordWords } from './record.js';
@@ -142,7 +149,7 @@ export class BatchSealer {
       end > start && batchBlockBytes(to) <= this.#staging.length,
       'a batch fits its staging memory',
     );
-    this.#staging.set(source.subarray(start, end), from);
+    copyShared(this.#staging, from, source.subarray(start, end));
     const count = this.#findRecords(from, to);
     this.#noteStreams(count, streams);
     this.#sealRecords(count);

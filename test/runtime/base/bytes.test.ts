@@ -5,6 +5,7 @@ import * as assert from 'uvu/assert';
 import {
   bufferOf,
   compareBytes,
+  copyShared,
   isZero,
   readU64,
   ScratchBytes,
@@ -77,6 +78,20 @@ test('scratch bytes of ordinary lengths allocate nothing', () => {
     assert.equal([again.length, again.buffer === buffer], [length, true]);
   }
   assert.is(scratch.take(262_145).length, 262_145);
+});
+
+test('a copy into shared memory equals that of `set`, at any length and alignment', () => {
+  const bytes = fc.uint8Array({ maxLength: 1_000, size: 'max' });
+  const property = fc.property(bytes, fc.nat(9), fc.nat(9), (all, from, at) => {
+    const source = all.subarray(from);
+    const target = new Uint8Array(new SharedArrayBuffer(1_024), 3);
+    const expected = new Uint8Array(target.length);
+    copyShared(target, at, source);
+    expected.set(source, at);
+    assert.equal([...target], [...expected]);
+  });
+  fc.assert(property);
+  assert.throws(() => copyShared(new Uint8Array(1_000), 1, new Uint8Array(1_000)));
 });
 
 test.run();

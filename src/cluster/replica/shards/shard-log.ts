@@ -23,7 +23,7 @@ import {
   type ReplicatedLog,
   type WriteNumber,
 } from '../../../protocols/consensus/index.js';
-import { assert } from '../../../runtime/base/index.js';
+import { assert, copyShared } from '../../../runtime/base/index.js';
 import {
   commandHeaderBytes,
   isShortCommand,
@@ -327,7 +327,7 @@ export class ShardLog implements ReplicatedLog {
     if (records !== undefined) {
       writeWholeCommand(payload, records, this.memory, offset + recordHeaderBytes);
       prepared.copied();
-    } else if (isCommand) this.memory.set(payload, offset + recordHeaderBytes);
+    } else if (isCommand) copyShared(this.memory, offset + recordHeaderBytes, payload);
     else writeCommandHeader(this.memory, offset + recordHeaderBytes, 0);
     this.#take(offset, bytes, ballot);
     this.#copied?.(offset + recordHeaderBytes, index);
