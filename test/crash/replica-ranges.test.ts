@@ -37,6 +37,8 @@ async function soundStore(replicas: 1 | 3) {
     contents.set(keyAt(number), value);
     return value === undefined ? db.del(keyAt(number)) : db.put(keyAt(number), value, { ttlMs });
   };
+  // Twice, since sorted input alone keeps its long tables.
+  await load(db, 0, records);
   await load(db, 0, records);
   await write(1_001, valueAt(1).repeat(600));
   await whenHealthy(db);

@@ -12,7 +12,7 @@ import { open } from '../../src/index.js';
 import { KiB, MiB } from '../../src/runtime/base/index.js';
 import { tablesOf } from '../fixtures/table-damage.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { useRealTables, useTinyTables } from '../fixtures/tiny-tables.js';
+import {type TableSizes, tinyTablesFlag, useRealTables, useTinyTables } from '../fixtures/tiny-tables.js';
 import { load } from './large-state.js';
 
 /** A tiny table ends with its first block, which takes three records of 2 kB. */
@@ -32,11 +32,15 @@ export interface Cost {
 
 export type Operation = 'open' | 'get' | 'audit plan' | 'audit step' | 'snapshot';
 
+/** Three levels, whatever the size: a smaller memtable would take many more compactions. */
+function sizesFor(tables: number): TableSizes {
+  return { writeBufferBytes: Math.max(64 * KiB, tables * 100), fileBytes: 4 * KiB };
+}
+
 /** A closed store with about this many tables, and a linked snapshot of them. */
 export async function manyTables(tables: number): Promise<string> {
   const folder = join(temporaryFolder(), 'store');
-  // Three levels, whatever the size: a smaller memtable would take many more compactions.
-  useTinyTables({ writeBufferBytes: Math.max(64 * KiB, tables * 100), fileBytes: 4 * KiB });
+  useTinyTables(sizesFor(tables));
   try {
     const db = await open(folder, { segmentBytes: 4 * MiB, snapshotLogBytes: 1024 * MiB });
     // Twice, since sorted input alone keeps its long tables.
@@ -66,7 +70,9 @@ export function costsIn(folder: string, tables: number): Record<Operation, Cost>
     '-e',
     'status=!unfinished',
   ];
-  const program = [process.execPath, child, folder, String(tables * recordsPerTable)];
+  // With the real sizes, the child would join the tables.
+  const flag = tinyTablesFlag(sizesFor(tables));
+  const program = [process.execPath, flag, child, folder, String(tables * recordsPerTable)];
   execFileSync('strace', [...strace, '-o', trace, ...program]);
   const costs: Record<string, Cost> = {};
   let [cost, share] = [none(), 0];
