@@ -28,7 +28,7 @@ export interface KeptEntries {
   readonly isSpare: boolean;
   /** Discards the oldest ones, down to `bytesMax`. */
   trim(bytesMax: number): void;
-  /** Like `trim`, but only at a leader, and only entries that no member or archive needs. */
+  /** Like `trim`, but only at a leader, and only entries that no member, archive or snapshot needs. */
   trimSettled(bytesMax: number): void;
 }
 
@@ -268,6 +268,7 @@ interface GroupBuffersDeps {
   readonly node: ReplicaNode;
   readonly state: ReplicaState;
   readonly changes: GroupChanges;
+  readonly isTakingSnapshot: () => boolean;
   readonly metrics: { readonly countFailure: (error: unknown) => void };
 }
 
@@ -276,9 +277,10 @@ const noKey = Uint8Array.of(0xff, 0xff);
 
 /** The buffers of one replica, as the memory of its node sees them. */
 export function groupBuffers(
-  { group, node, state, changes, metrics }: GroupBuffersDeps,
+  deps: GroupBuffersDeps,
   { ring, cache }: Pick<GroupBuffers, 'ring' | 'cache'>,
 ): GroupBuffers {
+  const { group, node, state, metrics } = deps;
   return {
     ring: {
       get bytes() {
@@ -292,7 +294,7 @@ export function groupBuffers(
     cache,
     entries: () => {
       const replica = node.runningReplica(group);
-      return replica && keptEntries(node, replica, state.client.appliedIndex, changes);
+      return replica && keptEntries(replica, deps);
     },
     // A failure of LevelDB also fails its next write, which restores the state.
     flush: () => state.store.compact(noKey, noKey).catch(metrics.countFailure),
@@ -318,12 +320,9 @@ export function usingMemory(meter: ReadCacheMeter, memory: () => GroupMemory): R
   return { values: both(meter.values), ranges: both(meter.ranges) };
 }
 
-function keptEntries(
-  node: ReplicaNode,
-  replica: PaxosGroup,
-  appliedIndex: number,
-  changes: GroupChanges,
-): KeptEntries {
+function keptEntries(replica: PaxosGroup, deps: GroupBuffersDeps): KeptEntries {
+  const { node, state, changes, isTakingSnapshot } = deps;
+  const { appliedIndex } = state.client;
   return {
     get bytes() {
       return replica.memoryBytes;
@@ -335,7 +334,8 @@ function keptEntries(
     },
     trim: (bytesMax) => replica.trim(appliedIndex, bytesMax),
     trimSettled: (bytesMax) => {
-      if (replica.memoryBytes <= bytesMax) return;
+      // A snapshot ends by looking up its last entry, which would take a search of the log on disk.
+      if (replica.memoryBytes <= bytesMax || isTakingSnapshot()) return;
       // `storedBy` is 0 at a follower, so only a leader trims here.
       const stored = replica.membership.members.map((member) => replica.storedBy(member.node));
       const settled = Math.min(appliedIndex, changes.wantedAfter, ...stored);

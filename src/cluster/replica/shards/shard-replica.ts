@@ -157,8 +157,12 @@ export class ShardReplica implements StoreReplica {
       readJournalChanges: deps.readJournalChanges,
       clock: backend.clock,
     });
+    const isTakingSnapshot = (): boolean => this.checkpoint.isRunning;
     this.#memory = deps.memory.join(
-      groupBuffers({ ...deps, changes }, { ring: this.log.ring, cache: this.#cache }),
+      groupBuffers(
+        { ...deps, changes, isTakingSnapshot },
+        { ring: this.log.ring, cache: this.#cache },
+      ),
     );
     this.#sessions = new WriteSessions(deps.sessions);
     this.#values = this.#createValues();

@@ -1,7 +1,7 @@
 /** The groups of a node share one budget: a busy one gets it, and an idle one gives it back. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { NodeMemory } from '../../../../src/cluster/replica/shards/node-memory.js';
+import { groupBuffers, NodeMemory } from '../../../../src/cluster/replica/shards/node-memory.js';
 import { KiB, MiB, must } from '../../../../src/runtime/base/index.js';
 import { limits, planMemory, validateOptions } from '../../../../src/runtime/config/index.js';
 import { holdProcess } from '../../../../src/runtime/io/index.js';
@@ -93,6 +93,28 @@ test('memoryBytes sizes the cache, and refuses one that does not fit', () => {
     const { memtablesBytes, ringsBytes, logRingBytes, entriesBytes } = one;
     const own = one.cacheBytes + memtablesBytes + ringsBytes + logRingBytes + entriesBytes;
     assert.ok(3 * own + one.blockCacheBytes <= 400 * MiB);
+  }
+});
+
+test('a leader keeps settled entries during a snapshot, unless memory is short', () => {
+  for (const isTaking of [false, true]) {
+    const trimmedUpTo: number[] = [];
+    const replica = {
+      memoryBytes: 1,
+      membership: { members: [{ node: 1 }] },
+      storedBy: () => 7,
+      trim: (index: number) => trimmedUpTo.push(index),
+    };
+    const deps = {
+      node: { runningReplica: () => replica },
+      state: { client: { appliedIndex: 9 } },
+      changes: { wantedAfter: Infinity },
+      isTakingSnapshot: () => isTaking,
+    };
+    const entries = groupBuffers(deps as never, {} as never).entries();
+    entries?.trimSettled(0);
+    entries?.trim(0);
+    assert.equal(trimmedUpTo, isTaking ? [9] : [7, 9]);
   }
 });
 
