@@ -49,12 +49,21 @@ async function startNodes(archive: string): Promise<LoadedStore> {
   const pages = addresses.slice(3);
   const nodes = peers.map((address, at) => {
     const place = ['--dir', `n${at}`, '--listen', address, '--peers', peers.join(), '--insecure'];
-    const words = ['node', ...place, '--http', `${pages[at]}`, '--archive', archive];
+    const words = [
+      'node',
+      ...place,
+      '--http',
+      `${pages[at]}`,
+      '--archive',
+      archive,
+      '--log',
+      'json',
+    ];
     const node = startCli(words, { cwd: root, env: { THEMIS_SEGMENT_BYTES: '64MiB' } });
     process.once('exit', () => node.kill('SIGKILL'));
     for (const output of [node.stdout, node.stderr]) {
       createInterface(must(output, 'it is a pipe')).on('line', (line) => {
-        if (/archive (gap|failing|lagging)|node failed/.test(line)) console.log(line);
+        if (/"level":"(warn|error)"/.test(line)) console.log(line);
       });
     }
     return node;
