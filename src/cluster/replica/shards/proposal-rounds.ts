@@ -3,7 +3,7 @@
  * and syncs. A round runs at the end of a tick in which a command was due:
  *
  *   at once   by default
- *   spaced    a client's write to several replicas, as soon as round-spacing.ts allows
+ *   spaced    a client's write, as soon as round-spacing.ts allows
  *   later     a command that no caller waits for, after `roundWaitMs`
  *
  * Invariant: while a log has joined, a round is due or a timer runs.

@@ -199,8 +199,7 @@ export class ShardLog implements ReplicatedLog {
     this.#draftBytes = frameEnd(this.#draftBytes, payload.length);
     const { rounds } = this.#options.node;
     if (canWait) rounds.joinLater(this);
-    else if (client === noNumber.client || this.#replica?.membership.members.length === 1)
-      rounds.join(this);
+    else if (client === noNumber.client) rounds.join(this);
     else rounds.joinSpaced(this, payload.length);
     return index;
   }

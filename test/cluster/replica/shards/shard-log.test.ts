@@ -30,7 +30,6 @@ class PlayedReplica {
   readonly blocks: EntryBlock[] = [];
   canPropose = true;
   leader: number | null = 1;
-  readonly membership = { members: [1, 2, 3] };
 
   get last(): EntryName {
     return this.blocks.at(-1)?.last ?? logStart;
@@ -349,18 +348,16 @@ for (const [name, start] of Object.entries(roundStarters)) {
 }
 
 const streams = [
-  { name: "a client's writes to three replicas", client: 7, replicas: 3, isSpaced: true },
-  { name: "a client's writes to one replica", client: 7, replicas: 1, isSpaced: false },
-  { name: 'commands without a client', client: 0, replicas: 3, isSpaced: false },
+  { name: "a client's writes", client: 7, isSpaced: true },
+  { name: 'commands without a client', client: 0, isSpaced: false },
 ];
 
-for (const { name, client, replicas, isSpaced } of streams) {
+for (const { name, client, isSpaced } of streams) {
   test(`a stream of ${name} ${isSpaced ? 'shares rounds' : 'waits for no round'}`, () => {
     const { clock, replica, log, put, endTurn } = world(256 * KiB);
     const writes = 1_000;
     const roundMs = 3;
     const lastIndexes: number[] = [];
-    replica.membership.members.length = replicas;
     log.serve(20);
     for (let write = 0; write < writes; write++) {
       put('a', false, client);
