@@ -12,7 +12,12 @@ import { open } from '../../src/index.js';
 import { KiB, MiB } from '../../src/runtime/base/index.js';
 import { tablesOf } from '../fixtures/table-damage.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import {type TableSizes, tinyTablesFlag, useRealTables, useTinyTables } from '../fixtures/tiny-tables.js';
+import {
+  type TableSizes,
+  tinyTablesFlag,
+  useRealTables,
+  useTinyTables,
+} from '../fixtures/tiny-tables.js';
 import { load } from './large-state.js';
 
 /** A tiny table ends with its first block, which takes three records of 2 kB. */
