@@ -198,6 +198,8 @@ export class LogThread {
   }
 
   #perform({ task, argument }: ThreadRequest): unknown {
+    // The other thread's reply may have been sent during the stop.
+    if (this.#stopped && (task === 'prepared' || task === 'changed')) return null;
     switch (task) {
       case 'prepared':
         this.#prepared(argument as Outcome<null>);
@@ -218,10 +220,10 @@ export class LogThread {
   }
 
   #stop(): void {
-    const { writer, loop } = this.#deps;
+    const { writer, loop, control } = this.#deps;
     while (!this.#stopped && this.#write());
     this.fallIdle();
-    writer.close();
+    writer.close(() => Atomics.store(control, logWords.closing, 1));
     this.#stopped = true;
     loop.stop();
     if (!writer.hasQueuedChanges) this.#lendChanges();

@@ -385,15 +385,17 @@ export class LogWriter {
 
   /**
    * Writes a mark (unless the log has failed) and closes. A mark that fails transiently is skipped:
-   * it only speeds up the next start. Throws THEMIS_LOG_FAILED, THEMIS_IO.
+   * it only speeds up the next start. Calls `afterLastWrite` before it deletes the spares. Throws
+   * THEMIS_LOG_FAILED, THEMIS_IO.
    */
-  close(): void {
+  close(afterLastWrite?: () => void): void {
     if (this.#state.kind === 'closed') return;
     try {
       if (this.#state.kind === 'open') {
         this.sync();
         this.#ifPossible(() => this.mark());
         if (this.#recordsEnd > 0) this.#deps.ended?.(this.#recordsEnd);
+        afterLastWrite?.();
         this.#ifPossible(() => this.#attempt(() => this.#store.discardSpares(), 'prepare'));
         this.#ifPossible(() => this.#attempt(() => this.#store.keepBallast(), 'prepare'));
       }

@@ -40,16 +40,18 @@ import { SegmentPreallocator, stepBytes } from './segment-preallocator.js';
 
 /** Plain data, sent between threads. */
 export type Preparation =
-  | {
-      readonly kind: 'spare';
-      /** The folder of the segments. */
-      readonly directory: string;
-      readonly segmentBytes: number;
-      readonly number: number;
-    }
+  | SparePreparation
   | { readonly kind: 'ballast'; readonly path: string; readonly bytes: number }
   | { readonly kind: 'changes'; readonly changes: readonly FileChange[] }
   | HistoryPreparation;
+
+interface SparePreparation {
+  readonly kind: 'spare';
+  /** The folder of the segments. */
+  readonly directory: string;
+  readonly segmentBytes: number;
+  readonly number: number;
+}
 
 interface HistoryPreparation {
   readonly kind: 'history';
@@ -147,7 +149,7 @@ export function runPreparation(message: {
 
 /** Throws a transient failure, after which the same task can be tried again, and THEMIS_IO. */
 export function prepareFile(fileSystem: FileSystem, task: PreparationTask): void {
-  const { preparation, isPaced } = task;
+  const { preparation } = task;
   if (preparation.kind === 'history') {
     // The history is whole without compression, so no failure of a file may end the log.
     unlessRefused(() => compressHistory(fileSystem, preparation, task));
@@ -163,19 +165,28 @@ export function prepareFile(fileSystem: FileSystem, task: PreparationTask): void
       makeBallast(fileSystem, preparation.path, preparation.bytes);
       return;
     }
-    const stepBytes = isPaced ? pacedStepBytes : undefined;
-    const maker = new SegmentPreallocator({ fileSystem, ...preparation, stepBytes });
-    try {
-      for (const rest = restsUnlessHurried(task); isWanted(task); rest()) {
-        if (maker.step(preparation.number)) return;
-      }
-    } finally {
-      maker.close();
-    }
-    // The log has ended, and has deleted all spares but this one.
-    fileSystem.removeTree(maker.path(preparation.number, 'raw'));
+    makeSpare(fileSystem, preparation, task);
   } catch (error) {
     throw systemFailure('Preparing a file of the log', error);
+  }
+}
+
+/**
+ * A closing log deletes the complete spares, but not the file that it has lent. It sets `closing`
+ * before it lists them, and this thread reads `closing` after its rename: one sees the other.
+ */
+function makeSpare(fileSystem: FileSystem, spare: SparePreparation, task: PreparationTask): void {
+  const stepBytes = task.isPaced ? pacedStepBytes : undefined;
+  const maker = new SegmentPreallocator({ fileSystem, ...spare, stepBytes });
+  const rest = restsUnlessHurried(task);
+  try {
+    while (isWanted(task) && !maker.step(spare.number)) rest();
+  } finally {
+    maker.close();
+  }
+  if (isWanted(task) && Atomics.load(task.control, logWords.closing) === 0) return;
+  for (const ending of ['raw', 'zero'] as const) {
+    applyChange(fileSystem, { kind: 'unlink', path: maker.path(spare.number, ending) });
   }
 }
 

@@ -47,6 +47,8 @@ export const logWords = {
   spaceLeft: 83,
   /** 1 when the log may soon need the file that is prepared for it. */
   hurry: 84,
+  /** 1 once the log takes no more spares. It is set before the log deletes them. */
+  closing: 85,
   /** 1 where several nodes share few cores: the log thread sleeps instead of spinning. */
   crowded: 82,
 } as const;

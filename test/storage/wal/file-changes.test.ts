@@ -29,6 +29,7 @@ class HelpedLog {
   afterCall = (_call: FileCall): void => undefined;
   readonly #it: LoopUnderTest;
   readonly #requests: ThreadRequest[] = [];
+  readonly #replies: string[] = [];
 
   constructor(overrides: Partial<LogWriterDeps> = {}) {
     const history = { historyBytes: 3 * segmentBytes, compression: true };
@@ -73,14 +74,17 @@ class HelpedLog {
     while (this.thread.rest());
   }
 
+  /** Does the work of the other threads, but holds their replies back until `help`. */
+  prepare(): void {
+    for (const event of this.events.splice(0)) this.#perform(event);
+  }
+
   help(): void {
-    for (let event = this.events.shift(); event !== undefined; event = this.events.shift()) {
-      if ('ended' in event) continue;
-      const preparation =
-        'changes' in event ? ({ kind: 'changes', ...event } as const) : event.preparation;
-      const task = { preparation, control: this.#it.control, isPaced: false };
-      prepareFile(this.#view(this.others), task);
-      this.ask('changes' in event ? 'changed' : 'prepared', { kind: 'ok', value: null });
+    for (;;) {
+      for (const reply of this.#replies.splice(0)) this.ask(reply, { kind: 'ok', value: null });
+      const event = this.events.shift();
+      if (event === undefined) return;
+      this.#perform(event);
     }
   }
 
@@ -91,6 +95,15 @@ class HelpedLog {
       if (this.written % 3 === 0) this.ask('truncate', [1, this.written - 1]);
       this.help();
     }
+  }
+
+  #perform(event: LogThreadEvent): void {
+    if ('ended' in event) return;
+    const preparation =
+      'changes' in event ? ({ kind: 'changes', ...event } as const) : event.preparation;
+    const task = { preparation, control: this.#it.control, isPaced: false };
+    prepareFile(this.#view(this.others), task);
+    this.#replies.push('changes' in event ? 'changed' : 'prepared');
   }
 
   #view(calls: FileCall[]): FaultyFileSystem {
@@ -199,6 +212,30 @@ for (const seed of [1, 2, 3]) {
     }
   });
 }
+
+test('no spare outlasts the log, wherever its preparation and the close meet', () => {
+  const isSpare = (one: LogThreadEvent) => 'preparation' in one && one.preparation.kind === 'spare';
+  const stop = (log: HelpedLog) => log.ask('stop');
+  const prepare = (log: HelpedLog) => log.prepare();
+  for (const [first, second] of [
+    [stop, prepare],
+    [prepare, stop],
+  ] as const) {
+    for (let at = 1; ; at++) {
+      const log = new HelpedLog();
+      for (log.write(); !log.events.some(isSpare); log.write()) log.help();
+      let calls = 0;
+      log.afterCall = () => {
+        if (++calls === at) second(log);
+      };
+      first(log);
+      if (calls < at) break;
+      // The other thread may have replied before it saw the end.
+      log.help();
+      assert.equal(log.sizes('spare'), [], `${second.name} after call ${at} of ${first.name}`);
+    }
+  }
+});
 
 test('a rest shrinks the pools, an open keeps them so, and writes grow them back', () => {
   const log = new HelpedLog({ segmentBytes: 2 * MiB, ballastBytes: 4 * MiB, reserveBytes: 0 });
