@@ -64,6 +64,15 @@ export function sourceOf(section: SectionName): { suite: BenchPlan['suite']; rec
   return must(sections[section][0], 'a section has a step');
 }
 
+/** Describes the rounds and windows of a section's steps, which may differ from the plan's. */
+export function roundsOf(section: SectionName, plan: BenchPlan): string {
+  const texts = sections[section].map((step) => {
+    const { rounds, durationMs } = planOfStep(plan, step);
+    return `${rounds}, in ${rounds === 1 ? 'a window' : 'windows'} of ${durationMs / 1000} s`;
+  });
+  return [...new Set(texts)].join(' and ');
+}
+
 /** A section that fails is a verdict `FAIL`; the others still run. */
 export async function runManualSuite(
   plan: BenchPlan,

@@ -11,13 +11,14 @@ import { planOf } from '../options.js';
 import { readResults, writeFiles } from './pages.js';
 import { resultOf } from './results.js';
 import { readSaved } from './saved.js';
-import { chooseSections, type SectionName, sourceOf } from './sections.js';
+import { chooseSections, roundsOf, type SectionName, sourceOf } from './sections.js';
 
 const words = process.argv.slice(2);
 const fromAt = words.indexOf('--from');
 const savedFiles = fromAt < 0 ? null : (words.splice(fromAt, 2)[1] ?? '').split(',');
 const { options } = parseBenchArguments(['manual', ...words]);
-const { rounds, durationMs, quick, workloads } = planOf(options);
+const plan = planOf(options);
+const { rounds, quick, workloads } = plan;
 const interrupted = new AbortController();
 for (const name of ['SIGINT', 'SIGTERM']) process.once(name, () => interrupted.abort());
 
@@ -33,8 +34,8 @@ async function measure(section: SectionName): Promise<BenchReport> {
 function methodOf({ rows }: BenchReport, section: SectionName): string {
   const { suite } = sourceOf(section);
   if (suite === 'size' || suite === 'soak') return '1';
-  if (suite === 'erasure') return `${rounds}`;
-  if (suite !== 'defaults') return `${rounds}, in windows of ${durationMs / 1000} s`;
+  if (suite === 'erasure' || suite === 'recovery') return `${rounds}`;
+  if (suite !== 'defaults') return roundsOf(section, plan);
   // A saved report may have other rounds and windows than this command line.
   const seconds = median(rows.map(({ result }) => result.elapsedMs / 1000));
   return `${rows[0]?.perSecond.length}, in windows of ${Number(seconds.toFixed(1))} s`;
