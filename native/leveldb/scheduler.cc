@@ -23,6 +23,8 @@ struct Scheduler::Shared {
   void (*run)(void*) = nullptr;
   void* db = nullptr;
   uint64_t serial = 0;
+  // The folder is in the queue of the thread for compactions.
+  bool awaits_turn = false;
 };
 
 namespace {
@@ -30,6 +32,9 @@ namespace {
 using Shared = Scheduler::Shared;
 
 constexpr int kFirstMicroseconds = 500'000;
+
+// The serial of a ticket for whichever job waits when the folder's turn comes.
+constexpr uint64_t kAnyJob = 0;
 
 struct Ticket {
   const std::shared_ptr<Shared> shared;
@@ -52,7 +57,9 @@ void run_job(void* owned) {
   void* db = nullptr;
   {
     const std::lock_guard<std::mutex> lock(shared.mutex);
-    if (shared.serial == ticket->serial) std::swap(run, shared.run);
+    const bool is_turn = ticket->serial == kAnyJob;
+    if (is_turn) shared.awaits_turn = false;
+    if (is_turn || shared.serial == ticket->serial) std::swap(run, shared.run);
     db = shared.db;
   }
   if (run != nullptr) run(db);
@@ -63,8 +70,15 @@ void enqueue(const std::shared_ptr<Shared>& shared, leveldb::Env& thread) {
   if (shared->run != nullptr) thread.Schedule(run_job, new Ticket{shared, shared->serial});
 }
 
+// Under the mutex.
+void await_turn(const std::shared_ptr<Shared>& shared) {
+  if (shared->run == nullptr || shared->awaits_turn) return;
+  shared->awaits_turn = true;
+  leveldb::Env::Default()->Schedule(run_job, new Ticket{shared, kAnyJob});
+}
+
 void begin_now(const std::shared_ptr<Shared>& shared) {
-  if (shared->phase != Shared::Phase::kBegun) enqueue(shared, *leveldb::Env::Default());
+  if (shared->phase != Shared::Phase::kBegun) await_turn(shared);
   shared->phase = Shared::Phase::kBegun;
 }
 
@@ -78,7 +92,7 @@ void* begin_later(void* owned) {
 
 void begin_soon(const std::shared_ptr<Shared>& shared) {
   shared->phase = Shared::Phase::kSleeping;
-  auto* const ticket = new Ticket{shared, 0};
+  auto* const ticket = new Ticket{shared, kAnyJob};
   pthread_t thread;
   if (pthread_create(&thread, nullptr, begin_later, ticket) == 0) {
     pthread_detach(thread);
@@ -100,7 +114,7 @@ void Scheduler::schedule(void (*run)(void*), void* db) {
   if (Internals::full_memtable(*static_cast<DBImpl*>(db)) != nullptr) {
     enqueue(shared_, flushing_);
   } else if (shared_->phase == Shared::Phase::kBegun) {
-    enqueue(shared_, *leveldb::Env::Default());
+    await_turn(shared_);
   } else if (shared_->phase == Shared::Phase::kOpening) {
     begin_soon(shared_);
   }

@@ -4,6 +4,8 @@
 //   a compaction     in the one thread for all folders, so that the disk needs space for one only;
 //                    not in the first half second, when it would slow the open
 //   a full memtable  in a second thread: writers wait for it, and must not wait for other folders
+//
+// Folders take turns at compacting. A folder that writes a memtable meanwhile keeps its turn.
 #pragma once
 
 #include "leveldb.h"

@@ -1,13 +1,14 @@
 // Keeps sorted input out of compactions.
 //
 // LevelDB moves a table down without a rewrite if it overlaps no other. But every memtable has the
-// meta record, which sorts last, so every table would overlap the one before. Three rules help:
+// meta record, which sorts last, so every table would overlap the one before. These rules help:
 //
 //   1. A memtable of sorted input becomes two tables: the keys of users, and the reserved keys.
 //   2. A compaction ends a table where sorted input may go on, so that no table spans that gap.
 //   3. Such tables are only as long as a compressed memtable. A state may have a fixed number of
 //      tables more than it needs. Beyond that, neighbours are joined, which rewrites them once.
 //      The surplus is small once writes pause, so a short load does not wait for those rewrites.
+//   4. Such tables leave level 0 one by one, unless it is crowded: then one compaction takes all.
 #pragma once
 
 #include "leveldb.h"
@@ -47,6 +48,9 @@ class Gaps {
   // The first key after each gap that is still ahead, descending.
   std::vector<std::string> ends_;
 };
+
+// From so many tables at level 0 on, writers are slowed (src/storage/state/kv/write-pace.ts).
+inline constexpr size_t kCrowdedTables = 12;
 
 inline constexpr size_t kSurplusTablesMax = 32;
 // Not 0, or each pause would rewrite a long table to add a short one.

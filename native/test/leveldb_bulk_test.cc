@@ -1,4 +1,5 @@
 // The cost of compactions, sorted input, loads of tables, and the check of records.
+#include <future>
 #include <random>
 #include <utility>
 
@@ -6,6 +7,7 @@
 #include "../leveldb/order_check.h"
 #include "../leveldb/reader/record.h"
 #include "../leveldb/record_check.h"
+#include "../leveldb/scheduler.h"
 #include "../leveldb/sorted_input.h"
 #include "../leveldb/state_keys.h"
 #include "../leveldb/table_load.h"
@@ -65,6 +67,41 @@ CASE(compacts_the_least_overlap) {
   const auto left = fixture.tables_at(1);
   CHECK(left.size() == 2);
   CHECK(left[0].smallest.user_key() == key_of(0) && left[1].smallest.user_key() == key_of(400));
+}
+
+CASE(crowded_level_0_is_compacted_at_once) {
+  Fixture fixture;
+  // The last table of level 0 reaches into the second of level 1.
+  const int count = store::kCrowdedTables, end = 10 * count;
+  std::vector<Table> tables{table_of(1, 0, end - 5), table_of(1, end - 5, end)};
+  for (int i = 0; i < count; i += 1) tables.push_back(table_of(0, 10 * i, 10 * i + 10));
+  fixture.lay_out(tables);
+  fixture.env.table_bytes = 0;
+  fixture.open();
+  fixture.env.settle();
+  CHECK(fixture.tables_at(0).empty());
+  CHECK(fixture.env.table_bytes < 1.2 * end * KiB);
+}
+
+CASE(a_flush_keeps_the_turn_of_its_folder) {
+  static std::promise<void> released, ended;
+  static std::string order;
+  Fixture fixture;
+  fixture.open();
+  store::Scheduler first(fixture.env), second(fixture.env);
+  first.begin();
+  second.begin();
+  leveldb::Env& compacting = *leveldb::Env::Default();
+  compacting.Schedule([](void*) { released.get_future().wait(); }, nullptr);
+  first.schedule([](void*) { order += "flush "; }, fixture.db.get());
+  second.schedule([](void*) { order += "second "; }, fixture.db.get());
+  first.hurry();
+  fixture.env.settle();
+  first.schedule([](void*) { order += "first "; }, fixture.db.get());
+  compacting.Schedule([](void*) { ended.set_value(); }, nullptr);
+  released.set_value();
+  ended.get_future().wait();
+  CHECK(order == "flush first second ");
 }
 
 // Sorted input
