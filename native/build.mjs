@@ -114,7 +114,10 @@ function build() {
 
 function buildWithGyp() {
   const script = nodeGyp();
-  if (script === null) return { reason: 'no node-gyp found', output: '' };
+  if (script === null) {
+    const lacksCompiler = process.platform !== 'win32' && !hasCompiler();
+    return { reason: lacksCompiler ? 'no C++ compiler found' : 'no node-gyp found', output: '' };
+  }
   const result = spawnSync(
     process.execPath,
     [
