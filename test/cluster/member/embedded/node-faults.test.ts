@@ -44,13 +44,19 @@ for (const code of ['THEMIS_IO', 'THEMIS_STATE_CORRUPT', 'THEMIS_DISK_FULL'] as 
     const store = await openOnDisk(disk, clusterOptions(), disk.fileSystem, true);
     await writeAndRead(store, 10);
     const node = leaderOf(store);
+    const host = store.cluster.nodes[node - 1]?.hosts[1];
+    const failing = host?.replica;
     const error = new ThemisError(code, 'LevelDB cannot write.');
     disk.stores.failWrites(stateOf(node, 1), error);
     disk.stores.refuse(stateOf(node, 1), error);
     for (let round = 0; round < 20; round++) await writeAndRead(store, 50);
-    assert.is(store.health().verdict, 'degraded');
-    const finding = code === 'THEMIS_DISK_FULL' ? ': its drive has no' : ', shard 1: the state ';
-    assert.match(store.health().findings.join(), `Node ${node}${finding}`);
+    if (code === 'THEMIS_DISK_FULL') {
+      await until('health shows the drive', () => store.health().verdict === 'degraded');
+      assert.match(store.health().findings.join(), `Node ${node}: its drive has no`);
+    } else {
+      await until('the state is replaced', () => ![null, failing].includes(host?.replica));
+      assert.match((await stateRepairs(store)).join(), stateOf(node, 1));
+    }
     disk.stores.failWrites(stateOf(node, 1), null);
     disk.stores.refuse(stateOf(node, 1), null);
     await until('the state is restored', () => {
