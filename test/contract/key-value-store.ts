@@ -162,6 +162,8 @@ function iterateContract(withStore: WithStore): void {
   const all = ['', 'a', 'a\0', 'aa', 'b', '\u00fe', '\u00ff', '\u00ffz'];
 
   withStore('an entry that is kept holds the memory of few others', async (store) => {
+    // Any short buffer holds a pool of Node.js, whose size depends on the version.
+    const poolBytes = Buffer.allocUnsafe(1).buffer.byteLength;
     const batch = store.batch();
     for (let i = 0; i < 1_000; i++) batch.put(bytes(`key ${i}`), Buffer.alloc(100));
     batch.put(bytes('large'), Buffer.alloc(100_000, 1));
@@ -171,7 +173,10 @@ function iterateContract(withStore: WithStore): void {
       const entries = await iterator.nextv(1_000);
       for (const [key, value] of entries) {
         const held = Math.max(key.buffer.byteLength, value.buffer.byteLength);
-        assert.ok(held <= Math.max(limits.rangePageBytes, key.length + value.length), `${held}`);
+        assert.ok(
+          held <= Math.max(limits.rangePageBytes, poolBytes, key.length + value.length),
+          `${held}`,
+        );
       }
       read = entries.length;
     }

@@ -88,7 +88,7 @@ let slabUsed = 0;
 
 /**
  * Zeroed memory. Small arrays are cut from a slab, because a separate allocation costs more than
- * filling them. A live array retains its 8 KiB slab, as Node's own small buffers do.
+ * filling them. A live array retains its slab, as Node's own small buffers do.
  */
 export function smallBytes(length: number): Uint8Array {
   if (length > pieceBytesMax) return new Uint8Array(length);

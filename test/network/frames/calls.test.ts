@@ -246,12 +246,12 @@ function caught(work: () => unknown): unknown {
 }
 
 test('bytes that are kept keep little other memory', () => {
-  const received = Buffer.allocUnsafeSlow(64 * 1024);
+  const received = Buffer.allocUnsafeSlow(8 * Buffer.poolSize);
   const kept = (bytes: number): number => {
     const body = bodyReader(received.subarray(0, bytes));
     return retainable(body.rest()).buffer.byteLength;
   };
-  assert.ok(kept(256) <= Buffer.poolSize);
+  assert.ok(kept(256) <= Buffer.allocUnsafe(1).buffer.byteLength);
   assert.is(kept(received.length / 2), received.length, 'a large part is not copied');
 });
 
