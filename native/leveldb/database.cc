@@ -5,6 +5,7 @@
 #ifdef THEMIS_LEVELDB
 #include "../kernel/kernel.h"
 // The patches call these.
+#include "ended_records.h"
 #include "index_tree.h"
 #include "levels.h"
 #include "order.h"

@@ -180,6 +180,34 @@ CASE(tables_at_rest_are_long_and_written_twice) {
   }
 }
 
+CASE(flush_leaves_out_ended_records) {
+  const std::string key = std::string(store::kReservedStart) + "record";
+  const std::vector<std::string> values{"first", "second", "", "third", ""};
+  // A bit for each write that a snapshot follows.
+  for (unsigned seen = 0; seen < 1u << values.size(); seen += 1) {
+    Fixture fixture;
+    fixture.lay_out({{1, {{key, 1, "old"}}}});
+    fixture.open();
+    std::map<const leveldb::Snapshot*, std::string> snapshots;
+    size_t needed = 1;
+    for (size_t i = 0; i < values.size(); i += 1) {
+      CHECK((values[i].empty() ? fixture.db->Delete({}, key) : fixture.put(key, values[i])).ok());
+      const bool is_seen = (seen >> i & 1) == 1;
+      if (is_seen) snapshots[fixture.db->GetSnapshot()] = values[i];
+      if (is_seen || i + 1 == values.size()) needed += 1;
+    }
+    CHECK(fixture.db->TEST_CompactMemTable().ok() && fixture.get(key).empty());
+    for (const auto& [snapshot, value] : snapshots) {
+      CHECK(fixture.get(key, snapshot) == value);
+      fixture.db->ReleaseSnapshot(snapshot);
+    }
+    const std::unique_ptr<leveldb::Iterator> at(fixture.db->TEST_NewInternalIterator());
+    size_t stored = 0;
+    for (at->SeekToFirst(); at->Valid(); at->Next()) stored += 1;
+    CHECK(stored == needed);
+  }
+}
+
 // Entries and stores
 
 std::string record_of(const std::string& value, uint64_t expiry_ms = 0) {
