@@ -30,7 +30,13 @@ import {
   type Undo,
 } from '../../runtime/base/index.js';
 import { limits, type ValidatedOptions } from '../../runtime/config/index.js';
-import { type Network, pause, systemFailure, type Transport } from '../../runtime/io/index.js';
+import {
+  type Network,
+  pause,
+  systemFailure,
+  type Transport,
+  within,
+} from '../../runtime/io/index.js';
 import { outcomeOf } from '../../runtime/pool/index.js';
 import type { ShardRepair } from '../../storage/blob/index.js';
 import { isShortCommand } from '../../storage/state/index.js';
@@ -66,6 +72,8 @@ import { FragmentUpkeep, type FragmentUpkeepDeps } from './values/fragment-upkee
 
 /** How many heartbeats the freeing of space waits for a state that failed to reopen. */
 const reopenLooksMax = 50;
+/** A stop waits no longer for a rewritten journal: the disk may have filled up. */
+const syncWaitMs = 1_000;
 
 export interface ClusterNodeDeps {
   /** Locked by the caller as long as the node runs (node-folder.ts). */
@@ -401,8 +409,12 @@ export class ClusterNode {
     await outcomeOf(async () => {
       const { longSegments, pinnedBytes } = await this.#log.status();
       const shorten = async (group: number): Promise<void> => {
-        await this.hosts[group]?.shortenJournal();
-        await node.whenJournalled(group);
+        const replica = this.hosts[group]?.replica ?? null;
+        if (replica === null) return;
+        const isRebased = node.rebase(group, limits.linkingRebaseBytes / pinnedBytes.size);
+        if (!isRebased) await replica.snapshots.linkNow();
+        // The old records are freed only once their replacement is durable.
+        await within(this.#options.backend.timers, syncWaitMs, node.whenSynced(group));
       };
       if (longSegments > linkedSegmentsMax) await Promise.all([...pinnedBytes.keys()].map(shorten));
     });

@@ -75,11 +75,11 @@ export class HostedReplica {
   readonly reads = new Map<number, RequestWaiter<number>>();
   readonly transfers: ((done: boolean) => void)[] = [];
   readonly changes: RequestWaiter<void>[] = [];
-  /** Records appended to the journal since the replica was hosted. */
-  appends = 0;
+  /** The last record that was appended to the journal since the replica was hosted, or 0. */
+  appendedSequence = 0;
   /** The last committed entry that the listener has received. */
   #deliveredIndex: number;
-  /** The last record with which the replica was hosted, until that record is durable. */
+  /** The last record that a caller may wait for, until that record is durable. */
   #awaited: { readonly sequence: number; readonly durable: Deferred } | null;
 
   /** `awaitedSequence` is null if the replica is hosted with durable records only. */
@@ -99,6 +99,15 @@ export class HostedReplica {
   /** Resolves when the first records of the replica's journal are durable. */
   whenJournalled(): Promise<void> {
     return this.#awaited?.durable.promise ?? Promise.resolve();
+  }
+
+  /** Resolves when all appended records are durable. Those up to `durableSequence` are already. */
+  whenSynced(durableSequence: number): Promise<void> {
+    const sequence = this.appendedSequence;
+    if (sequence > durableSequence) {
+      this.#awaited = { sequence, durable: this.#awaited?.durable ?? new Deferred() };
+    }
+    return this.whenJournalled();
   }
 
   /** Called after each durable record. */

@@ -23,7 +23,7 @@ interface WatchedLog extends SegmentLimits {
 interface PinningGroups {
   /** Returns undefined once the node has stopped. */
   readonly hosted: (group: number) => HostedReplica | undefined;
-  readonly rebase: (group: number, bytesMax?: number) => void;
+  readonly rebase: (group: number, bytesMax?: number) => boolean;
 }
 
 /** A log with at most this many segments, the current one included, is left alone. */
@@ -46,12 +46,10 @@ export function watchPinnedSegments(watched: WatchedLog, groups: PinningGroups):
     for (const group of isLinking ? pinnedBytes.keys() : pinning) {
       const hosted = groups.hosted(group);
       if (hosted === undefined) continue;
-      const { appends, listener } = hosted;
+      const { listener } = hosted;
       // A long rewrite would use up the reserve, and other programs take the space that it frees.
       const isScarce = log.spaceLevel >= spaceLevels.scarce;
-      groups.rebase(group, isScarce ? limits.dryRebaseBytesMax : rebaseBytes);
-      // Without a new append, the journal was too long to rewrite, and needs a snapshot first.
-      if (hosted.appends !== appends) continue;
+      if (groups.rebase(group, isScarce ? limits.dryRebaseBytesMax : rebaseBytes)) continue;
       if ((pinnedBytes.get(group) ?? 0) < (listener.pinnableBytes ?? 0)) continue;
       const isStarting = polls < startPolls && log.appendedBytes < startBytesMax;
       if (isLinking && !isStarting) listener.linksWanted?.();

@@ -379,12 +379,6 @@ export class ReplicaHost implements GroupListener {
     this.#replica?.snapshots.link();
   }
 
-  /** Takes a snapshot, but only if this state uses linked snapshots, which are cheap. */
-  async shortenJournal(): Promise<void> {
-    const checkpoint = this.#replica?.checkpoint;
-    if (checkpoint?.newest?.kind === 'links') await checkpoint.take('links');
-  }
-
   /** Truncates the journal without a snapshot, because deletes on a full disk need its space. */
   shedJournal(): void {
     const replica = this.#replica;

@@ -149,7 +149,7 @@ export class ReplicaNode {
     transport.disconnected = (node) => this.#step({ type: 'disconnected', node });
     this.#pinnedCheck = watchPinnedSegments(options, {
       hosted: (group) => (this.isRunning ? this.#hosted.get(group) : undefined),
-      rebase: (group, bytesMax) => this.#stepGroup(group, { type: 'rebase', bytesMax }),
+      rebase: (group, bytesMax) => this.rebase(group, bytesMax),
     });
   }
 
@@ -242,9 +242,14 @@ export class ReplicaNode {
     this.#stepGroup(group, { type: 'tick' });
   }
 
-  /** Resolves when the group's journal is durable. */
+  /** Resolves when the first records of the group's journal are durable. */
   whenJournalled(group: number): Promise<void> {
     return this.#hostedOf(group).whenJournalled();
+  }
+
+  /** Resolves when the group's whole journal is durable. */
+  whenSynced(group: number): Promise<void> {
+    return this.#hostedOf(group).whenSynced(this.#durableRecords.get(group) ?? 0);
   }
 
   /**
@@ -321,6 +326,14 @@ export class ReplicaNode {
   compact(group: number, snapshot: EntryName, sessions: Uint8Array): void {
     const { index, ballot: entryBallot, chain } = snapshot;
     this.#stepGroup(group, { type: 'compact', index, entryBallot, chain, sessions });
+  }
+
+  /** Rewrites a journal at the log's end. False if it is too long, and needs a snapshot first. */
+  rebase(group: number, bytesMax?: number): boolean {
+    const hosted = this.#hostedOf(group);
+    const { appendedSequence } = hosted;
+    this.#stepGroup(group, { type: 'rebase', bytesMax });
+    return hosted.appendedSequence !== appendedSequence;
   }
 
   snapshotInstalled(
@@ -421,7 +434,7 @@ export class ReplicaNode {
     const { group } = hosted;
     switch (effect.type) {
       case 'append':
-        hosted.appends++;
+        hosted.appendedSequence = effect.sequence;
         this.#append(group, effect.sequence, effect.record);
         break;
       case 'truncateJournal':

@@ -139,6 +139,12 @@ export class ReplicaSnapshots implements SnapshotTaker {
     if (this.#canLink && isBehind && isFree) checkpoint.begin('links');
   }
 
+  /** Takes a snapshot, but only a linked one or the first: a later copy may take long. */
+  async linkNow(): Promise<void> {
+    if (this.#canLink && this.checkpoint.newest?.kind !== 'copy')
+      await this.checkpoint.take('links');
+  }
+
   /**
    * See Checkpoint.shed. The entries stay in memory for members that lag; one that needs more gets
    * a snapshot once that fits.

@@ -41,8 +41,11 @@ test('only a short journal is written again while the disk has no free space', a
   const bounds: (number | undefined)[] = [];
   const timers = { every: (_ms: number, check: () => void) => checks.push(check) };
   watchPinnedSegments({ log, timers } as never, {
-    hosted: () => ({ appends: 0, listener: {} }) as never,
-    rebase: (_group, bytesMax) => void bounds.push(bytesMax),
+    hosted: () => ({ listener: {} }) as never,
+    rebase: (_group, bytesMax) => {
+      bounds.push(bytesMax);
+      return false;
+    },
   });
   for (const level of [spaceLevels.deletesOnly, spaceLevels.scarce]) {
     log.spaceLevel = level;

@@ -24,7 +24,7 @@ async function snapshotsOf(statesBytes: readonly number[], spaceLeft: number): P
       for (const _ of sealed.unneeded) sealed.removeOldest();
     };
     const pinnableBytes = checkpoint.linkedIntervalMin;
-    return { appends: 0, listener: { pinnableBytes, linksWanted: take, compactionWanted: take } };
+    return { listener: { pinnableBytes, linksWanted: take, compactionWanted: take } };
   });
   const status = async () => {
     const pinnedBytes = sealed.pinnedBytes(segmentFileBytes);
@@ -36,7 +36,7 @@ async function snapshotsOf(statesBytes: readonly number[], spaceLeft: number): P
   const timers = { every: (_ms: number, task: () => void) => (check = task) };
   watchPinnedSegments({ log, timers, logSegmentsMax: 16, linkedSegmentsMax: 1 } as never, {
     hosted: (group) => groups[group] as never,
-    rebase: () => undefined,
+    rebase: () => false,
   });
   // The polls of the start.
   for (let poll = 0; poll < 20; poll++) check();
@@ -68,8 +68,8 @@ test('links wait for five seconds after a start, unless it logs much', async () 
     let check = (): void => undefined;
     const timers = { every: (_ms: number, task: () => void) => (check = task) };
     watchPinnedSegments({ log, timers, logSegmentsMax: 16, linkedSegmentsMax: 1 } as never, {
-      hosted: () => ({ appends: 0, listener: { linksWanted: () => (isLinked = true) } }) as never,
-      rebase: () => undefined,
+      hosted: () => ({ listener: { linksWanted: () => (isLinked = true) } }) as never,
+      rebase: () => false,
     });
     let polls = 0;
     for (; !isLinked && polls < 100; polls++) {
