@@ -1,5 +1,5 @@
 // The entries that a flush writes. Reserved keys hold the records of transactions, which are mostly
-// replaced or deleted within one memtable. A replaced version is left out unless a snapshot sees it.
+// replaced or deleted within one memtable. A replaced version stays only if a snapshot sees it.
 #pragma once
 
 #include "leveldb.h"
