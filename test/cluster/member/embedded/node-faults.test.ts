@@ -51,7 +51,7 @@ for (const code of ['THEMIS_IO', 'THEMIS_STATE_CORRUPT', 'THEMIS_DISK_FULL'] as 
     disk.stores.refuse(stateOf(node, 1), error);
     for (let round = 0; round < 20; round++) await writeAndRead(store, 50);
     if (code === 'THEMIS_DISK_FULL') {
-      await until('health shows the drive', () => store.health().verdict === 'degraded');
+      assert.is(store.health().verdict, 'degraded');
       assert.match(store.health().findings.join(), `Node ${node}: its drive has no`);
     } else {
       await until('the state is replaced', () => ![null, failing].includes(host?.replica));
