@@ -225,6 +225,8 @@ export const readBatchKeysMax = 256;
 export const pendingOperationsMin = 1 << 8;
 /** History records that one step of pruning examines, between two batches. */
 export const pruneRecordsMax = 1_024;
+/** Memory for the keys whose history is pruned directly, without a pass over all of it. */
+export const pinnedKeysBytesMax = 256 * KiB;
 
 /** Concurrent tasks that read unapplied keys from the log after a start. */
 export const logReadTasksMax = 4;

@@ -7,6 +7,9 @@
  * and rewritten when a version is added, and drops unneeded versions then, so it never holds more
  * versions than there are live snapshots.
  *
+ * No batch is applied during a step of pruning, so each step is bounded. It visits the keys of the
+ * snapshots that were closed (pinned-keys.ts). After a long snapshot, a pass visits all lists.
+ *
  * Blobs that a value names live as long as the value, in the state or in the history; then they
  * leave the registry.
  */
@@ -21,7 +24,7 @@ import {
   operationKinds,
   operationValue,
 } from '../records/command.js';
-import { type LiveSnapshots, someVersionIn } from '../records/live-snapshots.js';
+import { firstVersionFrom, type LiveSnapshots, someVersionIn } from '../records/live-snapshots.js';
 import {
   blobKey,
   historyKey,
@@ -47,6 +50,7 @@ import { pagesOf } from '../records/store-cursor.js';
 import { BlobReference, type StoredValue } from '../records/stored-value.js';
 import type { BlobRegistry } from './blob-registry.js';
 import type { OperationGroup } from './operation-group.js';
+import { PinnedKeys } from './pinned-keys.js';
 
 /** A value that was the current one until a batch replaced it. */
 interface Replaced extends VersionSpan {
@@ -68,6 +72,12 @@ interface KeyHistory {
   readonly replaced: readonly Replaced[];
 }
 
+/** The stored list of a key's versions. */
+interface VersionList {
+  readonly key: Uint8Array;
+  readonly record: Buffer;
+}
+
 export interface HistoryWriterDeps {
   readonly store: KeyValueStore;
   readonly kernel: Kernel;
@@ -82,10 +92,11 @@ export class HistoryWriter {
   readonly #registry: BlobRegistry;
   /** Upper bound on the number of history records in the store. */
   #count: number;
-  /** Where pruning resumes. */
-  #pruneFrom: Uint8Array = versionsRange.gte;
-  /** Upper bound on history records that name a blob; `#dropped` has those pruned in this step. */
-  #blobs: number;
+  readonly #pinned = new PinnedKeys();
+  #isPassDue: boolean;
+  /** Where the running pass resumes; null without one. */
+  #passFrom: Uint8Array | null = null;
+  /** The history records with a blob that the current batch deletes. */
   #dropped: { readonly key: Uint8Array; readonly version: number }[] = [];
 
   constructor(deps: HistoryWriterDeps) {
@@ -95,7 +106,7 @@ export class HistoryWriter {
     this.#registry = deps.registry;
     // An earlier writer, on another LevelDB, may have left history records.
     this.#count = deps.liveSnapshots.historyRecords;
-    this.#blobs = this.#count;
+    this.#isPassDue = this.#count > 0;
   }
 
   /**
@@ -115,7 +126,7 @@ export class HistoryWriter {
       for (const old of replaced) {
         const record = encodeHistory(this.#kernel, key, old, old.value, old.expiresMs);
         batch.put(historyKey(key, old.version), record);
-        if (old.isBlob) this.#blobs++;
+        this.#pinned.note(firstVersionFrom(live, old.version), key);
       }
       batch.put(versionsKey(key), encodeVersions(this.#kernel, key, [...kept, ...replaced]));
     });
@@ -129,47 +140,59 @@ export class HistoryWriter {
   async prune(): Promise<boolean> {
     if (this.#count === 0) return false;
     const live = this.#live.versions();
-    if (live.length === 0) {
-      await this.#removeBlobs();
-      await this.#store.clear(versionsRange);
-      await this.#store.clear(historyRange);
-      this.#count = 0;
-      this.#live.setHistoryRecords(0);
-      this.#pruneFrom = versionsRange.gte;
-      return false;
+    const { keys, hasUnlisted } = this.#pinned.takeUnpinned(live);
+    this.#isPassDue ||= hasUnlisted;
+    if (keys.length > 0) await this.#pruneLists(await this.#listsOf(keys), live);
+    if (this.#isPassDue && this.#passFrom === null) {
+      this.#isPassDue = false;
+      this.#passFrom = versionsRange.gte;
     }
-    return this.#pruneSome(live);
+    if (this.#passFrom !== null)
+      await this.#pruneLists(await this.#nextLists(this.#passFrom), live);
+    // The count that an earlier writer left may have been too high.
+    if (this.#passFrom === null && !this.#isPassDue && this.#pinned.isEmpty) this.#count = 0;
+    if (this.#count === 0) this.#passFrom = null;
+    this.#live.setHistoryRecords(this.#count);
+    return this.#passFrom !== null;
   }
 
-  async #pruneSome(live: Float64Array): Promise<boolean> {
-    const iterator = this.#store.iterate({ gte: this.#pruneFrom, lt: versionsRange.lt });
-    const batch = this.#store.batch();
-    let seen = 0;
-    let dropped = 0;
+  async #listsOf(keys: readonly Uint8Array[]): Promise<VersionList[]> {
+    const records = await this.#store.getMany(keys.map(versionsKey));
+    return keys.flatMap((key, i) => (records[i] === undefined ? [] : { key, record: records[i] }));
+  }
+
+  /** Reads a page of the running pass, and moves the pass on. */
+  async #nextLists(from: Uint8Array): Promise<VersionList[]> {
+    const iterator = this.#store.iterate({ gte: from, lt: versionsRange.lt });
+    const lists: VersionList[] = [];
     for await (const entries of pagesOf(iterator, limits.pruneRecordsMax, limits.pruneRecordsMax)) {
-      seen += entries.length;
       for (const [stored, record] of entries) {
-        dropped += this.#pruneKey(batch, stored, record, live);
-        this.#pruneFrom = keyAfter(stored);
+        const key = userKeyOfReserved(stored);
+        if (key === null) throw corrupt('the key of the list of versions', stored);
+        lists.push({ key, record });
       }
     }
-    const done = seen < limits.pruneRecordsMax;
+    const last = lists[limits.pruneRecordsMax - 1];
+    this.#passFrom = last === undefined ? null : keyAfter(versionsKey(last.key));
+    return lists;
+  }
+
+  async #pruneLists(lists: readonly VersionList[], live: Float64Array): Promise<void> {
+    const batch = this.#store.batch();
+    let dropped = 0;
+    for (const list of lists) dropped += this.#pruneList(batch, list, live);
     await this.#removeDropped(batch);
     if (dropped > 0) await this.#store.write(batch, { sync: false });
     this.#count -= dropped;
-    this.#live.setHistoryRecords(this.#count);
-    if (done) this.#pruneFrom = versionsRange.gte;
-    return !done;
   }
 
-  #pruneKey(batch: KeyValueBatch, stored: Buffer, record: Buffer, live: Float64Array): number {
-    const key = userKeyOfReserved(stored);
-    if (key === null) throw corrupt('the key of the list of versions', stored);
+  #pruneList(batch: KeyValueBatch, { key, record }: VersionList, live: Float64Array): number {
     const spans = decodeVersions(this.#kernel, key, record);
     const kept = this.#dropUnneeded(batch, key, spans, live);
+    for (const { version } of kept) this.#pinned.note(firstVersionFrom(live, version), key);
     if (kept.length === spans.length) return 0;
-    if (kept.length === 0) batch.delete(stored);
-    else batch.put(stored, encodeVersions(this.#kernel, key, kept));
+    if (kept.length === 0) batch.delete(versionsKey(key));
+    else batch.put(versionsKey(key), encodeVersions(this.#kernel, key, kept));
     return spans.length - kept.length;
   }
 
@@ -193,7 +216,6 @@ export class HistoryWriter {
     const dropped = this.#dropped;
     if (dropped.length === 0) return;
     this.#dropped = [];
-    this.#blobs -= dropped.length;
     const places = dropped.map(({ key, version }) => historyKey(key, version));
     const records = await this.#store.getMany(places);
     dropped.forEach(({ key }, i) => {
@@ -202,17 +224,6 @@ export class HistoryWriter {
       const { value } = decodeHistory(this.#kernel, key, record);
       if (value instanceof BlobReference) this.#registry.remove(batch, key, value);
     });
-  }
-
-  /** Takes the blobs of all history records out of the registry, before the history is cleared. */
-  async #removeBlobs(): Promise<void> {
-    if (this.#blobs === 0) return;
-    const batch = this.#store.batch();
-    for await (const { key, value } of historyBlobs(this.#store, this.#kernel)) {
-      this.#registry.remove(batch, key, value);
-    }
-    await this.#store.write(batch, { sync: false });
-    this.#blobs = 0;
   }
 
   /** Per key of a sorted group, the values that it replaces and that a live snapshot reads. */
@@ -292,20 +303,20 @@ export class HistoryWriter {
 /** Removes the history of an earlier run, and the blobs that only that history referenced. */
 export async function clearHistory(store: KeyValueStore, kernel: Kernel): Promise<void> {
   const batch = store.batch();
-  for await (const { value } of historyBlobs(store, kernel)) batch.delete(blobKey(value.blob));
+  for await (const blob of historyBlobs(store, kernel)) batch.delete(blobKey(blob));
   await store.write(batch, { sync: false });
   await store.clear(historyRange);
   await store.clear(versionsRange);
 }
 
-/** The blobs that the history references, each with its key. */
+/** The blobs that the history references. */
 async function* historyBlobs(store: KeyValueStore, kernel: Kernel) {
   for await (const entries of pagesOf(store.iterate(historyRange), limits.pruneRecordsMax)) {
     for (const [stored, record] of entries) {
       const key = userKeyOfReserved(stored);
       if (key === null) throw corrupt('the key of a history record', stored);
       const { value } = decodeHistory(kernel, key, record);
-      if (value instanceof BlobReference) yield { key, value };
+      if (value instanceof BlobReference) yield value.blob;
     }
   }
 }

@@ -6,7 +6,7 @@
  *   main loop      appliedPosition, appliedIndex: free the ring, release pending entries
  *
  * While one batch is written, the next one is gathered; under load batches grow up to their bounds.
- * Pruning runs when nothing waits to be applied.
+ * Steps of pruning alternate with them.
  */
 import { defect, harmless, ThemisError } from '../../../runtime/base/index.js';
 import { type RingReader, unitsBetween } from '../../wal/index.js';
@@ -66,9 +66,9 @@ export class StateLoop {
     }
   }
 
-  /** Whether more turns are needed without a new commit: replay takes one turn per batch. */
-  get isReplaying(): boolean {
-    return this.#replay !== null;
+  /** Whether more turns are needed without a new commit: replay and pruning take one per step. */
+  get hasMoreSteps(): boolean {
+    return this.#replay !== null || this.#pruneWanted();
   }
 
   /** Does the pending work; false when the loop is to end. */
@@ -183,12 +183,11 @@ export class StateLoop {
   #hasWork(): boolean {
     const { control } = this.#deps;
     return (
-      this.#replay !== null ||
+      this.hasMoreSteps ||
       control.failed ||
       control.committedPosition !== this.#position ||
       control.syncWanted !== control.syncDone ||
-      control.stopWanted ||
-      this.#pruneWanted()
+      control.stopWanted
     );
   }
 }

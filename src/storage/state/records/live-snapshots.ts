@@ -151,8 +151,13 @@ export class LiveSnapshots {
 
 const nothing = new Float64Array(0);
 
+/** The first of the ascending versions that is not below `from`; infinity if there is none. */
+export function firstVersionFrom(versions: Float64Array, from: number): number {
+  const low = lowerBound(0, versions.length, (at) => (versions[at] as number) < from);
+  return low < versions.length ? (versions[low] as number) : Number.POSITIVE_INFINITY;
+}
+
 /** True when one of the ascending versions is in [from, until). */
 export function someVersionIn(versions: Float64Array, from: number, until: number): boolean {
-  const low = lowerBound(0, versions.length, (at) => (versions[at] as number) < from);
-  return low < versions.length && (versions[low] as number) < until;
+  return firstVersionFrom(versions, from) < until;
 }

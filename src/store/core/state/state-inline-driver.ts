@@ -70,7 +70,7 @@ export class StateInlineDriver implements StateDriver {
       this.#failure = asThemisError(error, 'The state');
       control.publishFailure();
     }
-    if (loop.isReplaying) this.wake();
+    if (loop.hasMoreSteps) this.wake();
     const changed = this.#changed;
     this.#changed = null;
     changed?.();

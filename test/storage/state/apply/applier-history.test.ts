@@ -40,28 +40,85 @@ async function recordsIn(state: StateUnderTest, space: KeyRange): Promise<number
   return entries.length;
 }
 
-test('pruning goes in bounded steps and reaches every key', async () => {
+/** More keys than PinnedKeys lists. */
+const manyKeys = Array.from({ length: 4 * limits.pruneRecordsMax + 10 }, (_, i) =>
+  Uint8Array.of(i >>> 8, i & 0xff),
+);
+
+async function overwrite(state: StateUnderTest, keys: Uint8Array[]): Promise<void> {
+  const value = Uint8Array.of(state.committed + 1);
+  state.commit(keys.map((key) => ({ key, value })));
+  await state.apply(state.committed);
+}
+
+/** At version 2, with a snapshot at version 1 that pins all of `manyKeys`. */
+async function withLongHistory(): Promise<StateUnderTest> {
   const state = new StateUnderTest(new MemoryStores(), '/state');
   await state.open();
-  const keys = Array.from({ length: limits.pruneRecordsMax + 10 }, (_, i) =>
-    Uint8Array.of(i >>> 8, i & 0xff),
-  );
-  const all = (byte: number) => keys.map((key) => ({ key, value: Uint8Array.of(byte) }));
-  state.commit(all(1));
-  await state.apply(1);
+  await overwrite(state, manyKeys);
   state.live.acquire(1);
-  state.commit(all(2));
-  await state.apply(2);
-  assert.is(state.live.historyRecords, keys.length);
-  // Another snapshot stays, so that history is looked through instead of cleared.
+  await overwrite(state, manyKeys);
+  assert.is(state.live.historyRecords, manyKeys.length);
+  return state;
+}
+
+for (const isLast of [true, false]) {
+  const which = isLast ? 'the last snapshot' : 'one of two snapshots';
+  test(`pruning after ${which} goes in bounded steps and reaches every key`, async () => {
+    const state = await withLongHistory();
+    if (!isLast) state.live.acquire(2);
+    state.live.release(1);
+    assert.is(await state.applier.prune(), true, 'there is more');
+    assert.is(state.live.historyRecords, manyKeys.length - limits.pruneRecordsMax);
+    while (await state.applier.prune());
+    assert.is(state.live.historyRecords, 0);
+    assert.is(await recordsIn(state, historyRange), 0);
+    assert.is(await recordsIn(state, versionsRange), 0);
+  });
+}
+
+test('a short snapshot beside a long one is pruned in one step', async () => {
+  const state = await withLongHistory();
+  const key = must(manyKeys.at(-1), 'there are keys');
   state.live.acquire(2);
-  state.live.release(1);
-  assert.is(await state.applier.prune(), true, 'there is more');
-  assert.is(state.live.historyRecords, 10, 'one step looks at a bounded part');
+  await overwrite(state, [key]);
+  state.live.release(2);
   assert.is(await state.applier.prune(), false);
-  assert.is(state.live.historyRecords, 0);
+  assert.is(state.live.historyRecords, manyKeys.length);
+  assert.equal(state.reader.getSync(key, 1), Buffer.of(1));
+});
+
+for (const count of [1, manyKeys.length]) {
+  test(`${count} values that two snapshots read stay until both are closed`, async () => {
+    const state = new StateUnderTest(new MemoryStores(), '/state');
+    await state.open();
+    const keys = manyKeys.slice(0, count);
+    await overwrite(state, keys);
+    state.live.acquire(1);
+    await overwrite(state, [Uint8Array.of(0)]);
+    state.live.acquire(2);
+    await overwrite(state, keys);
+    state.live.release(1);
+    while (await state.applier.prune());
+    assert.is(state.live.historyRecords, count);
+    assert.equal(state.reader.getSync(Uint8Array.of(0, 0), 2), Buffer.of(1));
+    state.live.release(2);
+    while (await state.applier.prune());
+    assert.is(await recordsIn(state, historyRange), 0);
+  });
+}
+
+test('a long snapshot that closes during a pass gets a pass of its own', async () => {
+  const state = await withLongHistory();
+  state.live.acquire(2);
+  await overwrite(state, manyKeys);
+  state.live.release(1);
+  await state.applier.prune();
+  state.live.release(2);
+  while (await state.applier.prune());
+  assert.is(state.live.historyRecords, limits.pruneRecordsMax, 'those that the pass had kept');
+  while (await state.applier.prune());
   assert.is(await recordsIn(state, historyRange), 0);
-  assert.is(await recordsIn(state, versionsRange), 0);
 });
 
 test('several versions of a key in one batch are each kept for their snapshot', async () => {
