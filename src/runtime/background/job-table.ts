@@ -10,6 +10,11 @@ export interface JobPolicy {
   readonly passMs: number;
   /** Steps that count as one, because they mostly wait for syncs or for peers. Default 1. */
   readonly overlap?: number;
+  /**
+   * One step runs at a time. For steps that wait for LevelDB's one thread of compactions: each
+   * occupies a thread of libuv meanwhile, and four shards would leave none for reads and writes.
+   */
+  readonly isSerial?: boolean;
 }
 
 const minuteMs = 60_000;
@@ -24,8 +29,8 @@ const policies = {
   expiry: { priority: 'needed', passMs: 10_000, overlap: 4 },
   snapshot: { priority: 'needed', passMs: minuteMs },
   history: { priority: 'needed', passMs: minuteMs },
-  tombstones: { priority: 'needed', passMs: hourMs },
-  tables: { priority: 'needed', passMs: minuteMs },
+  tombstones: { priority: 'needed', passMs: hourMs, isSerial: true },
+  tables: { priority: 'needed', passMs: minuteMs, isSerial: true },
   spare: { priority: 'routine', passMs: minuteMs },
   comparison: { priority: 'routine', passMs: limits.comparisonIntervalMs },
   audit: { priority: 'routine', passMs: limits.scrubPassMs },

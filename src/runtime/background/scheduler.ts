@@ -6,8 +6,9 @@
  * begins when its job has no debt. With a share of 5 %, a step of 1 ms is thus followed by a rest
  * of 19 ms, however many shards run that job. job-table.ts has the shares.
  *
- * A step holds no lock, so steps may nest, and one that hangs stops no other. To keep concurrent
- * passes from beginning together, a step is charged in advance with the time of the previous one.
+ * Unless its job is serial, a step holds no lock, so steps may nest, and one that hangs stops no
+ * other. To keep concurrent passes from beginning together, a step is charged in advance with the
+ * time of the previous one.
  *
  * Invariants: every job with work has a share above 0; the steps that wait for one account or one
  * rate begin in the order of their arrival; without work there is no timer; all
@@ -171,7 +172,9 @@ export class BackgroundScheduler {
       const restMs = isCharged ? account.debtMs / account.share : 0;
       const rateMs = pass.options.rate?.waitMs(nowMs) ?? 0;
       const waitMs = Math.max(rateMs, Math.min(restMs, limits.backgroundPollMs));
+      const followsAnother = backgroundJobs[pass.job].isSerial === true && account.running.size > 0;
       if (pass.isEnded) step.resolve(null);
+      else if (followsAnother) this.#waiting.push(step);
       else if (waitMs === 0) step.resolve(this.#beginStep(step, isCharged, nowMs));
       else {
         this.#waiting.push(step);

@@ -149,11 +149,11 @@ test('passes share a rate, also when idle and overdue', async () => {
 test('a step that hangs or throws stops no other', async () => {
   const rig = new Rig();
   await rig.run('busy', 1);
-  const pass = rig.scheduler.begin('tombstones');
+  const pass = rig.scheduler.begin('history');
   void pass.step(() => new Promise(() => undefined));
   const failed = pass.step(() => Promise.reject(new RangeError())).catch((error) => error);
   rig.work(pass);
-  assertNear((await rig.shares('busy'))('tombstones'), jobShares.busy.needed);
+  assertNear((await rig.shares('busy'))('history'), jobShares.busy.needed);
   assert.instance(await failed, RangeError);
 });
 
@@ -197,5 +197,14 @@ test('a task in a thread rests under load, and its work is counted', async () =>
   const inline = new BackgroundScheduler(rig, 'inline').begin('history');
   assert.is(await inline.inThread(async (throttle) => throttle), null);
 });
+
+for (const job of ['tombstones', 'tables'] as const) {
+  test(`four shards take turns at ${job}, also on an idle node`, async () => {
+    const rig = new Rig();
+    const shards = [1, 2, 3, 4].map(() => rig.work(rig.scheduler.begin(job)));
+    await rig.run('idle', 400 * stepMs);
+    for (const { steps } of shards) assertNear(steps, 100);
+  });
+}
 
 test.run();
