@@ -60,7 +60,8 @@ async function startNodes(archive: string): Promise<LoadedStore> {
       'json',
     ];
     const node = startCli(words, { cwd: root, env: { THEMIS_SEGMENT_BYTES: '64MiB' } });
-    process.once('exit', () => node.kill('SIGKILL'));
+    // Before the folder's removal, which fails while a node writes into it.
+    process.prependOnceListener('exit', () => node.kill('SIGKILL'));
     for (const output of [node.stdout, node.stderr]) {
       createInterface(must(output, 'it is a pipe')).on('line', (line) => {
         if (/"level":"(warn|error)"/.test(line)) console.log(line);
