@@ -30,7 +30,7 @@ const policies = {
   snapshot: { priority: 'needed', passMs: minuteMs },
   history: { priority: 'needed', passMs: minuteMs },
   tombstones: { priority: 'needed', passMs: hourMs, isSerial: true },
-  tables: { priority: 'needed', passMs: minuteMs, isSerial: true },
+  tables: { priority: 'routine', passMs: minuteMs, isSerial: true },
   spare: { priority: 'routine', passMs: minuteMs },
   comparison: { priority: 'routine', passMs: limits.comparisonIntervalMs },
   audit: { priority: 'routine', passMs: limits.scrubPassMs },
