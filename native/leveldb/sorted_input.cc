@@ -4,6 +4,7 @@
 #ifdef THEMIS_LEVELDB
 #include <memory>
 
+#include "flush_iterator.h"
 #include "internals.h"
 #include "state_keys.h"
 
@@ -19,10 +20,10 @@ namespace {
 // Less than this part of a memtable or table is cheaper to compact than to keep in its own file.
 constexpr uint64_t kSmallestPart = 64;
 
-class PartIterator : public leveldb::Iterator {
+class PartIterator : public FlushIterator {
  public:
   PartIterator(leveldb::Iterator* all, bool wants_reserved)
-      : all_(all), wants_reserved_(wants_reserved) {}
+      : FlushIterator(all), wants_reserved_(wants_reserved) {}
 
   bool Valid() const override {
     return all_->Valid() && is_reserved(ExtractUserKey(key())) == wants_reserved_;
@@ -31,17 +32,8 @@ class PartIterator : public leveldb::Iterator {
     const Slice first = wants_reserved_ ? kReservedStart : "";
     all_->Seek(leveldb::LookupKey(first, leveldb::kMaxSequenceNumber).internal_key());
   }
-  void Next() override { all_->Next(); }
-  Slice key() const override { return all_->key(); }
-  Slice value() const override { return all_->value(); }
-  leveldb::Status status() const override { return all_->status(); }
-
-  void SeekToLast() override { abort(); }
-  void Seek(const Slice&) override { abort(); }
-  void Prev() override { abort(); }
 
  private:
-  const std::unique_ptr<leveldb::Iterator> all_;
   const bool wants_reserved_;
 };
 
