@@ -8,7 +8,7 @@ import { cellsOf, tables } from '../../bench/manual/figures.js';
 import { filesOf, readResults } from '../../bench/manual/pages.js';
 import { lineOf } from '../../bench/manual/results.js';
 import { readSaved } from '../../bench/manual/saved.js';
-import { runManualSuite } from '../../bench/manual/sections.js';
+import { roundsOf, runManualSuite } from '../../bench/manual/sections.js';
 import { planOf } from '../../bench/options.js';
 import { must } from '../../src/runtime/base/index.js';
 import { hasCode } from '../fixtures/failures.js';
@@ -91,6 +91,12 @@ test('a section that fails leaves the others their results', async () => {
   assert.equal(verdicts, [
     { grade: 'FAIL', check: 'reads', measured: 'failed', advice: 'no space' },
   ]);
+});
+
+test('a section states the rounds and windows of its own steps', () => {
+  const plan = planOf({ suite: 'manual', rounds: 3, seconds: 1 });
+  assert.is(roundsOf('reads', plan), '3, in windows of 0.5 s');
+  assert.is(roundsOf('tls', plan), '1, in a window of 20 s and 1, in a window of 5 s');
 });
 
 test.run();
