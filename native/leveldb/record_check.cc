@@ -2,6 +2,9 @@
 #include "record_check.h"
 
 #ifdef THEMIS_LEVELDB
+#include <algorithm>
+#include <vector>
+
 #include "environment.h"
 #include "internals.h"
 #include "reader/record.h"
@@ -89,6 +92,19 @@ Status check_records(const Store& store, Slice from, Slice to, uint64_t bytes_ma
     }
   }
   return at->status();
+}
+
+std::string middle_key(const Store& store) {
+  const HeldVersion held(static_cast<DBImpl&>(store.db()));
+  std::vector<Slice> starts;
+  for (int level = 0; level < leveldb::config::kNumLevels; level += 1) {
+    for (const leveldb::FileMetaData* table : Internals::tables(*held.tables, level)) {
+      const Slice start = table->smallest.user_key();
+      if (!is_reserved(start)) starts.push_back(start);
+    }
+  }
+  std::sort(starts.begin(), starts.end(), [](Slice a, Slice b) { return a.compare(b) < 0; });
+  return starts.empty() ? std::string() : starts[starts.size() / 2].ToString();
 }
 
 Status check_table(const std::string& folder, uint64_t number, uint64_t table_bytes,

@@ -36,6 +36,9 @@ struct RecordStep {
 leveldb::Status check_records(const Store& store, leveldb::Slice from, leveldb::Slice to,
                               uint64_t bytes_max, uint64_t now_ms, RecordStep& step);
 
+// A stored user key with about half of the tables below it. Empty without tables.
+std::string middle_key(const Store& store);
+
 // Verifies the newest version of each key in one table of a folder, which need not be a store: the
 // current records, the history, the registry of blobs and the meta record.
 leveldb::Status check_table(const std::string& folder, uint64_t number, uint64_t table_bytes,

@@ -392,6 +392,19 @@ CASE(load_reports_each_failed_sync) {
 
 // Checks of records
 
+CASE(the_middle_key_halves_the_tables_of_users) {
+  Fixture empty, fixture;
+  empty.lay_out({});
+  CHECK(store::middle_key(*open(empty.path)).empty());
+  std::vector<Table> tables;
+  for (int i = 0; i < 4; i += 1) {
+    tables.push_back({2 + i % 2, {{key_of(i), 1, kValue}}});
+    tables.push_back({2, {{store::kReservedStart + key_of(i), 1, kValue}}});
+  }
+  fixture.lay_out(tables);
+  CHECK(store::middle_key(*open(fixture.path)) == key_of(2));
+}
+
 CASE(checks_find_each_wrong_record) {
   constexpr int kKeys = 10;
   for (int wrong = 0; wrong <= kKeys; wrong += 1) {

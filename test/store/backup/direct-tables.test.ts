@@ -5,7 +5,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open, restore, storeOf, type Themis } from '../../../src/api/database/index.js';
 import { backupPorts, openAnyStore } from '../../../src/api/database/open-any-store.js';
-import { codeOf, KiB, MiB, must } from '../../../src/runtime/base/index.js';
+import { codeOf, KiB, MiB, must, ThemisError } from '../../../src/runtime/base/index.js';
 import { seededRandom } from '../../../src/runtime/io/index.js';
 import { loadKernel, loadLevelCalls } from '../../../src/runtime/kernel/index.js';
 import { earliestExpiries } from '../../../src/storage/state/apply/expiry-list.js';
@@ -14,7 +14,9 @@ import { guardedStore } from '../../../src/storage/state/kv/damaged-ranges.js';
 import type { KeyValueStore } from '../../../src/storage/state/kv/key-value-store.js';
 import { openLevelStore } from '../../../src/storage/state/kv/key-value-store-leveldb.js';
 import { readMeta } from '../../../src/storage/state/kv/state-meta.js';
+import { checkEntries } from '../../../src/store/backup/checked-entries.js';
 import { type BackupPorts, type BackupProgress, backUp } from '../../../src/store/backup/index.js';
+import { dataRange } from '../../../src/store/backup/restore-source.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 import { useRealTables, useTinyTables } from '../../fixtures/tiny-tables.js';
 
@@ -162,6 +164,32 @@ test('a restore that is aborted in each phase is no store, and goes on', async (
   await db.close();
 });
 
+withAddon('a check counts each entry once, at whichever step its state breaks', async () => {
+  const count = 6_000;
+  const db = await filled(count);
+  const store = storeOf(db);
+  const real = must(await store.directTables?.(), 'the addon');
+  assert.match(Buffer.from(await real.middleKey()).toString(), /^k\d+$/);
+  for (let broken = 1, steps = 1; broken <= steps + 1; broken++) {
+    let entries = 0;
+    steps = 0;
+    const checkRecords: typeof real.checkRecords = async (...step) => {
+      if (++steps === broken) throw new ThemisError('THEMIS_STATE_CORRUPT', 'A block is damaged.');
+      return real.checkRecords(...step);
+    };
+    const add = async (size: { readonly entries: number }) => {
+      entries += size.entries;
+    };
+    const tables = { ...real, checkRecords };
+    await checkEntries(
+      { tables, range: dataRange, iterate: (range) => store.iterate(range), nowMs: 0 },
+      { onChecked: add, onPage: (_, size) => add(size) },
+    );
+    assert.is(entries, count, `broken at step ${broken}`);
+  }
+  await db.close();
+});
+
 withAddon('a restored store is rebuilt whole or not at all', async () => {
   const db = await filled(100);
   const [backup, restored] = [folder(), folder()];
@@ -238,7 +266,8 @@ withAddon('a source with a wrong record in a sound block is refused before any w
     const salvaged = guardedStore(state, [
       { first: key, last: key, hidesOlder: false, newestVersion: 0 },
     ]);
-    assert.is(await salvaged.tables?.checkRecords(key, 0).catch(codeOf), 'THEMIS_RANGE_DAMAGED');
+    const checked = salvaged.tables?.checkRecords(key, Buffer.from('z'), 0);
+    assert.is(await checked?.catch(codeOf), 'THEMIS_RANGE_DAMAGED');
     const batch = state.batch();
     batch.put(key, must(await state.get(Buffer.from('k0')), 'it was copied'));
     await state.write(batch, { sync: true });
