@@ -134,6 +134,9 @@ export const writes: Table = {
 };
 
 const disk = named('diskPerByte', '× the data');
+const rested = named('restPerByte', '× the data');
+const history = named('historyPerByte', '× the data');
+const withoutHistory: Quantity = { ...rested, of: (row) => rested.of(row) - history.of(row) };
 const peakDisk = named('peakPerByte', '× the data');
 const written = named('writtenPerByte', '× the data');
 const opening = named('openMs', ' ms');
@@ -168,6 +171,8 @@ function sizeTable(section: 'size1' | 'size10', ...more: readonly Line[]): Table
 export const sizes = {
   '1 GB': sizeTable(
     'size1',
+    ['disk, open and at rest', rested, 'load'],
+    ['the same without the history for watches', withoutHistory, 'load'],
     ['overwritten twice: open after a close', opening, 'overwrite'],
     ['overwritten twice: disk', disk, 'overwrite'],
     ['overwrites: peak of the disk', peakDisk, 'overwrite'],
