@@ -9,6 +9,7 @@ import {
   type ValidatedOptions,
 } from '../../runtime/config/index.js';
 import {
+  nodeBackgroundFiles,
   nodeClock,
   nodeFileSystem,
   nodeTimers,
@@ -57,8 +58,13 @@ export const openAnyStore: OpenStore = async (given, use = {}) => {
 
 /** The ports of a backup or restore on this machine. */
 export function backupPorts(): BackupPorts {
-  const [fileSystem, clock, timers] = [nodeFileSystem(), nodeClock(), nodeTimers()];
-  return { openStore: openAnyStore, fileSystem, clock, timers };
+  return {
+    openStore: openAnyStore,
+    fileSystem: nodeFileSystem(),
+    files: nodeBackgroundFiles(),
+    clock: nodeClock(),
+    timers: nodeTimers(),
+  };
 }
 
 async function openEmbedded(options: ValidatedOptions, use: StoreUse): Promise<EmbeddedStore> {

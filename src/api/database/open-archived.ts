@@ -1,7 +1,7 @@
 /** Opens a store with its archive. Loaded on demand, with the code for buckets. */
 import type { ValidatedOptions } from '../../runtime/config/index.js';
 import { type EventRecorder, isAtLeast } from '../../runtime/events/index.js';
-import { nodeFileSystem, nodeRuntime } from '../../runtime/io/index.js';
+import { nodeBackgroundFiles, nodeFileSystem, nodeRuntime } from '../../runtime/io/index.js';
 import { Archiver, recordRestore } from '../../store/backup/index.js';
 import type { ArchiveBinding, OpenStore, PublicStore } from '../../store/contract/index.js';
 import { restoreIfMissing } from './restore-missing.js';
@@ -19,7 +19,12 @@ export async function openArchived(
   const archiver = await Archiver.of(options.location, options, deps);
   let store: EmbeddedStore | null = null;
   try {
-    const ports = { ...deps, openStore, fileSystem: nodeFileSystem() };
+    const ports = {
+      ...deps,
+      openStore,
+      fileSystem: nodeFileSystem(),
+      files: nodeBackgroundFiles(),
+    };
     const restored = archiver && (await restoreIfMissing(ports, options, archiver));
     const flags = restored === null ? {} : { errorIfExists: false };
     const opened = await open({ ...options, ...flags });

@@ -8,6 +8,7 @@ import type { KeyRange } from '../../runtime/base/index.js';
 import { harmless, isThemisError, ThemisError, untilAborted } from '../../runtime/base/index.js';
 import { type ThemisOptions, validateOptions } from '../../runtime/config/index.js';
 import {
+  type BackgroundFiles,
   type FileSystem,
   giveToOwner,
   heldPause,
@@ -67,6 +68,8 @@ export interface BackupReport extends MirrorProgress {
 export interface BackupPorts extends Timing {
   readonly openStore: OpenStore;
   readonly fileSystem: FileSystem;
+  /** For syncs, which take long on the busy disk of a copy. */
+  readonly files: BackgroundFiles;
 }
 
 export interface BackupSource {
@@ -190,7 +193,7 @@ async function copyTo(
   const where = { fileSystem, source: source.location, folder, replaces, storeId };
   let place: BackupFolder | null = null;
   try {
-    place = await BackupFolder.take(where);
+    place = await BackupFolder.take(where, ports.files);
     const own = replaces ? target : withDevicesIn(place.store, target);
     const copy = new Copy(ports, place.store, own, plan.pace);
     const progress = await copy.write(source, plan);
@@ -278,7 +281,7 @@ class Copy {
       // After a restored store, its original may still back up here.
       const keepsName = sourceFloor !== undefined && copied.storeId !== null;
       if (storeId !== null && !keepsName) copied.nameStore(storeId);
-      copied.complete(null);
+      await copied.complete(null);
       const own = { record: await target.get(versionFloorKey), splits: false };
       const floor = floorAbove(sourceFloor, own, this.#ports.clock.wallMs());
       await writeVersionFloor(target, floor);
@@ -322,7 +325,7 @@ class Copy {
       }
       await scrubLarge(target);
       await this.#target.beforeFinish?.(target);
-      copied.complete((await target.status()).committedIndex);
+      await copied.complete((await target.status()).committedIndex);
     });
   }
 
@@ -344,14 +347,14 @@ class Copy {
   }
 
   async #opened<T>(work: (store: PublicStore, copied: CopiedValues) => Promise<T>): Promise<T> {
-    const { openStore, fileSystem } = this.#ports;
+    const { openStore, files } = this.#ports;
     const given = { ...this.#target.options, createIfMissing: true, errorIfExists: false };
     const use = { keepsExpired: true, writesCopy: true };
     const store = await openStore(validateOptions(this.#folder, given), use).catch((error) => {
       throw asDamagedTarget(error, this.#target.folder);
     });
     try {
-      return await work(store, CopiedValues.open(fileSystem, this.#folder));
+      return await work(store, await CopiedValues.open(files, this.#folder));
     } finally {
       await store.close();
     }

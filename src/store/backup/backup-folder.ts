@@ -13,6 +13,7 @@ import { basename, dirname } from 'node:path';
 import { MiB, ThemisError } from '../../runtime/base/index.js';
 import { isUrl, limits } from '../../runtime/config/index.js';
 import {
+  type BackgroundFiles,
   copyFolder,
   deletedPathIn,
   type FileSystem,
@@ -48,13 +49,15 @@ export interface BackupFolderOptions {
 export class BackupFolder {
   readonly store: string;
   readonly #options: BackupFolderOptions;
+  readonly #files: BackgroundFiles;
   readonly #work: string;
   readonly #isInPlace: boolean;
   readonly #earlier: string;
   readonly #locks: FolderLock[] = [];
 
-  private constructor(options: BackupFolderOptions) {
+  private constructor(options: BackupFolderOptions, files: BackgroundFiles) {
     this.#options = options;
+    this.#files = files;
     this.#work = workFolderFor(options);
     this.#isInPlace = dirname(this.#work) === options.folder;
     this.store = `${this.#work}/store`;
@@ -65,10 +68,10 @@ export class BackupFolder {
    * Throws THEMIS_FOLDER_INVALID for an unsuitable folder, before anything is written, and
    * LEVEL_LOCKED while another call works there or the backup is open.
    */
-  static async take(options: BackupFolderOptions): Promise<BackupFolder> {
+  static async take(options: BackupFolderOptions, files: BackgroundFiles): Promise<BackupFolder> {
     checkFolder(options);
-    refuseOtherStore(options);
-    const place = new BackupFolder(options);
+    await refuseOtherStore(options, files);
+    const place = new BackupFolder(options, files);
     try {
       await place.#take();
       return place;
@@ -86,7 +89,7 @@ export class BackupFolder {
     if (isWindows) for (const lock of this.#locks.splice(1)) await lock.release();
     if (fileSystem.stat(folder) !== null) fileSystem.rename(folder, this.#earlier);
     fileSystem.rename(this.store, folder);
-    fileSystem.syncDirectory(dirname(folder));
+    await this.#files.syncDirectory(dirname(folder));
     if (fileSystem.stat(this.#earlier) !== null) await this.#removeEarlier();
     await this.#removeWork();
   }
@@ -108,7 +111,7 @@ export class BackupFolder {
     }
     if (fileSystem.stat(`${folder}/${backupName}`) === null) return;
     this.#locks.push(await acquireFolderLock(folder));
-    refuseOtherStore(this.#options);
+    await refuseOtherStore(this.#options, this.#files);
     if (fileSystem.stat(`${this.store}/${backupName}`) === null) await this.#copyEarlier();
   }
 
@@ -121,7 +124,7 @@ export class BackupFolder {
     const early = names.filter((name) => !completesStore(name));
     for (const group of [early, names.filter(completesStore)]) {
       for (const name of group) fileSystem.rename(`${this.store}/${name}`, `${folder}/${name}`);
-      fileSystem.syncDirectory(folder);
+      await this.#files.syncDirectory(folder);
     }
     await this.#removeWork();
   }
@@ -136,14 +139,14 @@ export class BackupFolder {
   }
 
   /** Undoes an interrupted `#moveUp`. */
-  #takeBack(): void {
+  async #takeBack(): Promise<void> {
     const { fileSystem, folder } = this.#options;
     const isCutOff = fileSystem.stat(this.store) !== null;
     for (const name of this.#entries()) {
       const isOwn = isCutOff && fileSystem.stat(`${this.store}/${name}`) === null;
       if (!isOwn) throw invalid(folder, `is not empty: it has "${name}"`);
       fileSystem.rename(`${folder}/${name}`, `${this.store}/${name}`);
-      fileSystem.syncDirectory(this.store);
+      await this.#files.syncDirectory(this.store);
     }
   }
 
@@ -160,7 +163,7 @@ export class BackupFolder {
       if (isOfBackup(name) || taken.has(name)) continue;
       fileSystem.rename(`${this.#earlier}/${name}`, `${folder}/${name}`);
     }
-    fileSystem.syncDirectory(folder);
+    await this.#files.syncDirectory(folder);
     await removeFolder(this.#earlier);
   }
 
@@ -236,9 +239,12 @@ export function checkFolder({ fileSystem, source, folder, replaces }: BackupFold
 }
 
 /** A wrong path, or a store that has started empty, must not cost the only backup of another. */
-function refuseOtherStore({ fileSystem, folder, storeId = null }: BackupFolderOptions): void {
+async function refuseOtherStore(
+  { fileSystem, folder, storeId = null }: BackupFolderOptions,
+  files: BackgroundFiles,
+): Promise<void> {
   if (storeId === null || fileSystem.stat(`${folder}/${backupName}`) === null) return;
-  const earlier = CopiedValues.open(fileSystem, folder).storeId;
+  const { storeId: earlier } = await CopiedValues.open(files, folder);
   if (earlier === null || earlier === storeId) return;
   const what = `holds the backup of the store ${earlier}, and this is the store ${storeId}`;
   throw invalid(folder, what);

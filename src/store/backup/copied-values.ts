@@ -11,8 +11,9 @@
  * line costs one more copy and nothing else. `complete` is the committed index of the backup: later
  * writes were not made by a backup.
  */
+import { constants } from 'node:buffer';
 import { messageOf, ThemisError } from '../../runtime/base/index.js';
-import { type FileSystem, readWhole, withFile, writeWhole } from '../../runtime/io/index.js';
+import type { BackgroundFiles } from '../../runtime/io/index.js';
 import { type BlobReference, blobOffset } from '../../storage/state/index.js';
 
 const format = 1;
@@ -24,28 +25,25 @@ export const backupName = 'backup';
 const identityBytes = 16;
 
 export class CopiedValues {
-  readonly #fileSystem: FileSystem;
+  readonly #files: BackgroundFiles;
   readonly #path: string;
   readonly #sources = new Map<number, string>();
   #added: string[] = [];
   #completeAt: number | null = null;
   #storeId: string | null = null;
 
-  private constructor(fileSystem: FileSystem, path: string) {
-    this.#fileSystem = fileSystem;
+  private constructor(files: BackgroundFiles, path: string) {
+    this.#files = files;
     this.#path = path;
   }
 
   /** Reads or creates the file of a folder. Throws THEMIS_FORMAT_NEWER and system errors. */
-  static open(fileSystem: FileSystem, folder: string): CopiedValues {
+  static async open(files: BackgroundFiles, folder: string): Promise<CopiedValues> {
     const path = `${folder}/${backupName}`;
-    const copied = new CopiedValues(fileSystem, path);
-    if (fileSystem.stat(path) === null) {
-      fileSystem.open(path, { access: 'read-write', create: true }).close();
-      copied.#added.push(JSON.stringify(header));
-      copied.save();
-      fileSystem.syncDirectory(folder);
-    } else copied.#read();
+    const copied = new CopiedValues(files, path);
+    const bytes = await files.read(path, constants.MAX_STRING_LENGTH);
+    if (bytes === null) await files.replace(path, bytesOf([JSON.stringify(header)]));
+    else copied.#parse(Buffer.from(bytes).toString('utf8'));
     return copied;
   }
 
@@ -75,28 +73,19 @@ export class CopiedValues {
   }
 
   /** Marks the backup as complete at this committed index, or with null as incomplete. */
-  complete(committedIndex: number | null): void {
+  complete(committedIndex: number | null): Promise<void> {
     this.#added.push(JSON.stringify({ complete: committedIndex }));
-    this.save();
+    return this.save();
   }
 
-  /** Appends the added lines durably. */
-  save(): void {
+  /** Appends the added lines durably. Await it before any other change. */
+  async save(): Promise<void> {
     if (this.#added.length === 0) return;
-    withFile(this.#fileSystem, this.#path, { access: 'read-write' }, (file) => {
-      const bytes = Buffer.from(this.#added.map((line) => `${line}\n`).join(''));
-      writeWhole(file, bytes, bytes.length, file.size());
-      file.sync();
-      this.#added = [];
-    });
+    await this.#files.append(this.#path, bytesOf(this.#added));
+    this.#added = [];
   }
 
-  #read(): void {
-    const text = withFile(this.#fileSystem, this.#path, { access: 'read' }, (file) => {
-      const bytes = Buffer.alloc(file.size());
-      readWhole(file, bytes, bytes.length, 0);
-      return bytes.toString('utf8');
-    });
+  #parse(text: string): void {
     const [first = '', ...lines] = text.split('\n');
     checkHeader(first, this.#path);
     for (const line of lines) {
@@ -109,6 +98,10 @@ export class CopiedValues {
     // A new line must not continue one that a crash cut off.
     if (lines.at(-1) !== '') this.#added.push('');
   }
+}
+
+function bytesOf(lines: readonly string[]): Buffer {
+  return Buffer.from(lines.map((line) => `${line}\n`).join(''));
 }
 
 function checkHeader(line: string, path: string): void {

@@ -86,7 +86,7 @@ export class Mirror {
     }
     await tables?.finish();
     this.#writer.throwFailure();
-    copy?.copied.save();
+    await copy?.copied.save();
   }
 
   async #merge(from: EntryReader, to: EntryReader): Promise<void> {
@@ -158,7 +158,7 @@ export class Mirror {
     if (copy === null) return;
     const blob = (await target.stat(key))?.large?.blob;
     if (blob !== undefined) copy.copied.add(blob, identityOf(value));
-    copy.copied.save();
+    await copy.copied.save();
   }
 
   async *#counted(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {

@@ -99,6 +99,7 @@ test('the file survives a restart, damage and a write that fails', async () => {
     append: (_, bytes) => write(disk.text + Buffer.from(bytes)),
     replace: async (_, bytes) => void (await write(Buffer.from(bytes).toString())),
     rename: async () => undefined,
+    syncDirectory: async () => undefined,
   };
   const due: (() => void)[] = [];
   const after: Timers['after'] = (_, call) => {

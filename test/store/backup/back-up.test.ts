@@ -5,10 +5,10 @@ import { Readable } from 'node:stream';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open, restore, Themis } from '../../../src/api/database/index.js';
-import { openAnyStore } from '../../../src/api/database/open-any-store.js';
+import { backupPorts, openAnyStore } from '../../../src/api/database/open-any-store.js';
 import { codeOf, MiB } from '../../../src/runtime/base/index.js';
 import { type ThemisOptions, validateOptions } from '../../../src/runtime/config/index.js';
-import { nodeClock, nodeFileSystem, nodeTimers } from '../../../src/runtime/io/index.js';
+import { nodeClock } from '../../../src/runtime/io/index.js';
 import { readBy } from '../../../src/storage/state/index.js';
 import { type BackupOptions, backUp } from '../../../src/store/backup/index.js';
 import type { CopiedStore } from '../../../src/store/backup/restore-source.js';
@@ -67,8 +67,6 @@ test('the next backup writes only what is new, and copies no large value twice',
 test('a signal ends a backup at whichever read gets no answer, and frees its folder', async () => {
   const options = validateOptions(folder(), { createIfMissing: true });
   const store = await openAnyStore(options);
-  const [fileSystem, clock, timers] = [nodeFileSystem(), nodeClock(), nodeTimers()];
-  const ports = { openStore: openAnyStore, fileSystem, clock, timers };
   const target = { folder: folder(), options: {} };
   for (let answered = 0; ; answered++) {
     // A new value, or the copy of the last round would spare its read.
@@ -99,7 +97,7 @@ test('a signal ends a backup at whichever read gets no answer, and frees its fol
       }),
     };
     const source = { store: silent, location: folder() };
-    const error = await backUp(ports, source, target, { signal: stop.signal }).then(
+    const error = await backUp(backupPorts(), source, target, { signal: stop.signal }).then(
       () => null,
       (thrown: Error) => thrown,
     );

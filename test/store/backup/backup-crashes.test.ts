@@ -3,14 +3,13 @@ import * as fs from 'node:fs';
 import * as path from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { openAnyStore } from '../../../src/api/database/open-any-store.js';
+import { backupPorts, openAnyStore } from '../../../src/api/database/open-any-store.js';
 import { codeOf } from '../../../src/runtime/base/index.js';
 import { validateOptions } from '../../../src/runtime/config/index.js';
 import {
+  backgroundFilesOver,
   type FileSystem,
-  nodeClock,
   nodeFileSystem,
-  nodeTimers,
 } from '../../../src/runtime/io/index.js';
 import { backUp } from '../../../src/store/backup/back-up.js';
 import type { PublicStore } from '../../../src/store/contract/public-store.js';
@@ -34,7 +33,7 @@ function endingAt(step: number): { fileSystem: FileSystem; ended: () => boolean 
 }
 
 function backUpOn(fileSystem: FileSystem, store: PublicStore, folder: string) {
-  const ports = { openStore: openAnyStore, fileSystem, clock: nodeClock(), timers: nodeTimers() };
+  const ports = { ...backupPorts(), fileSystem, files: backgroundFilesOver(fileSystem) };
   const source = { store, location: path.join(root, 'source') };
   return backUp(ports, source, { folder, options: {} }, {});
 }

@@ -35,5 +35,8 @@ export function backgroundFilesOver(files: FileSystem): BackgroundFiles {
       files.rename(partial, path);
       files.syncDirectory(dirname(path));
     },
+    async syncDirectory(path) {
+      files.syncDirectory(path);
+    },
   };
 }

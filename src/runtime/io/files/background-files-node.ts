@@ -1,17 +1,24 @@
 /** Small files through libuv's threads. */
 import { constants, fsync } from 'node:fs';
-import { type FileHandle, open, rename, stat } from 'node:fs/promises';
+import { type FileHandle, open, rename } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { SystemError } from '../system-error.js';
 import { unlessRejected } from '../system-failure.js';
 import type { BackgroundFiles } from './background-files.js';
+import { unsyncableFolderCodes } from './file-system-node.js';
 import { isWindows, unflushableCodes, whenReleased } from './windows-files.js';
 
 /** New files are private to their owner. */
 const fileMode = 0o600;
 
 export function nodeBackgroundFiles(): BackgroundFiles {
-  return { read, append, rename: (from, to) => whenReleased(() => rename(from, to)), replace };
+  return {
+    read,
+    append,
+    rename: (from, to) => whenReleased(() => rename(from, to)),
+    replace,
+    syncDirectory,
+  };
 }
 
 /** Runs `work` on a file or a store as soon as it is open, and closes it whatever happens. */
@@ -54,7 +61,7 @@ function append(path: string, bytes: Uint8Array): Promise<number> {
     await syncHandle(handle);
     const { size } = await handle.stat();
     // The file may be new, so its name needs a sync too.
-    if (size === bytes.length) await syncPath(dirname(path));
+    if (size === bytes.length) await syncDirectory(dirname(path));
     return size;
   });
 }
@@ -66,7 +73,7 @@ async function replace(path: string, bytes: Uint8Array): Promise<void> {
     await syncHandle(handle);
   });
   await whenReleased(() => rename(partial, path));
-  await syncPath(dirname(path));
+  await syncDirectory(dirname(path));
 }
 
 /** By the descriptor: under Yarn's Plug'n'Play, `sync` of a handle throws. */
@@ -76,9 +83,15 @@ export function syncHandle({ fd }: FileHandle): Promise<void> {
   });
 }
 
-/** Of a folder or a file. */
-export async function syncPath(path: string): Promise<void> {
-  const sync = () => withHandle(open(path, isWindows ? 'r+' : 'r'), syncHandle);
-  const tolerated = isWindows && (await stat(path)).isDirectory() ? unflushableCodes : [];
-  await whenReleased(() => unlessRejected(sync(), ...tolerated));
+export function syncFile(path: string): Promise<void> {
+  return whenReleased(() => syncPath(path));
+}
+
+export async function syncDirectory(path: string): Promise<void> {
+  const tolerated = [...unsyncableFolderCodes, ...(isWindows ? unflushableCodes : [])];
+  await whenReleased(() => unlessRejected(syncPath(path), ...tolerated));
+}
+
+function syncPath(path: string): Promise<void> {
+  return withHandle(open(path, isWindows ? 'r+' : 'r'), syncHandle);
 }

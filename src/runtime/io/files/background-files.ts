@@ -15,4 +15,6 @@ export interface BackgroundFiles {
    * durable. `<path>.partial` is overwritten.
    */
   replace(path: string, bytes: Uint8Array): Promise<void>;
+  /** Makes the names in a folder durable, as far as its file system can. */
+  syncDirectory(path: string): Promise<void>;
 }

@@ -108,11 +108,13 @@ function inode(path: string): Inode | null {
  * File systems without a sync of folders refuse it with EINVAL (FUSE, SMB shares) or ENOTSUP; their
  * names are as durable as they ever get.
  */
+export const unsyncableFolderCodes = ['EINVAL', 'ENOTSUP'];
+
 function syncDirectory(path: string): void {
   const flags = isWindows ? 'r+' : fs.constants.O_RDONLY | fs.constants.O_DIRECTORY;
   const descriptor = fs.openSync(path, flags);
   try {
-    unlessRefused(() => fs.fsyncSync(descriptor), 'EINVAL', 'ENOTSUP');
+    unlessRefused(() => fs.fsyncSync(descriptor), ...unsyncableFolderCodes);
   } finally {
     fs.closeSync(descriptor);
   }

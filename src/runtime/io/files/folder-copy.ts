@@ -17,7 +17,7 @@ import {
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { harmless, KiB, MiB, messageOf, ThemisError } from '../../base/index.js';
-import { syncPath, withHandle } from './background-files-node.js';
+import { syncDirectory, syncFile, withHandle } from './background-files-node.js';
 import { giveEntry, otherOwnerOf } from './folder-owner.js';
 import { heldRetries, isWindows, withSlashes } from './windows-files.js';
 
@@ -54,10 +54,10 @@ export async function copyFolder(
     if (!isOwn || !isNeverChanged(name) || !(await isLinked(from, to))) {
       const sharing = copyFile(from, to, constants.COPYFILE_FICLONE_FORCE);
       await sharing.catch(() => copyData(from, to, gapBytesOf(name)));
-      await syncPath(to);
+      await syncFile(to);
     }
   }
-  await syncPath(target);
+  await syncDirectory(target);
 }
 
 /**
@@ -91,9 +91,9 @@ export async function replaceByCopy(path: string): Promise<void> {
   await copyFile(path, partial, constants.COPYFILE_FICLONE);
   const owner = await otherOwnerOf(path);
   if (owner !== null) await giveEntry(partial, owner);
-  await syncPath(partial);
+  await syncFile(partial);
   await rename(partial, path);
-  await syncPath(dirname(path));
+  await syncDirectory(dirname(path));
 }
 
 /** Creates a folder in the system's temporary directory. The caller removes it. */

@@ -9,7 +9,7 @@ import { randomUUID } from 'node:crypto';
 import { link, mkdir, open, readdir, readFile, rmdir, stat, unlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { SerialQueue } from '../../base/index.js';
-import { syncHandle, syncPath, withHandle } from '../files/background-files-node.js';
+import { syncDirectory, syncHandle, withHandle } from '../files/background-files-node.js';
 import { type FileOwner, giveEntry, otherOwnerOf } from '../files/folder-owner.js';
 import { isIgnoredName } from '../files/ignored-names.js';
 import { whenReleased } from '../files/windows-files.js';
@@ -60,7 +60,7 @@ async function create(root: string, name: string, bytes: Uint8Array): Promise<bo
     const folder = await makeFolders(root, folders, owner);
     const linking = whenReleased(() => link(partial, join(root, name)));
     if ((await unlessRejected(linking, 'EEXIST')) === null) return false;
-    await syncPath(folder);
+    await syncDirectory(folder);
     return true;
   } finally {
     await whenReleased(() => unlessRejected(unlink(partial), 'ENOENT'));
@@ -74,7 +74,7 @@ async function makeFolders(top: string, names: readonly string[], owner: FileOwn
     const path = join(parent, name);
     if ((await unlessRejected(mkdir(path), 'EEXIST')) !== null) {
       if (owner !== null) await giveEntry(path, owner);
-      await syncPath(parent);
+      await syncDirectory(parent);
     }
     parent = path;
   }
