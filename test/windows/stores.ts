@@ -61,8 +61,10 @@ for (const [name, options] of [
       assert.is(await refusalOf(folder.toUpperCase(), options), 'LEVEL_LOCKED');
       assert.is(await refusalOf(folder, reading), 'LEVEL_LOCKED');
     });
-    await withStore(folder, reading, async () => {
+    await withStore(folder, reading, async (first) => {
+      await check(first);
       await withStore(folder, reading, check);
+      await check(first);
       assert.is(await refusalOf(folder, options), 'LEVEL_LOCKED');
     });
     fs.rmSync(folder, { recursive: true });

@@ -34,6 +34,7 @@ export {
   makeScratchFolder,
   makeTemporaryFolder,
   removeFolder,
+  removeScratchFolder,
   replaceByCopy,
   shadowFolder,
 } from './files/folder-copy.js';

@@ -5,7 +5,7 @@
  */
 
 import { isThemisError, ThemisError, type Undo } from '../../../runtime/base/index.js';
-import { makeScratchFolder, removeFolder, shadowFolder } from '../../../runtime/io/index.js';
+import { makeScratchFolder, removeScratchFolder, shadowFolder } from '../../../runtime/io/index.js';
 import {
   acquireReadLock,
   type Backend,
@@ -29,7 +29,7 @@ export class ScratchFolders {
     const lock = acquireReadLock(original, kernel);
     this.#undo.add(() => lock.release());
     const copy = await makeScratchFolder(original);
-    this.#undo.add(() => removeFolder(copy));
+    this.#undo.add(() => removeScratchFolder(copy));
     this.#originals.set(copy, original);
     return copy;
   }

@@ -17,7 +17,9 @@ import {
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { harmless, KiB, MiB, messageOf, ThemisError } from '../../base/index.js';
+import { unlessRefused } from '../system-failure.js';
 import { syncDirectory, syncFile, withHandle } from './background-files-node.js';
+import { nodeFileSystem } from './file-system-node.js';
 import { giveEntry, otherOwnerOf } from './folder-owner.js';
 import { heldRetries, isWindows, withSlashes } from './windows-files.js';
 
@@ -114,6 +116,15 @@ export async function makeScratchFolder(store: string): Promise<string> {
     const what = `Reading ${store} needs a temporary folder (${messageOf(error)})`;
     throw new ThemisError('THEMIS_IO', `${what}; set TMPDIR to a writable folder.`, error);
   }
+}
+
+/**
+ * On Windows, another reader may hold the files behind the folder's hard links for any length of
+ * time. `removeTree` moves them out first. If that is refused too, the folder stays.
+ */
+export async function removeScratchFolder(path: string): Promise<void> {
+  if (!isWindows) return removeFolder(path);
+  unlessRefused(() => nodeFileSystem().removeTree(path), 'EBUSY', 'EPERM');
 }
 
 /** Creates a hard link; false where the file system has none, as on FAT. */

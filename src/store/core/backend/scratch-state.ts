@@ -8,7 +8,7 @@ import {
   hardLinks,
   makeScratchFolder,
   nodeFileSystem,
-  removeFolder,
+  removeScratchFolder,
   shadowFolder,
   symbolicLinks,
 } from '../../../runtime/io/index.js';
@@ -46,7 +46,7 @@ export class ScratchState {
   }
 
   async close(): Promise<void> {
-    await removeFolder(this.#path);
+    await removeScratchFolder(this.#path);
   }
 
   /** Maps each folder of a state to one of the same name in the temporary folder. */
