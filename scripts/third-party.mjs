@@ -72,13 +72,23 @@ function licenseOf(file) {
   return `${name} is under the Apache License, Version 2.0.`;
 }
 
+/** Each text once, after the names of the packages that have it. */
+function licenseTexts(files) {
+  const names = new Map();
+  for (const file of files) {
+    const text = licenseOf(file);
+    names.set(text, (names.get(text) ?? new Set()).add(manifestOf(packageOf(file)).name));
+  }
+  return [...names].map(([text, packages]) => `=== ${[...packages].join(', ')}\n\n${text}`);
+}
+
 /** `inputs` are all files that went into the bundle, relative to the project. */
 export function writeThirdParty(inputs) {
   const files = inputs.filter((file) => packageOf(file) !== undefined).sort();
   const bill = JSON.stringify(billOfMaterials(files), null, 2);
   writeFileSync(join(folder, 'sbom.cdx.json'), `${bill}\n`);
-  const texts = new Set(files.map(licenseOf));
+  const texts = licenseTexts([...files, 'node_modules/node-addon-api/napi.h']);
   // Notices name the Apache License, which must be there in full.
-  texts.add(readFileSync('node_modules/@grpc/grpc-js/LICENSE', 'utf8'));
-  writeFileSync(join(folder, 'THIRD-PARTY-LICENSES.txt'), [...texts].join('\n\n'));
+  texts.push(readFileSync('node_modules/@grpc/grpc-js/LICENSE', 'utf8'));
+  writeFileSync(join(folder, 'THIRD-PARTY-LICENSES.txt'), texts.join('\n\n'));
 }

@@ -140,6 +140,24 @@ test('the CycloneDX file lists every package in the source maps, and no dependen
     assert.not(listed.includes(name), name);
 });
 
+test('every npm package of the CycloneDX file has its license', () => {
+  const read = (name: string) => readFileSync(join(installed, 'dist/bundle', name), 'utf8');
+  const components: { name: string; purl: string }[] = JSON.parse(read('sbom.cdx.json')).components;
+  const headings = read('THIRD-PARTY-LICENSES.txt').match(/(?<=^=== ).*/gm) ?? [];
+  const licensed = headings.flatMap((heading) => heading.split(', '));
+  for (const { name, purl } of components) {
+    assert.is(licensed.includes(name), purl.startsWith('pkg:npm/'), name);
+  }
+});
+
+test('a TypeScript that ignores `exports` gets the same types for each module', () => {
+  const manifest = JSON.parse(readFileSync(join(installed, 'package.json'), 'utf8'));
+  const expected = Object.entries<{ types?: string }>(manifest.exports)
+    .filter(([path, { types }]) => path !== '.' && types !== undefined)
+    .map(([path, { types }]) => [path.replace('./', ''), [types]]);
+  assert.equal(Object.entries(manifest.typesVersions['*']), expected);
+});
+
 test('a bundle that took the package in says how to leave it out', async () => {
   writeFileSync(join(consumer, 'app.mjs'), "import { open } from 'themis-engine'; open('./data');");
   for (const format of ['esm', 'cjs'] as const) {
