@@ -23,9 +23,12 @@ export interface Outcome {
   readonly output: string;
 }
 
+/** A program that hangs ends before its part does, so that the test can name it. */
+const runLimits = { maxBuffer: 2 ** 26, timeout: 180_000 };
+
 export function runOnLinux(...words: readonly string[]): Promise<Outcome> {
   return new Promise((resolve) => {
-    const child = execFile(process.execPath, words, { maxBuffer: 2 ** 26 }, (_, stdout, stderr) => {
+    const child = execFile(process.execPath, words, runLimits, (_, stdout, stderr) => {
       resolve({ code: child.exitCode, output: stdout + stderr });
     });
   });
