@@ -108,8 +108,8 @@ class Environment : public FolderEnvironment {
   void hurry() override { scheduler_.hurry(); }
   void begin_compactions() override { scheduler_.begin(); }
 
-  // Tables and logs are large, and their names are never reused. The name of a MANIFEST that could
-  // not be written is reused by the next attempt.
+  // Tables and logs are large, and their names are never reused (patch 37). The name of a MANIFEST
+  // that could not be written is reused by the next attempt.
   leveldb::Status DeleteFile(const std::string& name) override {
     if (!has_ending(name, ".ldb") && !has_ending(name, ".log")) return EnvWrapper::DeleteFile(name);
     if (has_ending(name, ".ldb")) nodes_.erase(name);

@@ -264,6 +264,22 @@ CASE(compaction_drops_replaced_values_beside_sorted_input) {
   for (at->SeekToFirst(); at->Valid(); at->Next()) CHECK(at->value() != "secret");
 }
 
+CASE(a_late_deletion_spares_new_tables) {
+  static std::promise<void> released;
+  Fixture fixture;
+  fixture.lay_out({});
+  for (uint64_t left_over = 2; left_over < 10; left_over += 1) {
+    CHECK(leveldb::WriteStringToFile(&fixture.env, "torn", fixture.table_path(left_over)).ok());
+  }
+  // As a compaction of another folder does, this keeps the thread that deletes busy.
+  leveldb::Env::Default()->Schedule([](void*) { released.get_future().wait(); }, nullptr);
+  auto opened = open(fixture.path);
+  CHECK(opened->write(packed("k", "v")).ok() && store::flush(opened->db()).ok());
+  released.set_value();
+  opened.reset();
+  CHECK((contents_of(*open(fixture.path)) == Contents{{"k", "v"}}));
+}
+
 // Loads
 
 // Each round loads some keys and writes others meanwhile, over the results of the earlier rounds.
@@ -279,7 +295,10 @@ CASE(loads_and_writes_agree_with_a_map) {
       const std::string record = random() % 4 == 0 ? "" : record_of(key_of(round) + kValue);
       expected[key] = record.empty() ? record : sealed(key, record);
       std::string entry = packed(key, record);
-      CHECK((random() % 3 == 0 ? opened->write(packed(key, expected[key])) : load.add(entry)).ok());
+      const bool is_write = random() % 3 == 0;
+      const Status status = is_write ? opened->write(packed(key, expected[key])) : load.add(entry);
+      if (!status.ok()) std::fprintf(stderr, "round %d: %s\n", round, status.ToString().c_str());
+      CHECK(status.ok());
       if (record.empty()) expected.erase(key);
     }
     CHECK(load.finish().ok());
