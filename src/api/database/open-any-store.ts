@@ -53,7 +53,7 @@ export const openAnyStore: OpenStore = async (given, use = {}) => {
   const isArchived = archiveOptionNames.some((name) => options[name] !== undefined);
   if (!isArchived && options.restore === 'never') return openEmbedded(options, use);
   const { openArchived } = await import('./open-archived.js');
-  return openArchived(options, openAnyStore, (own) => openEmbedded(own, use));
+  return openArchived(options, backupPorts(), (own) => openEmbedded(own, use));
 };
 
 /** The ports of a backup or restore on this machine. */

@@ -1,30 +1,23 @@
 /** Opens a store with its archive. Loaded on demand, with the code for buckets. */
 import type { ValidatedOptions } from '../../runtime/config/index.js';
 import { type EventRecorder, isAtLeast } from '../../runtime/events/index.js';
-import { nodeBackgroundFiles, nodeFileSystem, nodeRuntime } from '../../runtime/io/index.js';
-import { Archiver, recordRestore } from '../../store/backup/index.js';
-import type { ArchiveBinding, OpenStore, PublicStore } from '../../store/contract/index.js';
+import { nodeRuntime } from '../../runtime/io/index.js';
+import { Archiver, type BackupPorts, recordRestore } from '../../store/backup/index.js';
+import type { ArchiveBinding, PublicStore } from '../../store/contract/index.js';
 import { restoreIfMissing } from './restore-missing.js';
 
 /** A read-only store has no archive. */
 export type EmbeddedStore = PublicStore & { readonly archive?: ArchiveBinding };
 
-/** `openStore` opens the copy of a restore, and `open` the store itself, without its archive. */
+/** `ports` serve a restore; `open` opens the store itself, without its archive. */
 export async function openArchived(
   options: ValidatedOptions,
-  openStore: OpenStore,
+  ports: BackupPorts,
   open: (options: ValidatedOptions) => Promise<EmbeddedStore>,
 ): Promise<EmbeddedStore> {
-  const deps = nodeRuntime();
-  const archiver = await Archiver.of(options.location, options, deps);
+  const archiver = await Archiver.of(options.location, options, nodeRuntime());
   let store: EmbeddedStore | null = null;
   try {
-    const ports = {
-      ...deps,
-      openStore,
-      fileSystem: nodeFileSystem(),
-      files: nodeBackgroundFiles(),
-    };
     const restored = archiver && (await restoreIfMissing(ports, options, archiver));
     const flags = restored === null ? {} : { errorIfExists: false };
     const opened = await open({ ...options, ...flags });

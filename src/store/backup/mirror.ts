@@ -68,7 +68,7 @@ export class Mirror {
 
   /** Writes the differences, and resolves once they are durable. */
   async run(): Promise<void> {
-    const { source, target, range, copy, tables } = this.#options;
+    const { source, target, range, tables } = this.#options;
     const to = new EntryReader(dataOf(target.iterate(asInternal(range))), async () => undefined);
     try {
       const cursor = prefetching(dataOf(source.iterate(range)));
@@ -86,7 +86,6 @@ export class Mirror {
     }
     await tables?.finish();
     this.#writer.throwFailure();
-    await copy?.copied.save();
   }
 
   async #merge(from: EntryReader, to: EntryReader): Promise<void> {
