@@ -89,6 +89,6 @@ export function writeThirdParty(inputs) {
   writeFileSync(join(folder, 'sbom.cdx.json'), `${bill}\n`);
   const texts = licenseTexts([...files, 'node_modules/node-addon-api/napi.h']);
   // Notices name the Apache License, which must be there in full.
-  texts.push(readFileSync('node_modules/@grpc/grpc-js/LICENSE', 'utf8'));
+  texts.push('=== Apache-2.0', readFileSync('node_modules/@grpc/grpc-js/LICENSE', 'utf8'));
   writeFileSync(join(folder, 'THIRD-PARTY-LICENSES.txt'), texts.join('\n\n'));
 }
