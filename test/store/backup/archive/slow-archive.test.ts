@@ -1,10 +1,11 @@
-/** Real stores whose archive is slow: every kind of write is slowed, and no second is lost. */
+/** Real stores whose archive is slow: every kind of write is slowed, and no cut is lost. */
 import { Readable } from 'node:stream';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { storeOf } from '../../../../src/api/database/index.js';
 import { open, type Themis } from '../../../../src/index.js';
 import { Deferred, KiB, MiB, must } from '../../../../src/runtime/base/index.js';
+import { limits } from '../../../../src/runtime/config/index.js';
 import { objectFolder } from '../../../../src/runtime/io/index.js';
 import { WriteThrottle } from '../../../../src/store/writes/index.js';
 import { ManualClock, memoryTimers } from '../../../doubles/index.js';
@@ -52,7 +53,7 @@ for (const form of [{}, { replicas: 3 }] as const) {
     }));
 }
 
-test('a large value that is replaced during a slow upload is restored as of each second', () =>
+test('a large value that is replaced during a slow upload is restored as of each cut', () =>
   inFolder(async (at) => {
     const archive = at('archive');
     const objects = objectFolder(archive);
@@ -68,9 +69,10 @@ test('a large value that is replaced during a slow upload is restored as of each
       return uploaded.promise.then(() => create(...object));
     };
     const times: number[] = [];
-    for (let second = 0; second < 8; second++) {
-      await put(second);
-      stepped.time.nowMs += 1_000;
+    for (let cut = 0; cut < limits.archiveRunningCutsMax; cut++) {
+      await put(cut);
+      // Only an overdue cut begins while the last one is still running.
+      stepped.time.nowMs += limits.archiveOverdueCutMs;
       stepped.time.tick();
       await uploading.promise;
       times.push(stepped.time.nowMs + 1);
@@ -78,9 +80,9 @@ test('a large value that is replaced during a slow upload is restored as of each
     uploaded.resolve();
     await stepped.close();
     assert.not.ok(stepped.eventNames.includes('archive gap'));
-    for (const second of times.keys()) {
-      const state = await stateAt(archive, must(times[second], 'it was noted'));
-      assert.equal(state, { film: shown(Buffer.alloc(100 * KiB, second)) });
+    for (const cut of times.keys()) {
+      const state = await stateAt(archive, must(times[cut], 'it was noted'));
+      assert.equal(state, { film: shown(Buffer.alloc(100 * KiB, cut)) });
     }
   }));
 
