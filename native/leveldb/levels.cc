@@ -8,6 +8,7 @@
 #include <cerrno>
 #include <memory>
 
+#include "environment.h"
 #include "internals.h"
 #include "order.h"
 #include "state_keys.h"
@@ -138,6 +139,7 @@ void compact_range(leveldb::DB& opened, const leveldb::Slice& from, const leveld
     const leveldb::Slice start(first);
     if (start.compare(to) <= 0) db.TEST_CompactRange(level, &start, &to, /*in_place=*/true);
   }
+  end_deletions();
 }
 
 Status link_tables(leveldb::DB& db, const std::string& folder, const std::string& target,

@@ -46,6 +46,7 @@ leveldb::Status flush(leveldb::DB& db);
 // LevelDB's CompactRange leaves a table of the last level alone unless a newer one overlaps it. The
 // first memtable of a state is written straight to that level, with all its replaced values. So if
 // the range has more than one key, this also rewrites such a table if it was left alone.
+// It then deletes the replaced tables that no reader holds, before it returns.
 void compact_range(leveldb::DB& db, const leveldb::Slice& from, const leveldb::Slice& to);
 
 // Makes `target` a LevelDB folder with hard links to the current tables and a MANIFEST of them, but

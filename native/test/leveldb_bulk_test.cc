@@ -280,6 +280,17 @@ CASE(a_late_deletion_spares_new_tables) {
   CHECK((contents_of(*open(fixture.path)) == Contents{{"k", "v"}}));
 }
 
+CASE(a_compacted_range_has_freed_its_space) {
+  static std::promise<void> released;
+  Fixture fixture;
+  fixture.lay_out({{1, {{"k", 2, ""}}}, {2, {{"k", 1, "v"}}}});
+  fixture.open();
+  leveldb::Env::Default()->Schedule([](void*) { released.get_future().wait(); }, nullptr);
+  store::compact_range(*fixture.db, "a", "z");
+  CHECK(!std::filesystem::exists(fixture.table_path(3)));
+  released.set_value();
+}
+
 // Loads
 
 // Each round loads some keys and writes others meanwhile, over the results of the earlier rounds.

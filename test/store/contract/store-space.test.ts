@@ -7,6 +7,7 @@ import * as assert from 'uvu/assert';
 import { open } from '../../../src/api/database/index.js';
 import { KiB } from '../../../src/runtime/base/index.js';
 import type { ThemisOptions } from '../../../src/runtime/config/index.js';
+import { unlessRefused } from '../../../src/runtime/io/index.js';
 import { tableBytesOf } from '../../fixtures/table-damage.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 
@@ -48,7 +49,9 @@ for (const [name, options] of Object.entries({
     const tableBytes = (): number =>
       readdirSync(folder, { recursive: true, encoding: 'utf8' })
         .filter((file) => file.endsWith('.ldb'))
-        .reduce((sum, file) => sum + tableBytesOf(readFileSync(path.join(folder, file))), 0);
+        // A table that a reader held is deleted later.
+        .map((file) => unlessRefused(() => readFileSync(path.join(folder, file)), 'ENOENT'))
+        .reduce((sum, table) => sum + (table === null ? 0 : tableBytesOf(table)), 0);
     await Promise.all(Array.from({ length: count }, (_, i) => db.put(`k${i}`, randomValue())));
     const snapshot = db.snapshot();
     await db.get('k0', { snapshot });
