@@ -146,6 +146,8 @@ const loadLines: readonly Line[] = [
   ['open after a kill', named('killedOpenMs', ' ms'), 'load'],
   ['read by the open after a kill', named('killedOpenMB', ' MB'), 'load'],
   ['disk', disk, 'load'],
+  ['disk, open and at rest', rested, 'load'],
+  ['the same without the history for watches', withoutHistory, 'load'],
   ['load: peak of the disk', peakDisk, 'load'],
   ['load: records', rate, 'load'],
   ['load: slowest batch', slowest, 'load'],
@@ -171,8 +173,6 @@ function sizeTable(section: 'size1' | 'size10', ...more: readonly Line[]): Table
 export const sizes = {
   '1 GB': sizeTable(
     'size1',
-    ['disk, open and at rest', rested, 'load'],
-    ['the same without the history for watches', withoutHistory, 'load'],
     ['overwritten twice: open after a close', opening, 'overwrite'],
     ['overwritten twice: disk', disk, 'overwrite'],
     ['overwrites: peak of the disk', peakDisk, 'overwrite'],
