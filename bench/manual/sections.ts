@@ -41,8 +41,8 @@ const sections = {
   ],
   steady: [{ suite: 'cluster', workloads: ['steady'], rounds: 1, warmupMs: 15_000, windows: 30 }],
   footprint: [
-    { suite: 'cluster', workloads: ['memory'], warmupMs: 0, windows: 20 },
-    { suite: 'cluster', workloads: ['idle'], windows: 60 },
+    { suite: 'cluster', workloads: ['memory'], rounds: 1, warmupMs: 0, windows: 20 },
+    { suite: 'cluster', workloads: ['idle'], rounds: 1, windows: 60 },
   ],
   restarts: [
     { suite: 'recovery', workloads: ['cluster', 'metadata', 'transactions'], isKilledOnly: true },
