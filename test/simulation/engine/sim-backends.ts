@@ -39,6 +39,8 @@ export class SimBackends {
   readonly fileSystem: FaultyFileSystem;
   /** Syncs take so many times as long. */
   slowness = 1;
+  /** The names of the compute tasks so far; a test may clear it. */
+  readonly tasks = new Set<string>();
   readonly #disk: EngineDisk;
   readonly #around: BackendsAround;
   readonly #isAlive: () => boolean;
@@ -78,6 +80,7 @@ export class SimBackends {
     });
     this.#backends.push(inner);
     const compute: Backend['compute'] = async (task, argument) => {
+      this.tasks.add(task);
       await this.#thread(task);
       const result = await inner.compute(task, argument);
       this.#look(argument.directory, repairOfTask({ task, argument, result } as TaskCall));

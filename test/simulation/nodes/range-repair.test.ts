@@ -182,6 +182,8 @@ test('two replicas without a state keep voting, and catch up from their own logs
 test('the damaged files go a day after the repair', () =>
   withShard(0, (shard) => {
     const { cluster } = shard;
+    // The first check finds no files.
+    cluster.pass(limits.asideCheckMs);
     const machine = cluster.leaderOf(1);
     shard.lose(machine, 10, 20);
     cluster.wait(cluster.db.put('other', 'meets the damage'));
@@ -192,6 +194,17 @@ test('the damaged files go a day after the repair', () =>
     };
     const steps = [0, 0.9 * limits.asideKeptMs, 0.1 * limits.asideKeptMs];
     assert.deepEqual(steps.map(isKeptAfter), [true, true, false]);
+  }));
+
+test('idle nodes start no compute thread, with or without damaged files', () =>
+  DirectedCluster.with(1, (cluster) => {
+    const tasksWithin = (minutes: number): string[] => {
+      cluster.pass(minutes * 60_000);
+      return cluster.machines.flatMap((machine) => machine.takeTasks());
+    };
+    cluster.leaderOf(1).disk.files.makeDirectory(`${folder}/aside`);
+    assert.ok(tasksWithin(2).includes('expire-aside'));
+    assert.deepEqual(tasksWithin(5), []);
   }));
 
 testProbes(test, import.meta.url);

@@ -150,6 +150,14 @@ export class SimMachine {
     this.#running?.backends.fileSystem.inject(rule);
   }
 
+  /** The names of its compute tasks since the last call. */
+  takeTasks(): string[] {
+    const tasks = this.#running?.backends.tasks;
+    const names = [...(tasks ?? [])];
+    tasks?.clear();
+    return names;
+  }
+
   slowDown(times: number): void {
     if (this.#running !== null) this.#running.backends.slowness = times;
   }

@@ -4,10 +4,13 @@ import type { TimerHandle } from '../../../runtime/io/index.js';
 import { groupName } from '../../../store/health/index.js';
 import type { HostedDeps, ShardReplica } from './shard-replica.js';
 
+/** A task may start a thread, so one runs only after a start or a repair, and once a day. */
 export class AsideExpiry {
   readonly #deps: HostedDeps;
   readonly #checks: TimerHandle;
-  #wasRepaired = false;
+  #repairs = 0;
+  /** The repairs before the last check, and the wall time from which its day counts. */
+  #checked = { repairs: 0, sinceMs: Number.NEGATIVE_INFINITY };
 
   /** `whole` returns the replica while its state has no doubts and no failure. */
   constructor(deps: HostedDeps, whole: () => ShardReplica | null) {
@@ -22,7 +25,7 @@ export class AsideExpiry {
 
   /** Restarts the day. */
   repaired(): void {
-    this.#wasRepaired = true;
+    this.#repairs++;
   }
 
   close(): void {
@@ -31,9 +34,15 @@ export class AsideExpiry {
 
   async #check({ checkpoint, node }: ShardReplica): Promise<void> {
     const { backend, setting, group: shard } = this.#deps;
-    const expiry = { ...setting, wallMs: backend.clock.wallMs(), wasRepaired: this.#wasRepaired };
-    const isRemoved = await checkpoint.alone(() => backend.compute('expire-aside', expiry));
-    this.#wasRepaired = false;
+    const repairs = this.#repairs;
+    const wasRepaired = repairs > this.#checked.repairs;
+    const wallMs = backend.clock.wallMs();
+    const ageMs = wallMs - this.#checked.sinceMs;
+    if (!wasRepaired && ageMs >= 0 && ageMs < limits.asideKeptMs) return;
+
+    const expire = () => backend.compute('expire-aside', { ...setting, wallMs, wasRepaired });
+    const { isRemoved, sinceMs } = await checkpoint.alone(expire);
+    this.#checked = { repairs, sinceMs };
     if (!isRemoved) return;
     const message = `The files that ${groupName(shard)} had set aside were removed.`;
     backend.events.record('info', 'old files removed', message, { node: node.self.node, shard });

@@ -68,13 +68,20 @@ export interface AsideCheck extends SnapshotOwner {
   readonly wasRepaired: boolean;
 }
 
-/** For a replica that is whole. Returns true if it has removed the files that were set aside. */
-function expireAside(check: AsideCheck, deps: StateReadDeps): boolean {
+export interface CheckedAside {
+  readonly isRemoved: boolean;
+  /** No file expires before `limits.asideKeptMs` after this wall time. */
+  readonly sinceMs: number;
+}
+
+/** For a replica that is whole. */
+function expireAside(check: AsideCheck, deps: StateReadDeps): CheckedAside {
   const { directory, wallMs, wasRepaired } = check;
   const { fileSystem, stores } = deps;
   const folder = `${directory}/aside`;
+  const begun = { isRemoved: false, sinceMs: wallMs };
   if (fileSystem.stat(folder) === null) {
-    if (!stores.exists(asidePath(stateDirectory(directory)))) return false;
+    if (!stores.exists(asidePath(stateDirectory(directory)))) return begun;
     fileSystem.makeDirectory(folder);
   }
   const [note] = fileSystem.list(folder).filter((name) => wholeSinceName.test(name));
@@ -82,10 +89,10 @@ function expireAside(check: AsideCheck, deps: StateReadDeps): boolean {
   if (sinceMs === null || sinceMs > wallMs || wasRepaired) {
     if (note !== undefined) fileSystem.unlink(`${folder}/${note}`);
     writeSmallFile(fileSystem, `${folder}/whole-since-${Math.floor(wallMs)}`, new Uint8Array(0));
-    return false;
+    return begun;
   }
-  if (wallMs - sinceMs < limits.asideKeptMs) return false;
+  if (wallMs - sinceMs < limits.asideKeptMs) return { isRemoved: false, sinceMs };
   stores.remove(asidePath(stateDirectory(directory)));
   fileSystem.removeTree(folder);
-  return true;
+  return { isRemoved: true, sinceMs: wallMs };
 }
