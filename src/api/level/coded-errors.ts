@@ -17,9 +17,11 @@ const ownStacks = new WeakMap<object, string>();
 /**
  * Appends the functions that await the call. An error from a thread, a socket or a queue lacks
  * them, while V8 finds them from the handler of a rejection. The application's errors pass as is.
+ * So do refusals for overload: a stack trace costs more than the call that was shed.
  */
 export function throwWithCaller(error: unknown): never {
-  if (!/^(?:THEMIS|LEVEL)_/.test(codeOf(error) ?? '')) throw error;
+  const code = codeOf(error) ?? '';
+  if (code === 'THEMIS_OVERLOADED' || !/^(?:THEMIS|LEVEL)_/.test(code)) throw error;
   const failure = error as Error;
   const own = ownStacks.get(failure) ?? String(failure.stack);
   ownStacks.set(failure, own);

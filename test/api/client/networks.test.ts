@@ -171,11 +171,20 @@ scene('past saturation puts are refused, and only those are missing', async ({ l
   const db = await client();
   for (const link of links) link.bytesPerSecond = 100_000;
   const outcomes: Promise<string | undefined>[] = [];
+  async function putUnderLoad(key: string): Promise<string | undefined> {
+    try {
+      await db.put(key, 'v'.repeat(800));
+      return 'ok';
+    } catch (error) {
+      const isTraced = (error as Error).stack?.includes('at async putUnderLoad');
+      return isTraced ? 'paid for a stack trace' : codeOf(error);
+    }
+  }
   const beganMs = performance.now();
   await until('a put is refused', async () => {
     // Four times what the link carries.
     while (outcomes.length < (performance.now() - beganMs) / 2) {
-      outcomes.push(db.put(`load:${outcomes.length}`, 'v'.repeat(800)).then(() => 'ok', codeOf));
+      outcomes.push(putUnderLoad(`load:${outcomes.length}`));
     }
     return (await metric(db, 'themis_rpc_overload_refusals_total')) > 0;
   });
