@@ -15,9 +15,10 @@ import { fileURLToPath } from 'node:url';
 import { childEnvironment } from '../runner/execute.js';
 
 /**
- * `coordinator`: nodes commit for their clients, and finish those commits before they stop.
+ * `coordinator`: nodes commit for their clients.
  * `current folders`: it opens a folder that this checkout has written.
  * `modules`: collections and queues.
+ * `receipts`: the next leader knows the outcome of a commit whose node has stopped.
  * `rollback`: it opens every such folder, and its nodes can replace current ones under load.
  */
 type Feature =
@@ -27,6 +28,7 @@ type Feature =
   | 'drain'
   | 'leases'
   | 'modules'
+  | 'receipts'
   | 'rollback'
   | 'sagas in backups'
   | 'shared folders'
@@ -42,6 +44,7 @@ export interface Release {
 const since030: readonly Feature[] = ['modules', 'rollback'];
 const since020: readonly Feature[] = [
   'current folders',
+  'receipts',
   'shared folders',
   'versioned writes',
   ...since030,

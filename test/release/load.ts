@@ -59,8 +59,8 @@ export async function writeBulk(db: Database, name: string): Promise<Ledger> {
 }
 
 /**
- * A commit over several shards may end with an unknown outcome when its leader hands over
- * (docs/CLIENT.md). A write within one shard never may.
+ * At nodes of 0.1.0, a commit over several shards may end with an unknown outcome when its leader
+ * stops (docs/run/UPGRADES.md). A write within one shard never may.
  */
 function isUnknownCommit(kind: Kind, error: unknown): boolean {
   return kind !== 'put' && kind !== '{batch}' && codeOf(error) === 'THEMIS_OUTCOME_UNKNOWN';

@@ -169,9 +169,9 @@ async function verifyReleases(cluster: Cluster, current: Build, names: readonly 
 
 /**
  * The steps of docs/run/UPGRADES.md, while a client of each build writes and holds a lease, and the
- * nodes ship an archive. No call may fail. Only a release without a coordinator may leave the
- * outcome of a commit over several shards unknown. Where the release allows it, the nodes then go
- * back in the same way.
+ * nodes ship an archive. No call may fail. Only a release without receipts may leave the outcome
+ * of a commit over several shards unknown. Where the release allows it, the nodes then go back in
+ * the same way.
  */
 async function upgradeNodeByNode({ release, current }: Builds, root: string): Promise<void> {
   const archive = has(release, 'archive') ? join(root, 'archive') : null;
@@ -179,7 +179,7 @@ async function upgradeNodeByNode({ release, current }: Builds, root: string): Pr
   const [old, upgraded] = [await cluster.connect(release), await cluster.connect(current)];
   const clients = [old, upgraded];
   const holders = has(release, 'leases') ? clients : [];
-  const allowsUnknown = !has(release, 'coordinator');
+  const allowsUnknown = !has(release, 'receipts');
   const versions = await old.run('fill');
   await old.run('startSagas');
   await Promise.all(holders.map((client, i) => client.run('takeLease', `job-${i}`, 60_000)));
