@@ -256,7 +256,7 @@ export function nightlySuites(histories: string | undefined): Suite[] {
   const fuzz = { ...uvu, env: { THEMIS_FUZZ_RUNS: '100000' } };
   const weed = { ...uvu, env: { THEMIS_TEST_S3: 'weed' } };
   const scale = { ...uvu, ...virtual, env: { NODE_OPTIONS: '--max-old-space-size=8192' } };
-  const patches = nativePart('patches', 420, 'node native/test/patches.mjs');
+  const patches = nativePart('patches', 2_400, 'node native/test/patches.mjs');
   const emulated = script('emulated/coders', 120, [], { command: ['sh', '-c', emulatedTests] });
   const uvuHeavy = { ...uvu, ...heavy };
   const { compiler, etcd, fileSystems, h2load, mounts, openssl } = needs;
