@@ -1,12 +1,13 @@
 /** The cluster of `themis demo`, a Prometheus that scrapes it, and an operator's shell. */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, openSync, renameSync, writeFileSync } from 'node:fs';
+import { mkdirSync, openSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import * as assert from 'uvu/assert';
 import { must } from '../../src/runtime/base/index.js';
+import type { InjectedFaults } from '../../src/runtime/io/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import { eventually } from './eventually.js';
 import { pathOf, textOf } from './files.js';
@@ -18,6 +19,7 @@ interface Demo {
 }
 
 const main = pathOf('dist/bundle/admin/cli/main.js');
+const outputLinesMax = 60;
 const children = new Set<ChildProcess>();
 
 process.prependOnceListener('exit', () => {
@@ -30,6 +32,7 @@ export class DemoSite {
   readonly folder = temporaryFolder();
   /** Variables of the operator's shell. */
   readonly env: NodeJS.ProcessEnv = { PATH: `${join(this.folder, 'bin')}:${process.env['PATH']}` };
+  readonly #outputPath = join(this.folder, 'output.log');
   #demo: Demo | null = null;
   #prometheus = '';
   readonly #pids = new Map<number, number>();
@@ -94,9 +97,10 @@ export class DemoSite {
     this.#pids.set(node, must(child.pid, 'the node starts'));
   }
 
-  setDisk(node: number, disk: { readonly kind: string; readonly ms?: number }): void {
+  setDisk(node: number, disk: InjectedFaults['disk']): void {
+    const faults: InjectedFaults = { clockMs: 0, disk, detours: {}, holds: [] };
     const aside = join(this.folder, 'faults');
-    writeFileSync(aside, JSON.stringify({ clockMs: 0, disk, detours: {} }));
+    writeFileSync(aside, JSON.stringify(faults));
     renameSync(aside, this.#faultsOf(node));
   }
 
@@ -106,6 +110,11 @@ export class DemoSite {
     const answer = await (await fetch(url)).json();
     const { data } = answer as { data?: { result: { value: [number, string] }[] } };
     return must(data, JSON.stringify(answer)).result.map(({ value }) => Number(value[1]));
+  }
+
+  /** The last lines that the nodes and Prometheus have printed. */
+  lastOutput(): string {
+    return readFileSync(this.#outputPath, 'utf8').split('\n').slice(-outputLinesMax).join('\n');
   }
 
   #faultsOf(node: number): string {
@@ -136,7 +145,7 @@ export class DemoSite {
   }
 
   #spawn(program: string, words: string[], env: NodeJS.ProcessEnv, output?: 'pipe'): ChildProcess {
-    const log = openSync(join(this.folder, 'output.log'), 'a');
+    const log = openSync(this.#outputPath, 'a');
     const child = spawn(program, words, {
       cwd: this.folder,
       env: { PATH: process.env['PATH'], ...env },

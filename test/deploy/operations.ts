@@ -12,6 +12,7 @@ import * as assert from 'uvu/assert';
 import { connect } from '../../src/index.js';
 import { identityOf } from '../../src/network/security/index.js';
 import { codeOf, inLanes, must } from '../../src/runtime/base/index.js';
+import type { InjectedFaults } from '../../src/runtime/io/index.js';
 import { dayMs, issueFor, nowMs } from '../network/security/certificates.js';
 import { DemoSite } from './demo-site.js';
 import { eventually } from './eventually.js';
@@ -29,6 +30,7 @@ function testIfWanted(title: string, run: () => Promise<void>): void {
     } catch (error) {
       // The cluster is in no state for the next test.
       console.log(error);
+      console.log(site.lastOutput());
       process.exit(1);
     }
   });
@@ -88,7 +90,7 @@ const outage = {
 const burn = { cause: outage.cause, mend: outage.restart };
 const workingDisk = (): void => site.setDisk(3, { kind: 'working' });
 
-async function withDisk(disk: { kind: string; ms?: number }): Promise<void> {
+async function withDisk(disk: InjectedFaults['disk']): Promise<void> {
   await site.restart(3);
   await site.whenHealthy();
   site.setDisk(3, disk);
