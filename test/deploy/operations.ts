@@ -81,13 +81,15 @@ interface Incident {
   restart?(): Promise<void>;
   /** The step that the runbook gives in words, after its first block of commands. */
   mend?(): unknown;
+  /** The rule counts past events, so the alert outlasts its runbook. */
+  readonly looksBack?: true;
 }
 
 const outage = {
   cause: () => Promise.all([site.stop(2), site.stop(3)]),
   restart: async () => void (await Promise.all([site.restart(2), site.restart(3)])),
 };
-const burn = { cause: outage.cause, mend: outage.restart };
+const burn: Incident = { cause: outage.cause, mend: outage.restart, looksBack: true };
 const workingDisk = (): void => site.setDisk(3, { kind: 'working' });
 
 async function withDisk(disk: InjectedFaults['disk']): Promise<void> {
@@ -112,7 +114,7 @@ function parkedSaga(): Incident {
       isBroken = false;
     };
   };
-  return { cause, mend: () => mend() };
+  return { cause, mend: () => mend(), looksBack: true };
 }
 
 /** Files where node 3 needs the folders of its copies. */
@@ -173,7 +175,7 @@ const incidents: Record<string, Incident> = {
   // First: after the restarts of the others, it fires for a node that flaps.
   ThemisNodeDown: { cause: () => site.stop(3) },
   // Before the restarts of the others, which change leaders too.
-  ThemisLeadersFlap: { cause: stallNodes },
+  ThemisLeadersFlap: { cause: stallNodes, looksBack: true },
   ThemisBudgetBurnsFast: burn,
   ThemisBudgetBurnsSlowly: burn,
   ThemisUnavailable: outage,
@@ -188,6 +190,7 @@ const incidents: Record<string, Incident> = {
       writeFileSync(join(site.folderOf(3), 'shards/group-1/state/CURRENT'), 'rot');
       await site.restart(3);
     },
+    looksBack: true,
   },
   ThemisFileRepaired: {
     cause: async () => {
@@ -195,6 +198,7 @@ const incidents: Record<string, Incident> = {
       writeFileSync(join(site.folderOf(3), 'superblock'), 'rot', { flag: 'r+' });
       await site.restart(3);
     },
+    looksBack: true,
   },
   ThemisCertificateExpires: { cause: ageCertificate },
   ThemisArchiveLags: {
@@ -213,6 +217,7 @@ const incidents: Record<string, Incident> = {
       await site.shell('rm "$ARCHIVE"/bases/*');
       await eventually(() => site.shell('themis archive status "$ARCHIVE"'));
     },
+    looksBack: true,
   },
   ThemisArchiveFenced: {
     cause: async () => {
@@ -232,9 +237,10 @@ const incidents: Record<string, Incident> = {
       await restartAll(...agent.split(' '));
       await site.stop(3);
     },
+    looksBack: true,
   },
   ThemisSagaParked: parkedSaga(),
-  ThemisCallsFail: { cause: failCalls, mend: outage.restart },
+  ThemisCallsFail: { cause: failCalls, mend: outage.restart, looksBack: true },
 };
 
 for (const [name, incident] of Object.entries(incidents)) {
@@ -253,8 +259,8 @@ for (const [name, incident] of Object.entries(incidents)) {
       if (at === 0) await incident.mend?.();
     }
     await site.whenHealthy();
-    const looksBack = /Budget|Calls|Flap|Damaged|PowerOff|Parked/.test(name);
-    if (!looksBack) await eventually(async () => assert.equal(await firing(), [], 'it ends'));
+    if (incident.looksBack) return;
+    await eventually(async () => assert.equal(await firing(), [], 'it ends'));
   });
 }
 
