@@ -71,9 +71,13 @@ export class DemoSite {
   }
 
   whenHealthy(): Promise<void> {
+    return this.whenStatus(/^Healthy.*1 node may fail/);
+  }
+
+  whenStatus(pattern: RegExp): Promise<void> {
     return eventually(async () => {
       const status = await this.shell('themis cluster status');
-      assert.match(status, /^Healthy.*1 node may fail/, status);
+      assert.match(status, pattern, status);
     });
   }
 

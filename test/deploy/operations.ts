@@ -41,8 +41,10 @@ async function restartAll(...flags: readonly string[]): Promise<void> {
   for (const node of [3, 2, 1]) {
     await site.stop(node, 'SIGTERM');
     await site.restart(node, ['--dir', site.folderOf(node), ...flags]);
-    await site.whenHealthy();
+    // Not healthy yet: the leader of the metadata shard may still lack the new flags.
+    await site.whenStatus(/1 node may fail/);
   }
+  await site.whenHealthy();
 }
 
 // Not in a hook: uvu ends with 0 when `before` throws.
