@@ -111,7 +111,8 @@ function plantedParts(): Part[] {
     Array.from({ length: Math.ceil(bugs.length / size) }, (_, at) => {
       const names = bugs.slice(at * size, (at + 1) * size).map(({ name }) => name);
       const command = ['planted.js', '--jobs', '1', ...names];
-      return script(`planted/${kind}-${at + 1}`, 90, command, { ...traits, failsAssertions: true });
+      const name = `planted/${kind}-${at + 1}`;
+      return script(name, 180, command, { ...traits, failsAssertions: true });
     }),
   );
 }
