@@ -5,6 +5,7 @@ import assert from 'node:assert/strict';
 import { test } from 'uvu';
 import type { NodeProcess } from '../../../src/cluster/member/start/node-process.js';
 import { must } from '../../../src/runtime/base/index.js';
+import { limits } from '../../../src/runtime/config/index.js';
 import { DirectedCluster } from './directed-cluster.js';
 import type { SimMachine } from './sim-machine.js';
 
@@ -123,8 +124,10 @@ test('a lost leader has its cause, and frequent losses are a finding for a minut
     const slow = cluster.leaderOf(1);
     const ofSlow = nextCause(slow);
     slow.slowDown(10_000);
-    // Syncs take random times, so one alone may be short enough.
-    for (let round = 0; round < 6; round++) {
+    // Syncs take random times, and each may stay below the longest timeout. A few are then enough
+    // to show a slow disk.
+    const endMs = cluster.nowMs + (limits.slowWrites + 1) * limits.adaptiveTimeoutMsMax;
+    while (ofSlow() === undefined && cluster.nowMs < endMs) {
       cluster.wait(Promise.all(keys.map((key) => cluster.db.put(key, 'value'))));
       cluster.pass(1_000);
     }
