@@ -47,6 +47,11 @@ async function restartAll(...flags: readonly string[]): Promise<void> {
   await site.whenHealthy();
 }
 
+async function beginArchive(): Promise<void> {
+  await restartAll('--archive', archive);
+  await eventually(() => site.shell('themis archive status "$ARCHIVE"'));
+}
+
 // Not in a hook: uvu ends with 0 when `before` throws.
 await site.start();
 test.before.each(() => site.whenHealthy());
@@ -205,8 +210,7 @@ const incidents: Record<string, Incident> = {
   ThemisCertificateExpires: { cause: ageCertificate },
   ThemisArchiveLags: {
     cause: async () => {
-      await restartAll('--archive', archive);
-      await eventually(() => site.shell('themis archive status "$ARCHIVE"'));
+      await beginArchive();
       renameSync(archive, `${archive}-away`);
       writeFileSync(archive, '');
     },
@@ -214,8 +218,7 @@ const incidents: Record<string, Incident> = {
   },
   ThemisArchiveGap: {
     cause: async () => {
-      await restartAll('--archive', archive);
-      await eventually(() => site.shell('themis archive status "$ARCHIVE"'));
+      await beginArchive();
       await site.shell('rm "$ARCHIVE"/bases/*');
       await eventually(() => site.shell('themis archive status "$ARCHIVE"'));
     },
@@ -223,8 +226,8 @@ const incidents: Record<string, Incident> = {
   },
   ThemisArchiveFenced: {
     cause: async () => {
-      await restartAll('--archive', archive);
-      await site.shell('env -u THEMIS_ENDPOINTS themis restore "$ARCHIVE" --dir ./restored');
+      await beginArchive();
+      await site.shell('env -u THEMIS_ENDPOINTS themis restore "$ARCHIVE" --dir ./restored --yes');
     },
     restart: async () => {
       for (const node of [1, 2, 3]) {
