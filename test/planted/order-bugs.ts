@@ -21,4 +21,22 @@ export const orderBugs: readonly PlantedBug[] = [
     test: 'test/store/writes/latches.test.js',
     expects: 'a write is granted when no earlier read or write of its keys is left',
   },
+  {
+    name: 'turns: a read waits for the turn of a transaction',
+    file: 'src/protocols/transaction/transaction-runner.js',
+    find: 'mayWrite && !hasTurn',
+    replace: '!hasTurn',
+    test: 'test/promises/plain.test.js',
+    filter: 'holds up no read',
+    expects: 'isolation: the turn of a transaction holds up no read',
+  },
+  {
+    name: 'turns: the owner of a shared folder takes a read for a write',
+    file: 'src/network/session/served-transaction.js',
+    find: 'this.#operations.length === 0',
+    replace: 'false',
+    test: 'test/promises/shared.test.js',
+    filter: 'holds up no read',
+    expects: 'isolation: the turn of a transaction holds up no read',
+  },
 ];

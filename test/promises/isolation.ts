@@ -424,26 +424,34 @@ export const isolation: Topic = {
 
   'the turn of a transaction holds up no read': marked({ forms: steady }, async ({ db, keys }) => {
     const [key] = keys;
-    const conflict = once(() => db.put(key, 'between'));
+    let ifVersion = 0;
+    const conflict = once(async () => {
+      await db.put(key, 'between');
+      ifVersion = (await db.getEntry(key))?.version ?? 0;
+    });
     let runs = 0;
     let waiting: Promise<unknown> | undefined;
     let isEarlier = false;
-    const readOften = async (some: readonly string[], count: number) => {
-      for (let read = 0; read < count; read++) await db.getMany([...some]);
+    const readOften = async (some: Keys, count: number) => {
+      for (let read = 0; read < count; read++) {
+        await db.getEntry(some[0]);
+        await db.getMany([...some]);
+      }
       return count;
     };
     await db.transaction(async (tx) => {
       await tx.put(key, `${await tx.get(key)}!`);
       if (++runs !== 2) return conflict();
-      const ifVersion = (await db.getEntry(key))?.version ?? 0;
       waiting = outcome(asAnother(() => db.put(key, 'later', { ifVersion })));
       // Reads of other keys are the clock: a busy host delays them, too, and the turn does not.
-      const reads = [readOften(keys, 4), readOften(spreadKeys(`${key} other`), 20)];
-      isEarlier = (await Promise.race(reads)) === 4;
+      const reads = [readOften(keys, 2), readOften(spreadKeys(`${key} other`), 10)];
+      isEarlier = (await Promise.race(reads)) === 2;
       await all(reads);
     }, patient);
     await waiting;
-    assert.ok(isEarlier);
+    // A read in a thread can lose to reads from memory. But one that waits for the turn ends only
+    // after its timeout, and then the waiting write causes a third run.
+    assert.ok(isEarlier || runs === 2);
   }),
 
   'transactions on the same keys take turns': async ({ db, keys }) => {

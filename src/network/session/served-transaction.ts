@@ -49,7 +49,8 @@ export class ServedTransaction implements Resource {
   constructor(transactions: Transactions, budget: TransactionBudget, protocol: ProtocolName) {
     const run = (attempt: Attempt): Promise<void> => this.#run(attempt);
     const commit = (attempt: Attempt) => attempt.commit(this.#operations, this.#onVersion);
-    this.outcome = transactions.run({ run, commit, protocol }, budget).finally(() => {
+    const isReadOnly = () => this.#operations.length === 0;
+    this.outcome = transactions.run({ run, commit, protocol, isReadOnly }, budget).finally(() => {
       this.#isOver = true;
       this.#running = null;
       this.#waiting.wake();

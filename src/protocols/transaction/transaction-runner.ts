@@ -75,7 +75,7 @@ export class TransactionRunner implements Transactions {
         try {
           if (this.#closed !== null) throw this.#closed;
           const result = await this.#callbacks.run(attempt, work.run, timeoutMs);
-          const mayWrite = work.isReadOnly !== true;
+          const mayWrite = work.isReadOnly?.() !== true;
           const free = mayWrite && !hasTurn ? this.#turns.whenFree(attempt) : null;
           if (free !== null) await free;
           await work.commit(attempt);

@@ -55,12 +55,12 @@ export interface TransactionWork<T> {
   readonly commit: (attempt: Attempt) => Promise<void>;
   /** Default: `defaultProtocol`. */
   readonly protocol?: ProtocolName;
-  /** A read-only transaction causes no conflicts, so it need not wait for the turns of others. */
-  readonly isReadOnly?: boolean;
+  /** Asked after each `run`. Such an attempt causes no conflict, so it waits for no turn. */
+  readonly isReadOnly?: () => boolean;
 }
 
 export function readingWork<T>(run: (attempt: Attempt) => Promise<T>): TransactionWork<T> {
-  return { run, commit: (attempt) => attempt.commit([]), isReadOnly: true };
+  return { run, commit: (attempt) => attempt.commit([]), isReadOnly: () => true };
 }
 
 export interface Transactions {
