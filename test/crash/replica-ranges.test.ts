@@ -13,7 +13,7 @@ import { loadKernel, loadLevelCalls } from '../../src/runtime/kernel/index.js';
 import { metaKey, openLevelStore, pagesOf } from '../../src/storage/state/index.js';
 import { blobRange, expiryRange } from '../../src/storage/state/records/state-key.js';
 import { linkedPaths, linkedTables, tableName } from '../../src/storage/tables/index.js';
-import { changeFile } from '../fixtures/table-damage.js';
+import { changeFile, tableBytesOf } from '../fixtures/table-damage.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import { useTinyTables } from '../fixtures/tiny-tables.js';
 import { copyOf, keyAt, load, valueAt } from './large-state.js';
@@ -75,12 +75,19 @@ function whenHealthy(db: Themis): Promise<void> {
 /** The number of a record for the sorted table that has it, or the table above those. */
 type Target = number | 'upper';
 
-/** Each gets the table's links, in the snapshot and in the state. */
+/** Stays within the table, so a value near its border costs less than a third. */
+function overwriteThird(file: Buffer, value?: string): void {
+  const end = tableBytesOf(file);
+  const sixth = Math.floor(end / 6);
+  const middle = value === undefined ? 2 * sixth : file.indexOf(value);
+  assert.ok(middle >= 0, 'the table has the value');
+  file.fill(0x55, Math.max(0, middle - sixth), Math.min(end, middle + sixth));
+}
+
+/** Each gets the table's links, in the snapshot and in the state, and perhaps a value to hit. */
 const harms = {
-  'a third is overwritten': ([path = '']: string[]) =>
-    changeFile(path, (bytes) =>
-      bytes.fill(0x55, bytes.length >>> 2, ((bytes.length * 7) / 12) | 0),
-    ),
+  'a third is overwritten': ([path = '']: string[], value?: string) =>
+    changeFile(path, (file) => overwriteThird(file, value)),
   'it is emptied': ([path = '']: string[]) => truncateSync(path),
   'it is deleted': (paths: string[]) => paths.map((path) => rmSync(path)),
 };
@@ -197,7 +204,8 @@ for (const [how, harm] of Object.entries(harms)) {
   for (const replicas of [1, 3] as const) {
     testAddon(`a range that none of ${replicas} has fails alone: ${how}`, async () => {
       const trial = new Trial(replicas);
-      for (let node = 1; node <= replicas; node++) harm(trial.linksOf(node, 3_001));
+      // Each replica ends its tables at other keys, so equal offsets need not hit equal keys.
+      for (let node = 1; node <= replicas; node++) harm(trial.linksOf(node, 3_001), valueAt(3_001));
       await trial.opened(async (db) => {
         await until('the loss is known', async () => trial.events.includes('ranges lost'));
         await until('health fails', async () => /damaged keys/.test((await db.health()).sentence));
