@@ -17,12 +17,16 @@ test('80 MiB of values that were read stay in the cache as far as it has room', 
   await filled.close();
   for (const cacheBytes of [undefined, 16 * MiB]) {
     const db = await open(folder, { cacheBytes });
-    // Twice, since a get that a thread answers leaves no block in the cache.
-    for (const key of [...keys, ...keys]) assert.ok((await db.get(key)) === value, key);
-    const kept = Number(/^themis_state_cache_bytes\S* (\d+)$/m.exec(await db.metrics())?.[1]);
-    await db.close();
     const room = cacheBytes ?? limits.plainCacheBytes;
-    assert.ok(kept >= Math.min(80 * MiB, 0.8 * room) && kept <= room, `${kept} of ${room} bytes`);
+    const expected = Math.min(80 * MiB, 0.8 * room);
+    let kept = 0;
+    // A get that a thread answers leaves no block, and a compaction drops those of its tables.
+    for (let pass = 0; pass < 10 && kept < expected; pass++) {
+      for (const key of keys) assert.ok((await db.get(key)) === value, key);
+      kept = Number(/^themis_state_cache_bytes\S* (\d+)$/m.exec(await db.metrics())?.[1]);
+    }
+    await db.close();
+    assert.ok(kept >= expected && kept <= room, `${kept} of ${room} bytes`);
   }
 });
 
