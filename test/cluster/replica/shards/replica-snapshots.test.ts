@@ -20,13 +20,11 @@ test.after(release);
 const snapshotLogBytes = 64 * KiB;
 const divergences = /^themis_state_divergences_total (\d+)/m;
 
-/** Several times what any of these tests needs. */
-const writesMax = 5_000;
-
-/** Lets the log grow until the condition holds. */
+/** Lets the log grow until the condition holds. `writesMax` is many times what a test needs. */
 async function growUntil(
   put: () => Promise<void>,
   holds: () => boolean | Promise<boolean>,
+  writesMax = 5_000,
 ): Promise<void> {
   for (let written = 0; !(await holds()); written++) {
     assert.ok(written < writesMax, 'members have compared their states');
@@ -101,9 +99,10 @@ test('a record that LevelDB lost is back on real stores, and one node was rebuil
   assert.ok(await lose(state, 'k7'), 'it was there');
   db = await open(folder, options);
   const fill = () => db.put('filler', 'x'.repeat(4 * KiB));
-  await growUntil(fill, async () => {
-    return (await hasRepairedState(db)) && (await db.health()).verdict === 'healthy';
-  });
+  const isRepaired = async () =>
+    (await hasRepairedState(db)) && (await db.health()).verdict === 'healthy';
+  // On real files, the usual bound takes minutes to fail.
+  await growUntil(fill, isRepaired, 750);
   assert.is(must(divergences.exec(await db.metrics()), 'there is a metric')[1], '1');
   assert.is(await db.get('k7'), 'v7');
   await db.close();
