@@ -217,16 +217,20 @@ test('a client waits for nodes that found their cluster, however impatient it is
     clock: { ...clock, monotonicMs: () => clock.monotonicMs() * times },
     timers: {
       ...timers,
-      after: (delayMs: number, task: () => void) => timers.after(delayMs / times, task),
+      // Node.js drops fractions of a millisecond, so a chain of timers would outrun the clock.
+      after: (delayMs: number, task: () => void) => timers.after(Math.ceil(delayMs / times), task),
     },
   };
   const machine = { ...thisMachine(), ...hurried };
   const startMs = hurried.clock.monotonicMs();
-  const failure = openClientStore([`127.0.0.1:${port}`], insecure, 0, machine);
-  assert.is(await failure.then(() => 'connected', codeOf), 'THEMIS_UNAVAILABLE');
-  assert.ok(hurried.clock.monotonicMs() - startMs >= limits.clientOpenMs);
-  for (const session of sessions) session.destroy();
-  node.close();
+  try {
+    const failure = openClientStore([`127.0.0.1:${port}`], insecure, 0, machine);
+    assert.is(await failure.then(() => 'connected', codeOf), 'THEMIS_UNAVAILABLE');
+    assert.ok(hurried.clock.monotonicMs() - startMs >= limits.clientOpenMs);
+  } finally {
+    for (const session of sessions) session.destroy();
+    node.close();
+  }
 });
 
 test.run();
