@@ -69,7 +69,10 @@ async function killInCommit(stage: Stage, victim: 'leader' | 'client' | 'both'):
 /** The followers get some parts of a commit, and the leader is killed before it sends the last. */
 async function killInHalfLoggedCommit(stage: Stage): Promise<void> {
   const { cluster, clients, site } = stage;
-  const [client, { role, host, peers }] = [stage.client(), await stage.leader()];
+  const client = stage.client();
+  // Its other calls would get no answers either, and could hold up the aimed ones.
+  await clients.rest([client]);
+  const { role, host, peers } = await stage.leader();
   await stage.act(`hold back a part of a commit, and kill ${role}`, [host], async () => {
     cluster.links.disturb(peers, [host], { delayMs: Number.POSITIVE_INFINITY });
     await clients.aim(client, 'held-commit');
@@ -77,6 +80,7 @@ async function killInHalfLoggedCommit(stage: Stage): Promise<void> {
     shootAtCommit(stage, client, machineMs());
     const restart = await killed(stage, [host]);
     cluster.links.heal();
+    await clients.work([client]);
     await clients.writesGoOn().finally(restart);
   });
 }
