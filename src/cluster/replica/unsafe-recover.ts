@@ -80,7 +80,13 @@ export function logAfterState(
   const base = { index, chain: 0, entryBallot: ballot, commitIndex: index, membership };
   const log = { membership, baseIndex: index, baseBallot: ballot, baseChain: 0, blocks: [] };
   return {
-    recovered: { ...recovered, ...log, tailKnown: true, commitIndex: index },
+    recovered: {
+      ...recovered,
+      ...log,
+      storedBaseIndex: undefined,
+      tailKnown: true,
+      commitIndex: index,
+    },
     repairs: [{ type: 'base', promised, ...base, sessions, replaces: true, endKnown: true }],
   };
 }

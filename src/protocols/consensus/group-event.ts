@@ -69,6 +69,11 @@ export interface RecoveredGroup {
   readonly baseIndex: number;
   readonly baseBallot: Ballot;
   readonly baseChain: number;
+  /**
+   * The base on disk, if the replay has raised `baseIndex` above it to save memory. The journal
+   * keeps the entries between the two until it gets its next base.
+   */
+  readonly storedBaseIndex?: number | undefined;
   /** Blocks in order of index; between two of them, and only there, are holes. */
   readonly blocks: readonly EntryBlock[];
   readonly tailKnown: boolean;

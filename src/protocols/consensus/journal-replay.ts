@@ -75,6 +75,8 @@ export class JournalReplay {
   #sequence = 0;
   /** The last entry that this replay has folded into the base. */
   #discardedIndex = 0;
+  /** The index of the newest base record. */
+  #storedBaseIndex = 0;
 
   constructor(deps: JournalReplayDeps) {
     this.#deps = deps;
@@ -139,6 +141,7 @@ export class JournalReplay {
       baseIndex: base.index,
       baseBallot: base.entryBallot,
       baseChain: base.chain,
+      ...(this.#storedBaseIndex < base.index && { storedBaseIndex: this.#storedBaseIndex }),
       blocks: this.#blocks.all(),
       tailKnown: this.#tailKnown,
       commitIndex: Math.min(this.#commitIndex, this.#lastIndex, this.#doubtFrom - 1),
@@ -234,6 +237,7 @@ export class JournalReplay {
     this.#promise(record.promised);
     this.#commit(commitIndex, replaces ? index : Number.POSITIVE_INFINITY);
     if (!endKnown) this.#tailKnown = false;
+    this.#storedBaseIndex = index;
     const hasFallen = index < (this.#base?.index ?? 0);
     // The log has already discarded more than this base does.
     if (hasFallen && !replaces) return;

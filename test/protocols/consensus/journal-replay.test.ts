@@ -226,6 +226,7 @@ test(`older entries are left behind, sessions and memberships kept (seeds from $
     const index = group.baseIndex;
     raised += index > model.base.index ? 1 : 0;
     assert.ok(index === model.base.index || index <= appliedIndex);
+    assert.is(group.storedBaseIndex, index > model.base.index ? model.base.index : undefined);
     assert.equal(base(group), nameIn(model.log, index));
     assert.equal(
       entriesOf(group),

@@ -295,7 +295,13 @@ export class ReplicaHost implements GroupListener {
       const prepared = this.#prepared ?? (await this.#prepare(recovered.baseIndex));
       if (lacksTable(this.backend, prepared, recovered.baseIndex)) {
         this.#failure.restoreFailed(new ThemisError('THEMIS_STATE_CORRUPT', 'It lacks a table.'));
-      } else this.#replica = await this.#open(prepared);
+        return;
+      }
+      const { storedBaseIndex } = recovered;
+      this.#replica = await this.#open(prepared, storedBaseIndex);
+      const { checkpoint } = this.#replica;
+      // A rebase would free the first entries, and without a snapshot a rebuild needs them.
+      if (storedBaseIndex !== undefined && checkpoint.newest === undefined) checkpoint.want();
     });
     const requireRunning = (): void => {
       if (this.#isClosed || !node.isRunning) throw stoppedError();
@@ -457,7 +463,7 @@ export class ReplicaHost implements GroupListener {
     this.#changes.take(open).catch((error: unknown) => this.#restoreLater(error));
   }
 
-  async #open(prepared: PreparedReplica): Promise<ShardReplica> {
+  async #open(prepared: PreparedReplica, storedBaseIndex?: number): Promise<ShardReplica> {
     const { backend, group, ringBytes } = this.#options;
     let opened: ShardReplica | undefined;
     const listener = stateListenerOf(() => opened?.store);
@@ -468,7 +474,7 @@ export class ReplicaHost implements GroupListener {
       state,
       opened: prepared.prepared.checked ?? {},
       found: prepared.survey.snapshots,
-      journalBase: this.#paxos?.journalBase ?? this.#committedIndex,
+      journalBase: storedBaseIndex ?? this.#paxos?.journalBase ?? this.#committedIndex,
       encodedSessions: () => this.#encodedSessions(),
       lagging: this.lagging,
       sessions: this.#sessions,
