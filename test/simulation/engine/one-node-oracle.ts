@@ -19,6 +19,8 @@ const lookMs = 100;
 const silent = 'health is silent';
 /** A fault of a node's folder may also hit this file; health reports that until the next open. */
 const manifestLost = 'The file cluster was lost and was written again.';
+/** A node that has lost its folder does not vote until it has caught up, which its faults delay. */
+const replicasMissing = 'Not all replicas of';
 /** How long something may last that ends by itself, as an election does. */
 const passingMs = 3_000;
 /** How long a node may lag before health says why: a snapshot that it refused comes again after 500. */
@@ -64,9 +66,13 @@ export class OneNodeOracle {
     for (const { group, leader } of groups) {
       if (leader === null) wrong.push(`group ${group} has no leader`);
     }
+    const namesNode = (finding: string) => finding.includes(`ode ${node}`);
+    const isReplaced = groups.some(({ replicas }) => (replicas[node - 1]?.incarnation ?? 1) > 1);
+    const mayLackReplicas = isReplaced && findings.some(namesNode);
     for (const finding of findings) {
-      if (!finding.includes(`ode ${node}`) && finding !== manifestLost)
-        wrong.push(`health says: ${finding}`);
+      if (namesNode(finding) || finding === manifestLost) continue;
+      if (mayLackReplicas && finding.startsWith(replicasMissing)) continue;
+      wrong.push(`health says: ${finding}`);
     }
     for (const { group, replicas } of groups) {
       const { lag = 0, applied = 0 } = replicas[node - 1] ?? {};
