@@ -2,9 +2,10 @@
  * `npm run test:all`, and with `--nightly` `npm run test:nightly`: the suites of runner/suites.ts,
  * and one table of their results.
  *
- *   node dist/test/all.js [suite or part ...] [--nightly] [--list] [--minutes n] [--install]
- *                         [--histories folder] [--record] [--jobs n]
+ *   node dist/test/all.js [suite or part ...] [--nightly | --ci] [--list] [--minutes n]
+ *                         [--install] [--histories folder] [--record] [--jobs n]
  *
+ * `--ci` leaves out the long suites, and counts a part that does not finish in time as failed.
  * `--list` prints the suites, and with names also their parts in order; it runs nothing.
  * `--record` writes the measured durations to runner/costs.json.
  * A nightly run leaves out the parts that have passed on this very tree, unless they are named.
@@ -16,9 +17,9 @@ import { recordCosts, withCosts } from './runner/costs.js';
 import { describeNeed, extendPath, install, isMet } from './runner/needs.js';
 import type { Part, PartResult } from './runner/part.js';
 import { Passes } from './runner/passes.js';
-import { tableOf, totalsOf } from './runner/report.js';
-import { longestFirst } from './runner/schedule.js';
-import { dailySuites, nightlySuites, type Suite } from './runner/suites.js';
+import { summaryOf, tableOf, totalsOf } from './runner/report.js';
+import { failUnfinished, longestFirst } from './runner/schedule.js';
+import { ciSuites, dailySuites, nightlySuites, type Suite } from './runner/suites.js';
 
 /** The named suites, and those with named parts reduced to these. Without names, all. */
 function choose(suites: readonly Suite[], names: readonly string[]): readonly Suite[] {
@@ -63,17 +64,20 @@ await runCommand(async () => {
       ...sharedOptions,
       list: { type: 'boolean', default: false },
       nightly: { type: 'boolean', default: false },
+      ci: { type: 'boolean', default: false },
       install: { type: 'boolean', default: false },
       histories: { type: 'string' },
       record: { type: 'boolean', default: false },
     },
   });
+  if (values.ci && values.nightly) throw new RangeError('Give either --ci or --nightly');
   const passes = values.nightly ? new Passes() : null;
   const run = runnerOf(values, (result) => passes?.note(result));
   const daily = dailySuites();
   const nightly = nightlySuites(values.histories && resolve(values.histories));
   const isDue = (part: Part) => positionals.includes(part.name) || !passes?.isCurrent(part);
-  const chosen = choose(values.nightly ? nightly : daily, positionals).map((suite) => {
+  const offered = values.nightly ? nightly : values.ci ? ciSuites() : daily;
+  const chosen = choose(offered, positionals).map((suite) => {
     return { ...suite, parts: withCosts(suite.parts) };
   });
   const inOrder = (some: readonly Suite[]) => longestFirst(some.flatMap(({ parts }) => parts));
@@ -100,7 +104,10 @@ await runCommand(async () => {
   const lacking = suites.map(({ needs = [] }) => {
     return needs.flatMap((need) => (isMet(need) ? [] : [describeNeed(need)])).join(', ');
   });
-  const results = await run(inOrder(suites.filter((_, at) => lacking[at] === '')));
+  const due = inOrder(suites.filter((_, at) => lacking[at] === ''));
+  const started = await run(due);
+  const results = values.ci ? failUnfinished(due, started) : started;
+  for (const result of results) if (!started.includes(result)) console.log(summaryOf(result));
   if (values.record) recordCosts(inOrder([...daily, ...nightly]), results);
 
   const head = ['suite', 'parts', 'passed', 'failed', 'skipped', 'minutes', ''];

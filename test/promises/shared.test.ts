@@ -1,5 +1,4 @@
 /** The promises of the docs, on a handle of a shared folder that another handle owns. */
-// long: one more run of all promises
 // real-time: values expire, and sagas time out, by the real clock
 import { shareClockWithThreads } from '../fixtures/thread-clock.js';
 import { runPromises } from './suite.js';

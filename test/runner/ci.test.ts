@@ -11,8 +11,7 @@ import { repository } from './execute.js';
 const passing = {
   ci: 'true',
   lint: 'true',
-  test: 'echo "5 passed, 0 failed"',
-  'test:all': 'echo "$*"; echo "7 passed, 0 failed, 1 skipped"',
+  'test:all': 'echo "$*"; echo "12 passed, 0 failed, 1 skipped"',
 };
 
 function runCi(steps: Partial<typeof passing>) {
@@ -36,8 +35,8 @@ for (const [what, steps, verdict] of [
   ['all passes', {}, '12 passed, 0 failed, 1 skipped'],
   ['the build fails', { ci: 'false' }, '0 passed, 1 failed'],
   ['the linter fails', { lint: 'false' }, '12 passed, 1 failed, 1 skipped'],
-  ['tests fail', { test: 'echo "3 passed, 2 failed"; false' }, '10 passed, 2 failed, 1 skipped'],
-  ['the runner crashes', { 'test:all': 'echo crash; false' }, '5 passed, 1 failed'],
+  ['tests fail', { 'test:all': 'echo "3 passed, 2 failed"; false' }, '3 passed, 2 failed'],
+  ['the runner crashes', { 'test:all': 'echo crash; false' }, '0 passed, 1 failed'],
 ] as const) {
   test(`CI ends with the totals when ${what}`, () => {
     const { stdout, status } = runCi(steps);
@@ -46,10 +45,15 @@ for (const [what, steps, verdict] of [
   });
 }
 
-test('CI names only suites and parts that exist', () => {
-  const names = /test:all -- (.*) --minutes/.exec(runCi({}).stdout)?.[1]?.split(' ') ?? [];
-  assert.ok(names.length > 0);
-  assert.is(runAll('--list', ...names).status, 0);
+test('CI names no suite or part, and ends within 75 minutes', () => {
+  assert.match(runCi({}).stdout, /^run --silent test:all -- --ci --install --minutes 7[0-5]$/m);
+});
+
+test('with --ci, a part that finds no time is a failure', () => {
+  const { stdout, status } = runAll('--ci', 'quick/tidy', '--minutes', '0.001');
+  assert.match(stdout, /^FAIL .* quick\/tidy .*: no time was left to start it$/m);
+  assert.match(stdout, /\n0 passed, 1 failed\n$/);
+  assert.is(status, 1);
 });
 
 function runAll(...words: readonly string[]) {

@@ -12,8 +12,8 @@ import { repository } from './execute.js';
 import { newestNode } from './needs.js';
 import type { Part, PartResult } from './part.js';
 import { Passes } from './passes.js';
-import { longestFirst, runParts } from './schedule.js';
-import { dailySuites, needsOfCi, nightlySuites } from './suites.js';
+import { failUnfinished, longestFirst, runParts } from './schedule.js';
+import { ciSuites, dailySuites, needsOfCi, nightlySuites } from './suites.js';
 
 function partOf(name: string, seconds: number, traits: Partial<Part> = {}): Part {
   return { name, seconds, command: [], kind: 'tests', lane: 'shared', ...traits };
@@ -66,6 +66,35 @@ test('test:all runs every test file once, and those of npm test also on the newe
     const paths = expected.map(({ path }) => path);
     assert.equal(words.filter((word) => word.endsWith('.test.js')).sort(), paths.sort());
   }
+});
+
+test('CI runs every test file that is not marked as long, in under 45 minutes', async () => {
+  const parts = withCosts(ciSuites().flatMap((suite) => suite.parts));
+  const words = new Set(parts.flatMap(({ command }) => command));
+  const files = findTestFiles(testRoot);
+  assert.equal(
+    files.filter(({ path }) => !words.has(path)),
+    files.filter(({ suite }) => suite === 'long'),
+  );
+  const { now } = await simulate(longestFirst(parts), Number.POSITIVE_INFINITY);
+  assert.ok(now < 45 * 60, `${now} s: shorten tests, or mark some as long`);
+});
+
+test('in CI, a part fails that is cut off or never starts', async () => {
+  const parts = [partOf('short', 10), partOf('slow', 50), partOf('too long', 200)];
+  const { results } = await simulate(parts, 100, 3);
+  assert.equal(
+    failUnfinished(parts, results).map(({ verdict, counts, fault }) => [
+      verdict,
+      counts.failed,
+      fault,
+    ]),
+    [
+      ['passed', 0, null],
+      ['failed', 1, 'cut off at the deadline'],
+      ['failed', 1, 'no time was left to start it'],
+    ],
+  );
 });
 
 test('on a host that is three times slower, the deadline fails no part', async () => {

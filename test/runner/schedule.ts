@@ -7,6 +7,7 @@
  *
  * Under a deadline, a part starts only if it is expected to end in time.
  */
+import { noCounts } from './counts.js';
 import type { Part, PartResult } from './part.js';
 
 export interface Machine {
@@ -37,6 +38,20 @@ export async function runParts(parts: readonly Part[], machine: Machine): Promis
   );
   await Promise.all([lanes, jobs > 1 ? lane(['virtual'], lanes) : null]);
   return results;
+}
+
+/** Returns one result for each part. A part that was cut off, or never started, is one failed test. */
+export function failUnfinished(
+  parts: readonly Part[],
+  results: readonly PartResult[],
+): PartResult[] {
+  return parts.map((part) => {
+    const result = results.find((one) => one.part === part);
+    if (result !== undefined && result.verdict !== 'cut') return result;
+    const { seconds = 0, output = '' } = result ?? {};
+    const fault = result === undefined ? 'no time was left to start it' : 'cut off at the deadline';
+    return { part, verdict: 'failed', counts: { ...noCounts, failed: 1 }, seconds, output, fault };
+  });
 }
 
 /** No lane ends with a long part. Virtual parts come last: the background lane begins with them. */

@@ -1,5 +1,5 @@
 /** The table of the suites of `test:all` and `test:nightly`: what each needs, and its parts with their estimated seconds. */
-import { join } from 'node:path';
+import { join, relative, resolve, sep } from 'node:path';
 import { chaosScenarios, type ListedScenario, workloadNames } from '../../src/tools/chaos/index.js';
 import { sweeps } from '../crash/all-sweeps.js';
 import { alertNames } from '../deploy/files.js';
@@ -21,6 +21,8 @@ export interface Suite {
   readonly needs?: readonly Need[];
   /** Without one of these some tests are skipped, and each is named. */
   readonly uses?: readonly Need[];
+  /** `.ci/run` leaves this suite of `test:all` out. It runs all others. */
+  readonly isLong?: true;
 }
 
 /** The needs that `.ci/run` installs, or that its machine may have. */
@@ -227,7 +229,7 @@ function onNewestNode({ parts }: Suite): Suite {
   const moved = withCosts(parts).map((part) => {
     return { ...part, name: `${name}/${part.name}`, command: part.command.with(0, newestNode) };
   });
-  return { name, parts: moved, needs: [needs.newestNode] };
+  return { name, parts: moved, needs: [needs.newestNode], isLong: true };
 }
 
 /** The suites of `npm run test:all`. */
@@ -242,12 +244,22 @@ export function dailySuites(): Suite[] {
     onNewestNode(quick),
     ofFiles('files', [...needsOfCi, needs.helm]),
     ofFiles('real-time', needsOfCi),
-    ofFiles('long', needsOfCi),
-    { name: 'changing', parts: changingParts() },
-    { name: 'chaos', parts: shortChaosParts() },
-    { name: 'native', parts: sanitizerParts(), needs: [needs.compiler] },
-    { name: 'release', parts: releaseParts(releases.slice(-1)), needs: [needs.history] },
+    { ...ofFiles('long', needsOfCi), isLong: true },
+    { name: 'changing', parts: changingParts(), isLong: true },
+    { name: 'chaos', parts: shortChaosParts(), isLong: true },
+    { name: 'native', parts: sanitizerParts(), needs: [needs.compiler], isLong: true },
+    {
+      name: 'release',
+      parts: releaseParts(releases.slice(-1)),
+      needs: [needs.history],
+      isLong: true,
+    },
   ];
+}
+
+/** The suites of `.ci/run`. */
+export function ciSuites(): Suite[] {
+  return dailySuites().filter(({ isLong }) => isLong !== true);
 }
 
 /** `histories` is the folder of published histories, which the repository does not contain. */
@@ -271,6 +283,7 @@ export function nightlySuites(histories: string | undefined): Suite[] {
     single('archive', 120, ['store/backup/archive/on-nodes.js'], uvuHeavy),
     single('archive-load', 150, ['store/backup/archive/under-load.js'], heavy),
     single('bench', 180, ['bench/long-suites.js'], uvuHeavy, { uses: [etcd, h2load] }),
+    single('ecosystem', 300, [], { ...heavy, command: ['npm', 'run', 'test:ecosystem'] }),
     single('fuzz', 120, ['network/rpc/bare-server.test.js'], fuzz),
     single('scale', 240, ['simulation/nodes/scale.js'], scale),
     { name: 'native', parts: [patches], needs: [compiler] },
@@ -284,4 +297,13 @@ export function nightlySuites(histories: string | undefined): Suite[] {
       needs: [needs.kubernetes, needs.sandboxes, needs.namespaces, needs.history, etcd, openssl],
     }),
   ];
+}
+
+/** The sources of the scripts that parts run or pass to another script, by their path from the root. */
+export function scriptsOfSuites(): string[] {
+  const parts = [...dailySuites(), ...nightlySuites(undefined)].flatMap((suite) => suite.parts);
+  return parts
+    .flatMap(({ command }) => command.filter((word) => word.endsWith('.js')))
+    .map((word) => relative(testRoot, resolve(testRoot, word)).replaceAll(sep, '/'))
+    .map((name) => `test/${name.replace(/\.js$/, '.ts')}`);
 }

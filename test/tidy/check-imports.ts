@@ -1,5 +1,6 @@
 /** Checks on the import graph: order of layers, cycles, indexes, dead files, unused exports. */
 import { dirname } from 'node:path/posix';
+import { scriptsOfSuites } from '../runner/suites.js';
 import { exportedValues } from './imports.js';
 import { forbidden, rankOf, workersMayImport } from './layers.js';
 import { folderOf, type SourceFile, type Tree, typeScriptBelow } from './tree.js';
@@ -108,15 +109,22 @@ export function checkThroughIndex(tree: Tree): string[] {
 
 /**
  * A file of src lives when the public API, the command line or a thread reaches it; other files
- * also when a test does.
+ * also when a suite or a tool does. A script of `package.json` alone does not keep a test alive.
  */
 export function checkDeadFiles(tree: Tree): string[] {
-  const paths = typeScriptBelow(tree, 'src/', 'workers/', 'bench/', 'test/').map((f) => f.path);
+  const paths = [...tree.keys()].filter((path) => {
+    return /^(src|workers|bench)\/.*\.ts$|^test\/.*\.[cm]?[jt]s$|\.(test|spec)\.[cm]?[jt]s$/.test(
+      path,
+    );
+  });
   const entries = ['src/index.ts', 'src/tools/cli/main.ts', 'src/tools/console/page/main.ts'];
   const modules = ['keyv', 'queue', 'session'].map((name) => `src/modules/${name}/index.ts`);
   const product = reach(tree, [...entries, ...modules, ...below('workers/')]);
-  const tests = paths.filter((path) => path.endsWith('.test.ts'));
-  const commands = [
+  // Vitest finds its own files, in the suite `ecosystem`.
+  const tests = paths.filter((path) => {
+    return /^test\/(.*\.test\.ts|ecosystem\/\w+\.(spec|config)\.mjs)$/.test(path);
+  });
+  const tools = [
     'bench/cluster/catch-up.ts',
     'bench/cluster/overload.ts',
     'bench/size/get-bytes.ts',
@@ -126,31 +134,15 @@ export function checkDeadFiles(tree: Tree): string[] {
     'test/run.ts',
     'test/all.ts',
     'test/coverage.ts',
-    'test/bench/long-suites.ts',
-    'test/promises/replicas-changing.ts',
-    'test/promises/connect-changing.ts',
-    'test/tools/console/browser.ts',
-    'test/sweep.ts',
-    'test/planted.ts',
-    'test/crash/copy-steps.ts',
-    'test/crash/full-cluster.ts',
-    'test/histories.ts',
-    'test/store/backup/archive/on-nodes.ts',
-    'test/store/backup/archive/under-load.ts',
-    'test/release/main.ts',
-    'test/simulation/main.ts',
     'test/simulation/nodes/counts.ts',
-    'test/simulation/nodes/scale.ts',
-    'test/deploy/kubernetes.ts',
-    'test/deploy/operations.ts',
-    ...['across', 'stores', 'strict-renames', 'under-wine'].map(
-      (name) => `test/windows/${name}.ts`,
-    ),
   ];
-  const all = reach(tree, [...product, ...tests, ...commands]);
+  const all = reach(tree, [...product, ...tests, ...scriptsOfSuites(), ...tools]);
   return paths
     .filter((path) => !(path.startsWith('src/') ? product : all).has(path))
-    .map((path) => `${path}: nothing reaches this file`);
+    .map(
+      (path) =>
+        `${path}: ${path.startsWith('test/') ? 'no suite runs' : 'nothing reaches'} this file`,
+    );
 
   function below(prefix: string): string[] {
     return paths.filter((path) => path.startsWith(prefix));

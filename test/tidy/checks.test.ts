@@ -191,7 +191,7 @@ rejects(
 
 rejects(
   checkDeadFiles,
-  'a source file that only its test reaches, and a lonely test file',
+  'a source file that only its test reaches, and tests that no suite runs',
   {
     'src/index.ts': "export { a } from './api/database/index.js';",
     'src/api/database/index.ts': "export { a } from './a.js';",
@@ -199,9 +199,14 @@ rejects(
     'src/api/database/b.ts': 'export const b = 1;',
     'test/api/database/b.test.ts': "import { b } from '../../../src/api/database/b.js';",
     'test/lonely.ts': '',
+    'test/other.test.mjs': '',
+    'bench/astray.test.ts': '',
+    'test/crash/copy-steps.ts': '// The suite `disks` names this script.',
   },
   'src/api/database/b.ts: nothing reaches this file',
-  'test/lonely.ts: nothing reaches this file',
+  'test/lonely.ts: no suite runs this file',
+  'test/other.test.mjs: no suite runs this file',
+  'bench/astray.test.ts: nothing reaches this file',
 );
 
 rejects(

@@ -43,7 +43,11 @@ export const checks: readonly Check[] = [
     rule: 'export-star',
   },
   { says: 'what an index exports is used', run: checkUnusedExports, rule: 'unused-export' },
-  { says: 'every file is reached', run: checkDeadFiles, rule: 'dead' },
+  {
+    says: 'every file is reached, and some suite runs every test',
+    run: checkDeadFiles,
+    rule: 'dead',
+  },
   { says: 'every file opens with what it is', run: checkHeaders },
   { says: 'files, functions and lines keep their size', run: checkSizes, rule: 'size' },
   { says: 'no banned words', run: checkBanned, rule: 'banned' },

@@ -1,13 +1,15 @@
 /** Runs a compiled test file under Wine: `under-wine.js promises/plain.test.js [arguments]`. */
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { testRoot } from '../runner/discover.js';
 import { buildWindowsAddon, wine } from './wine.js';
 
 const [file = '', ...words] = process.argv.slice(2);
+const preload = fileURLToPath(new URL('./strict-renames.js', import.meta.url));
 buildWindowsAddon();
 const { status } = spawnSync(process.execPath, [wine, join(testRoot, file), ...words], {
   stdio: 'inherit',
-  env: { ...process.env, NODE_OPTIONS: `--require "${import.meta.dirname}/strict-renames.js"` },
+  env: { ...process.env, NODE_OPTIONS: `--require "${preload}"` },
 });
 process.exitCode = status ?? 1;
