@@ -32,9 +32,17 @@ export const moveBugs: readonly PlantedBug[] = [
   {
     name: 'a new leader deletes the large values of a snapshot at a silent node',
     file: 'src/cluster/replica/values/shard-values.js',
-    find: 'values.reachesAllNodes ? 0 : this.#highestInherited',
-    replace: '0',
+    find: 'values.reachesAllNodes',
+    replace: 'true',
     test,
     expects: 'a snapshot keeps large values that are deleted',
+  },
+  {
+    name: 'upkeep deletes the large values of a snapshot at a silent node',
+    file: 'src/cluster/replica/values/shard-values.js',
+    find: 'await this.#outsideSnapshots(candidates)',
+    replace: '(await this.#deps.values.hasSnapshots(this.#deps.fence().group)) ? [] : candidates',
+    test: 'test/cluster/replica/values/held-values.test.js',
+    expects: 'upkeep spares the snapshot of a silent node',
   },
 ];

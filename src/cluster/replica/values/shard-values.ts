@@ -22,11 +22,14 @@ interface ShardValuesDeps extends ValueRepairDeps {
   readonly isWhole: () => boolean;
 }
 
+/** While a node is silent, older values of a leadership keep their space when they are deleted. */
+const ownValuesMax = 16_384;
+
 export class ShardValues implements StoreBlobs {
   readonly #deps: ShardValuesDeps;
   #inUse = false;
-  /** The highest value that the shard named when this replica began to lead. */
-  #highestInherited = 0;
+  /** The newest values that writes of this leadership have committed, oldest first. */
+  readonly #ownValues = new Set<number>();
 
   /** Runs while this replica serves. */
   readonly upkeep: ValueRepair;
@@ -45,7 +48,7 @@ export class ShardValues implements StoreBlobs {
     const { catalog, values } = this.#deps;
     const highest = Math.max(highestUnapplied, await catalog.highest());
     values.beginLeading(highest);
-    this.#highestInherited = highest;
+    this.#ownValues.clear();
     this.#inUse ||= highest > 0;
   }
 
@@ -60,9 +63,8 @@ export class ShardValues implements StoreBlobs {
   }
 
   settle({ blob, manifest }: BlobDraft, outcome: 'committed' | 'abandoned'): void {
-    const { values } = this.#deps;
-    if (outcome === 'committed') values.release(blob);
-    else values.remove([manifest]);
+    if (outcome === 'committed') this.named([blob]);
+    else this.#deps.values.remove([manifest]);
   }
 
   async keep(manifest: Uint8Array): Promise<void> {
@@ -87,9 +89,8 @@ export class ShardValues implements StoreBlobs {
 
   /** Filters for values that no reader of this shard needs. Committed entries must be applied. */
   async unnamed(candidates: readonly number[]): Promise<number[]> {
-    if (candidates.length === 0 || (await this.#hasSnapshotsElsewhere())) return [];
     const unnamed: number[] = [];
-    for (const value of candidates) {
+    for (const value of await this.#outsideSnapshots(candidates)) {
       const [next] = await this.#deps.catalog.list(value - 1, 1);
       if (next?.blob !== value) unnamed.push(value);
     }
@@ -98,7 +99,14 @@ export class ShardValues implements StoreBlobs {
 
   /** Called when a committed write refers to the values. */
   named(values: readonly number[]): void {
-    for (const value of values) this.#deps.values.release(value);
+    for (const value of values) {
+      this.#deps.values.release(value);
+      this.#ownValues.add(value);
+    }
+    for (const oldest of this.#ownValues) {
+      if (this.#ownValues.size <= ownValuesMax) break;
+      this.#ownValues.delete(oldest);
+    }
   }
 
   async read(reference: BlobReference): Promise<Buffer> {
@@ -141,19 +149,25 @@ export class ShardValues implements StoreBlobs {
     });
   }
 
-  /**
-   * An earlier leader may still serve a snapshot with the values; upkeep then deletes them later.
-   * A silent node may be that leader, but has no snapshot with a value of this leadership.
-   */
+  /** Upkeep later deletes the values that are kept here. */
   async #remove(blobs: readonly BlobReference[]): Promise<void> {
-    const { values } = this.#deps;
-    const highestKept = values.reachesAllNodes ? 0 : this.#highestInherited;
-    if (await this.#hasSnapshotsElsewhere()) return;
-    values.remove(blobs.filter(({ blob }) => blob > highestKept).map(({ manifest }) => manifest));
+    const unread = new Set(await this.#outsideSnapshots(blobs.map(({ blob }) => blob)));
+    for (const { blob } of blobs) this.#ownValues.delete(blob);
+    const removed = blobs.filter(({ blob }) => unread.has(blob));
+    this.#deps.values.remove(removed.map(({ manifest }) => manifest));
   }
 
-  #hasSnapshotsElsewhere(): Promise<boolean> {
-    return this.#deps.values.hasSnapshots(this.#deps.fence().group);
+  /**
+   * The rule of every deletion: filters for values that no snapshot at another node can read. An
+   * earlier leader may still serve a snapshot. A silent node may be that leader, but has no
+   * snapshot with a value of this leadership. The number of a value does not show its leadership:
+   * an earlier leader may have deleted the highest one.
+   */
+  async #outsideSnapshots(candidates: readonly number[]): Promise<readonly number[]> {
+    const { values, fence } = this.#deps;
+    const isOwn = (value: number) => this.#ownValues.has(value);
+    const unread = values.reachesAllNodes ? candidates : candidates.filter(isOwn);
+    return unread.length === 0 || (await values.hasSnapshots(fence().group)) ? [] : unread;
   }
 }
 

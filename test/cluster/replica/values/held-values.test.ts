@@ -7,7 +7,7 @@ import { unnamedAt } from '../../../../src/cluster/router/routed-values.js';
 import { MiB, must } from '../../../../src/runtime/base/index.js';
 import { holdProcess } from '../../../../src/runtime/io/index.js';
 import { serveCluster } from '../../../api/client/served-cluster.js';
-import { bytes, clusterOptions, newDisk } from '../../../api/database/cluster-world.js';
+import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../api/database/cluster-world.js';
 import { transferLeader } from '../../member/embedded/transfer-leader.js';
 
 const release = holdProcess();
@@ -23,6 +23,12 @@ async function moveLeader({ cluster }: ClusterStore): Promise<void> {
     await transferLeader(cluster, 1, (next % 3) + 1);
     await new Promise((resolve) => setImmediate(resolve));
   }
+}
+
+/** The node keeps running, so that its snapshot stays. */
+function setReachable({ cluster }: ClusterStore, node: number, value: boolean): void {
+  const { fragments } = must(cluster.nodes[node - 1], 'it runs').largeValues;
+  Object.defineProperty(fragments, 'isReachable', { value, configurable: true });
 }
 
 test('a snapshot has its large values although the next leader replaced them', async () => {
@@ -46,6 +52,43 @@ test('a snapshot has its large values although the next leader replaced them', a
     }
   }
   await client.close();
+  await store.close();
+});
+
+for (const deleter of ['its own node', 'the next leader']) {
+  test(`upkeep spares the snapshot of a silent node, after a delete by ${deleter}`, async () => {
+    const store = await openOnDisk(newDisk(), clusterOptions());
+    const value = Buffer.alloc(5 * MiB, 'old');
+    await store.put(key, value);
+    const { blob } = must((await store.stat(key))?.large, 'it is large');
+    const snapshot = store.acquireSnapshot();
+    assert.ok(value.equals(must(await store.get(key, snapshot), 'the snapshot has it')));
+    const { node } = (await store.cluster.whenServed(1)).node.self;
+    if (deleter === 'its own node') await store.delete(key);
+    await moveLeader(store);
+    setReachable(store, node, false);
+    if (deleter === 'the next leader') await store.delete(key);
+    assert.equal(await unnamedAt(store.leaders, [blob]), []);
+    setReachable(store, node, true);
+    assert.ok(value.equals(must(await store.get(key, snapshot), 'the snapshot has it')));
+    store.releaseSnapshot(snapshot);
+    while ((await unnamedAt(store.leaders, [blob])).length === 0) {
+      await new Promise((resolve) => setImmediate(resolve));
+    }
+    await store.close();
+  });
+}
+
+test('a value of this leadership frees its space beside a silent node', async () => {
+  const store = await openOnDisk(newDisk(), clusterOptions());
+  const { node } = (await store.cluster.whenServed(1)).node.self;
+  const { fragments } = must(store.cluster.nodes[node - 1], 'it runs').largeValues;
+  const count = () => fragments.opened?.devices[0]?.fragments ?? 0;
+  setReachable(store, (node % 3) + 1, false);
+  await store.put(key, Buffer.alloc(5 * MiB, 'old'));
+  assert.ok(count() > 0);
+  await store.delete(key);
+  while (count() > 0) await new Promise((resolve) => setImmediate(resolve));
   await store.close();
 });
 
