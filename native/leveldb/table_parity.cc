@@ -267,7 +267,8 @@ bool append_parity(int descriptor, uint64_t table_bytes) {
       const uint64_t page = layout.page_at(row, first);
       size_t used = length;
       if (row < kDataRows) {
-        used = page == kNoPage ? 0 : std::min(length, (layout.data_pages - page) * kPageBytes);
+        const uint64_t rest = page == kNoPage ? 0 : (layout.data_pages - page) * kPageBytes;
+        used = std::min<uint64_t>(length, rest);
         std::memset(bytes + used, 0, length - used);
         if (read_at(descriptor, bytes, used, page * kPageBytes) < 0) return false;
       } else {
