@@ -12,14 +12,35 @@
 #include "binding/slabs.h"
 #include "binding/state.h"
 #include "binding/tiers.h"
+#include "system.h"
+
+#ifdef THEMIS_DARWIN
+#include <dlfcn.h>
+#endif
 
 namespace {
+
+#ifdef THEMIS_DARWIN
+// LevelDB's threads outlive the thread that loaded the addon, so the addon must stay loaded. The
+// linkers for macOS have no `-z nodelete`; a handle that is never closed has the same effect.
+bool pin_module() {
+  Dl_info module = {};
+  return dladdr(reinterpret_cast<void*>(&pin_module), &module) != 0 &&
+         dlopen(module.dli_fname, RTLD_LAZY | RTLD_NOLOAD | RTLD_NODELETE) != nullptr;
+}
+#endif
 
 Napi::Object initialize(Napi::Env env, Napi::Object exports) {
 #ifdef __MINGW32__
   // The first call of a delayed import resolves it, and dlltool's stub for that does not save the
   // floating-point registers. This is the one imported function that takes a double.
   Napi::Number::New(env, 0);
+#endif
+#ifdef THEMIS_DARWIN
+  if (!pin_module()) {
+    napi_throw_error(env, "ERR_DLOPEN_FAILED", "The addon cannot keep itself loaded");
+    return exports;
+  }
 #endif
   if (!themis::binding::create_state(env)) {
     Napi::Error::New(env, "The addon's state cannot be created").ThrowAsJavaScriptException();

@@ -1,6 +1,8 @@
 // Glue of the calls that decide whether a file takes space: fallocate, and FSCTL_SET_SPARSE.
 #include "allocation.h"
 
+#include "../system.h"
+
 #if defined(__MINGW32__)
 
 #include "../windows/calls.h"
@@ -23,7 +25,7 @@ void add_allocation(Napi::Env env, Napi::Object exports) {
 
 }  // namespace themis::binding
 
-#elif !defined(__linux__)
+#elif !defined(THEMIS_LINUX)
 
 namespace themis::binding {
 

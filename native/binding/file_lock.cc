@@ -1,7 +1,9 @@
 // Glue of one system call, fcntl(F_OFD_SETLK), over the whole of a file.
 #include "file_lock.h"
 
-#ifndef __linux__
+#include "../system.h"
+
+#ifndef THEMIS_LINUX
 
 namespace themis::binding {
 

@@ -1,6 +1,7 @@
 // Glue and system calls of fragment reads. kernel/fragment.h has the format.
 #include "fragment_reads.h"
 
+#include "../system.h"
 #include "volume_file.h"
 
 #ifdef _WIN32
@@ -30,7 +31,7 @@ void add_fragment_reads(Napi::Env, Napi::Object) {}
 #include "arguments.h"
 #include "state.h"
 
-#ifdef RWF_NOWAIT
+#if defined(THEMIS_LINUX) && defined(RWF_NOWAIT)
 // Older C libraries than the one that is compiled against may lack it.
 extern "C" ssize_t preadv2(int, const iovec*, int, off_t, int) __attribute__((weak));
 #endif
@@ -126,8 +127,8 @@ bool read_row(const Row& row) {
 }
 
 // True if the start of a fragment is in the page cache, or if that is unknown.
-bool is_cached(const Row& row) {
-#ifdef RWF_NOWAIT
+[[maybe_unused]] bool is_cached([[maybe_unused]] const Row& row) {
+#if defined(THEMIS_LINUX) && defined(RWF_NOWAIT)
   if (preadv2 == nullptr) return true;
   uint8_t byte;
   iovec part = {&byte, 1};
@@ -140,8 +141,8 @@ bool is_cached(const Row& row) {
 }
 
 // Prefetches all uncached fragments at once; read in sequence, each would wait for the disk.
-void fetch(const std::vector<Row>& rows) {
-#ifdef POSIX_FADV_WILLNEED
+void fetch([[maybe_unused]] const std::vector<Row>& rows) {
+#ifdef THEMIS_LINUX
   for (const Row& row : rows) {
     if (is_cached(row)) continue;
     const off_t length = static_cast<off_t>(kernel::kFragmentHeaderBytes + row.fragment.bytes);

@@ -1,7 +1,9 @@
 // Glue of one system call, madvise.
 #include "pages.h"
 
-#if !defined(__linux__) && !defined(__APPLE__)
+#include "../system.h"
+
+#if !defined(THEMIS_LINUX) && !defined(THEMIS_DARWIN)
 
 namespace themis::binding {
 
@@ -20,7 +22,7 @@ namespace themis::binding {
 
 namespace {
 
-#ifdef __APPLE__
+#ifdef THEMIS_DARWIN
 constexpr int kAdvice = MADV_FREE;
 #else
 constexpr int kAdvice = MADV_DONTNEED;

@@ -1,7 +1,9 @@
 // Glue of the calls that report quotas: two of btrfs, and quotactl_fd.
 #include "quotas.h"
 
-#ifndef __linux__
+#include "../system.h"
+
+#ifndef THEMIS_LINUX
 
 namespace themis::binding {
 

@@ -47,7 +47,7 @@ bool has_ending(const std::string& name, const char (&ending)[5]) {
   return name.size() >= 4 && name.compare(name.size() - 4, 4, ending) == 0;
 }
 
-#ifdef __linux__
+#ifdef THEMIS_LINUX
 leveldb::Status failure(const std::string& name) {
   return leveldb::Status::SystemError(name, errno);
 }
@@ -130,7 +130,7 @@ class Environment : public FolderEnvironment {
     return EnvWrapper::NewWritableFile(name, file);
   }
 
-#ifdef __linux__
+#ifdef THEMIS_LINUX
   // A lock of the open file also keeps out another copy of LevelDB in this process, such as
   // classic-level's: the usual lock is one of the process.
   leveldb::Status LockFile(const std::string& name, leveldb::FileLock** lock) override {

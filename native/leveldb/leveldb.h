@@ -2,6 +2,8 @@
 // Visual C++, THEMIS_LEVELDB is not defined, and the addon has no store of its own.
 #pragma once
 
+#include "../system.h"
+
 #if !defined(_MSC_VER) && __has_include("db/db_impl.h")
 #define THEMIS_LEVELDB
 

@@ -4,7 +4,7 @@
 #ifdef THEMIS_LEVELDB
 #include <pthread.h>
 #include <unistd.h>
-#ifdef __linux__
+#ifdef THEMIS_LINUX
 #include <sys/prctl.h>
 #include <sys/syscall.h>
 #endif
@@ -43,7 +43,7 @@ struct Ticket {
 
 // So that `top -H` and /proc tell LevelDB's background work from that of Node.js.
 void name_thread() {
-#ifdef __linux__
+#ifdef THEMIS_LINUX
   // Not pthread_setname_np, which older C libraries keep in another file.
   syscall(SYS_prctl, PR_SET_NAME, "themis-tables");
 #endif
