@@ -17,7 +17,12 @@ import {
 } from '../../src/runtime/io/index.js';
 import { loadCodingKernel, loadFragmentReads, loadKernel } from '../../src/runtime/kernel/index.js';
 import { createThreadPool, type ThreadPool, workerUrls } from '../../src/runtime/pool/index.js';
-import { type BlobCompute, BlobStore, durableCode } from '../../src/storage/blob/index.js';
+import {
+  type BlobCompute,
+  type BlobReply,
+  BlobStore,
+  durableCode,
+} from '../../src/storage/blob/index.js';
 import { DeviceSet, SharedDeviceThreads } from '../../src/storage/device/index.js';
 import { acquireFolderLock } from '../../src/store/core/index.js';
 import { entryUrl } from '../harness/index.js';
@@ -121,7 +126,8 @@ function readManifests(file: string): Map<number, Uint8Array> {
 
 function computeOf(pool: ThreadPool): BlobCompute {
   const names = { kernel: undefined, coder: undefined };
-  const run: BlobCompute['run'] = (task, argument) => pool.run(task, { names, argument });
+  const run: BlobCompute['run'] = async (task, argument) =>
+    (await pool.run<BlobReply<never>>(task, { names, argument })).result;
   return { threads: computeThreads, run };
 }
 

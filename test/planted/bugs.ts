@@ -495,6 +495,14 @@ export const plantedBugs: readonly PlantedBug[] = [
     expects: 'a fragment that was moved or deleted while it was read is no damage',
   },
   {
+    name: 'a scrub checks only the first stripe of a step',
+    file: 'src/storage/blob/scrub-stripe.js',
+    find: `=> scrubStripe(stripe, context)`,
+    replace: `=> scrubStripe(stripes[0], context)`,
+    test: 'test/storage/blob/scrub-batches.test.js',
+    expects: 'a scrub repairs every value of its batches, and counts each once',
+  },
+  {
     name: 'a read sees what is not committed yet',
     file: 'src/store/core/store.js',
     find: 'this.reader.getString(key, version)',

@@ -1,6 +1,7 @@
 /** Judges from the recent calls whether background work has to yield. It needs no timer. */
 import { limits } from '../config/index.js';
 import type { Clock } from '../io/index.js';
+import type { CallBursts } from './step-meter.js';
 
 export type LoadLevel = 'idle' | 'busy' | 'slow';
 
@@ -12,26 +13,25 @@ class LoadWindow {
 
 export class ForegroundLoad {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
+  readonly #bursts: CallBursts;
   #previous = new LoadWindow();
   #current = new LoadWindow();
   #endMs = Number.NEGATIVE_INFINITY;
 
-  constructor(clock: Pick<Clock, 'monotonicMs'>) {
+  constructor(clock: Pick<Clock, 'monotonicMs'>, bursts: CallBursts) {
     this.#clock = clock;
+    this.#bursts = bursts;
   }
 
   /** Reports `calls` calls that have just ended, and took `ms` each. */
   observe(ms: number, calls: number): void {
-    this.#slide();
-    const current = this.#current;
-    current.calls += calls;
-    current.sumMs += ms * calls;
-    if (ms > limits.delayedCallMs) current.delayedCalls += calls;
+    this.#bursts.begin();
+    this.#count(ms, calls);
   }
 
   /** Reports a long call that is under way, such as a stream. */
   markBusy(): void {
-    if (this.level === 'idle') this.observe(0, limits.busyCallsMin);
+    if (this.level === 'idle') this.#count(0, limits.busyCallsMin);
   }
 
   get level(): LoadLevel {
@@ -39,6 +39,14 @@ export class ForegroundLoad {
     const sum = (field: keyof LoadWindow): number => this.#previous[field] + this.#current[field];
     if (sum('calls') < limits.busyCallsMin && sum('sumMs') < limits.busyCallsMsMin) return 'idle';
     return 100 * sum('delayedCalls') > limits.delayedCallsPercent * sum('calls') ? 'slow' : 'busy';
+  }
+
+  #count(ms: number, calls: number): void {
+    this.#slide();
+    const current = this.#current;
+    current.calls += calls;
+    current.sumMs += ms * calls;
+    if (ms > limits.delayedCallMs) current.delayedCalls += calls;
   }
 
   #slide(): void {

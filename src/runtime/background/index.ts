@@ -3,4 +3,5 @@ export { type BackgroundJob, backgroundJobs, jobShares } from './job-table.js';
 export type { BackgroundPass, PassOptions } from './pass.js';
 export { RateLimit } from './rate-limit.js';
 export { BackgroundScheduler } from './scheduler.js';
+export { type ReportWork, unmetered, type WorkMeter } from './step-meter.js';
 export { restsOf, type ThreadThrottle } from './thread-throttle.js';

@@ -8,13 +8,18 @@ export interface JobPolicy {
   readonly priority: JobPriority;
   /** The time in which a pass must end. */
   readonly passMs: number;
-  /** Steps that count as one, because they mostly wait for syncs or for peers. Default 1. */
+  /** Steps whose elapsed time counts as one's: they mostly wait for syncs or peers. Default 1. */
   readonly overlap?: number;
   /**
    * One step runs at a time. For steps that wait for LevelDB's one thread of compactions: each
    * occupies a thread of libuv meanwhile, and four shards would leave none for reads and writes.
    */
   readonly isSerial?: boolean;
+  /**
+   * A step awaits one long call, which goes on in another thread while the event loop serves calls.
+   * Only the last burst of calls can have delayed such a step.
+   */
+  readonly waitsOnce?: boolean;
 }
 
 const minuteMs = 60_000;
@@ -27,13 +32,13 @@ const policies = {
   split: { priority: 'urgent', passMs: 12 * hourMs, overlap: 2 },
   backup: { priority: 'urgent', passMs: 12 * hourMs },
   expiry: { priority: 'needed', passMs: 10_000, overlap: 4 },
-  snapshot: { priority: 'needed', passMs: minuteMs },
+  snapshot: { priority: 'needed', passMs: minuteMs, waitsOnce: true },
   history: { priority: 'needed', passMs: minuteMs },
-  tombstones: { priority: 'needed', passMs: hourMs, isSerial: true },
-  tables: { priority: 'routine', passMs: minuteMs, isSerial: true },
+  tombstones: { priority: 'needed', passMs: hourMs, isSerial: true, waitsOnce: true },
+  tables: { priority: 'routine', passMs: minuteMs, isSerial: true, waitsOnce: true },
   spare: { priority: 'routine', passMs: minuteMs },
   comparison: { priority: 'routine', passMs: limits.comparisonIntervalMs },
-  audit: { priority: 'routine', passMs: limits.scrubPassMs },
+  audit: { priority: 'routine', passMs: limits.scrubPassMs, waitsOnce: true },
   scrub: { priority: 'routine', passMs: limits.scrubPassMs },
 } satisfies Record<string, JobPolicy>;
 

@@ -3,6 +3,7 @@ import { ThemisError } from '../base/index.js';
 import type { Clock } from '../io/index.js';
 import { type BackgroundJob, backgroundJobs, type JobPriority } from './job-table.js';
 import type { RateLimit } from './rate-limit.js';
+import { type ReportWork, unmetered, type WorkMeter } from './step-meter.js';
 import type { ThreadThrottle } from './thread-throttle.js';
 
 export interface PassOptions {
@@ -16,28 +17,31 @@ export interface PassOptions {
   readonly passMs?: number;
 }
 
-/** Ends a step, and charges its time. */
-export type EndStep = () => void;
+export interface AdmittedStep {
+  readonly meter: WorkMeter;
+  /** Charges the work of the step. */
+  end(): void;
+}
 
 /** The scheduler's side of a pass. */
 export interface StepGate {
   readonly clock: Clock;
   /** Resolves when a step may begin; with null if the pass has ended first. */
-  admit(pass: BackgroundPass, bytes: number): Promise<EndStep | null>;
+  admit(pass: BackgroundPass, bytes: number): Promise<AdmittedStep | null>;
   throttle<T>(pass: BackgroundPass, work: (throttle: ThreadThrottle) => Promise<T>): Promise<T>;
   /** Decides anew about the waiting steps. */
   review(): void;
 }
 
-export class BackgroundPass {
+export class BackgroundPass implements WorkMeter {
   readonly job: BackgroundJob;
   readonly options: PassOptions;
   /** The part of the pass that is done, from 0 to 1. A job sets it if it can tell. */
   progress = 0;
   readonly #gate: StepGate;
   readonly #beganMs: number;
-  /** Ends the step that `next` has begun. */
-  #endStep: EndStep | null = null;
+  /** The step that `next` has begun. */
+  #step: AdmittedStep | null = null;
   #isEnded = false;
 
   constructor(gate: StepGate, job: BackgroundJob, options: PassOptions) {
@@ -76,13 +80,13 @@ export class BackgroundPass {
    * Runs `work` when budget and rate allow it, and counts `bytes` against the rate. Steps may run
    * concurrently. Throws THEMIS_CLOSED if the pass ends before the step begins.
    */
-  async step<T>(work: () => T | Promise<T>, bytes = 0): Promise<T> {
-    const endStep = await this.#gate.admit(this, bytes);
+  async step<T>(work: (meter: WorkMeter) => T | Promise<T>, bytes = 0): Promise<T> {
+    const step = await this.#gate.admit(this, bytes);
     try {
-      if (!this.#isEnded) return await work();
+      if (step !== null && !this.#isEnded) return await work(step.meter);
       throw new ThemisError('THEMIS_CLOSED', `The ${this.job} was stopped before it was done.`);
     } finally {
-      endStep?.();
+      step?.end();
     }
   }
 
@@ -95,6 +99,11 @@ export class BackgroundPass {
     this.#replaceStep(null);
     this.#replaceStep(await this.#gate.admit(this, 0));
     if (this.#isEnded) this.#replaceStep(null);
+  }
+
+  /** The meter of the step that `next` has begun. */
+  task<T>(start: (report: ReportWork) => Promise<T>): Promise<T> {
+    return (this.#step?.meter ?? unmetered).task(start);
   }
 
   /** Like `next`, but begins no step: for a loop whose tasks are charged by `inThread`. */
@@ -120,9 +129,9 @@ export class BackgroundPass {
     this.#gate.review();
   }
 
-  #replaceStep(endStep: EndStep | null): void {
-    const former = this.#endStep;
-    this.#endStep = endStep;
-    former?.();
+  #replaceStep(step: AdmittedStep | null): void {
+    const former = this.#step;
+    this.#step = step;
+    former?.end();
   }
 }

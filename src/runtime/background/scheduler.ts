@@ -1,10 +1,11 @@
 /**
  * Divides one budget of time among the background jobs of a store or node.
  *
- * A job works in passes, and a pass in short steps. Each job has an account: the time of a step is
+ * A job works in passes, and a pass in short steps. Each job has an account: the work of a step is
  * added to its debt, and the debt shrinks by the job's share of the time that goes by. A step
  * begins when its job has no debt. With a share of 5 %, a step of 1 ms is thus followed by a rest
- * of 19 ms, however many shards run that job. job-table.ts has the shares.
+ * of 19 ms, however many shards run that job. job-table.ts has the shares, and step-meter.ts
+ * separates the work of a step from its waits behind others.
  *
  * Unless its job is serial, a step holds no lock, so steps may nest, and one that hangs stops no
  * other. To keep concurrent passes from beginning together, a step is charged in advance with the
@@ -15,11 +16,12 @@
  * decisions follow from the injected clock and timers, so a seed repeats them.
  */
 import { limits } from '../config/index.js';
-import type { Runtime, TimerHandle } from '../io/index.js';
+import { atEndOfTick, queueMicrotask, type Runtime, type TimerHandle } from '../io/index.js';
 import { familyOf, type MetricFamily } from '../telemetry/index.js';
 import { ForegroundLoad } from './foreground-load.js';
 import { type BackgroundJob, backgroundJobs, type JobPriority, jobShares } from './job-table.js';
-import { BackgroundPass, type EndStep, type PassOptions, type StepGate } from './pass.js';
+import { type AdmittedStep, BackgroundPass, type PassOptions, type StepGate } from './pass.js';
+import { CallBursts, StepMeter } from './step-meter.js';
 import {
   createThrottle,
   setThrottle,
@@ -31,7 +33,7 @@ interface WaitingStep {
   readonly pass: BackgroundPass;
   readonly account: JobAccount;
   readonly bytes: number;
-  readonly resolve: (endStep: EndStep | null) => void;
+  readonly resolve: (step: AdmittedStep | null) => void;
 }
 
 interface RunningStep {
@@ -55,6 +57,7 @@ export class BackgroundScheduler {
   readonly load: ForegroundLoad;
   readonly #runtime: Omit<Runtime, 'random'>;
   readonly #gate: StepGate;
+  readonly #bursts: CallBursts;
   readonly #accounts = new Map<BackgroundJob, JobAccount>();
   /** Oldest first, so that jobs which share a rate alternate. */
   #waiting: WaitingStep[] = [];
@@ -69,7 +72,8 @@ export class BackgroundScheduler {
   constructor(runtime: Omit<Runtime, 'random'>, tasks: 'threads' | 'inline' = 'threads') {
     const { clock } = runtime;
     this.#runtime = runtime;
-    this.load = new ForegroundLoad(clock);
+    this.#bursts = new CallBursts(clock, tasks === 'inline' ? queueMicrotask : atEndOfTick);
+    this.load = new ForegroundLoad(clock, this.#bursts);
     this.#repaidMs = clock.monotonicMs();
     this.#gate = {
       clock,
@@ -104,7 +108,7 @@ export class BackgroundScheduler {
     return account;
   }
 
-  #admit(pass: BackgroundPass, bytes: number): Promise<EndStep | null> {
+  #admit(pass: BackgroundPass, bytes: number): Promise<AdmittedStep | null> {
     return new Promise((resolve) => {
       this.#waiting.push({ pass, account: this.#accountOf(pass), bytes, resolve });
       this.#review();
@@ -175,7 +179,7 @@ export class BackgroundScheduler {
       const followsAnother = backgroundJobs[pass.job].isSerial === true && account.running.size > 0;
       if (pass.isEnded) step.resolve(null);
       else if (followsAnother) this.#waiting.push(step);
-      else if (waitMs === 0) step.resolve(this.#beginStep(step, isCharged, nowMs));
+      else if (waitMs === 0) step.resolve(this.#beginStep(step, isCharged));
       else {
         this.#waiting.push(step);
         delayMs = Math.min(delayMs, waitMs);
@@ -184,22 +188,23 @@ export class BackgroundScheduler {
     return delayMs;
   }
 
-  #beginStep({ pass, account, bytes }: WaitingStep, isCharged: boolean, nowMs: number): EndStep {
-    const { overlap = 1 } = backgroundJobs[pass.job];
+  #beginStep({ pass, account, bytes }: WaitingStep, isCharged: boolean): AdmittedStep {
+    const meter = new StepMeter(this.#runtime.clock, this.#bursts, backgroundJobs[pass.job]);
     const step = { pass, throttle: null };
     const advanceMs = account.lastStepMs;
     if (pass.priority === 'urgent') this.noteUrgentStep();
     pass.spend(bytes);
     account.running.add(step);
     if (isCharged) account.debtMs += advanceMs;
-    return () => {
-      const workedMs = (this.#runtime.clock.monotonicMs() - nowMs) / overlap;
+    const end = (): void => {
+      const workedMs = meter.stop();
       account.running.delete(step);
       account.workedMs += workedMs;
       account.lastStepMs = Math.min(workedMs, limits.backgroundStepMsMax);
       if (isCharged) account.debtMs += account.lastStepMs - advanceMs;
       this.#review();
     };
+    return { meter, end };
   }
 
   #wakeAfter(delayMs: number, nowMs: number): void {

@@ -50,11 +50,14 @@ export const repairRetryMs = 60_000;
 export const repairRetryDoublings = 6;
 /** Concurrent repairs, memory permitting: small values share one sync. */
 export const concurrentRepairsMax = 256;
-/** Stripes of one blob that are repaired (memory permitting) or read back concurrently. */
+/**
+ * Stripes of one blob that are repaired (memory permitting) or read back concurrently, and stripes
+ * in one step of a requested scrub.
+ */
 export const stripesAtOnce = 8;
 /** Interval between surveys, which compare the index with the fragments that must exist. */
 export const surveyIntervalMs = 300_000;
-/** Bytes of values, or of fragments read back, for one task of repair, unless one has more. */
+/** Bytes of values, or of fragments read back, in a task of repair or scrub, unless one has more. */
 export const repairTaskBytes = 4 * MiB;
 /** Interval at which queued repairs are polled. */
 export const repairPollMs = 30_000;

@@ -7,6 +7,7 @@
  * Invariant: a copy is deleted only after the copy that stays was read from its disk and verified.
  * An interrupted repair therefore leaves at worst a surplus copy, which the next one deletes.
  */
+import type { WorkMeter } from '../../runtime/background/index.js';
 import {
   type ErrorCode,
   isLeaderLost,
@@ -22,7 +23,7 @@ import { asThemisError } from './task-error.js';
 export interface BlobRepairDeps {
   readonly places: Pick<FragmentHosts, 'slab' | 'isSlabShared' | 'stripesAtOnce' | 'tooFew'>;
   /** Runs the work on a stripe when the budget allows it; rejects when repair has stopped. */
-  readonly step: <T>(work: () => Promise<T>) => Promise<T>;
+  readonly step: <T>(work: (meter: WorkMeter) => Promise<T>) => Promise<T>;
   /** Called for each rebuilt fragment, once it is verified. */
   readonly rebuilt: () => void;
 }
@@ -98,11 +99,11 @@ async function writeMissing(
   const { manifest } = value;
   const length = stripeLength(manifest, stripe);
   const bytes = slotBytes(manifest, length);
-  const write = async (offset: number): Promise<WrittenStripe> => {
+  const write = async (offset: number, meter: WorkMeter): Promise<WrittenStripe> => {
     const plan = planStripe(value, stripe);
     const targets = chooseTargets(plan, value.targets(), value.zones);
     const wanted = [...targets.keys()];
-    if (wanted.length > 0) await value.rebuild(stripe, wanted, offset);
+    if (wanted.length > 0) await value.rebuild(stripe, wanted, offset, meter);
     const stride = strideOf(fragmentLength(manifest, length));
     const appends = new Map<number, Promise<FragmentCopy>>();
     for (const [number, place] of targets) {
@@ -113,9 +114,9 @@ async function writeMissing(
     return { plan, appends };
   };
   // A resting stripe must not hold memory that reads need.
-  if (isSlabShared === true) return step(() => slab.withSlot(bytes, write));
+  if (isSlabShared === true) return step((meter) => slab.withSlot(bytes, (at) => write(at, meter)));
   // The wait for memory can be long, and the load may change meanwhile.
-  return slab.withSlot(bytes, (offset) => step(() => write(offset)));
+  return slab.withSlot(bytes, (offset) => step((meter) => write(offset, meter)));
 }
 
 function notReadBack({ blob, stripe, number }: FragmentName, defect: string): ThemisError {

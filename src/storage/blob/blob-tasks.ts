@@ -1,6 +1,7 @@
 /** The tasks that compute threads run for blobs. */
 
-import { nodeFileSystem } from '../../runtime/io/index.js';
+import type { ReportWork } from '../../runtime/background/index.js';
+import { nodeClock, nodeFileSystem } from '../../runtime/io/index.js';
 import { loadCodingKernel, loadKernel } from '../../runtime/kernel/index.js';
 import { type Outcome, outcomeOf } from '../../runtime/pool/index.js';
 import { encodeStripes } from './encode-stripes.js';
@@ -9,7 +10,7 @@ import { checkArrived, joinStripe } from './join-stripe.js';
 import { readPieces } from './read-pieces.js';
 import { readBack, rebuildStripes, verifyFragments } from './rebuild-stripes.js';
 import { readScrubNote, writeScrubNote } from './scrub-note.js';
-import { scrubStripe } from './scrub-stripe.js';
+import { scrubStripes } from './scrub-stripe.js';
 import { TaskContext } from './task-context.js';
 
 /** Argument and result of every task. */
@@ -24,10 +25,14 @@ export type BlobTasks = {
 export interface BlobCompute {
   /** Useful number of concurrent tasks. One more must be able to run while all of these hang. */
   readonly threads: number;
-  /** Errors: THEMIS_OVERLOADED, THEMIS_CLOSED, THEMIS_TASK_FAILED, and what the task throws. */
+  /**
+   * `report` receives the time of a task that ran in a thread. Errors: THEMIS_OVERLOADED,
+   * THEMIS_CLOSED, THEMIS_TASK_FAILED, and what the task throws.
+   */
   run<T extends keyof BlobTasks>(
     task: T,
     argument: BlobTasks[T]['argument'],
+    report?: ReportWork,
   ): Promise<BlobTasks[T]['result']>;
 }
 
@@ -45,10 +50,16 @@ export interface BlobMessage {
   readonly argument: { readonly names: KernelNames; readonly argument: AnyArgument };
 }
 
+/** The reply of a compute thread. */
+export interface BlobReply<T> {
+  readonly result: T;
+  readonly workedMs: number;
+}
+
 const tasks = {
   'encode-stripes': encodeStripes,
   'decompress-frames': decompressToSlot,
-  'scrub-stripe': scrubStripe,
+  'scrub-stripes': scrubStripes,
   'read-back': readBack,
   'verify-fragments': verifyFragments,
   'rebuild-stripes': rebuildStripes,
@@ -61,11 +72,15 @@ const tasks = {
 
 /** Keyed by kernel names. */
 const contexts = new Map<string, TaskContext>();
+const clock = nodeClock();
 
 /** Runs in a compute thread, on the real file system. Never rejects. */
-export function runBlobTask({ task, argument }: BlobMessage): Promise<Outcome<unknown>> {
-  return outcomeOf<unknown>(() => {
-    return inlineCompute(threadContext(argument.names)).run(task, argument.argument);
+export function runBlobTask({ task, argument }: BlobMessage): Promise<Outcome<BlobReply<unknown>>> {
+  return outcomeOf(async () => {
+    const compute = inlineCompute(threadContext(argument.names));
+    const beganMs = clock.monotonicMs();
+    const result = await compute.run(task, argument.argument);
+    return { result, workedMs: clock.monotonicMs() - beganMs };
   });
 }
 

@@ -1,5 +1,6 @@
 /** FragmentHosts over the devices of a plain store. All reads run in compute threads. */
-import { ThemisError } from '../../runtime/base/index.js';
+import type { ReportWork, WorkMeter } from '../../runtime/background/index.js';
+import { must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { RandomStream } from '../../runtime/io/index.js';
 import type {
@@ -38,7 +39,16 @@ interface DeviceCopy extends FragmentCopy {
   readonly isNew?: true;
 }
 
-export interface ScrubbedStripe {
+interface QueuedRebuild extends PlannedStripe {
+  readonly report: ReportWork;
+}
+
+export interface ValueStripe {
+  readonly manifest: Manifest;
+  readonly stripe: number;
+}
+
+export interface ScrubbedStripe extends ValueStripe {
   readonly bytes: number;
   /** Number of damaged fragments. */
   readonly damaged: number;
@@ -53,23 +63,23 @@ export class DeviceFragmentHosts implements FragmentHosts {
   readonly blocker = null;
   readonly damaged = new DamagedFragments();
   readonly #deps: DeviceFragmentHostsDeps;
-  readonly #rebuilds: TaskBatcher<PlannedStripe, StripeRebuild>;
+  readonly #rebuilds: TaskBatcher<QueuedRebuild, StripeRebuild>;
   readonly #checks: TaskBatcher<WrittenFragment, FragmentRead>;
 
   constructor(deps: DeviceFragmentHostsDeps) {
     const { compute, clusterId } = deps;
     this.#deps = deps;
     this.slab = new SharedSlab(deps.random, 2 * limits.blobSlotBytesMax);
-    this.#rebuilds = new TaskBatcher<PlannedStripe, StripeRebuild>({
+    this.#rebuilds = new TaskBatcher<QueuedRebuild, StripeRebuild>({
       tasksMax: compute.threads,
       bytesMax: limits.repairTaskBytes,
       bytesOf: ({ stripe }) => stripe.length,
-      run: (planned) =>
-        compute.run('rebuild-stripes', {
-          slab: this.slab.posted,
-          clusterId,
-          ...stripesToRebuild(planned),
-        }),
+      run: (planned) => {
+        const argument = { slab: this.slab.posted, clusterId, ...stripesToRebuild(planned) };
+        return compute.run('rebuild-stripes', argument, (workedMs) => {
+          for (const { report } of planned) report(workedMs / planned.length);
+        });
+      },
     });
     this.#checks = new TaskBatcher<WrittenFragment, FragmentRead>({
       // One at a time, so that fragments written meanwhile are read with few long reads.
@@ -93,7 +103,7 @@ export class DeviceFragmentHosts implements FragmentHosts {
       manifest,
       copies: (name) => this.#copies(name),
       targets: () => this.#targets(),
-      rebuild: (stripe, wanted, offset) => this.#rebuild(manifest, stripe, wanted, offset),
+      rebuild: (...stripe) => this.#rebuild(manifest, ...stripe),
       append: (name, device, offset, bytes) => this.#append(name, device, offset, bytes),
       verify: (name, copy) => this.#verify(manifest, name, copy),
       drop: async (name, { spot }) => void this.#deps.devices.forgetFragment(name, spot),
@@ -107,18 +117,25 @@ export class DeviceFragmentHosts implements FragmentHosts {
     return new ThemisError('THEMIS_DEVICES_TOO_FEW', message);
   }
 
-  /** Reads and verifies the fragments of a stripe, and records the damaged ones. */
-  async scrub(manifest: Manifest, stripe: number): Promise<ScrubbedStripe> {
+  /**
+   * Reads and verifies the fragments of stripes, and records the damaged ones. However many they
+   * are, the stripes take one slot and one thread.
+   */
+  async scrub(stripes: readonly ValueStripe[], meter: WorkMeter): Promise<ScrubbedStripe[]> {
+    if (stripes.length === 0) return [];
     const { compute, metrics } = this.#deps;
-    const length = stripeLength(manifest, stripe);
-    return this.slab.withSlot(slotBytes(manifest, length), async (offset) => {
-      const toCheck = stripeToCheck(manifest, stripe, offset, { ...this.#deps, slab: this.slab });
-      const { findings, sound, bytes, parityDiffers } = await compute.run('scrub-stripe', toCheck);
-      const damaged = this.#recordAll(toCheck, findings);
-      metrics.fragmentsVerified.add(sound);
-      metrics.fragmentsDamaged.add(damaged);
-      metrics.readBytes.add(bytes);
-      return { bytes, damaged, parityDiffers };
+    const deps = { ...this.#deps, slab: this.slab };
+    return this.slab.withSlot(Math.max(...stripes.map(slotBytesOf)), async (offset) => {
+      const toCheck = stripes.map((one) => stripeToCheck(one.manifest, one.stripe, offset, deps));
+      const checks = await meter.task((report) => compute.run('scrub-stripes', toCheck, report));
+      return stripes.map((stripe, at) => {
+        const { findings, sound, bytes, parityDiffers } = must(checks[at], 'a check for each');
+        const damaged = this.#recordAll(must(toCheck[at], 'a plan for each'), findings);
+        metrics.fragmentsVerified.add(sound);
+        metrics.fragmentsDamaged.add(damaged);
+        metrics.readBytes.add(bytes);
+        return { ...stripe, bytes, damaged, parityDiffers };
+      });
     });
   }
 
@@ -152,10 +169,13 @@ export class DeviceFragmentHosts implements FragmentHosts {
     stripe: number,
     wanted: readonly number[],
     offset: number,
+    meter: WorkMeter,
   ): Promise<void> {
     if (manifest.parity === 0) throw lost(manifest, stripe, 'it was kept without redundancy');
     const toCheck = stripeToCheck(manifest, stripe, offset, { ...this.#deps, slab: this.slab });
-    const result = await this.#rebuilds.run({ stripe: toCheck, wanted });
+    const result = await meter.task((report) =>
+      this.#rebuilds.run({ stripe: toCheck, wanted, report }),
+    );
     this.#recordAll(toCheck, result.findings);
     this.#deps.metrics.readBytes.add(result.bytes);
     if (result.kind === 'lost') {
@@ -230,6 +250,10 @@ export class DeviceFragmentHosts implements FragmentHosts {
     else devices.reportDamage(place.device, finding.why);
     return true;
   }
+}
+
+export function slotBytesOf({ manifest, stripe }: ValueStripe): number {
+  return slotBytes(manifest, stripeLength(manifest, stripe));
 }
 
 export function stripeToCheck(

@@ -3,22 +3,29 @@
  * and the states of devices. A device is healthy only after a full survey finds nothing missing.
  */
 
+import { unmetered, type WorkMeter } from '../../runtime/background/index.js';
 import { harmless, ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
 import type { EventLog } from '../../runtime/events/index.js';
 import type { FragmentName } from '../device/index.js';
 import type { BlobEntry } from '../state/index.js';
 import { catalogPages } from './catalog-lookup.js';
-import { DeviceFragmentHosts, type DeviceFragmentHostsDeps } from './device-fragment-hosts.js';
+import {
+  DeviceFragmentHosts,
+  type DeviceFragmentHostsDeps,
+  type ScrubbedStripe,
+  type ValueStripe,
+} from './device-fragment-hosts.js';
 import { HotSpares } from './hot-spare.js';
 import { type JobProgress, type RepairJob, RepairJobs, type RepairRequest } from './repair-jobs.js';
 import { shardId, showRedundancy } from './repair-metrics.js';
 import type { BlobListing, RepairDeviceView } from './repair-ports.js';
 import { allBlobs, type RepairOutcomes } from './repair-watch.js';
 import { Scrub, type ScrubStep, scheduled } from './scrub.js';
+import { scrubBatches } from './scrub-batches.js';
 import type { ScrubNote } from './scrub-note.js';
 import type { ShardHealthReport } from './shard-health-report.js';
 import { ShardRepair, type ShardRepairDeps } from './shard-repair.js';
-import { stripeCount } from './stripe-layout.js';
 
 export interface DeviceRepairDeps
   extends DeviceFragmentHostsDeps,
@@ -36,6 +43,17 @@ export interface DeviceRepairDeps
 }
 
 type ProgressListener = (progress: JobProgress) => void;
+
+interface ScrubPace {
+  readonly meter: WorkMeter;
+  /** Stripes in one step. */
+  readonly stripesMax: number;
+}
+
+interface CatalogStep extends ScrubStep {
+  /** Number of values that the step has finished. */
+  readonly values: number;
+}
 
 export class DeviceRepair {
   readonly #deps: DeviceRepairDeps;
@@ -72,7 +90,8 @@ export class DeviceRepair {
     const place = { directory, clusterId };
     this.#scrub = new Scrub({
       ...deps,
-      steps: (after) => this.#scrubFrom(after),
+      // Nobody waits for this scrub, so its steps are as short as they can be.
+      steps: (after, meter) => this.#scrubFrom(after, { meter, stripesMax: 1 }),
       notes: {
         read: () => this.#readNote(),
         write: (note) => compute.run('write-scrub-note', { place, note }),
@@ -168,57 +187,71 @@ export class DeviceRepair {
     const { scanned, bytes: bytesTotal } = await this.#repair.survey();
     if (kind === 'survey') return progress({ documentsScanned: scanned, documentsTotal: scanned });
     progress({ documentsTotal: scanned, bytesTotal });
-    let [documentsScanned, bytes, after] = [0, 0, 0];
-    for await (const step of this.#requested(this.#scrubFrom(0))) {
+    let [documentsScanned, bytes] = [0, 0];
+    for await (const step of this.#requested((pace) => this.#scrubFrom(0, pace))) {
       bytes += step.bytes;
-      if (step.after === after) continue;
-      after = step.after;
-      documentsScanned += 1;
-      progress({ documentsScanned, bytes });
+      documentsScanned += step.values;
+      if (step.values > 0) progress({ documentsScanned, bytes });
     }
   }
 
   async #findIn(entry: BlobEntry, progress: ProgressListener): Promise<void> {
     let bytes = 0;
-    for await (const step of this.#requested(this.#scrubValue(entry, 0))) bytes += step.bytes;
+    const steps = this.#requested((pace) => this.#scrubPage([entry], 0, pace));
+    for await (const step of steps) bytes += step.bytes;
     await this.#repair.inspect([entry]);
     progress({ documentsScanned: 1, documentsTotal: 1, bytes, bytesTotal: bytes });
   }
 
-  #requested(steps: AsyncIterable<ScrubStep>): AsyncIterable<ScrubStep> {
-    return scheduled(this.#deps.background.begin('scrub', { isRequested: true }), steps);
+  /** Each step waits for a turn of the event loop, so it takes several stripes. */
+  #requested(steps: (pace: ScrubPace) => AsyncIterable<CatalogStep>): AsyncIterable<CatalogStep> {
+    const pass = this.#deps.background.begin('scrub', { isRequested: true });
+    return scheduled(pass, steps({ meter: pass, stripesMax: limits.stripesAtOnce }));
   }
 
-  async *#scrubFrom(first: number): AsyncGenerator<ScrubStep> {
+  async *#scrubFrom(first: number, pace: ScrubPace): AsyncGenerator<CatalogStep> {
     let after = first;
     for await (const entries of catalogPages(this.#deps.catalog, first)) {
-      for (const entry of entries) {
-        yield* this.#scrubValue(entry, after);
-        after = entry.blob;
-        yield { after, bytes: 0, damaged: 0 };
-      }
+      yield* this.#scrubPage(entries, after, pace);
+      after = entries.at(-1)?.blob ?? after;
     }
   }
 
-  /** One step for each stripe. A damaged value is queued after its last stripe. */
-  async *#scrubValue(entry: BlobEntry, after: number): AsyncGenerator<ScrubStep> {
-    const [value] = this.#repair.decode([entry]);
-    if (value === undefined) return;
-    const { blobs } = this.#deps;
-    let isDamaged = false;
-    blobs.pin(entry.blob);
-    try {
-      for (let stripe = 0; stripe < stripeCount(value.manifest); stripe++) {
-        this.#repair.beforeStripe();
-        const { bytes, damaged, parityDiffers } = await this.#places.scrub(value.manifest, stripe);
-        if (parityDiffers) this.#repair.note(parityError(entry.blob, stripe));
-        isDamaged ||= damaged > 0;
-        yield { after, bytes, damaged };
+  /** A damaged value is queued after its last stripe, and before the position passes it. */
+  async *#scrubPage(
+    entries: readonly BlobEntry[],
+    first: number,
+    { meter, stripesMax }: ScrubPace,
+  ): AsyncGenerator<CatalogStep> {
+    const manifests = this.#repair.decode(entries).map(({ manifest }) => manifest);
+    const damagedBlobs = new Set<number>();
+    let after = first;
+    for (const { stripes, nextBlob } of scrubBatches(manifests, stripesMax)) {
+      const sums = { bytes: 0, damaged: 0 };
+      for (const checked of await this.#scrubPinned(stripes, meter)) {
+        const { blob } = checked.manifest;
+        if (checked.parityDiffers) this.#repair.note(parityError(blob, checked.stripe));
+        if (checked.damaged > 0) damagedBlobs.add(blob);
+        sums.bytes += checked.bytes;
+        sums.damaged += checked.damaged;
       }
-    } finally {
-      blobs.unpin(entry.blob);
+      const finished = entries.filter(({ blob }) => blob > after && blob < nextBlob);
+      const damaged = finished.filter(({ blob }) => damagedBlobs.has(blob));
+      if (damaged.length > 0) await this.#repair.inspect(damaged);
+      after = finished.at(-1)?.blob ?? after;
+      yield { ...sums, after, values: finished.length };
     }
-    if (isDamaged) await this.#repair.inspect([entry]);
+  }
+
+  async #scrubPinned(stripes: readonly ValueStripe[], meter: WorkMeter): Promise<ScrubbedStripe[]> {
+    const { blobs } = this.#deps;
+    this.#repair.beforeStripe();
+    for (const { manifest } of stripes) blobs.pin(manifest.blob);
+    try {
+      return await this.#places.scrub(stripes, meter);
+    } finally {
+      for (const { manifest } of stripes) blobs.unpin(manifest.blob);
+    }
   }
 
   #readNote(): Promise<ScrubNote | null> {
@@ -236,7 +269,8 @@ export class DeviceRepair {
   async #recall(note: ScrubNote | null): Promise<ScrubNote | null> {
     for (const [blob, stripe] of note?.damaged ?? []) {
       const [value] = this.#repair.decode(await this.#deps.catalog.list(blob - 1, 1));
-      if (value?.manifest.blob === blob) await this.#places.scrub(value.manifest, stripe);
+      if (value?.manifest.blob !== blob) continue;
+      await this.#places.scrub([{ manifest: value.manifest, stripe }], unmetered);
     }
     return note;
   }

@@ -3,6 +3,7 @@
  * (device-fragment-hosts.ts) or the nodes of a cluster (replica/values/cluster-fragment-hosts.ts).
  * A place is a failure domain, so each fragment of a stripe belongs on a different place.
  */
+import type { WorkMeter } from '../../runtime/background/index.js';
 import type { ThemisError } from '../../runtime/base/index.js';
 import type { FragmentName } from '../device/index.js';
 import type { ZoneOf } from './fragment-placement.js';
@@ -45,7 +46,12 @@ export interface LocatedValue<Copy extends FragmentCopy = FragmentCopy> {
    * Puts the wanted fragments, sealed, into the slot at `offset`. They are computed from verified
    * fragments and match the manifest. Throws THEMIS_BLOB_LOST.
    */
-  rebuild(stripe: number, wanted: readonly number[], offset: number): Promise<void>;
+  rebuild(
+    stripe: number,
+    wanted: readonly number[],
+    offset: number,
+    meter: WorkMeter,
+  ): Promise<void>;
   /** Writes a fragment from the slab; resolves when the new copy is durable. */
   append(name: FragmentName, place: number, offset: number, bytes: number): Promise<Copy>;
   /** Reads the copy from its disk. Resolves with its defect, or null when it is sound. */

@@ -27,6 +27,7 @@ export { BlobStore } from './blob-store.js';
 export {
   type BlobCompute,
   type BlobMessage,
+  type BlobReply,
   inlineCompute,
   isBlobMessage,
   runBlobTask,

@@ -1,4 +1,4 @@
-/** The compute task of the scrub: verifies every fragment of a stripe, and its parity. */
+/** The compute task of the scrub: verifies every fragment of some stripes, and their parity. */
 import { must } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { VolumeExtent } from '../device/index.js';
@@ -27,8 +27,15 @@ export interface StripeCheck {
   readonly parityDiffers: boolean;
 }
 
-/** Bypasses the page cache. */
-export function scrubStripe(argument: StripeToCheck, context: TaskContext): StripeCheck {
+/** Checks one stripe after the other, so they may share a slot. Bypasses the page cache. */
+export function scrubStripes(
+  stripes: readonly StripeToCheck[],
+  context: TaskContext,
+): StripeCheck[] {
+  return stripes.map((stripe) => scrubStripe(stripe, context));
+}
+
+function scrubStripe(argument: StripeToCheck, context: TaskContext): StripeCheck {
   const { blob, stripe, data, parity, length, offset, digests, places } = argument;
   const slab = context.slabOf(argument.slab);
   const reader = context.readerOf(argument.clusterId);

@@ -11,6 +11,7 @@ import {
   type BackgroundPass,
   type BackgroundScheduler,
   RateLimit,
+  type WorkMeter,
 } from '../../runtime/background/index.js';
 import type { ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
@@ -28,7 +29,7 @@ export interface ScrubStep {
 
 export interface ScrubDeps extends Timing {
   /** Verifies the rest of a pass, a little in each step. A pass starts at position 0. */
-  readonly steps: (after: number) => AsyncIterable<ScrubStep>;
+  readonly steps: (after: number, meter: WorkMeter) => AsyncIterable<ScrubStep>;
   /** Stores the position across restarts; null if positions do not survive one. */
   readonly notes: {
     read(): Promise<ScrubNote | null>;
@@ -119,7 +120,8 @@ export class Scrub {
     const { steps, clock, background } = this.#deps;
     const pass = background.begin('scrub', { rate: this.#rate });
     this.#current = pass;
-    for await (const { after, bytes, damaged } of scheduled(pass, steps(this.#note.after))) {
+    const rest = steps(this.#note.after, pass);
+    for await (const { after, bytes, damaged } of scheduled(pass, rest)) {
       if (this.#isStopped) return;
       const hasMoved = after !== this.#note.after;
       this.#note = { ...this.#note, after, found: this.#note.found + damaged };
@@ -153,10 +155,10 @@ export class Scrub {
 }
 
 /** Takes each step when the scheduler allows it, until the steps or the pass end. */
-export async function* scheduled(
+export async function* scheduled<Step extends ScrubStep>(
   pass: BackgroundPass,
-  steps: AsyncIterable<ScrubStep>,
-): AsyncGenerator<ScrubStep> {
+  steps: AsyncIterable<Step>,
+): AsyncGenerator<Step> {
   try {
     await pass.next();
     if (pass.isEnded) return;

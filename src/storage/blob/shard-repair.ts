@@ -9,7 +9,11 @@
  * no durable state: after a restart or a change of leader, the first survey finds what is left.
  */
 
-import type { BackgroundPass, BackgroundScheduler } from '../../runtime/background/index.js';
+import type {
+  BackgroundPass,
+  BackgroundScheduler,
+  WorkMeter,
+} from '../../runtime/background/index.js';
 import { harmless, isThemisError, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { EventRecorder } from '../../runtime/events/index.js';
@@ -275,7 +279,7 @@ export class ShardRepair {
     if (isBusy()) background.load.markBusy();
   }
 
-  readonly #step = async <T>(work: () => Promise<T>): Promise<T> => {
+  readonly #step = async <T>(work: (meter: WorkMeter) => Promise<T>): Promise<T> => {
     this.beforeStripe();
     this.#repairPass ??= this.#deps.background.begin('repair');
     return this.#repairPass.step(work);

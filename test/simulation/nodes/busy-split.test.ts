@@ -1,11 +1,13 @@
 /** A split beside writers and through a failover: its pages, batches, progress and events. */
 // long: a simulated cluster
 // The diffs of uvu read the clock, which a simulation refuses.
+
 import assert from 'node:assert/strict';
 import { test } from 'uvu';
 import { ShardReplica } from '../../../src/cluster/replica/shards/shard-replica.js';
 import { ShardTerritory } from '../../../src/cluster/replica/shards/shard-territory.js';
 import { MetadataClient, RpcClient } from '../../../src/network/rpc/index.js';
+import type { WorkMeter } from '../../../src/runtime/background/index.js';
 import { BackgroundPass } from '../../../src/runtime/background/pass.js';
 import { Deferred, KiB, must, ThemisError } from '../../../src/runtime/base/index.js';
 import { SimClock } from '../sim-clock.js';
@@ -164,7 +166,10 @@ test('a split that resumes with its shard closed does not yield', () =>
         if (slots.length > 0 && failures++ === 0) throw new ThemisError('THEMIS_IO', 'Planted.');
         return last;
       };
-      BackgroundPass.prototype.step = function <T>(work: () => T | Promise<T>, bytes?: number) {
+      BackgroundPass.prototype.step = function <T>(
+        work: (meter: WorkMeter) => T | Promise<T>,
+        bytes?: number,
+      ) {
         const isYielding = !this.isLate;
         if (this.job === 'split' && yields.at(-1) !== isYielding) yields.push(isYielding);
         return step.call(this, work, bytes) as Promise<T>;

@@ -1,8 +1,10 @@
 /**
  * One repair on devices, call by call: no copy is deleted before the one that stays is verified.
  */
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { unmetered, type WorkMeter } from '../../../src/runtime/background/index.js';
 import { codeOf, must, ThemisError } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import { seededRandom } from '../../../src/runtime/io/index.js';
@@ -101,9 +103,9 @@ function played(plan: Plan) {
   const compute = {
     threads: 1,
     run: async (task: string, argument: RebuildArgument | ReadBackArgument) => {
-      if (task === 'scrub-stripe') {
+      if (task === 'scrub-stripes') {
         for (const number of plan.moving ?? []) stored.set(number, [place(number)]);
-        return { findings: plan.findings, bytes: 1, sound: 0, parityDiffers: false };
+        return [{ findings: plan.findings, bytes: 1, sound: 0, parityDiffers: false }];
       }
       if ('fragments' in argument) {
         assert.is(slab.take(slabBytes), 0, 'others have the memory');
@@ -134,9 +136,9 @@ function played(plan: Plan) {
   const deps = {
     places,
     rebuilt: () => heard.push('rebuilt'),
-    step: <T>(work: () => Promise<T>) => {
+    step: <T>(work: (meter: WorkMeter) => Promise<T>) => {
       pace.turns += 1;
-      return work();
+      return work(unmetered);
     },
   };
   const run = async () => {
@@ -242,7 +244,7 @@ test('findings of a scrub are recorded and reported to their devices', async () 
     { number: 2, kind: 'absent', why: 'another lies there' },
   ] as const;
   const { places, damaged, heard } = played({ places: [0, 1, 2], findings });
-  assert.is((await places.scrub(manifest, 0)).damaged, 3);
+  assert.is((await places.scrub([{ manifest, stripe: 0 }], unmetered))[0]?.damaged, 3);
   assert.equal(heard, ['damage on 0', 'EIO on 1', 'damage on 2']);
   assert.equal(damaged.devices(), new Set([0, 1, 2]));
 });
@@ -250,7 +252,7 @@ test('findings of a scrub are recorded and reported to their devices', async () 
 test('a fragment that was moved or deleted while it was read is no damage', async () => {
   const findings = [0, 1].map((number) => ({ number, kind: 'absent', why: 'moved' }) as const);
   const { places, damaged, heard } = played({ places: [0, -1, 2], findings, moving: [0] });
-  assert.is((await places.scrub(manifest, 0)).damaged, 0);
+  assert.is((await places.scrub([{ manifest, stripe: 0 }], unmetered))[0]?.damaged, 0);
   assert.equal(heard, []);
   assert.equal(damaged.devices(), new Set());
 });

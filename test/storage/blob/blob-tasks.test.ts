@@ -22,7 +22,9 @@ test('in a thread it runs on the files of the machine and the kernel of that nam
     return runBlobTask({ task: 'read-pieces', argument: { names, argument } });
   };
   const outcome = await run('portable', 'portable');
-  const [result] = outcomeValue(outcome, 'read-pieces') as { kind: string; findings: unknown[] }[];
+  const reply = outcomeValue(outcome, 'read-pieces');
+  const [result] = reply.result as { kind: string; findings: unknown[] }[];
+  assert.ok(reply.workedMs > 0);
   assert.is(result?.kind, 'lost', 'its volumes are not on this machine');
   assert.is(result?.findings.length, 6);
   const unknown = await run('abacus', 'portable');

@@ -1,7 +1,7 @@
 /** Links a replica's tables for a member, and reads them as one stream (table-copy.ts). */
 
 import type { EntryName } from '../../../protocols/consensus/index.js';
-import type { RateLimit } from '../../../runtime/background/index.js';
+import type { RateLimit, WorkMeter } from '../../../runtime/background/index.js';
 import { harmless, ThemisError } from '../../../runtime/base/index.js';
 import {
   type Backend,
@@ -73,8 +73,8 @@ function streamOf(list: TableList, name: EntryName, to: number, deps: SentTables
   let started = new Map<number, Promise<Uint8Array>>();
   const start = (offset: number): Promise<Uint8Array> => {
     const query = { ...setting, to, ...partAt(list, offset) };
-    const step = async (): Promise<Uint8Array> => {
-      const part = await backend.compute('read-outgoing', query);
+    const step = async (meter: WorkMeter): Promise<Uint8Array> => {
+      const part = await meter.task((report) => backend.compute('read-outgoing', query, report));
       pass.spend(part.length);
       return part;
     };

@@ -5,6 +5,7 @@
  * is immutable and has no digest for it. Every release reads a fragment from any node that has it.
  */
 
+import type { WorkMeter } from '../../../runtime/background/index.js';
 import type {
   FragmentCopy,
   LocatedValue,
@@ -49,10 +50,15 @@ export class WithExtraCopies implements LocatedValue {
     return this.#stored.targets();
   }
 
-  async rebuild(stripe: number, wanted: readonly number[], offset: number): Promise<void> {
+  async rebuild(
+    stripe: number,
+    wanted: readonly number[],
+    offset: number,
+    meter: WorkMeter,
+  ): Promise<void> {
     const { manifest } = this;
     const numbers = new Set(wanted.map((number) => this.#storedNumber(number)));
-    await this.#stored.rebuild(stripe, [...numbers].sort(), offset);
+    await this.#stored.rebuild(stripe, [...numbers].sort(), offset, meter);
     const stride = fragmentStride(manifest, stripe);
     for (const number of wanted.filter((one) => one !== this.#storedNumber(one))) {
       this.#slab.bytes.copyWithin(offset + number * stride, offset, offset + stride);

@@ -7,7 +7,7 @@
  * of a catalog. Positions in the index do not survive a restart.
  */
 
-import type { BackgroundScheduler } from '../../../runtime/background/index.js';
+import type { BackgroundScheduler, WorkMeter } from '../../../runtime/background/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { EventLog } from '../../../runtime/events/index.js';
 import { pause, type TimerHandle, type Timing } from '../../../runtime/io/index.js';
@@ -78,7 +78,7 @@ export class FragmentUpkeep {
   }
 
   /** Verifies the fragments from a position of the index on, one in each step. */
-  async *scrub(devices: DeviceSet, first: number): AsyncGenerator<ScrubStep> {
+  async *scrub(devices: DeviceSet, first: number, meter: WorkMeter): AsyncGenerator<ScrubStep> {
     const { fragments } = this.#deps;
     for (let cursor: number | null = first; cursor !== null; ) {
       const after = cursor;
@@ -87,7 +87,7 @@ export class FragmentUpkeep {
         found.push({ ...name, digest, bytes });
       });
       for (const { bytes, ...expected } of found) {
-        const isSound = await fragments.isSound(expected, bytes);
+        const isSound = await meter.task((report) => fragments.isSound(expected, bytes, report));
         yield { after, bytes, damaged: isSound ? 0 : 1 };
       }
     }
@@ -100,7 +100,7 @@ export class FragmentUpkeep {
     this.#scrub ??= new Scrub({
       ...this.#deps,
       devices,
-      steps: (after) => this.scrub(devices, after),
+      steps: (after, meter) => this.scrub(devices, after, meter),
       notes: null,
       failed: () => undefined, // Devices report their own failures.
     });

@@ -3,6 +3,7 @@
  * or with the first query if they exist, so a node without large values has none.
  */
 
+import type { ReportWork } from '../../../runtime/background/index.js';
 import { harmless, must, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { SystemError } from '../../../runtime/io/index.js';
@@ -160,14 +161,18 @@ export class LocalFragments implements FragmentNode {
   }
 
   /** Reads and verifies a fragment, and deletes it when it is damaged. */
-  async isSound(expected: ExpectedFragment, bytes: number): Promise<boolean> {
-    const isSound = (await this.#readIntoSlab(expected, bytes, () => true)) === true;
+  async isSound(expected: ExpectedFragment, bytes: number, report?: ReportWork): Promise<boolean> {
+    const isSound = (await this.#readIntoSlab(expected, bytes, () => true, report)) === true;
     this.metrics?.readBytes.add(bytes);
     if (isSound) this.metrics?.fragmentsVerified.inc();
     return isSound;
   }
 
-  async read(expected: ExpectedFragment, { slab, offset, bytes }: SealedRoom): Promise<boolean> {
+  async read(
+    expected: ExpectedFragment,
+    { slab, offset, bytes }: SealedRoom,
+    report?: ReportWork,
+  ): Promise<boolean> {
     const devices = await this.openIfUsed();
     if (devices === null) return false;
     const { backend, identity } = this.#deps;
@@ -180,7 +185,7 @@ export class LocalFragments implements FragmentNode {
       const fragment = { place: devices.readPlace(place), expected, at: offset };
       const { clusterId } = identity;
       const argument = { slab: slab.posted, clusterId, fragments: [fragment] };
-      const [read] = await backend.blobCompute.run('read-back', argument);
+      const [read] = await backend.blobCompute.run('read-back', argument, report);
       if (read?.kind === 'ok') return true;
       const isThere = devices.places(expected).some((now) => isSamePlace(now, place));
       if (isThere)
@@ -270,10 +275,11 @@ export class LocalFragments implements FragmentNode {
     expected: ExpectedFragment,
     bytes: number,
     use: (offset: number) => T,
+    report?: ReportWork,
   ): Promise<T | undefined> {
     if (bytes > limits.fragmentsArrivingBytes) return undefined;
     return this.#slab.withSlot(bytes, async (offset) => {
-      const isRead = await this.read(expected, { slab: this.#slab, offset, bytes });
+      const isRead = await this.read(expected, { slab: this.#slab, offset, bytes }, report);
       return isRead ? use(offset) : undefined;
     });
   }

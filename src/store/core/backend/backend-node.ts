@@ -37,6 +37,7 @@ import {
   type ThreadUser,
   workerUrls,
 } from '../../../runtime/pool/index.js';
+import type { BlobReply } from '../../../storage/blob/index.js';
 import { type DeviceThreads, SharedDeviceThreads } from '../../../storage/device/index.js';
 import { classicLevel, openLevelStore } from '../../../storage/state/index.js';
 import { tableFiles } from '../../../storage/tables/index.js';
@@ -161,10 +162,12 @@ export function createNodeBackend(options: NodeBackendOptions): Backend {
       const start = (next: StateServe) => startStateIn(states(), kernel, next, shared, listener);
       return startState(serve, shared.stateControl, start, listener, renew);
     },
-    compute: async (task, argument) => {
+    compute: async (task, argument, report) => {
       const isIdle = opening.usesStateThread && states().isAlone;
-      if (isIdle) return resultOf(task, await states().run('compute', { task, argument }), events);
-      return resultOf(task, await compute.run(task, argument), events);
+      const onState = () => states().run<TaskReport>('compute', { task, argument });
+      const done = await (isIdle ? onState() : compute.run<TaskReport>(task, argument));
+      report?.(done.workedMs);
+      return resultOf(task, done, events);
     },
     computeQueued: () => compute.queued,
     close: async () => {
@@ -285,7 +288,11 @@ function blobDepsOf(
     volumeBytes: limits.volumeBytes,
     blobCompute: {
       threads: computeThreads,
-      run: (task, argument) => compute.run(task, { names, argument }),
+      run: async (task, argument, report) => {
+        const reply = await compute.run<BlobReply<never>>(task, { names, argument });
+        report?.(reply.workedMs);
+        return reply.result;
+      },
     },
   };
 }

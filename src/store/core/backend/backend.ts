@@ -3,7 +3,7 @@
  * tests and in the simulator. open-store.ts runs the same steps on both.
  */
 
-import type { BackgroundScheduler } from '../../../runtime/background/index.js';
+import type { BackgroundScheduler, ReportWork } from '../../../runtime/background/index.js';
 import type { ThemisError } from '../../../runtime/base/index.js';
 import type { MemoryPlan } from '../../../runtime/config/index.js';
 import type { EventLog } from '../../../runtime/events/index.js';
@@ -90,10 +90,11 @@ export interface Backend extends Runtime {
     listener: StateListener,
     renew?: RenewState,
   ): Promise<StateClient>;
-  /** Runs a task off the main loop. */
+  /** Runs a task off the main loop. `report` receives the time of a task that ran in a thread. */
   compute<T extends keyof ComputeTasks>(
     task: T,
     argument: ComputeTasks[T]['argument'],
+    report?: ReportWork,
   ): Promise<ComputeTasks[T]['result']>;
   /** Tasks that wait for a compute thread. */
   computeQueued(): number;

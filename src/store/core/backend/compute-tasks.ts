@@ -5,7 +5,7 @@
  */
 
 import type { FileRepair, FileRepairListener } from '../../../runtime/base/index.js';
-import { alignedBytes, systemFailure } from '../../../runtime/io/index.js';
+import { alignedBytes, nodeClock, systemFailure } from '../../../runtime/io/index.js';
 import { loadFileSystem } from '../../../runtime/kernel/index.js';
 import { type Outcome, outcomeOf } from '../../../runtime/pool/index.js';
 import { type BlobMessage, isBlobMessage, runBlobTask } from '../../../storage/blob/index.js';
@@ -178,14 +178,19 @@ export async function runComputeTask(
 export interface TaskReport {
   readonly outcome: Outcome<unknown>;
   readonly repairs: readonly FileRepair[];
+  readonly workedMs: number;
 }
+
+const clock = nodeClock();
 
 /** Runs a task over real files. The state thread calls it, and so loads no code for large values. */
 export async function runTaskOnDisk(message: ComputeMessage): Promise<Outcome<TaskReport>> {
   return outcomeOf(async () => {
     const repairs: FileRepair[] = [];
     const deps = nodeTaskDeps(message.argument, (repair) => repairs.push(repair));
-    return { outcome: await runTask(message, deps), repairs };
+    const beganMs = clock.monotonicMs();
+    const outcome = await runTask(message, deps);
+    return { outcome, repairs, workedMs: clock.monotonicMs() - beganMs };
   });
 }
 

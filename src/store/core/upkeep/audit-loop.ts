@@ -3,6 +3,7 @@ import type {
   BackgroundJob,
   BackgroundPass,
   RateLimit,
+  WorkMeter,
 } from '../../../runtime/background/index.js';
 import { messageOf } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
@@ -32,7 +33,7 @@ interface AuditWork {
   readonly firstDelayMs: number;
   /** Reserved before each step, so that the other loops wait. */
   readonly stepBytes: number;
-  readonly step: () => Promise<AuditLoopStep>;
+  readonly step: (meter: WorkMeter) => Promise<AuditLoopStep>;
 }
 
 /** Delay after a failed step, for example on an unmounted disk. */
@@ -83,8 +84,8 @@ export class AuditLoop {
   async #run(pass: BackgroundPass): Promise<number> {
     const { step, stepBytes } = this.#work;
     try {
-      const done = await pass.step(async () => {
-        const result = await step();
+      const done = await pass.step(async (meter) => {
+        const result = await step(meter);
         pass.spend(result.bytes - stepBytes);
         return result;
       }, stepBytes);

@@ -4,6 +4,7 @@
  * end. state/audit-step.ts does the reading. Whenever the state is found to lack a sound source,
  * by the audit or otherwise, snapshots are tried until one succeeds.
  */
+import type { WorkMeter } from '../../../runtime/background/index.js';
 import { ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { TimerHandle } from '../../../runtime/io/index.js';
@@ -52,7 +53,7 @@ export class StateAudit {
       job: 'audit',
       firstDelayMs: isRunning ? limits.auditDelayMs : limits.scrubPauseMs,
       stepBytes: limits.stateFileBytes,
-      step: () => this.#step(),
+      step: (meter) => this.#step(meter),
     });
     this.#order = new OrderAudit(deps);
     this.#deletions = new DeletionCompactor(deps);
@@ -120,12 +121,14 @@ export class StateAudit {
     });
   }
 
-  async #step(): Promise<AuditLoopStep> {
+  async #step(meter: WorkMeter): Promise<AuditLoopStep> {
     const { backend, state, checkpoint, segmentBytes } = this.#deps;
-    const done = await checkpoint.alone(() => {
-      const step = { statePath: state.path, segmentBytes, position: this.#position };
-      return backend.compute('audit-step', { ...state.setting, ...step });
-    });
+    const done = await meter.task((report) =>
+      checkpoint.alone(() => {
+        const step = { statePath: state.path, segmentBytes, position: this.#position };
+        return backend.compute('audit-step', { ...state.setting, ...step }, report);
+      }),
+    );
     const { position, bytes, leftBytes, totalBytes } = done;
     this.#position = position;
     this.#progress = {

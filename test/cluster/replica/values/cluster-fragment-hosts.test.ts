@@ -1,8 +1,10 @@
 /** Repair on nodes, call by call: surplus copies, fences, and nodes that do not answer. */
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { ClusterFragmentHosts } from '../../../../src/cluster/replica/values/cluster-fragment-hosts.js';
 import { FragmentSearch } from '../../../../src/cluster/replica/values/fragment-search.js';
+import { unmetered, type WorkMeter } from '../../../../src/runtime/background/index.js';
 import { codeOf, must, ThemisError } from '../../../../src/runtime/base/index.js';
 import { limits } from '../../../../src/runtime/config/index.js';
 import { seededRandom } from '../../../../src/runtime/io/index.js';
@@ -52,7 +54,8 @@ function clusterWith(second: Partial<FragmentNode> = {}, parity = 1) {
   });
   const repair = async (): Promise<void> => {
     const [value] = await places.locate([{ manifest: decodeManifest(kernel, encoded), encoded }]);
-    const deps = { places, step: <T>(work: () => Promise<T>) => work(), rebuilt: () => undefined };
+    const step = <T>(work: (meter: WorkMeter) => Promise<T>) => work(unmetered);
+    const deps = { places, step, rebuilt: () => undefined };
     await repairStripes(deps, must(value, 'it is located'), [0]);
   };
   return { places, calls, run: () => repair().then(() => 'ok', codeOf) };

@@ -1,11 +1,13 @@
 /** What becomes of fragments that are lost, damaged, or named by nothing. */
 // real-time: it changes leaders, and elections must end before the deadlines of its calls
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
 import { FragmentUpkeep } from '../../../../src/cluster/replica/values/fragment-upkeep.js';
 import type { LocalFragments } from '../../../../src/cluster/replica/values/local-fragments.js';
 import { unnamedAt } from '../../../../src/cluster/router/routed-values.js';
+import { unmetered } from '../../../../src/runtime/background/index.js';
 import { KiB, MiB, must } from '../../../../src/runtime/base/index.js';
 import { limits } from '../../../../src/runtime/config/index.js';
 import { EventLog } from '../../../../src/runtime/events/index.js';
@@ -81,7 +83,11 @@ test('a damaged fragment is found and made anew', async () => {
   disk.fileSystem.flipBit(volume, 64 * KiB, 4);
   assert.ok(value.equals(must(await store.get(key), 'it is read around')));
   for (const fragments of fragmentsOf(store)) {
-    const steps = upkeepOf(store, fragments, nodeClock()).scrub(must(fragments.opened, 'open'), 0);
+    const steps = upkeepOf(store, fragments, nodeClock()).scrub(
+      must(fragments.opened, 'open'),
+      0,
+      unmetered,
+    );
     for await (const { bytes: read } of steps) assert.ok(read > 0);
   }
   assert.is(

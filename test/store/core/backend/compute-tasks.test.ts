@@ -11,6 +11,7 @@ import {
   type ComputeTasks,
   runComputeTask,
   runTask,
+  type TaskReport,
 } from '../../../../src/store/core/backend/compute-tasks.js';
 import { stateDirectory } from '../../../../src/store/core/state/state-copy.js';
 import { MemoryFileSystem, MemoryStores } from '../../../doubles/index.js';
@@ -110,7 +111,9 @@ test('in a thread the tasks stand on real files, with the kernel that was asked 
   const real = { ...setting, directory: temporaryFolder(), kernel: 'portable' };
   const audited = await runComputeTask({ task: 'audit-state', argument: real });
   const outcome = { kind: 'ok', value: { kind: 'absent' } };
-  assert.equal(audited, { kind: 'ok', value: { outcome, repairs: [] } });
+  const { workedMs, ...report } = outcomeValue(audited, 'audit-state') as TaskReport;
+  assert.equal(report, { outcome, repairs: [] });
+  assert.ok(workedMs > 0);
   const unknown = await runComputeTask({
     task: 'audit-state',
     argument: { ...real, kernel: 'abacus' },

@@ -1,0 +1,168 @@
+/** A job is charged for its own work, and not for its waits behind calls. In virtual time. */
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import {
+  type BackgroundJob,
+  BackgroundScheduler,
+  backgroundJobs,
+  jobShares,
+  type WorkMeter,
+} from '../../../src/runtime/background/index.js';
+import { limits } from '../../../src/runtime/config/index.js';
+import { ManualClock, memoryTimers } from '../../doubles/index.js';
+
+const burstMs = 40;
+const nextTick = () => new Promise(setImmediate);
+
+class Rig {
+  readonly clock = new ManualClock();
+  readonly timers = memoryTimers(this.clock);
+  readonly hold = () => () => undefined;
+  readonly scheduler = new BackgroundScheduler(this);
+
+  /** In each of `count` ticks a slow call ends, and its caller keeps the event loop for `ms`. */
+  async bursts(count: number, ms = burstMs): Promise<void> {
+    for (let tick = 0; tick < count; tick++) {
+      await nextTick();
+      this.scheduler.load.observe(2 * limits.delayedCallMs, limits.busyCallsMin);
+      this.clock.advance(ms);
+    }
+    await nextTick();
+  }
+
+  /** A task that runs for `ms` in a thread, and whose result arrives after two bursts. */
+  task(meter: WorkMeter, ms: number): Promise<void> {
+    return meter.task((report) => this.bursts(2).then(() => report(ms)));
+  }
+
+  chargedMs(job: BackgroundJob): number {
+    const series = this.scheduler.family().series.find(({ labels }) => labels['work'] === job);
+    return Math.round(1e6 * Number(series?.value)) / 1000;
+  }
+}
+
+interface Row {
+  readonly name: string;
+  readonly step: (rig: Rig, meter: WorkMeter) => Promise<unknown>;
+  /** Time on the event loop, or with a disk or a peer. */
+  readonly elapsedMs: number;
+  readonly threadMs?: number;
+  /** Bursts before the last one, during which a single long call goes on. */
+  readonly hiddenMs?: number;
+}
+
+const rows: readonly Row[] = [
+  {
+    name: 'its time on the event loop, and not a burst between',
+    step: async (rig) => {
+      rig.clock.advance(3);
+      await rig.bursts(1);
+      rig.clock.advance(5);
+    },
+    elapsedMs: 8,
+  },
+  {
+    name: 'earlier bursts only if its one call works through them',
+    step: (rig) => rig.bursts(3),
+    elapsedMs: 0,
+    hiddenMs: 2 * burstMs,
+  },
+  {
+    name: 'a wait for a disk beside short calls',
+    step: (rig) => rig.bursts(16, limits.backgroundStepMs),
+    elapsedMs: 16 * limits.backgroundStepMs,
+  },
+  {
+    name: 'its own code in the tick in which a call ends',
+    step: async (rig) => {
+      rig.scheduler.load.observe(1, 1);
+      rig.clock.advance(8);
+    },
+    elapsedMs: 8,
+  },
+  {
+    name: 'all of a task that bursts hide',
+    step: (rig, meter) => rig.task(meter, 70),
+    elapsedMs: 0,
+    threadMs: 70,
+  },
+  {
+    name: 'no time in the queue of the threads',
+    step: (rig, meter) =>
+      meter.task(async (report) => {
+        await nextTick();
+        rig.clock.advance(100);
+        report(2);
+      }),
+    elapsedMs: 0,
+    threadMs: 2,
+  },
+  {
+    name: 'concurrent tasks, and its code after them',
+    step: async (rig, meter) => {
+      await Promise.all([rig.task(meter, 2), rig.task(meter, 3)]);
+      rig.clock.advance(8);
+    },
+    elapsedMs: 8,
+    threadMs: 5,
+  },
+  {
+    name: 'a task that runs inline',
+    step: (rig, meter) => meter.task(async () => rig.clock.advance(8)),
+    elapsedMs: 8,
+  },
+  {
+    name: 'its code after a task that fails',
+    step: (rig, meter) =>
+      meter
+        .task(() => rig.bursts(2).then(() => Promise.reject(new RangeError())))
+        .catch(() => rig.clock.advance(8)),
+    elapsedMs: 8,
+  },
+];
+
+for (const { name, step, elapsedMs, threadMs = 0, hiddenMs = 0 } of rows) {
+  test(`a step of every job is charged ${name}`, async () => {
+    for (const job of Object.keys(backgroundJobs) as BackgroundJob[]) {
+      const { overlap = 1, waitsOnce = false } = backgroundJobs[job];
+      const expectedMs = threadMs + (elapsedMs + (waitsOnce ? hiddenMs : 0)) / overlap;
+      const [stepped, looped] = [new Rig(), new Rig()];
+      await stepped.scheduler.begin(job).step((meter) => step(stepped, meter));
+      const pass = looped.scheduler.begin(job);
+      await pass.next();
+      await step(looped, pass);
+      pass.end();
+      assert.equal([stepped.chargedMs(job), looped.chargedMs(job)], [expectedMs, expectedMs], job);
+    }
+  });
+}
+
+for (const [taskMs, name] of [
+  [2, 'short tasks never rest'],
+  [60, 'long tasks stay within their share'],
+] as const) {
+  test(`beside calls that fill the event loop, ${name}`, async () => {
+    const rig = new Rig();
+    const turns = 200;
+    const pass = rig.scheduler.begin('scrub', { isRequested: true });
+    let steps = 0;
+    const working = (async () => {
+      for (await pass.next(); !pass.isEnded; await pass.next()) {
+        const endMs = rig.clock.monotonicMs() + taskMs;
+        await pass.task(async (report) => {
+          while (rig.clock.monotonicMs() < endMs && !pass.isEnded) await nextTick();
+          report(taskMs);
+        });
+        steps++;
+      }
+    })();
+    for (let turn = 0; turn < turns; turn++) await rig.bursts(1);
+    pass.end();
+    await working;
+    const expected = Math.min(turns, (jobShares.slow.urgent * turns * burstMs) / taskMs);
+    // A rest ends only between two bursts.
+    assert.ok(steps > 0.75 * expected && steps <= expected + 1, `${steps} steps, not ${expected}`);
+  });
+}
+
+test.run();
