@@ -159,6 +159,7 @@ export type {
   Activity,
   ArchiveStatus,
   AuditProgress,
+  CriticalZone,
   DeviceStatus,
   GroupHealth,
   GroupStatus,

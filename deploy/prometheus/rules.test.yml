@@ -62,6 +62,16 @@ tests:
       - expr: count by (job) (ALERTS{alertname="ThemisDegraded",alertstate="firing"})
         eval_time: 75m
         exp_samples: [{ labels: '{job="bad"}', value: 1 }]
+  - name: 'ThemisZoneCritical: it names the zone, and a move is too short'
+    interval: 1m
+    input_series:
+      - { series: 'themis_health_zone_critical{job="bad",instance="a",zone="east"}', values: 1x72 0 1x20 }
+      - { series: 'themis_health_zone_critical{job="bad",instance="a",zone="west"}', values: 0x90 }
+      - { series: 'themis_health_zone_critical{job="ok",instance="b",zone="east"}', values: 0x69 1x5 0x20 }
+    promql_expr_test:
+      - expr: count by (job, zone) (ALERTS{alertname="ThemisZoneCritical",alertstate="firing"})
+        eval_time: 75m
+        exp_samples: [{ labels: '{job="bad",zone="east"}', value: 1 }]
   - name: 'ThemisBudgetBurnsFast: the short window ends the alert'
     interval: 1m
     input_series:

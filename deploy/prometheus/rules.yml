@@ -41,6 +41,15 @@ groups:
         annotations:
           summary: '{{ $labels.job }} serves, but is not healthy.'
           runbook: docs/RUNBOOKS.md#themisdegraded
+      - alert: ThemisZoneCritical
+        # A new leader reports nothing about large values until it has surveyed them.
+        expr: max by (job, zone) (themis_health_zone_critical) == 1
+        for: 10m
+        keep_firing_for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.job }} would not survive the loss of zone {{ $labels.zone }}.'
+          runbook: docs/RUNBOOKS.md#themiszonecritical
       - alert: ThemisBudgetBurnsFast
         expr: |
           max by (job, slo) (

@@ -105,6 +105,10 @@ async function withDisk(disk: InjectedFaults['disk']): Promise<void> {
   site.setDisk(3, disk);
 }
 
+function restartInZone(zone: string): Promise<void> {
+  return site.restart(3, ['--dir', site.folderOf(3), '--zone', zone]);
+}
+
 function parkedSaga(): Incident {
   let mend = async (): Promise<void> => undefined;
   const cause = async (): Promise<void> => {
@@ -187,6 +191,7 @@ const incidents: Record<string, Incident> = {
   ThemisBudgetBurnsSlowly: burn,
   ThemisUnavailable: outage,
   ThemisDegraded: { cause: () => site.signal(3, 'SIGSTOP') },
+  ThemisZoneCritical: { cause: () => restartInZone('a'), mend: () => restartInZone('c') },
   ThemisReplicaLags: { cause: () => site.signal(3, 'SIGSTOP') },
   ThemisCopyStalls: { cause: blockCopies, mend: async () => blockers().forEach(unlinkSync) },
   ThemisDiskFillsUp: { cause: () => withDisk({ kind: 'full' }), mend: workingDisk },

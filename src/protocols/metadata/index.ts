@@ -70,4 +70,5 @@ export {
   nodeStateText,
   type PowerOffRecord,
   type ShardRecord,
+  unnamedZone,
 } from './topology.js';

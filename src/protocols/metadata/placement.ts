@@ -13,7 +13,7 @@ import { groupBy, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Topology } from './cluster-directory.js';
 import { SlotMap } from './slot-map.js';
-import type { NodeRecord, ShardRecord } from './topology.js';
+import { type NodeRecord, type ShardRecord, unnamedZone } from './topology.js';
 
 const { replicasDefault, replicasMax } = limits;
 
@@ -32,7 +32,7 @@ export function foundingTopology(
   replicas?: number,
 ): Topology {
   const nodes = addresses.map((address, at): NodeRecord => {
-    return { node: at + 1, incarnation: 1, address, zone: 'default', state: 'ACTIVE' };
+    return { node: at + 1, incarnation: 1, address, zone: unnamedZone, state: 'ACTIVE' };
   });
   const numbers = Array.from({ length: shards }, (_, at) => at + 1);
   const records = [0, ...numbers].map((shard): ShardRecord => {

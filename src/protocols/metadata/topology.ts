@@ -45,6 +45,9 @@ export function isPresent({ state, isFenced }: NodeRecord): boolean {
   return (state === 'ACTIVE' || state === 'DRAINING') && isFenced !== true;
 }
 
+/** The zone of a node that was given none. */
+export const unnamedZone = 'default';
+
 /** The state as people read it. */
 export function nodeStateText(record: Pick<NodeRecord, 'state' | 'isSpare' | 'isFenced'>): string {
   if (record.isFenced === true && record.state === 'LOST') return 'fenced';

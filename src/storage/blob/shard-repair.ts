@@ -25,6 +25,7 @@ import { CatalogLookup, catalogPages } from './catalog-lookup.js';
 import type { CatalogValue, FragmentHosts, ValueCode } from './fragment-hosts.js';
 import { namingKey } from './lost-value.js';
 import { decodeManifest, type Manifest } from './manifest.js';
+import { PlacementTally } from './placement-tally.js';
 import { RepairEvents } from './repair-events.js';
 import type { RepairMetrics } from './repair-metrics.js';
 import type { BlobListing, RepairBlobs } from './repair-ports.js';
@@ -72,6 +73,7 @@ export interface SurveyCounts {
   widthMax: number;
   /** The least parity of a value; Infinity without values. */
   parityMin: number;
+  readonly placement: PlacementTally;
 }
 
 export class ShardRepair {
@@ -306,7 +308,9 @@ export class ShardRepair {
     const { lossMarks, isAlone = false } = this.#deps.places;
     const ended = listener.surveying?.();
     const unseen = new Set(this.#incomplete.keys());
-    const counts = { scanned: 0, unreadable: 0, bytes: 0, widthMax: 0, parityMin: Infinity };
+    const placement = new PlacementTally();
+    const sums = { scanned: 0, unreadable: 0, bytes: 0, widthMax: 0 };
+    const counts = { ...sums, parityMin: Infinity, placement };
     const pass = this.#deps.background.begin('survey');
     this.#surveyPass = pass;
     let isWhole = true;
@@ -322,7 +326,7 @@ export class ShardRepair {
           counts.widthMax = Math.max(counts.widthMax, manifest.data + manifest.parity);
           counts.parityMin = Math.min(counts.parityMin, this.#parityOf(manifest));
         }
-        if (!(await pass.step(() => this.#inspect(values)))) isWhole = false;
+        if (!(await pass.step(() => this.#inspect(values, placement)))) isWhole = false;
       }
     } catch (error) {
       this.#counts = null;
@@ -348,11 +352,12 @@ export class ShardRepair {
   }
 
   /** Resolves with true if none of the values lacks a fragment. */
-  async #inspect(values: readonly CatalogValue[]): Promise<boolean> {
+  async #inspect(values: readonly CatalogValue[], tally?: PlacementTally): Promise<boolean> {
     if (values.length === 0) return true;
     const needy: { readonly manifest: Manifest; readonly spare: number }[] = [];
     for (const value of await this.#deps.places.locate(values)) {
       const { manifest } = value;
+      tally?.add(value);
       const [worst] = planValue(value);
       const isEnough = this.#deps.places.isAlone === true && worst?.spare === 0;
       if (worst !== undefined && !isEnough) needy.push({ manifest, spare: worst.spare });

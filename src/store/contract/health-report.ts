@@ -54,6 +54,8 @@ export interface Health {
   readonly mayFail: number;
   /** Replicas that each shard should have. Absent unless a cluster of nodes has or had five. */
   readonly replicasWanted?: number;
+  /** Zones whose loss would cause an outage. Absent without any, and in a cluster of one zone. */
+  readonly criticalZones?: readonly CriticalZone[];
   /** One sentence for each problem; empty when healthy. */
   readonly findings: readonly string[];
   /** One sentence for each weaker guarantee, or problem of this client; none affects the verdict. */
@@ -68,6 +70,14 @@ export interface Health {
   readonly activities: readonly Activity[];
   /** In a cluster, the sum over all replicas. Absent where no node reports it. */
   readonly audit?: AuditProgress;
+}
+
+export interface CriticalZone {
+  readonly zone: string;
+  /** Shards that have no majority without the zone; 0 is the metadata shard. */
+  readonly groups: readonly number[];
+  /** Large values that cannot be read without the zone, as of the last surveys. */
+  readonly largeValues: number;
 }
 
 export interface NodeHealth extends NodeRecord {

@@ -48,6 +48,8 @@ export interface NodeReport {
   readonly stripeWidthMax?: number;
   /** Fragments that every whole value of those shards can lose; absent without large values. */
   readonly parityMin?: number;
+  /** For each of those shards, the values that need a zone to be read. Absent up to 0.4.0. */
+  readonly valuesByCriticalZone?: readonly (readonly [zone: string, values: number])[];
   /** Size of the files of its log. */
   readonly segmentBytes?: number | undefined;
   readonly directory?: ReportedDirectory | undefined;

@@ -28,6 +28,7 @@ import { withNewestDirectory } from './newest-directory.js';
 import { judgeNodes, silenceOf } from './node-health.js';
 import { lackOfNodes, replicaCaveats } from './replica-count.js';
 import { capitalized, groupsName, plural } from './words.js';
+import { judgeZones, zoneCaveats, zoneFinding } from './zone-health.js';
 
 /** The values of the gauge themis_health_verdict. */
 export const verdictCodes = { healthy: 0, degraded: 1, failed: 2 } as const;
@@ -93,13 +94,15 @@ function judgeCluster(cluster: ClusterReport): Health {
   const whichKeys = sum.status === 'FAILED' ? [keysInEvents] : [];
   const ofValues = [...blobFindings([], [sum]), ...whichKeys];
   const silent = having('silent').map(({ why }) => why);
-  const findings = distinct(notes, silent, problemsWith(reported), outages, ofValues);
+  const criticalZones = judgeZones(cluster, used);
+  const ofZones = criticalZones.map(zoneFinding);
+  const findings = distinct(notes, silent, problemsWith(reported), outages, ofValues, ofZones);
   const verdict = verdictOf(outages.length > 0 || sum.status === 'FAILED', findings);
   const parity = parityOf(cluster);
   const spares = [...used.map(({ mayFail }) => mayFail), sum.redundancyLeft ?? Infinity, parity];
   const mayFail = verdict === 'failed' ? 0 : Math.max(0, Math.min(...spares, nodes.length));
   const silence = numbers.length > 0 ? [`${silenceOf(numbers, cluster)}.`] : [];
-  const causes = distinct(silence, problemsWith(joinShared(reported)), ofValues, notes);
+  const causes = distinct(silence, problemsWith(joinShared(reported)), ofValues, notes, ofZones);
   const lost = sum.status === 'FAILED' ? [...ofValues.slice(0, 1), ...whichKeys] : [];
   const spare = `${mayFail || 'no'} ${numbers.length > 0 ? 'further ' : ''}node${mayFail > 1 ? 's' : ''} may fail`;
   const size = `${plural(nodes.length, 'node')}, ${plural(used.filter(({ group }) => group > 0).length, 'shard')}`;
@@ -115,8 +118,9 @@ function judgeCluster(cluster: ClusterReport): Health {
     ...wordings[verdict],
     mayFail,
     ...(replicasWanted && { replicasWanted }),
+    ...(criticalZones.length > 0 && { criticalZones }),
     findings,
-    caveats: clusterCaveats(cluster, used),
+    caveats: clusterCaveats(cluster),
     devices: [],
     shards: values,
     nodes,
@@ -129,7 +133,7 @@ function judgeCluster(cluster: ClusterReport): Health {
   };
 }
 
-function clusterCaveats(cluster: ClusterReport, groups: readonly GroupHealth[]): string[] {
+function clusterCaveats(cluster: ClusterReport): string[] {
   const { embedded, nodes } = cluster;
   const own =
     embedded?.caveats ??
@@ -137,7 +141,12 @@ function clusterCaveats(cluster: ClusterReport, groups: readonly GroupHealth[]):
       caveatsOf(report?.kernel ?? '', `Node ${node}`, report?.lacksLevelDb === true),
     );
   const isExposed = parityOf(cluster) === 0 && nodes.length > 1;
-  return [...own, ...(isExposed ? [withoutParity] : []), ...replicaCaveats(cluster, groups)];
+  return [
+    ...own,
+    ...(isExposed ? [withoutParity] : []),
+    ...replicaCaveats(cluster),
+    ...zoneCaveats(cluster),
+  ];
 }
 
 function auditOf({ nodes }: ClusterReport): Pick<Health, 'audit'> {

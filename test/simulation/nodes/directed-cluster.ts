@@ -1,4 +1,4 @@
-/** Three healthy nodes and one client in virtual time, for tests that choose their own faults. */
+/** Healthy nodes, three by default, and one client in virtual time, for tests that choose their own faults. */
 
 import type { Themis } from '../../../src/index.js';
 import { KiB, must } from '../../../src/runtime/base/index.js';
@@ -26,16 +26,18 @@ const kernel = loadKernel();
 interface Chosen extends Partial<MachineDeps> {
   /** Busy nodes spread their leaders. */
   readonly layout?: Partial<
-    Pick<MachineDeps['swarm'], 'shards' | 'areBusy' | 'segmentBytes' | 'ringBytes'>
+    Pick<MachineDeps['swarm'], 'shards' | 'areBusy' | 'segmentBytes' | 'ringBytes'> &
+      Pick<MachineDeps['swarm'], 'nodes' | 'zones' | 'nodeLostMs'>
   >;
 }
 
 export class DirectedCluster {
   readonly run: SimulationRun;
   readonly land: SimLand;
-  readonly machines: readonly SimMachine[];
+  readonly machines: SimMachine[] = [];
   readonly client: SimClientProcess;
   readonly db: Themis;
+  readonly #deps: MachineDeps;
 
   /** Runs `script` on a new cluster. Rejects with its failure, or that of a node, and the seed. */
   static async with(
@@ -62,9 +64,8 @@ export class DirectedCluster {
     const shared = { scheduler, land: this.land, note, fail };
     const ended = (_: SimMachine, error: unknown) => (error === null ? undefined : fail(error));
     const times = random.stream('times');
-    const deps = { ...shared, swarm, kernel, seed, random, ended, times, ...chosen };
-    this.machines = [1, 2, 3].map((number) => new SimMachine(number, deps));
-    for (const machine of this.machines) machine.start();
+    this.#deps = { ...shared, swarm, kernel, seed, random, ended, times, ...chosen };
+    while (this.machines.length < swarm.nodes) this.addMachine();
     const places = this.machines.map(({ address }) => address);
     const own = { name: 'client', places, kernel: kernel.kernel, random: random.stream('client') };
     this.client = new SimClientProcess({ ...shared, ...own, lost: () => undefined });
@@ -75,6 +76,14 @@ export class DirectedCluster {
 
   get nowMs(): number {
     return this.run.scheduler.nowMs;
+  }
+
+  /** Starts a node on a new machine. After the founders, it joins the cluster. */
+  addMachine(): SimMachine {
+    const machine = new SimMachine(this.machines.length + 1, this.#deps);
+    this.machines.push(machine);
+    machine.start();
+    return machine;
   }
 
   pass(ms: number): void {

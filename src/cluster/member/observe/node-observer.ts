@@ -13,7 +13,7 @@ import { countRepairs, type EventQuery } from '../../../runtime/events/index.js'
 import { packageVersion, whyNoThreads, within } from '../../../runtime/io/index.js';
 import { lacksLevelDb } from '../../../runtime/kernel/index.js';
 import { DiskGauge, diskFamilies } from '../../../runtime/slo/index.js';
-import { MetricsArena } from '../../../runtime/telemetry/index.js';
+import { familyOf, type MetricFamily, MetricsArena } from '../../../runtime/telemetry/index.js';
 import { type RepairCounts, repairCountsOf } from '../../../storage/blob/index.js';
 import {
   decodeRestore,
@@ -178,7 +178,8 @@ export class NodeObserver {
     const { archiver } = this.#node.environment;
     const archive = archiver ? await arenaText(archiver.metrics()) : '';
     const ofShards = await (engine?.metricsText() ?? this.#waitingText());
-    return ofShards + (await arenaText(this.#arena)) + archive;
+    const ofNode = await scrapeText(scrapeOf(this.#arena, [zoneFamily(this.latest)]));
+    return ofShards + ofNode + archive;
   }
 
   status(): NodeStatus {
@@ -253,6 +254,9 @@ export class NodeObserver {
     const isPlaced = ({ group }: ReplicaSummary): boolean => placed.has(group);
     const repairs = engine?.node.redundancies ?? [];
     const parityMin = Math.min(...repairs.map((repair) => repair.parityMin));
+    const valuesByCriticalZone = repairs.flatMap(({ counts }) => {
+      return [...(counts?.placement.valuesByCriticalZone ?? [])];
+    });
     this.#noteLeaders(groups);
     if (phase === 'draining') this.#drainingSinceMs ??= clock.wallMs();
     // Clients of 0.1.0b read only the findings.
@@ -278,6 +282,7 @@ export class NodeObserver {
       isDeviceFailed: (engine?.largeValues.fragments.findings.length ?? 0) > 0,
       stripeWidthMax: Math.max(0, ...repairs.map(({ counts }) => counts?.widthMax ?? 0)),
       ...(Number.isFinite(parityMin) && { parityMin }),
+      ...(valuesByCriticalZone.length > 0 && { valuesByCriticalZone }),
       segmentBytes: engine?.node.report.segmentBytes,
       directory: isStarting || owner !== undefined ? undefined : reportedDirectory(record.current),
       split: this.#slots.report(),
@@ -502,6 +507,16 @@ export class NodeObserver {
       reachable: new Set(introduced.flatMap(({ membership }) => membership?.self.node ?? [])),
     };
   }
+}
+
+function zoneFamily(health: Health | null): MetricFamily {
+  const critical = new Set(health?.criticalZones?.map(({ zone }) => zone));
+  const zones = [...new Set(health?.nodes.map(({ zone }) => zone))];
+  return familyOf(
+    'themis_health_zone_critical',
+    '1 if the loss of the zone would stop a shard or make a large value unreadable.',
+    zones.map((zone) => [{ zone }, critical.has(zone) ? 1 : 0]),
+  );
 }
 
 /** Renders the gauges that alerts need from a node without an engine, as during a lost majority. */

@@ -8,6 +8,7 @@
  *   gossip     spreads the newest starts and the directory, which the metadata leader updates
  */
 
+import { unnamedZone } from '../../../protocols/metadata/index.js';
 import { hostPortOf, invalid, isWildcard, ThemisError } from '../../../runtime/base/index.js';
 import { EventFile } from '../../../runtime/events/index.js';
 import { absolute } from '../../../store/core/index.js';
@@ -53,7 +54,7 @@ export async function startNodeOn(
     const eventFile = isObserved ? await EventFile.open(directory, deps) : null;
     const node = new NodeProcess({
       options,
-      zone: options.zone ?? membership?.zone ?? known?.zone ?? 'default',
+      zone: options.zone ?? membership?.zone ?? known?.zone ?? unnamedZone,
       folder,
       membership,
       environment,

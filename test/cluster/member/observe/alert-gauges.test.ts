@@ -43,4 +43,19 @@ test('a state that is rebuilt at the start is counted', () =>
     assert.match(await node.metrics(), /^themis_state_rebuilds_total 1$/m);
   }));
 
+test('a zone that holds a majority has its series at 1', () =>
+  afterStop(async (world) => {
+    const first = await world.start(1, { zone: 'east' });
+    await world.start(2, { zone: 'east' });
+    await world.start(3, { zone: 'west' });
+    const series = async () =>
+      (await first.metrics()).match(/(?<=^themis_health_zone_critical).*/gm);
+    const expected = ['{zone="east"} 1', '{zone="west"} 0'];
+    while (`${await series()}` !== `${expected}`) await new Promise(setImmediate);
+    await world.stop(2);
+    await world.start(2, { zone: 'north' });
+    while ((await series())?.length !== 3) await new Promise(setImmediate);
+    assert.equal(await series(), ['{zone="east"} 0', '{zone="north"} 0', '{zone="west"} 0']);
+  }));
+
 test.run();
