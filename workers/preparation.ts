@@ -1,2 +1,5 @@
 /** The thread that preallocates the log's files. */
-export { runPreparation as run } from '../src/storage/wal/preparation.js';
+import { poolEntry } from '../src/runtime/pool/index.js';
+import { runPreparation } from '../src/storage/wal/preparation.js';
+
+export const run = poolEntry(runPreparation);

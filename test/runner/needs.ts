@@ -33,12 +33,18 @@ const windowsPrefix = 'build/windows/node';
 const newestMajor = 26;
 const npmPrefix = 'build/npm';
 export const newestNode = join(repository, npmPrefix, 'node_modules', '.bin', 'node');
+export const deno = join(repository, npmPrefix, 'node_modules', '.bin', 'deno');
 
 export const needs = {
   newestNode: {
     from: 'npm',
     packages: `node@${newestMajor}`,
     probe: `${npmPrefix}/node_modules/.bin/node --version | grep '^v${newestMajor}'`,
+  },
+  deno: {
+    from: 'npm',
+    packages: 'deno@2.9',
+    probe: `${npmPrefix}/node_modules/.bin/deno --version`,
   },
   prometheus: debian('prometheus', 'prometheus promtool'),
   strace: debian('strace'),

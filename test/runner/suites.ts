@@ -243,7 +243,7 @@ export function dailySuites(): Suite[] {
     quick,
     onNewestNode(quick),
     ofFiles('files', [...needsOfCi, needs.helm]),
-    ofFiles('real-time', needsOfCi),
+    ofFiles('real-time', [...needsOfCi, needs.deno]),
     { ...ofFiles('long', needsOfCi), isLong: true },
     { name: 'changing', parts: changingParts(), isLong: true },
     { name: 'chaos', parts: shortChaosParts(), isLong: true },

@@ -19,6 +19,7 @@
  * Subfolders: time (with random numbers), files, sockets, objects (folders and buckets), process.
  */
 
+export { isDeno } from './deno.js';
 export { alignedBytes } from './files/aligned-bytes.js';
 export type { BackgroundFiles } from './files/background-files.js';
 export { backgroundFilesOver } from './files/background-files-memory.js';

@@ -3,6 +3,7 @@
  * Invariants: every queue is bounded; a thread's exit is reported as an error that names the task,
  * never as a hang; errors keep their codes across threads. May import: base, config, io, telemetry.
  */
+export { poolEntry } from './envelope.js';
 export { folderOnThread } from './folder-thread.js';
 export { LoadingThreads } from './loading-threads.js';
 export { failure, type Outcome, outcomeOf, outcomeValue } from './outcome.js';
@@ -13,6 +14,7 @@ export { createThreadPool, type ThreadPool } from './thread-pool.js';
 export {
   answerRequests,
   createThreadPort,
+  onRequests,
   type ThreadPort,
   type ThreadRequest,
 } from './thread-port.js';

@@ -14,6 +14,7 @@ import { Piscina } from 'piscina';
 import { Deferred, messageOf, must, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { whyNoThreads } from '../io/index.js';
+import { contentOf, enveloped } from './envelope.js';
 import { LoadingThreads } from './loading-threads.js';
 import { type Outcome, outcomeValue } from './outcome.js';
 
@@ -83,7 +84,7 @@ export class ResidentThread implements ThreadPart {
     this.#port = port1;
     this.#workerPort = port2;
     this.#piscina.on('error', (error: unknown) => this.#handleExit(messageOf(error)));
-    port1.on('message', (message: ThreadAnswer | PartEvent) => this.#receive(message));
+    port1.on('message', (received) => this.#receive(contentOf(received)));
     port1.unref();
     this.#worker = must(this.#piscina.threads[0], 'piscina starts the least number of threads');
     this.#loading.watch([this.#worker]);
@@ -127,7 +128,7 @@ export class ResidentThread implements ThreadPart {
     const answer = new Deferred<Outcome<unknown>>();
     this.#requests.set(id, answer);
     this.ref();
-    this.#port.postMessage({ id, part, task, argument });
+    this.#port.postMessage(enveloped({ id, part, task, argument }));
     return outcomeValue(await answer.promise, `${task} of the ${this.#name} thread`) as T;
   }
 

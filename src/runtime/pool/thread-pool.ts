@@ -7,12 +7,14 @@ import { Piscina } from 'piscina';
 import { messageOf, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { queueMicrotask, whyNoThreads } from '../io/index.js';
+import { contentOf, enveloped } from './envelope.js';
 import { LoadingThreads } from './loading-threads.js';
 import { type Outcome, outcomeValue } from './outcome.js';
 
 export interface ThreadPoolOptions {
   /** For messages: `compute`. */
   readonly name: string;
+  /** Its export `run` is made by `poolEntry`. */
   readonly url: URL;
   readonly threads: number;
   /** Tasks that may wait; one more is refused with THEMIS_OVERLOADED. */
@@ -63,9 +65,9 @@ class PiscinaPool implements ThreadPool {
     this.#piscina ??= this.#start();
     this.#unfinished++;
     try {
-      const running = this.#piscina.run({ task, argument });
+      const running = this.#piscina.run(enveloped({ task, argument }));
       this.#loading.watch(this.#piscina.threads);
-      outcome = await running;
+      outcome = contentOf(await running);
     } catch (error) {
       throw this.#translate(task, error);
     } finally {

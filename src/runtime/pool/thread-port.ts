@@ -4,6 +4,7 @@
  */
 import { channel } from 'node:diagnostics_channel';
 import { type MessagePort, receiveMessageOnPort } from 'node:worker_threads';
+import { contentOf, enveloped } from './envelope.js';
 import { failure, type Outcome, outcomeOf } from './outcome.js';
 
 export interface ThreadRequest {
@@ -26,16 +27,24 @@ export interface ThreadPort {
 function send(port: MessagePort, { id, task }: ThreadRequest, outcome: Outcome<unknown>): void {
   // Has scripts/code-cache.cjs save this thread's code: after the answer, the process may exit.
   if (task === 'open' && outcome.kind === 'ok') channel('themis:warm').publish(null);
-  port.postMessage({ id, outcome });
+  port.postMessage(enveloped({ id, outcome }));
 }
 
 export function createThreadPort(port: MessagePort): ThreadPort {
   return {
-    receive: () => receiveMessageOnPort(port)?.message ?? null,
+    receive: () => {
+      const received = receiveMessageOnPort(port);
+      return received === undefined ? null : contentOf(received.message);
+    },
     answer: (request, value) => send(port, request, { kind: 'ok', value }),
     refuse: (request, error) => send(port, request, failure(error)),
-    report: (event, part = 0) => port.postMessage({ event, part }),
+    report: (event, part = 0) => port.postMessage(enveloped({ event, part })),
   };
+}
+
+/** Passes each request to `listener`, from the thread's event loop. */
+export function onRequests(port: MessagePort, listener: (request: ThreadRequest) => void): void {
+  port.on('message', (received) => listener(contentOf(received)));
 }
 
 /** Answers requests from the thread's event loop: for a thread that never blocks. */
@@ -43,7 +52,7 @@ export function answerRequests(
   port: MessagePort,
   work: (argument: unknown, part: number) => Promise<unknown>,
 ): void {
-  port.on('message', async (request: ThreadRequest) => {
+  onRequests(port, async (request) => {
     send(port, request, await outcomeOf(() => work(request.argument, request.part ?? 0)));
   });
 }

@@ -14,6 +14,7 @@ import { loadFileSystem, loadKernel } from '../../../runtime/kernel/index.js';
 import {
   createThreadPort,
   type Outcome,
+  onRequests,
   outcomeOf,
   failure as packed,
   type ThreadPort,
@@ -48,7 +49,7 @@ export interface LogThreadMessage {
 export function runLogThread({ port, argument }: LogThreadMessage): Promise<Outcome<null>> {
   return outcomeOf(() => {
     const logs = new ServedLogs(createThreadPort(port), argument);
-    port.on('message', (request: ThreadRequest) => logs.receive(request));
+    onRequests(port, (request) => logs.receive(request));
     return null;
   });
 }
