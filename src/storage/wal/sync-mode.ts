@@ -6,7 +6,7 @@
  *   fdatasync  one write, then one fdatasync
  *   buffered   writes reach the cache; sync() is called periodically
  *
- * Where the file system does not support O_DIRECT or O_DSYNC (EINVAL), `fdatasync` takes their
+ * Where O_DIRECT or O_DSYNC is missing or not durable (EINVAL), `fdatasync` takes their
  * place: it promises the same, and the status of the log names both. Some open a file with O_DIRECT
  * and then refuse a write of 4 KiB: XFS with larger sectors, shares over SMB or 9P. So the open
  * tries one such write.

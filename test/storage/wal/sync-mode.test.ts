@@ -1,9 +1,12 @@
 /** Sync modes open files as they promise, and fall back to one that promises the same. */
+import { writeFileSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { OpenOptions } from '../../../src/runtime/io/files/file-system.js';
+import { nodeFileSystem } from '../../../src/runtime/io/index.js';
 import { openSynced, type SyncMode } from '../../../src/storage/wal/sync-mode.js';
 import { FaultyFileSystem, type MemoryFileSystem } from '../../doubles/index.js';
+import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 import { dir, folder } from './log-fixture.js';
 
 const path = `${dir}/file`;
@@ -55,6 +58,22 @@ test('a file that opens with O_DIRECT and refuses to be written is written anoth
   assert.is(closed.length, 1, 'the first descriptor is closed');
   assert.is(openSynced(fs, path, 'direct').mode, 'direct');
   assert.equal(fs.bytesOf(path), content);
+});
+
+test('on macOS, where O_DSYNC is not durable, the log syncs by fdatasync', () => {
+  const file = `${temporaryFolder()}/segment`;
+  writeFileSync(file, new Uint8Array(4_096));
+  const { platform } = process;
+  Object.defineProperty(process, 'platform', { value: 'darwin' });
+  try {
+    for (const wanted of ['direct', 'dsync'] as const) {
+      const { handle, mode } = openSynced(nodeFileSystem(), file, wanted);
+      handle.close();
+      assert.is(mode, 'fdatasync', wanted);
+    }
+  } finally {
+    Object.defineProperty(process, 'platform', { value: platform });
+  }
 });
 
 test.run();

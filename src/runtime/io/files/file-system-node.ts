@@ -7,6 +7,7 @@
 
 import * as fs from 'node:fs';
 import { sep, toNamespacedPath } from 'node:path';
+import { isDeno } from '../deno.js';
 import { SystemError } from '../system-error.js';
 import { unlessRefused } from '../system-failure.js';
 import type { FileHandle, FileStat, FileSystem, Inode, OpenOptions, Space } from './file-system.js';
@@ -52,12 +53,14 @@ function open(path: string, options: OpenOptions, allocate: AllocateCall): FileH
 }
 
 function openFlags(path: string, { access, create, sync = 'none' }: OpenOptions): number {
-  const { O_CREAT, O_DIRECT, O_DSYNC, O_EXCL, O_RDONLY, O_RDWR, O_SYNC } = fs.constants;
+  const { O_CREAT, O_DIRECT, O_DSYNC, O_EXCL, O_RDONLY, O_RDWR } = fs.constants;
   const flags = (access === 'read' ? O_RDONLY : O_RDWR) | (create === true ? O_CREAT | O_EXCL : 0);
   if (sync === 'none') return flags;
   // Types say that these are always there; platforms without them leave them undefined.
-  const durable: number | undefined = O_DSYNC ?? O_SYNC;
-  const direct: number | undefined = sync === 'direct' ? O_DIRECT : 0;
+  // macOS has O_DSYNC, but leaves such a write in the drive's cache, which only `sync` flushes.
+  const durable: number | undefined = process.platform === 'darwin' ? undefined : O_DSYNC;
+  // Deno copies the buffers of a vectored write, and the copy is not aligned.
+  const direct: number | undefined = sync !== 'direct' ? 0 : isDeno ? undefined : O_DIRECT;
   if (durable === undefined || direct === undefined) throw new SystemError('EINVAL', 'open', path);
   return flags | direct | durable;
 }

@@ -54,7 +54,7 @@ export interface OpenOptions {
   /**
    * `none`: writes reach the cache. `dsync`: every write is durable on return (O_DSYNC). `direct`:
    * O_DIRECT and O_DSYNC; buffer address, offset and length must be multiples of 4 KiB. Throws
-   * EINVAL where the file system does not support it. Default `none`.
+   * EINVAL where the file system does not support it, and on macOS and Windows. Default `none`.
    */
   readonly sync?: 'none' | 'dsync' | 'direct';
 }

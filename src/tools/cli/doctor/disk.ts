@@ -77,7 +77,7 @@ export function syncFinding(cost: SyncCost): Finding {
   const topic = `sync by ${cost.mode}`;
   if ('problem' in cost) {
     if (cost.mode === 'fdatasync') return fail(topic, cost.problem, 'the folder must be writable');
-    return good(topic, `not possible here (${cost.problem}); the log uses the next one`);
+    return good(topic, `not possible here (${cost.problem}); the log uses fdatasync`);
   }
   const { p50Ms, p99Ms } = cost;
   const text = `p50 ${durationText(p50Ms)}, p99 ${durationText(p99Ms)} for 4 KiB`;
