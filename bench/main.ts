@@ -23,6 +23,7 @@ import {
   type Environment,
   endIsolated,
   inFolder,
+  judgeSyncs,
   readReport,
   renderReport as renderTables,
   type SuiteResult,
@@ -89,14 +90,15 @@ export async function runBench(options: BenchOptions): Promise<BenchReport> {
     const kernel = loadKernel();
     const environment = describeEnvironment(folder, kernel.kernel.name);
     const output = await suites[plan.suite]({ plan, folder, environment, kernel });
+    const { rows, notes } = judgeSyncs(output.rows ?? [], process.platform);
     const report: BenchReport = {
       format: 1,
       suite: plan.suite,
       environment,
       versions: output.versions ?? {},
-      rows: output.rows ?? [],
+      rows,
       verdicts: output.verdicts ?? [],
-      notes: [...remarksOn(plan, environment), ...(output.notes ?? [])],
+      notes: [...remarksOn(plan, environment), ...notes, ...(output.notes ?? [])],
       changes: [],
     };
     if (baseline === null) return report;

@@ -6,6 +6,7 @@ export { closedLoop, syncLoop } from './closed-loop.js';
 export { compareReports, readReport } from './compare.js';
 export { Digest } from './digest.js';
 export { diskBytes, withDiskPeak } from './disk-usage.js';
+export { judgeSyncs } from './durability.js';
 export { entryUrl } from './entry-url.js';
 export { describeEnvironment, type Environment, renderEnvironment } from './environment.js';
 export { EventLoopMonitor, type EventLoopResult } from './event-loop.js';

@@ -8,6 +8,8 @@ export function open(folder) {
   const db = new Database(`${folder}/peer.sqlite`);
   for (const pragma of ['journal_mode = WAL', 'synchronous = FULL', 'cache_size = -262144'])
     db.pragma(pragma);
+  // Only macOS has such syncs, and no other sync is durable there.
+  db.pragma('fullfsync = ON');
   db.exec(`CREATE TABLE orders (
       id INTEGER PRIMARY KEY, customer TEXT, status TEXT, placed INTEGER, json TEXT);
     CREATE INDEX by_customer ON orders (customer, placed);

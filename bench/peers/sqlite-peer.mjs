@@ -21,6 +21,8 @@ export function sqlitePeer(folder, { durability, encoding = 'buffer', pragmas = 
   const db = new Database(`${folder}/peer.sqlite`);
   for (const pragma of pragmas) db.pragma(pragma);
   db.pragma('journal_mode = WAL');
+  // Only macOS has such syncs, and no other sync is durable there.
+  db.pragma('fullfsync = ON');
   db.pragma(`synchronous = ${durability === 'sync' ? 'FULL' : 'NORMAL'}`);
   db.exec(`CREATE TABLE IF NOT EXISTS kv (k ${column} PRIMARY KEY, v ${column}) WITHOUT ROWID`);
   const insert = db.prepare('INSERT OR REPLACE INTO kv VALUES (?, ?)');

@@ -33,7 +33,10 @@ const syncNames: Readonly<Record<LogSync, string>> = {
   fdatasync: 'fdatasync',
 };
 
-export async function runWalSuite(options: WalSuiteOptions): Promise<SuiteResult> {
+export async function runWalSuite(given: WalSuiteOptions): Promise<SuiteResult> {
+  // There the log syncs by a call in every mode, and the rows must name the mode that ran.
+  const lacksFlags = process.platform === 'darwin' || process.platform === 'win32';
+  const options: WalSuiteOptions = lacksFlags ? { ...given, sync: 'fdatasync' } : given;
   const result = emptyResult();
   const compiled = options.withC ? compileGroupCommit(options.folder) : null;
   if (compiled?.kind === 'compiled') result.versions['C'] = compiled.compiler;
