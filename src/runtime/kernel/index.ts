@@ -17,6 +17,7 @@
  */
 
 export type { LevelCalls } from './addon.js';
+export { warnWithoutAddon } from './addon-warning.js';
 export { Coder } from './coder.js';
 export type { CodingKernel } from './coding-kernel.js';
 export {

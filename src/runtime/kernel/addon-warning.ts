@@ -1,0 +1,31 @@
+/** The process warning of a store that opens without the addon, or without its LevelDB. */
+import { getEnvironmentData, setEnvironmentData } from 'node:worker_threads';
+import { warnOnce } from '../base/index.js';
+import { findAddon } from './find-addon.js';
+import { needsNoAddon } from './load.js';
+import { howToBuild } from './selection.js';
+
+const code = 'THEMIS_ADDON_MISSING';
+
+/** 1 after the first check. Threads inherit this word from a parent that has loaded Themis. */
+const checked =
+  (getEnvironmentData(code) as Int32Array | undefined) ?? new Int32Array(new SharedArrayBuffer(4));
+setEnvironmentData(code, checked);
+
+/**
+ * Warns once in a process. `force` is the option `kernel`: a user who forces a tier of TypeScript
+ * has chosen to run without the addon.
+ */
+export function warnWithoutAddon(force: string | undefined): void {
+  if (force !== undefined && needsNoAddon(force)) return;
+  if (Atomics.exchange(checked, 0, 1) === 1) return;
+  const { addon, obstacles } = findAddon(undefined);
+  if (addon?.level !== undefined) return;
+  // Without any addon, a forced tier of it fails the open, and that error has the advice.
+  if (addon === null && force !== undefined) return;
+  const lack = addon === null ? 'without its addon' : 'with an addon that lacks LevelDB';
+  const message =
+    `Themis runs ${lack}, so it is slower and detects less disk damage. To get the whole ` +
+    `addon, ${howToBuild()}. To run without it on purpose, set the option kernel: 'portable'.`;
+  warnOnce(code, message, addon === null ? obstacles.join('; ') : undefined);
+}
