@@ -159,6 +159,7 @@ class Scan {
   leveldb::Status next(size_t count, size_t bytes, bool has_values, std::string& answer);
   // The part of the range that no call has returned yet.
   const Range& rest() const { return range_; }
+  uint64_t passed_entries() const { return passed_entries_; }
 
  private:
   void seek(bool fills_cache);
@@ -168,6 +169,7 @@ class Scan {
   Range range_;
   std::shared_ptr<leveldb::Iterator> iterator_;
   bool has_ended_ = false;
+  uint64_t passed_entries_ = 0;
 };
 
 }  // namespace themis::store

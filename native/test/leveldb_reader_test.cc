@@ -1,10 +1,15 @@
-// Tests of the reader of the event loop. THEMIS_FUZZ_ROUNDS sets the number of mutated tables.
+// Tests of the reader of the event loop, in each way of page_cache.h. THEMIS_FUZZ_ROUNDS sets the
+// number of mutated tables.
+#include <sys/fsuid.h>
+#include <sys/resource.h>
+
 #include <cstring>
 #include <fstream>
 #include <random>
 
 #include "../leveldb/index_node.h"
 #include "../leveldb/index_tree.h"
+#include "../leveldb/page_cache.h"
 #include "../leveldb/table_file.h"
 #include "queries.h"
 #include "util/crc32c.h"
@@ -45,11 +50,29 @@ Opened open(const Fixture& fixture, size_t memtable_bytes = MiB) {
   return opened;
 }
 
-// As a thread does after the reader has given up. It opens the tables, and caches their blocks.
-void read_in_thread(const Opened& opened) {
-  store::Scan scan(std::make_shared<store::Snapshot>(opened), {"0", "", false, false});
-  std::string answer;
-  CHECK(scan.next(SIZE_MAX, SIZE_MAX, false, answer).ok());
+// Whether the event loop can read a file that was just written.
+bool reads_files() {
+  const Fixture fixture;
+  const std::string path = fixture.path + "/file";
+  std::ofstream(path) << "bytes";
+  const int descriptor = ::open(path.c_str(), O_RDONLY);
+  char bytes[5];
+  const bool has_read = store::PageCache(descriptor).read(0, sizeof bytes, bytes);
+  ::close(descriptor);
+  return has_read;
+}
+
+// As a thread does after the reader has given up. It opens the tables, and hands blocks over.
+void read_in_thread(const Opened& opened, Queries& queries,
+                    store::Range range = {"", "", false, false}) {
+  const std::unique_ptr<store::Handover> handover = queries.reader->new_handover();
+  std::thread([&] {
+    const store::CollectingBlocks collecting(handover.get());
+    store::Scan scan(std::make_shared<store::Snapshot>(opened), range);
+    std::string answer;
+    CHECK(scan.next(SIZE_MAX, SIZE_MAX, false, answer).ok());
+  }).join();
+  if (handover != nullptr) queries.reader->receive(*handover);
 }
 
 // Lists and counts a range. False if the reader gives up.
@@ -113,7 +136,7 @@ CASE(answers_equal_a_model) {
       Model overlaid = model;
       queries.reader->clear_overlay();
       CHECK(queries.reader->add_to_overlay(random_writes(random, overlaid, 10)).ok());
-      read_in_thread(opened);
+      read_in_thread(opened, queries);
       const std::string one = random_key(random), other = random_key(random);
       const store::Range range = {std::min(one, other), std::max(one, other), true, round % 2 == 0};
       newest += check_range(queries, opened, overlaid, range, 1 + random() % 90);
@@ -122,7 +145,8 @@ CASE(answers_equal_a_model) {
       CHECK(queries.count() == model.count(one));
       CHECK(queries.count() == 0 || queries.value(0) == record_of(one, model[one]));
     }
-    CHECK(newest > kRounds / 2 && earlier > kRounds / 2);
+    const bool can_answer = cache_bytes > MiB || reads_files();
+    CHECK(!can_answer || (newest > kRounds / 2 && earlier > kRounds / 2));
   }
 }
 
@@ -141,12 +165,12 @@ CASE(versions_in_several_blocks_give_the_newest) {
   }
   fixture.lay_out({table});
   const Opened opened = open(fixture);
-  read_in_thread(opened);
   Queries queries;
   for (int from = 0; from < 30; from += 1) {
     for (const bool is_reverse : {false, true}) {
       const store::Range range = {key_of(from), key_of(from + 7), true, is_reverse};
-      while (!check_range(queries, opened, model, range, 1 + from % 4)) read_in_thread(opened);
+      const size_t limit = 1 + from % 4;
+      while (!check_range(queries, opened, model, range, limit)) read_in_thread(opened, queries);
     }
   }
 }
@@ -169,7 +193,7 @@ CASE(batches_are_read_whole_beside_a_writer) {
     const int least = written;
     store::Range range = {"1", "2", true, answers % 2 == 0};
     if (least == 0 || !queries.slice(*opened, QueryKind::kJoined, range, kKeys)) {
-      read_in_thread(opened);
+      read_in_thread(opened, queries);
       continue;
     }
     answers += 1;
@@ -191,15 +215,15 @@ Table table_of(int keys, size_t value_bytes) {
   return table;
 }
 
-// Other systems than Linux cannot read a file without waiting.
+// The file is emptied, so each block must have come from the thread.
 CASE(blocks_come_from_threads_and_slices_are_short) {
-  constexpr int kKeys = 27'000;
+  constexpr int kKeys = 54'000;
   Fixture fixture;
   fixture.lay_out({table_of(kKeys, 0)});
   const Opened opened = open(fixture);
   Queries queries(8 * MiB);
   CHECK(!queries.get(*opened, key_of(1)));
-  read_in_thread(opened);
+  read_in_thread(opened, queries);
   std::filesystem::resize_file(fixture.table_path(2), 0);
   store::Range range = {"1", "2", true, false};
   int count = 0, slices = 0;
@@ -209,7 +233,86 @@ CASE(blocks_come_from_threads_and_slices_are_short) {
     count += queries.count();
     slices += 1;
   } while (!queries.has_ended());
-  CHECK(count == kKeys / 9 * 8 && slices > 3);
+  CHECK(count == kKeys / 9 * 8 && slices > 2);
+}
+
+CASE(threads_hand_over_blocks_that_leveldb_has_cached) {
+  Fixture fixture;
+  fixture.lay_out({table_of(900, 100)});
+  const Opened opened = open(fixture);
+  Queries queries(8 * MiB);
+  // Before its first query, the reader has no room.
+  read_in_thread(opened, queries, {"1", "", false, false});
+  std::filesystem::resize_file(fixture.table_path(2), 0);
+  CHECK(!queries.get(*opened, key_of(500)));
+  read_in_thread(opened, queries, {"1", "", false, false});
+  CHECK(queries.get(*opened, key_of(500)) && queries.count() == 1);
+}
+
+// Only the first of these blocks has the newest version of its first key.
+CASE(threads_hand_over_each_block_of_one_key) {
+  Fixture fixture;
+  Table table = {1, {}};
+  for (int version = 60; version > 0; version -= 1) {
+    const std::string record = record_of("1", std::string(1000, 'a' + version % 26));
+    table.entries.push_back({"1", leveldb::SequenceNumber(version), record});
+  }
+  table.entries.push_back({"2", 1, record_of("2", "last")});
+  fixture.lay_out({table});
+  const Opened opened = open(fixture);
+  Queries queries;
+  CHECK(!queries.get(*opened, "1"));
+  read_in_thread(opened, queries);
+  std::filesystem::resize_file(fixture.table_path(2), 0);
+  const Model model = {{"1", std::string(1000, 'a' + 60 % 26)}, {"2", "last"}};
+  CHECK(check_range(queries, opened, model, {"1", "3", true, false}, 10));
+}
+
+CASE(a_block_of_a_replaced_table_is_not_adopted) {
+  Fixture fixture;
+  const Opened opened = open(fixture);
+  Queries queries;
+  const auto write = [&](const std::string& value) {
+    CHECK(opened->write(entry_of("1", value)).ok());
+    opened->compact("1", "2");
+  };
+  queries.get(*opened, "1");
+  write("old");
+  read_in_thread(opened, queries);
+  write("new");
+  Queries other;
+  read_in_thread(opened, other);
+  while (!queries.get(*opened, "1")) read_in_thread(opened, queries);
+  CHECK(queries.value(0) == record_of("1", "new"));
+}
+
+CASE(a_full_cache_takes_a_sample_of_the_calls_in_threads) {
+  Fixture fixture;
+  fixture.lay_out({table_of(9000, 100)});
+  const Opened opened = open(fixture);
+  Queries queries(64 * KiB);
+  queries.get(*opened, "0");
+  read_in_thread(opened, queries);
+  queries.get(*opened, "0");
+  CHECK(queries.memory->cached_bytes > 32 * KiB && queries.memory->cached_bytes <= 64 * KiB);
+  int admitted = 0;
+  for (int call = 0; call < 64; call += 1) admitted += queries.reader->new_handover() != nullptr;
+  CHECK(admitted == 4);
+}
+
+// Linux calls every page of such a file resident, also those of a hole.
+CASE(mincore_is_not_trusted_for_a_file_of_another_user) {
+  const Fixture fixture;
+  if (geteuid() != 0 || fixture.path.rfind("/dev/shm/", 0) != 0) return;
+  const int descriptor = ::open((fixture.path + "/file").c_str(), O_RDWR | O_CREAT, 0644);
+  CHECK(ftruncate(descriptor, MiB) == 0);
+  constexpr uid_t kNobody = 65534;
+  setfsuid(kNobody);
+  char byte;
+  const bool has_read = store::PageCache(descriptor).read(0, 1, &byte);
+  setfsuid(0);
+  ::close(descriptor);
+  CHECK(!has_read);
 }
 
 CASE(blocks_of_deleted_tables_are_freed) {
@@ -226,7 +329,7 @@ CASE(blocks_of_deleted_tables_are_freed) {
     CHECK(opened->write(entries).ok());
     opened->compact("1", "2");
     const store::Range all = {"1", "2", true, false};
-    while (!check_range(queries, opened, model, all, 10)) read_in_thread(opened);
+    while (!check_range(queries, opened, model, all, 10)) read_in_thread(opened, queries);
     if (round == 0) first_bytes = queries.memory->cached_bytes;
   }
   CHECK(first_bytes > 0 && queries.memory->cached_bytes <= 3 * first_bytes);
@@ -290,6 +393,8 @@ class Mutation {
 
 // Such a table may hide keys. But each read ends, and serves only records that were written.
 CASE(mutated_tables_with_valid_checksums) {
+  // Otherwise LevelDB would parse the blocks first.
+  if (!reads_files()) return;
   constexpr int kKeys = 900;
   const char* const wanted = getenv("THEMIS_FUZZ_ROUNDS");
   const int rounds = wanted == nullptr ? 500 : atoi(wanted);
@@ -328,4 +433,16 @@ CASE(mutated_tables_with_valid_checksums) {
 
 }  // namespace
 
-int main(int count, char** arguments) { return run_cases(count, arguments); }
+int main(int count, char** arguments) {
+  run_cases(count, arguments);
+  std::fprintf(stderr, "On tmpfs:\n");
+  setenv("TMPDIR", "/dev/shm", 1);
+  CHECK(reads_files());
+  run_cases(count, arguments);
+  // Any limit of the address space rules out mincore.
+  std::fprintf(stderr, "With the blocks of threads alone:\n");
+  const rlimit vast = {rlim_t{1} << 62, RLIM_INFINITY};
+  CHECK(setrlimit(RLIMIT_AS, &vast) == 0);
+  CHECK(!reads_files());
+  return run_cases(count, arguments);
+}

@@ -99,6 +99,15 @@ bool BlockDecoder::search(Slice block, Slice wanted, Found& found) {
   });
 }
 
+std::string BlockDecoder::first_key(Slice block) {
+  std::string first;
+  each_entry(block, [&](const leveldb::ParsedInternalKey& key, Slice) {
+    leveldb::AppendInternalKey(&first, key);
+    return false;
+  });
+  return first;
+}
+
 CachedBlock* BlockDecoder::decode(Slice block) {
   keys_.clear();
   entries_.clear();

@@ -80,6 +80,8 @@ class BlockDecoder {
   CachedBlock* decode(Slice block);
   // The newest version of one key. False if the block is malformed.
   bool search(Slice block, Slice key, Found& found);
+  // The internal key of the first entry. Empty if the block is malformed.
+  std::string first_key(Slice block);
 
  private:
   struct Entry {

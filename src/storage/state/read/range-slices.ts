@@ -2,15 +2,11 @@
  * Reads a range of stored keys on the event loop, slice by slice, and keeps its position.
  * After a slice that gives up the position is unchanged, so that a thread can read the rest.
  */
-import {
-  compareKeys,
-  type KeyInterval,
-  type KeyRange,
-  keyAfter,
-} from '../../../runtime/base/index.js';
+import { compareKeys, type KeyInterval, keyAfter } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { KeyGap } from '../cache/key-gaps.js';
 import type { ReadCache } from '../cache/read-cache.js';
+import type { ScannedRange } from '../kv/key-value-store.js';
 import {
   nextKeyOfSlice,
   type RangeJoin,
@@ -53,6 +49,8 @@ export class RangeSlices {
   readonly #isReverse: boolean;
   readonly #version: number;
   #entries = 0;
+  /** Whether the latest slice has missed the cache. A spent budget is no miss. */
+  #lacksBlocks = false;
 
   constructor(
     context: SliceContext,
@@ -66,8 +64,11 @@ export class RangeSlices {
     this.#version = version;
   }
 
-  get rest(): KeyRange {
-    return { gte: this.#from, lt: this.#to, reverse: this.#isReverse };
+  /** For the thread that goes on. */
+  get rest(): ScannedRange {
+    const left = Math.max(0, limits.cachedScanEntriesMax - this.#entries);
+    const cachedEntries = this.#lacksBlocks ? left : 0;
+    return { gte: this.#from, lt: this.#to, reverse: this.#isReverse, cachedEntries };
   }
 
   /** Leaves up to `limit` entries in `answer`, perhaps none. False if it gives up. */
@@ -149,7 +150,8 @@ export class RangeSlices {
     const query = { kind, from, to, isReverse, limit, version, countedAfterMs, join, keepsBlocks };
     const stop = source.slice(query);
     budget.charge(costs.slice + costOfNs(spentNs()));
-    const isHit = stop !== queryStops.gaveUp && wasCached();
+    this.#lacksBlocks = !wasCached();
+    const isHit = stop !== queryStops.gaveUp && !this.#lacksBlocks;
     if (stop !== queryStops.gaveUp) this.#advance(query, stop, gap);
     (isHit ? cache.rangeMeter?.hits : cache.rangeMeter?.misses)?.inc();
     return stop;

@@ -1,11 +1,14 @@
-/** Reads on the event loop: they equal those of a thread, or give way to one. */
+/**
+ * Reads on the event loop: they equal those of a thread, or give way to one.
+ * file-systems.test.ts runs this file in each way in which the event loop gets blocks.
+ */
 import { execFileSync } from 'node:child_process';
 import { readdirSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open } from '../../../../src/index.js';
+import { open, type Themis } from '../../../../src/index.js';
 import type { KeyRange } from '../../../../src/runtime/base/index.js';
 import { loadLevelCalls } from '../../../../src/runtime/kernel/index.js';
 import { ReadCache } from '../../../../src/storage/state/cache/read-cache.js';
@@ -91,6 +94,7 @@ async function withTable(change: (table: string) => void): Promise<KeyValueStore
 
 testAddon('peeks equal the reads of a thread, in memtables, tables and snapshots', async () => {
   const store = await openLevelStore(`${temporaryFolder()}/state`);
+  new ReadCache(1 << 20).useBlocksOf(store.loopReader);
   const number = fc.nat(60);
   const changes = fc.array(fc.tuple(number, fc.option(fc.string({ maxLength: 900 }), { freq: 3 })));
   const shape = { before: changes, after: changes, compacts: fc.boolean(), peeks: fc.nat(9) };
@@ -121,6 +125,18 @@ testAddon('peeks equal the reads of a thread, in memtables, tables and snapshots
   });
   await fc.assert(property, { numRuns: 200 });
   assert.ok(answered > 100, `${answered} runs were answered by peeks`);
+  await store.close();
+});
+
+testAddon('the event loop reads a block from the file where the system allows it', async () => {
+  const expected = process.env['THEMIS_TEST_LOOP_READS_FILES'];
+  const store = await withTable(() => undefined);
+  new ReadCache(1 << 20).useBlocksOf(store.loopReader);
+  const hasRead = peek(store, keyOf(1_000)) !== null;
+  if (expected !== undefined) assert.is(String(hasRead), expected);
+  const value = await store.get(keyOf(1_000));
+  assert.equal(peek(store, keyOf(1_001))?.subarray(0, 10), Buffer.from('value 1001'));
+  assert.equal(peek(store, keyOf(1_000)), value);
   await store.close();
 });
 
@@ -174,11 +190,49 @@ testAddon('a scan of cached blocks is a hit, and all caches keep to cacheBytes',
   const metric = async (name: string) =>
     Number.parseInt((await db.metrics()).split(`\nthemis_state_cache_${name} `)[1] ?? '', 10);
   for (const key of keys) await db.get(key);
-  for (let i = 0; i < 5; i++) await db.keys({ limit: 20 }).all();
+  // A full cache takes the blocks of one in 16 calls in threads.
+  for (let i = 0; i < 50; i++) await db.keys({ limit: 20 }).all();
   assert.ok((await metric('scans_total{result="hit"}')) >= 2);
   const kept = await metric('bytes');
   assert.ok(kept > 0.8 * cacheBytes && kept <= cacheBytes, `${kept} bytes`);
   await db.close();
+});
+
+testAddon('repeated counts and scans find all their blocks in the cache', async () => {
+  const folder = temporaryFolder();
+  const first = await open(folder, { segmentBytes: 1 << 20 });
+  // More than the 8 MiB that threads cache for themselves.
+  const keys = Array.from({ length: 24_000 }, (_, at) => String(keyOf(at)));
+  for (let at = 0; at < keys.length; at += 2_000) {
+    const some = keys.slice(at, at + 2_000);
+    await first.batch(some.map((key) => ({ type: 'put', key, value: key.repeat(80) })));
+  }
+  await first.compactRange('', 'z');
+  await first.close();
+  const reads = {
+    count: async (db: Themis) => assert.is(await db.count(), keys.length),
+    scans: async (db: Themis, reverse = false) => {
+      for (let at = 0; at < keys.length; at += 500) {
+        const range = { gte: String(keyOf(at)), lt: String(keyOf(at + 500)), reverse };
+        const expected = keys.slice(at, at + 500);
+        assert.equal(await db.keys(range).all(), reverse ? expected.reverse() : expected);
+      }
+    },
+    'reverse scans': (db: Themis) => reads.scans(db, true),
+  };
+  for (const [name, read] of Object.entries(reads)) {
+    const db = await open(folder, { cacheBytes: 64 << 20 });
+    const misses = async () =>
+      Number(/_scans_total\{result="miss"\} (\d+)/.exec(await db.metrics())?.[1]);
+    const counts = [0];
+    // A slice also gives up while LevelDB's lock is taken, so one pass may not be enough.
+    while (counts.length < 8 && counts.at(-1) !== counts.at(-2)) {
+      await read(db);
+      counts.push(await misses());
+    }
+    assert.ok(counts.length > 2 && counts.at(-1) === counts.at(-2), `${name}: misses ${counts}`);
+    await db.close();
+  }
 });
 
 test('readers in a circle let the event loop turn, however many they are', async () => {

@@ -1,0 +1,140 @@
+// Reads a file only if the system has the bytes in memory. The file system decides the way:
+//
+//   RWF_NOWAIT   Linux, on ext4, XFS, Btrfs and others. The read itself fails instead of waiting.
+//   mincore      Linux, on overlayfs and tmpfs, which refuse that flag. The read follows the
+//                question, so it waits for the disk if the system evicts a page between the two.
+//   none         All others. Every read fails, and threads fill the cache (reader/handover.h).
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+
+#include "../system.h"
+#include "table_parity.h"
+
+#if defined(THEMIS_LINUX) && defined(__LP64__)
+#include <sys/mman.h>
+#include <sys/resource.h>
+#include <sys/syscall.h>
+#include <sys/uio.h>
+#include <sys/vfs.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <atomic>
+#include <cerrno>
+
+namespace themis::store {
+
+class PageCache {
+ public:
+  // Not on the event loop. `descriptor` stays open for all reads, or is -1 for none.
+  explicit PageCache(int descriptor) : descriptor_(descriptor) {
+    if (descriptor < 0) return;
+    char byte;
+    if (read_without_waiting(kBeyondAnyFile, 1, &byte) == 0 || errno == EAGAIN) {
+      way_ = Way::kNoWait;
+    } else if (is_overlay_or_tmpfs() && is_mincore_truthful() && map()) {
+      way_ = Way::kMincore;
+    }
+  }
+  ~PageCache() {
+    if (way_ != Way::kMincore) return;
+    munmap(start_, bytes_);
+    mappings -= 1;
+  }
+  PageCache(const PageCache&) = delete;
+  void operator=(const PageCache&) = delete;
+
+  // False unless it has read all bytes.
+  bool read(uint64_t offset, size_t length, char* target) const {
+    const auto all = static_cast<ssize_t>(length);
+    if (way_ == Way::kNoWait) return read_without_waiting(offset, length, target) == all;
+    return way_ == Way::kMincore && is_resident(offset, length) &&
+           read_at(descriptor_, target, length, offset) == all;
+  }
+
+ private:
+  enum class Way { kNone, kNoWait, kMincore };
+
+  static constexpr uint64_t kBeyondAnyFile = uint64_t{1} << 40;
+  static constexpr size_t kReadPagesMax = 32;
+  // A quarter of the mappings that Linux allows a process by default.
+  static constexpr size_t kMappingsMax = 16 * 1024;
+  static inline std::atomic<size_t> mappings{0};
+
+  ssize_t read_without_waiting(uint64_t offset, size_t length, char* target) const {
+    iovec part = {target, length};
+    // Older C libraries have neither preadv2 nor the name of RWF_NOWAIT.
+    constexpr int kNoWait = 8;
+    return syscall(SYS_preadv2, descriptor_, &part, 1, offset, 0, kNoWait);
+  }
+
+  // Network and FUSE file systems may ask their server before they read a resident page.
+  bool is_overlay_or_tmpfs() const {
+    constexpr int kOverlayfs = 0x794c7630, kTmpfs = 0x01021994;
+    struct statfs system;
+    return fstatfs(descriptor_, &system) == 0 &&
+           (system.f_type == kOverlayfs || system.f_type == kTmpfs);
+  }
+
+  // Linux calls every page resident if the process neither owns the file nor may write it, and
+  // some sandboxes always do. A page beyond the end of the file shows that.
+  bool is_mincore_truthful() const {
+    void* const page = mmap(nullptr, 1, PROT_NONE, MAP_SHARED, descriptor_, kBeyondAnyFile);
+    if (page == MAP_FAILED) return false;
+    unsigned char state = 1;
+    const bool is_absent = mincore(page, 1, &state) == 0 && (state & 1) == 0;
+    munmap(page, 1);
+    return is_absent;
+  }
+
+  // Nothing touches the mapping, so it takes no memory, and a bad sector raises no signal. It does
+  // take address space, which a process with a limit needs for its heaps.
+  bool map() {
+    rlimit space;
+    if (getrlimit(RLIMIT_AS, &space) != 0 || space.rlim_cur != RLIM_INFINITY) return false;
+    const off_t bytes = lseek(descriptor_, 0, SEEK_END);
+    if (bytes <= 0) return false;
+    void* const start = ++mappings > kMappingsMax
+                            ? MAP_FAILED
+                            : mmap(nullptr, bytes, PROT_NONE, MAP_SHARED, descriptor_, 0);
+    if (start == MAP_FAILED) {
+      mappings -= 1;
+      return false;
+    }
+    start_ = static_cast<char*>(start);
+    bytes_ = static_cast<size_t>(bytes);
+    return true;
+  }
+
+  bool is_resident(uint64_t offset, size_t length) const {
+    if (offset > bytes_ || length > bytes_ - offset) return false;
+    const uint64_t first = offset - offset % page_bytes_;
+    const size_t bytes = offset + length - first;
+    const size_t pages = (bytes + page_bytes_ - 1) / page_bytes_;
+    unsigned char states[kReadPagesMax];
+    if (pages > kReadPagesMax || mincore(start_ + first, bytes, states) != 0) return false;
+    return std::all_of(states, states + pages, [](unsigned char state) { return state & 1; });
+  }
+
+  const int descriptor_;
+  const size_t page_bytes_ = static_cast<size_t>(sysconf(_SC_PAGESIZE));
+  Way way_ = Way::kNone;
+  char* start_ = nullptr;
+  size_t bytes_ = 0;
+};
+
+}  // namespace themis::store
+
+#else
+
+namespace themis::store {
+
+struct PageCache {
+  explicit PageCache(int) {}
+  bool read(uint64_t, size_t, char*) const { return false; }
+};
+
+}  // namespace themis::store
+#endif
