@@ -141,7 +141,10 @@ export class BackgroundScheduler {
       this.#chargeThreads(account);
       const debtMs = account.debtMs - account.share * (nowMs - this.#repaidMs);
       const keepsDebt = yields(backgroundJobs[job].priority);
-      account.debtMs = keepsDebt ? Math.max(debtMs, -limits.backgroundCreditMs) : 0;
+      // A rest that ends late, behind a busy event loop, does not cost the job its share.
+      const hasRested = account.debtMs > 0 && this.#waiting.some((one) => one.account === account);
+      const creditMs = hasRested ? limits.backgroundLateCreditMs : limits.backgroundCreditMs;
+      account.debtMs = keepsDebt ? Math.max(debtMs, -creditMs) : 0;
     }
     this.#repaidMs = nowMs;
     if (yields('routine')) {

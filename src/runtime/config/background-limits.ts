@@ -19,6 +19,8 @@ export const backgroundPageMs = 500;
 export const backgroundStepMsMax = 250;
 /** A job may save up this much work, because timers are too coarse for shorter rests. */
 export const backgroundCreditMs = 1;
+/** The work that a job may make up for after a rest that the event loop has ended late. */
+export const backgroundLateCreditMs = 20;
 /** Interval at which resting jobs follow a change of the load. */
 export const backgroundPollMs = 20;
 /** A task in a thread rests at most this many times its work, because it occupies the thread. */

@@ -45,6 +45,7 @@ export interface DeviceRepairDeps
 type ProgressListener = (progress: JobProgress) => void;
 
 interface ScrubPace {
+  /** Reads of the catalog are tasks that report nothing: they do little, and wait several turns. */
   readonly meter: WorkMeter;
   /** Stripes in one step. */
   readonly stripesMax: number;
@@ -211,7 +212,9 @@ export class DeviceRepair {
 
   async *#scrubFrom(first: number, pace: ScrubPace): AsyncGenerator<CatalogStep> {
     let after = first;
-    for await (const entries of catalogPages(this.#deps.catalog, first)) {
+    const list: BlobListing['list'] = (...page) =>
+      pace.meter.task(() => this.#deps.catalog.list(...page));
+    for await (const entries of catalogPages({ list }, first)) {
       yield* this.#scrubPage(entries, after, pace);
       after = entries.at(-1)?.blob ?? after;
     }
@@ -237,7 +240,7 @@ export class DeviceRepair {
       }
       const finished = entries.filter(({ blob }) => blob > after && blob < nextBlob);
       const damaged = finished.filter(({ blob }) => damagedBlobs.has(blob));
-      if (damaged.length > 0) await this.#repair.inspect(damaged);
+      if (damaged.length > 0) await meter.task(() => this.#repair.inspect(damaged));
       after = finished.at(-1)?.blob ?? after;
       yield { ...sums, after, values: finished.length };
     }

@@ -9,6 +9,7 @@ import {
   type WorkMeter,
 } from '../../../src/runtime/background/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
+import type { Timers } from '../../../src/runtime/io/index.js';
 import { ManualClock, memoryTimers } from '../../doubles/index.js';
 
 const burstMs = 40;
@@ -16,7 +17,11 @@ const nextTick = () => new Promise(setImmediate);
 
 class Rig {
   readonly clock = new ManualClock();
-  readonly timers = memoryTimers(this.clock);
+  /** As on an event loop, a timer that is due fires only after the running tick. */
+  readonly timers: Timers = {
+    ...memoryTimers(this.clock),
+    after: (ms, callback) => memoryTimers(this.clock).after(ms, () => setImmediate(callback)),
+  };
   readonly hold = () => () => undefined;
   readonly scheduler = new BackgroundScheduler(this);
 
@@ -160,9 +165,39 @@ for (const [taskMs, name] of [
     pass.end();
     await working;
     const expected = Math.min(turns, (jobShares.slow.urgent * turns * burstMs) / taskMs);
-    // A rest ends only between two bursts.
-    assert.ok(steps > 0.75 * expected && steps <= expected + 1, `${steps} steps, not ${expected}`);
+    assert.ok(Math.abs(steps / expected - 1) < 0.1, `${steps} steps, not ${expected}`);
   });
 }
+
+/** Steps of 2 ms that begin while `count` bursts of `ms` go by; all wait from the start. */
+async function begunBeside(count: number, ms: number): Promise<number> {
+  const rig = new Rig();
+  await rig.bursts(1);
+  const pass = rig.scheduler.begin('scrub', { isRequested: true });
+  let begun = 0;
+  const work = (meter: WorkMeter) =>
+    meter.task(async (report) => {
+      begun++;
+      report(2);
+    });
+  const steps = Array.from({ length: 1_000 }, () => pass.step(work));
+  for (let turn = 0; turn < count; turn++) await rig.bursts(1, ms);
+  pass.end();
+  await Promise.allSettled(steps);
+  return begun;
+}
+
+test('concurrent steps get their share although every rest ends late', async () => {
+  const [begun, expected] = [
+    await begunBeside(50, burstMs),
+    (jobShares.slow.urgent * 50 * burstMs) / 2,
+  ];
+  assert.ok(Math.abs(begun / expected - 1) < 0.1, `${begun} steps, not ${expected}`);
+});
+
+test('a job makes up for a stall of the event loop only within a bound', async () => {
+  const begun = await begunBeside(1, limits.loadWindowMs - 10);
+  assert.ok(2 * begun <= limits.backgroundLateCreditMs + 8, `${begun} steps`);
+});
 
 test.run();
