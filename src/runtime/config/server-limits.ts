@@ -13,6 +13,8 @@ export const metricConnectionsMax = 128;
 export const metricClientMs = 5_000;
 /** Interval at which a node checks whether it is ready for clients. */
 export const nodeWatchMs = 1_000;
+/** That interval until the node is ready for the first time. */
+export const nodeStartWatchMs = 100;
 /** Consecutive rounds without readiness before gRPC's health says so; an election takes fewer. */
 export const unreadyRounds = 3;
 /**

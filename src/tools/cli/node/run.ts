@@ -168,9 +168,18 @@ function watch(node: RunningNode, timers: Timers, { report, manager }: Observers
     report({ event: isReady ? 'ready' : 'not ready', level, reasons, notes }, text);
   };
   const timer = timers.every(limits.nodeWatchMs, look);
+  // Scripts wait for the first `ready`. The passing states of a start are not worth a line each.
+  const starting = timers.every(limits.nodeStartWatchMs, () => {
+    if (readinessOf(node.checks()).reasons.length > 0) return;
+    starting.cancel();
+    look();
+  });
   void node.whenReady().then(look, harmless('the command ends with the error'));
   look();
-  return () => timer.cancel();
+  return () => {
+    timer.cancel();
+    starting.cancel();
+  };
 }
 
 async function drain(
