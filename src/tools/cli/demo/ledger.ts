@@ -2,7 +2,7 @@
  * The oracle of the demo: digests of acknowledged writes, kept outside the engine. A write that was
  * in flight at a crash may or may not survive; the first read settles which.
  */
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import type { Themis } from '../../../api/database/index.js';
 import { ThemisError } from '../../../runtime/base/index.js';
 import { throwIfAborted } from '../common/with-store.js';
@@ -63,5 +63,5 @@ export class Ledger {
 }
 
 function digestOf(value: Uint8Array | null): Digest {
-  return value === null ? null : createHash('sha256').update(value).digest('hex');
+  return value === null ? null : hash('sha256', value);
 }

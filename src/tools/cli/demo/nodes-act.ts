@@ -4,7 +4,7 @@
  */
 import { dirname, join } from 'node:path';
 import type { Themis } from '../../../api/database/index.js';
-import { inLanes, isThemisError, must } from '../../../runtime/base/index.js';
+import { harmless, inLanes, isThemisError, must } from '../../../runtime/base/index.js';
 import { withHandle } from '../../../runtime/io/index.js';
 import { durationText, plural } from '../text/units-text.js';
 import { byteValues, Ledger } from './ledger.js';
@@ -15,23 +15,30 @@ const writers = 32;
 const keysPerWriter = 64;
 const shareOfBudget = 0.1;
 
-/** Starts the nodes, and ends them after `use` whatever happens. */
+/**
+ * Starts the nodes, and ends them after `use` whatever happens. `use` begins at once, and calls
+ * `serving` when it needs the nodes.
+ */
 export async function onNodes(
   scene: Scene,
   count: number,
-  use: (nodes: NodeProcesses) => Promise<void>,
+  use: (serving: () => Promise<NodeProcesses>) => Promise<void>,
 ): Promise<void> {
   const { context } = scene;
   const folder = join(dirname(scene.folder), 'cluster');
   context.environment.fileSystem.makeDirectory(folder);
-  const nodes = await NodeProcesses.start(context, folder, count);
+  const starting = NodeProcesses.start(context, folder, count);
+  const started = starting.catch(harmless('`serving` throws it, and no node is left'));
   try {
-    const ports = nodes.endpoints.map((address) => address.split(':')[1]).join(', ');
-    await say(scene, `   ${count} processes with mutual TLS on 127.0.0.1, ports ${ports}`);
-    await use(nodes);
-    if (!context.signal.aborted) await nodes.stop();
+    await use(async () => {
+      const nodes = await starting;
+      const ports = nodes.endpoints.map((address) => address.split(':')[1]).join(', ');
+      await say(scene, `   ${count} processes with mutual TLS on 127.0.0.1, ports ${ports}`);
+      return nodes;
+    });
+    if (!context.signal.aborted) await (await starting).stop();
   } finally {
-    await nodes.killAll();
+    await (await started)?.killAll();
   }
 }
 

@@ -44,7 +44,7 @@ export async function run(context: CommandContext): Promise<void> {
   };
   try {
     if (nodes === null) await perform(scene, source, isKept ? scene.folder : null);
-    else await onNodes(scene, nodes, (started) => performCluster(scene, started));
+    else await onNodes(scene, nodes, async (serving) => performCluster(scene, await serving()));
   } catch (error) {
     // Keep the folder of a failure for inspection; remove that of an interrupted run.
     if (exitCodeOf(error) === exitCodes.unhealthy) {
@@ -66,12 +66,14 @@ async function perform(scene: Scene, source: string, folder: string | null): Pro
   const store = await onStore(scene, (opened) => storeAct(scene, opened, source));
   await title('2. Kill the writing process with kill -9');
   const crash = await crashAct(scene);
-  await title('3. Damage files on the disk');
-  const rot = await rotAct(scene);
-  await title('4. Lose a device while clients read');
-  const heal = await onStore(scene, (opened) => healAct(scene, opened));
-  await title('5. Kill the leader of a cluster while clients write');
-  await onNodes(scene, 3, async (started) => {
+  // The nodes start beside act 3, which reports no duration that they could distort.
+  await onNodes(scene, 3, async (serving) => {
+    await title('3. Damage files on the disk');
+    const rot = await rotAct(scene);
+    await title('4. Lose a device while clients read');
+    const heal = await onStore(scene, (opened) => healAct(scene, opened));
+    await title('5. Kill the leader of a cluster while clients write');
+    const started = await serving();
     const nodes = await nodesAct(scene, started);
     const durationMs = now(scene) - startedAt;
     const acts = { store, crash, rot, heal, nodes };
