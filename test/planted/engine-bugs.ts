@@ -9,7 +9,30 @@ function bug(name: string, file: string, find: string, replace: string): Simulat
   return { name, profile: 'engine', edits: [{ file, find, replace }] };
 }
 
+const baseInMemory = {
+  file: 'src/protocols/consensus/group-state.js',
+  find: 'recovered.storedBase ?? this.log.base',
+  replace: 'this.log.base',
+};
+
 export const engineBugs: readonly SimulatedBug[] = [
+  {
+    name: 'a restart frees the log after a snapshot',
+    profile: 'restarts',
+    edits: [baseInMemory],
+  },
+  {
+    name: 'a restart frees the log after a snapshot, and no assertion notices',
+    profile: 'restarts',
+    edits: [
+      baseInMemory,
+      {
+        file: 'src/cluster/replica/shards/replica-node.js',
+        find: 'hosted.continuesSnapshot',
+        replace: 'true',
+      },
+    ],
+  },
   bug(
     'yesterday’s files are taken for those of today',
     'src/cluster/member/directory/handshake.js',

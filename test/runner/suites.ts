@@ -56,6 +56,7 @@ const seedsOf: Readonly<Record<Profile, readonly [seeds: number, parts: number]>
   crash: [500, 1],
   engine: [50, 4],
   percolator: [50, 1],
+  restarts: [30, 1],
   values: [200, 1],
   sagas: [40, 1],
   transactions: [40, 1],

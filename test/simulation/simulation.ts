@@ -138,7 +138,7 @@ export function simulate(options: SimulationOptions): SimulationResult {
   kernel ??= loadKernel();
   const loaded = kernel;
   const run = (): SimulationResult => {
-    if (options.profile === 'engine' || options.profile === 'percolator') {
+    if (['engine', 'percolator', 'restarts'].includes(options.profile)) {
       return simulateEngine(options, loaded);
     }
     if (['nodes', 'reads', 'five', 'two-away'].includes(options.profile)) {

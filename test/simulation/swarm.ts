@@ -43,10 +43,10 @@ export interface Swarm extends NetworkFaults {
 
 /**
  * Some are simulations of their own: `engine`, a process with a whole cluster in it (engine/),
- * `percolator`, the same with transactions of that protocol, `sagas` and `transactions`, which such
- * a process runs (sagas/, transactions/), `values`, large values on devices (values/), `archive`
- * (archive/), and `nodes`, `reads`, `five` and `two-away`, where each node and client is a process
- * (nodes/).
+ * `percolator`, the same with transactions of that protocol, `restarts`, the same with many shards,
+ * `sagas` and `transactions`, which such a process runs (sagas/, transactions/), `values`, large
+ * values on devices (values/), `archive` (archive/), and `nodes`, `reads`, `five` and `two-away`,
+ * where each node and client is a process (nodes/).
  */
 export const profiles = [
   'swarm',
@@ -57,6 +57,7 @@ export const profiles = [
   'crash',
   'engine',
   'percolator',
+  'restarts',
   'values',
   'sagas',
   'transactions',

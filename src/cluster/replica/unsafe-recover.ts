@@ -83,7 +83,7 @@ export function logAfterState(
     recovered: {
       ...recovered,
       ...log,
-      storedBaseIndex: undefined,
+      storedBase: undefined,
       tailKnown: true,
       commitIndex: index,
     },

@@ -1,7 +1,7 @@
 /** Inputs of a group's replica. Every event is passed to `step` with the monotonic time. */
 
 import type { Ballot } from './ballot.js';
-import type { EntryBlock, EntryDraft } from './entry-block.js';
+import type { EntryBlock, EntryDraft, EntryName } from './entry-block.js';
 import type { MemberName, Membership } from './membership.js';
 import type { GroupMessage } from './message.js';
 
@@ -71,9 +71,9 @@ export interface RecoveredGroup {
   readonly baseChain: number;
   /**
    * The base on disk, if the replay has raised `baseIndex` above it to save memory. The journal
-   * keeps the entries between the two until it gets its next base.
+   * must keep the entries between the two: the state's snapshot needs them.
    */
-  readonly storedBaseIndex?: number | undefined;
+  readonly storedBase?: EntryName | undefined;
   /** Blocks in order of index; between two of them, and only there, are holes. */
   readonly blocks: readonly EntryBlock[];
   readonly tailKnown: boolean;
@@ -87,4 +87,9 @@ export interface RecoveredGroup {
    * entry that it had accepted precedes any newer membership that includes it.
    */
   readonly leftEpoch?: number;
+}
+
+/** The journal on disk has the entries after this index. */
+export function journalBaseOf({ storedBase, baseIndex }: RecoveredGroup): number {
+  return storedBase?.index ?? baseIndex;
 }

@@ -58,7 +58,8 @@ interface LoggedMembership {
 
 /**
  * Invariants: the promise and the commit index never fall; no committed entry is replaced;
- * `#memberships` is never empty, and ascends by index.
+ * `#memberships` is never empty, and ascends by index; only `compact` and `install` move the
+ * journal's base, so the journal continues the snapshot that they name.
  */
 export class GroupState {
   readonly group: number;
@@ -123,9 +124,10 @@ export class GroupState {
     this.blockBytesMax = deps.blockBytesMax ?? limits.acceptBytesMax;
     this.#keptBytesMax = deps.keptBytesMax ?? limits.groupEntriesBytesMax;
     const { baseIndex: index, baseBallot: ballot, baseChain: chain } = recovered;
-    this.#journalBase = { index, ballot, chain };
-    this.log = new GroupLog(this.#journalBase, recovered.blocks);
-    this.journal = new GroupJournal(recovered.sequence, index + 1, this.log.lastIndex);
+    this.log = new GroupLog({ index, ballot, chain }, recovered.blocks);
+    this.#journalBase = recovered.storedBase ?? this.log.base;
+    const firstStored = this.#journalBase.index + 1;
+    this.journal = new GroupJournal(recovered.sequence, firstStored, this.log.lastIndex);
     this.#hiddenBelow = recovered.promised + 1;
     this.#leftEpoch = recovered.leftEpoch ?? Number.POSITIVE_INFINITY;
     this.#promised = recovered.promised;

@@ -28,7 +28,12 @@ export {
   logStart,
 } from './entry-block.js';
 export type { GroupEffect, GroupRole } from './group-effect.js';
-export type { GroupEvent, MembershipChange, RecoveredGroup } from './group-event.js';
+export {
+  type GroupEvent,
+  journalBaseOf,
+  type MembershipChange,
+  type RecoveredGroup,
+} from './group-event.js';
 export { GroupLog } from './group-log.js';
 export type { GroupObserver } from './group-observer.js';
 export type { GroupReplica } from './group-replica.js';

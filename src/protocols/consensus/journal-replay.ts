@@ -23,7 +23,7 @@ import { ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import type { Ballot } from './ballot.js';
-import type { EntryBlock, EntryName } from './entry-block.js';
+import { type EntryBlock, type EntryName, logStart } from './entry-block.js';
 import type { RecoveredGroup } from './group-event.js';
 import type { BaseRecord, JournalRecord } from './journal-record.js';
 import { RaisedBase } from './raised-base.js';
@@ -75,8 +75,8 @@ export class JournalReplay {
   #sequence = 0;
   /** The last entry that this replay has folded into the base. */
   #discardedIndex = 0;
-  /** The index of the newest base record. */
-  #storedBaseIndex = 0;
+  /** The entry that the newest base record names. */
+  #storedBase: EntryName = logStart;
 
   constructor(deps: JournalReplayDeps) {
     this.#deps = deps;
@@ -141,7 +141,7 @@ export class JournalReplay {
       baseIndex: base.index,
       baseBallot: base.entryBallot,
       baseChain: base.chain,
-      ...(this.#storedBaseIndex < base.index && { storedBaseIndex: this.#storedBaseIndex }),
+      ...(this.#storedBase.index < base.index && { storedBase: this.#storedBase }),
       blocks: this.#blocks.all(),
       tailKnown: this.#tailKnown,
       commitIndex: Math.min(this.#commitIndex, this.#lastIndex, this.#doubtFrom - 1),
@@ -237,7 +237,7 @@ export class JournalReplay {
     this.#promise(record.promised);
     this.#commit(commitIndex, replaces ? index : Number.POSITIVE_INFINITY);
     if (!endKnown) this.#tailKnown = false;
-    this.#storedBaseIndex = index;
+    this.#storedBase = { index, ballot, chain };
     const hasFallen = index < (this.#base?.index ?? 0);
     // The log has already discarded more than this base does.
     if (hasFallen && !replaces) return;

@@ -210,6 +210,25 @@ test('a rebase writes the base and what is behind it, unless incomplete or too l
   assert.equal(appendsIn(long.effects), []);
 });
 
+for (const kept of [[blocks[2]], []]) {
+  test(`the journal keeps entries that a replay has dropped, with ${kept.length} blocks left`, () => {
+    const { index, ballot, chain } = kept[0]?.previous ?? blocks[2].last;
+    const raised = { baseIndex: index, baseBallot: ballot, baseChain: chain, commitIndex: 6 };
+    const storedBase = blocks[0].last;
+    const { state, effects } = stateOf({ ...raised, storedBase, blocks: kept, sequence: 9 });
+    const freed = () => {
+      state.journal.durable(state.journal.sequence, effects);
+      return effects.filter(({ type }) => type === 'truncateJournal').length;
+    };
+    state.rebase();
+    assert.equal([state.journalBase, appendsIn(effects), freed()], [2, [], 0]);
+    state.compact(blocks[1].nameAt(3), new Uint8Array(0));
+    assert.equal([state.journalBase, appendsIn(effects), freed()], [3, ['base'], 0]);
+    state.compact(blocks[2].last, new Uint8Array(0));
+    assert.equal([state.journalBase, freed()], [6, 1]);
+  });
+}
+
 test('entries that are not committed take no more room than there is', () => {
   const { state, effects } = stateOf({}, { keptBytesMax: 150 });
   assert.ok(state.hasRoom);

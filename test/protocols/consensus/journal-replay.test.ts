@@ -226,7 +226,8 @@ test(`older entries are left behind, sessions and memberships kept (seeds from $
     const index = group.baseIndex;
     raised += index > model.base.index ? 1 : 0;
     assert.ok(index === model.base.index || index <= appliedIndex);
-    assert.is(group.storedBaseIndex, index > model.base.index ? model.base.index : undefined);
+    const stored = nameIn(model.log, model.base.index);
+    assert.equal(group.storedBase, index > stored.index ? stored : undefined);
     assert.equal(base(group), nameIn(model.log, index));
     assert.equal(
       entriesOf(group),

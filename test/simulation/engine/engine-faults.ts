@@ -65,6 +65,9 @@ export class EngineFaults {
       host.note(`a ${operation} in ${path} will fail`);
     });
     plan.every('full disk', fullDiskMs, (draw) => {
+      for (let node = 1; node <= this.#swarm.replicas; node++) {
+        host.healingOf(nodeFolder(location, node)).suffered('space');
+      }
       host.disk.fill(draw.below(400_000));
       host.note('the disk is full');
       this.#scheduler.after(100 + draw.below(1_500), () => host.disk.unfill());

@@ -12,6 +12,7 @@ import type { SimNetwork } from '../sim-network.js';
 import { type EngineDisk, location } from './engine-disk.js';
 import type { EngineSwarm } from './engine-swarm.js';
 import { type BackendsAround, SimBackends } from './sim-backends.js';
+import { gapAfterSnapshot } from './snapshot-oracle.js';
 
 export interface ProcessAround extends BackendsAround {
   readonly network: SimNetwork;
@@ -26,7 +27,9 @@ export class EngineProcess {
 
   constructor(disk: EngineDisk, around: ProcessAround) {
     this.#around = around;
-    this.#backends = new SimBackends(disk, around, () => this.#isAlive);
+    const checkLog: BackendsAround['checkLog'] = (directory, report) =>
+      gapAfterSnapshot(disk.files, directory, report);
+    this.#backends = new SimBackends(disk, { ...around, checkLog }, () => this.#isAlive);
   }
 
   get fileSystem(): FaultyFileSystem {

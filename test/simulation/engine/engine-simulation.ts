@@ -11,7 +11,7 @@ import {
 import { checkHistory } from '../check-history.js';
 import type { SimulationOptions, SimulationResult } from '../simulation-result.js';
 import { EngineClient, twins } from './engine-client.js';
-import type { EngineSwarm } from './engine-swarm.js';
+import { type EngineSwarm, withRestarts } from './engine-swarm.js';
 import { OneNodeOracle } from './one-node-oracle.js';
 import { ProcessTrial, type StoreTrial, type StoreUser } from './process-trial.js';
 import { checkReplicas, whyNotEven, whyNotWhole } from './whole-cluster.js';
@@ -20,8 +20,10 @@ const momentMs = 50;
 
 export function simulateEngine(options: SimulationOptions, kernel: LoadedKernel): SimulationResult {
   const protocol = options.profile === 'percolator' ? options.profile : null;
-  const adapt = (drawn: EngineSwarm): EngineSwarm =>
-    protocol === null ? drawn : { ...drawn, shards: Math.max(2, drawn.shards) };
+  const adapt = (drawn: EngineSwarm): EngineSwarm => {
+    if (options.profile === 'restarts') return withRestarts(drawn);
+    return protocol === null ? drawn : { ...drawn, shards: Math.max(2, drawn.shards) };
+  };
   return new ProcessTrial(options, kernel, adapt, (trial) => {
     return new EngineClients(trial, kernel, protocol);
   }).run();

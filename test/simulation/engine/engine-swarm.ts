@@ -45,6 +45,8 @@ export interface EngineSwarm extends NetworkFaults {
   readonly damageMs: number;
   /** Faults happen at this node only, and must cost nothing but its part; 0: at all. */
   readonly onlyNode: number;
+  /** Memory of a node for the entries of all groups. Default: that of the backend. */
+  readonly entriesBytes?: number;
 }
 
 const never = Number.POSITIVE_INFINITY;
@@ -104,6 +106,21 @@ export function survivable(swarm: EngineSwarm): EngineSwarm {
   if (swarm.replicas > 1) return swarm;
   const damagesState = swarm.stateFaultMs !== never || swarm.damageMs !== never;
   return damagesState ? { ...swarm, fullDiskMs: never, fullDriveMs: never } : swarm;
+}
+
+/**
+ * Many shards in little memory, so that a start drops entries which no snapshot has yet. No fault
+ * of a disk is left that could explain a gap after a snapshot.
+ */
+export function withRestarts(swarm: EngineSwarm): EngineSwarm {
+  const disks = { diskErrorMs: never, fullDiskMs: never, fullDriveMs: never, misfortune: 0 };
+  const states = { stateFaultMs: never, damageMs: never, computeDeath: 0, shiftMs: never };
+  const shards = 4 + 4 * swarm.shards;
+  const load = { clients: 5, keys: 30, valueBytesMax: 4_000, snapshotLogBytes: 64 * KiB };
+  const restarts = { killMs: Math.min(swarm.killMs, 1_500), onlyNode: 0 };
+  const replicas = swarm.replicas === 3 ? 3 : 1;
+  const sizes = { replicas, shards, entriesBytes: shards * 16 * KiB } as const;
+  return { ...swarm, ...disks, ...states, ...load, ...restarts, ...sizes };
 }
 
 /** Without the faults that all nodes have in common. */

@@ -8,11 +8,12 @@ import type { LogReport } from '../../../src/store/core/log/log-service.js';
 /**
  *   state   LevelDB or a thread refused something, or a record is damaged: files are as they were
  *   files   what a node had written and synced is not there any more
+ *   space   the disk was full
  */
-export type NodeFault = 'state' | 'files';
+export type NodeFault = 'state' | 'files' | 'space';
 
 export interface Repair {
-  readonly needs: NodeFault;
+  readonly needs: NodeFault | 'any';
   readonly what: string;
 }
 
@@ -60,7 +61,8 @@ export class HealingOracle {
   }
 
   repaired({ needs, what }: Repair): void {
-    if (this.#faults.has('files') || this.#faults.has(needs)) return;
+    const faults = this.#faults;
+    if (needs === 'any' ? faults.size > 0 : faults.has('files') || faults.has(needs)) return;
     this.#fail(new Error(`healing: no fault explains what ${this.#name} mends: ${what}`));
   }
 

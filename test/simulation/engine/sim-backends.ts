@@ -10,6 +10,7 @@ import {
   createMemoryBackend,
   type MemoryBackend,
 } from '../../../src/store/core/backend/backend-memory.js';
+import type { LogReport } from '../../../src/store/core/log/log-service.js';
 import type { FaultyFileSystem } from '../../doubles/index.js';
 import type { Scheduler } from '../scheduler.js';
 import type { SimClock } from '../sim-clock.js';
@@ -20,7 +21,7 @@ import { withTables } from './sim-tables.js';
 
 export interface BackendsAround {
   readonly scheduler: Scheduler;
-  readonly swarm: Pick<EngineSwarm, 'syncMaxMs' | 'computeMaxMs' | 'computeDeath'>;
+  readonly swarm: Pick<EngineSwarm, 'syncMaxMs' | 'computeMaxMs' | 'computeDeath' | 'entriesBytes'>;
   readonly kernel: LoadedKernel;
   readonly clock: SimClock;
   /** How long disks and threads take, and which threads die. */
@@ -28,6 +29,8 @@ export interface BackendsAround {
   readonly seed: number;
   /** A node mended something below this folder. */
   readonly repaired: (directory: string, repair: Repair) => void;
+  /** Checks the files of a node whose log has started. */
+  readonly checkLog?: (directory: string, report: LogReport) => Repair | null;
 }
 
 /** Of a device for large values: room for a few of them. */
@@ -67,7 +70,7 @@ export class SimBackends {
   }
 
   create(): Backend {
-    const { clock, swarm, kernel, seed, times } = this.#around;
+    const { clock, swarm, kernel, seed, times, checkLog } = this.#around;
     const inner = createMemoryBackend({
       fileSystem: this.fileSystem,
       stores: this.#disk.stores,
@@ -90,9 +93,11 @@ export class SimBackends {
     const startLog: Backend['startLog'] = async (start, shared) => {
       const started = await inner.startLog(start, shared);
       this.#look(start.directory, repairOfLog(started.report));
+      this.#look(start.directory, checkLog?.(start.directory, started.report) ?? null);
       return started;
     };
-    return { ...inner, compute, startLog };
+    const { entriesBytes = inner.memory.entriesBytes } = swarm;
+    return { ...inner, memory: { ...inner.memory, entriesBytes }, compute, startLog };
   }
 
   #look(directory: string, repair: Repair | null): void {

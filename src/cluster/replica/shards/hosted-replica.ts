@@ -1,15 +1,17 @@
 /** A replica in the node's driver: delivers its effects to its listener and to waiting callers. */
 
-import type {
-  EntryBlock,
-  GroupRole,
-  MemberName,
-  Membership,
-  NodeGroupEffect,
-  PaxosGroup,
-  RangeMessage,
-  SnapshotPart,
-  SnapshotProgress,
+import {
+  type EntryBlock,
+  type GroupRole,
+  journalBaseOf,
+  type MemberName,
+  type Membership,
+  type NodeGroupEffect,
+  type PaxosGroup,
+  type RangeMessage,
+  type RecoveredGroup,
+  type SnapshotPart,
+  type SnapshotProgress,
 } from '../../../protocols/consensus/index.js';
 import { assert, Deferred, ThemisError } from '../../../runtime/base/index.js';
 import { notLeader } from '../../../store/contract/index.js';
@@ -77,6 +79,8 @@ export class HostedReplica {
   readonly changes: RequestWaiter<void>[] = [];
   /** The last record that was appended to the journal since the replica was hosted, or 0. */
   appendedSequence = 0;
+  /** The last entry that the listener has in a snapshot, or has shed on a full disk. */
+  #releasedIndex: number;
   /** The last committed entry that the listener has received. */
   #deliveredIndex: number;
   /** The last record that a caller may wait for, until that record is durable. */
@@ -85,13 +89,14 @@ export class HostedReplica {
   /** `awaitedSequence` is null if the replica is hosted with durable records only. */
   constructor(
     { group, replica, listener }: Pick<HostedReplica, 'group' | 'replica' | 'listener'>,
-    baseIndex: number,
+    recovered: RecoveredGroup,
     awaitedSequence: number | null,
   ) {
     this.group = group;
     this.replica = replica;
     this.listener = listener;
-    this.#deliveredIndex = baseIndex;
+    this.#deliveredIndex = recovered.baseIndex;
+    this.#releasedIndex = journalBaseOf(recovered);
     this.#awaited =
       awaitedSequence === null ? null : { sequence: awaitedSequence, durable: new Deferred() };
   }
@@ -120,6 +125,17 @@ export class HostedReplica {
   /** A snapshot has replaced the entries up to `index`. */
   skipTo(index: number): void {
     this.#deliveredIndex = Math.max(this.#deliveredIndex, index);
+    this.released(index);
+  }
+
+  /** The listener needs the entries up to `index` no more. */
+  released(index: number): void {
+    this.#releasedIndex = Math.max(this.#releasedIndex, index);
+  }
+
+  /** Whether the journal has every entry that a rebuild of the listener's state needs. */
+  get continuesSnapshot(): boolean {
+    return this.replica.journalBase <= this.#releasedIndex;
   }
 
   deliver(effect: DeliveredEffect): void {

@@ -16,6 +16,7 @@ import {
   type EntryBlock,
   type GroupRole,
   type JournalRecord,
+  journalBaseOf,
   type MemberName,
   type Membership,
   memberOf,
@@ -297,11 +298,7 @@ export class ReplicaHost implements GroupListener {
         this.#failure.restoreFailed(new ThemisError('THEMIS_STATE_CORRUPT', 'It lacks a table.'));
         return;
       }
-      const { storedBaseIndex } = recovered;
-      this.#replica = await this.#open(prepared, storedBaseIndex);
-      const { checkpoint } = this.#replica;
-      // A rebase would free the first entries, and without a snapshot a rebuild needs them.
-      if (storedBaseIndex !== undefined && checkpoint.newest === undefined) checkpoint.want();
+      this.#replica = await this.#open(prepared, journalBaseOf(recovered));
     });
     const requireRunning = (): void => {
       if (this.#isClosed || !node.isRunning) throw stoppedError();
@@ -463,7 +460,10 @@ export class ReplicaHost implements GroupListener {
     this.#changes.take(open).catch((error: unknown) => this.#restoreLater(error));
   }
 
-  async #open(prepared: PreparedReplica, storedBaseIndex?: number): Promise<ShardReplica> {
+  async #open(
+    prepared: PreparedReplica,
+    journalBase = this.#paxos?.journalBase ?? this.#committedIndex,
+  ): Promise<ShardReplica> {
     const { backend, group, ringBytes } = this.#options;
     let opened: ShardReplica | undefined;
     const listener = stateListenerOf(() => opened?.store);
@@ -474,7 +474,7 @@ export class ReplicaHost implements GroupListener {
       state,
       opened: prepared.prepared.checked ?? {},
       found: prepared.survey.snapshots,
-      journalBase: storedBaseIndex ?? this.#paxos?.journalBase ?? this.#committedIndex,
+      journalBase,
       encodedSessions: () => this.#encodedSessions(),
       lagging: this.lagging,
       sessions: this.#sessions,

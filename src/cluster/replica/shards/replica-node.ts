@@ -237,7 +237,7 @@ export class ReplicaNode {
         }),
     );
     const awaited = first.length === 0 ? null : sequence;
-    const hosted = new HostedReplica({ group, replica, listener }, recovered.baseIndex, awaited);
+    const hosted = new HostedReplica({ group, replica, listener }, recovered, awaited);
     this.#hosted.set(group, hosted);
     this.#stepGroup(group, { type: 'tick' });
   }
@@ -325,6 +325,7 @@ export class ReplicaNode {
   /** The state, or its snapshot, is durable: the log may be truncated. */
   compact(group: number, snapshot: EntryName, sessions: Uint8Array): void {
     const { index, ballot: entryBallot, chain } = snapshot;
+    this.#hosted.get(group)?.released(index);
     this.#stepGroup(group, { type: 'compact', index, entryBallot, chain, sessions });
   }
 
@@ -438,6 +439,7 @@ export class ReplicaNode {
         this.#append(group, effect.sequence, effect.record);
         break;
       case 'truncateJournal':
+        assert(hosted.continuesSnapshot, 'the log continues the snapshot that a replica keeps');
         this.#truncate(group, effect.sequence);
         break;
       case 'diverged':

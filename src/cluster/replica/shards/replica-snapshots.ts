@@ -81,9 +81,7 @@ export class ReplicaSnapshots implements SnapshotTaker {
       snapshotLogBytes,
       snapshots: found,
       loggedBytes: 0,
-      // Without a snapshot, the journal was shed up to its base. With one, the base in memory may
-      // be later than the journal's start on disk.
-      logStart: found.length === 0 ? deps.journalBase : 0,
+      logStart: deps.journalBase,
       whenApplied: () => state.whenApplied(log.committedIndex),
       write: (order) => this.#write(order),
       prune: async (kept, kind) => {

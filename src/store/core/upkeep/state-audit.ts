@@ -58,7 +58,7 @@ export class StateAudit {
     this.#order = new OrderAudit(deps);
     this.#deletions = new DeletionCompactor(deps);
     deps.checkpoint.conditions.onChange = () => this.#protectLater(limits.repairRetryMsMin);
-    this.#protectLater(limits.repairRetryMsMin);
+    this.#protectLater(0);
   }
 
   get progress(): AuditProgress {
@@ -117,7 +117,7 @@ export class StateAudit {
     this.#protectTimer = backend.timers.after(delayMs, () => {
       this.#protectTimer = null;
       if (isNeeded()) checkpoint.protect();
-      this.#protectLater(Math.min(2 * delayMs, protectMsMax));
+      this.#protectLater(Math.min(2 * delayMs || limits.repairRetryMsMin, protectMsMax));
     });
   }
 

@@ -10,7 +10,11 @@ function world(isJournalled = false) {
   const told: string[] = [];
   const listener = { role: () => undefined, membership: () => undefined };
   const parts = { group: 1, replica: { leader: 3 }, listener };
-  const hosted = new HostedReplica(parts as never, 0, isJournalled ? null : 2);
+  const hosted = new HostedReplica(
+    parts as never,
+    { baseIndex: 0 } as never,
+    isJournalled ? null : 2,
+  );
   const deliver = (effect: object): void => hosted.deliver(effect as never);
   const waiter = (name: string) => ({
     resolve: (value: unknown) => told.push(`${name} ${value ?? 'done'}`),
