@@ -495,10 +495,10 @@ export const plantedBugs: readonly PlantedBug[] = [
     expects: 'a fragment that was moved or deleted while it was read is no damage',
   },
   {
-    name: 'a scrub checks only the first stripe of a step',
+    name: 'a scrub gives every stripe of a step the findings of the first',
     file: 'src/storage/blob/scrub-stripe.js',
-    find: `=> scrubStripe(stripe, context)`,
-    replace: `=> scrubStripe(stripes[0], context)`,
+    find: `checks.splice(0, fragments.length)`,
+    replace: `checks.slice(0, fragments.length)`,
     test: 'test/storage/blob/scrub-batches.test.js',
     expects: 'a scrub repairs every value of its batches, and counts each once',
   },

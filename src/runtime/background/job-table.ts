@@ -10,6 +10,8 @@ export interface JobPolicy {
   readonly passMs: number;
   /** Steps whose elapsed time counts as one's: they mostly wait for syncs or peers. Default 1. */
   readonly overlap?: number;
+  /** Concurrent steps wait for the same syncs, so more than `overlap` of them still count as one. */
+  readonly sharesWaits?: boolean;
   /**
    * One step runs at a time. For steps that wait for LevelDB's one thread of compactions: each
    * occupies a thread of libuv meanwhile, and four shards would leave none for reads and writes.
@@ -26,7 +28,7 @@ const minuteMs = 60_000;
 const hourMs = 60 * minuteMs;
 
 const policies = {
-  repair: { priority: 'urgent', passMs: hourMs, overlap: limits.stripesAtOnce },
+  repair: { priority: 'urgent', passMs: hourMs, overlap: limits.stripesAtOnce, sharesWaits: true },
   survey: { priority: 'urgent', passMs: limits.surveyIntervalMs },
   copy: { priority: 'urgent', passMs: hourMs, overlap: 2 },
   split: { priority: 'urgent', passMs: 12 * hourMs, overlap: 2 },

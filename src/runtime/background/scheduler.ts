@@ -192,7 +192,8 @@ export class BackgroundScheduler {
   }
 
   #beginStep({ pass, account, bytes }: WaitingStep, isCharged: boolean): AdmittedStep {
-    const meter = new StepMeter(this.#runtime.clock, this.#bursts, backgroundJobs[pass.job]);
+    const { clock } = this.#runtime;
+    const meter = new StepMeter(clock, this.#bursts, backgroundJobs[pass.job], account.running);
     const step = { pass, throttle: null };
     const advanceMs = account.lastStepMs;
     if (pass.priority === 'urgent') this.noteUrgentStep();

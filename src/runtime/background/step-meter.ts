@@ -67,15 +67,23 @@ export class StepMeter implements WorkMeter {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   readonly #bursts: CallBursts;
   readonly #policy: JobPolicy;
+  /** The steps of the job that are running. */
+  readonly #running: { readonly size: number };
   #workedMs = 0;
   #tasks = 0;
   /** The clock and the sum of bursts when the step began, or its last task ended. */
   #from = { nowMs: 0, burstsMs: 0 };
 
-  constructor(clock: Pick<Clock, 'monotonicMs'>, bursts: CallBursts, policy: JobPolicy) {
+  constructor(
+    clock: Pick<Clock, 'monotonicMs'>,
+    bursts: CallBursts,
+    policy: JobPolicy,
+    running: { readonly size: number },
+  ) {
     this.#clock = clock;
     this.#bursts = bursts;
     this.#policy = policy;
+    this.#running = running;
     bursts.meters++;
     this.#resume();
   }
@@ -106,11 +114,12 @@ export class StepMeter implements WorkMeter {
   }
 
   #chargeElapsed(): void {
-    const { overlap = 1, waitsOnce = false } = this.#policy;
+    const { overlap = 1, sharesWaits = false, waitsOnce = false } = this.#policy;
     const { totalMs, lastMs } = this.#bursts;
     const burstsMs = totalMs - this.#from.burstsMs;
     const waitedMs = waitsOnce ? Math.min(burstsMs, lastMs) : burstsMs;
     const elapsedMs = this.#clock.monotonicMs() - this.#from.nowMs;
-    this.#workedMs += Math.max(0, elapsedMs - waitedMs) / overlap;
+    const sharers = sharesWaits ? Math.max(overlap, this.#running.size) : overlap;
+    this.#workedMs += Math.max(0, elapsedMs - waitedMs) / sharers;
   }
 }

@@ -118,16 +118,22 @@ export class DeviceFragmentHosts implements FragmentHosts {
   }
 
   /**
-   * Reads and verifies the fragments of stripes, and records the damaged ones. However many they
-   * are, the stripes take one slot and one thread.
+   * Reads and verifies the fragments of stripes, and records the damaged ones. The stripes take
+   * one thread, and must fit in the slab together.
    */
-  async scrub(stripes: readonly ValueStripe[], meter: WorkMeter): Promise<ScrubbedStripe[]> {
+  async scrub(stripes: readonly ValueStripe[], report?: ReportWork): Promise<ScrubbedStripe[]> {
     if (stripes.length === 0) return [];
     const { compute, metrics } = this.#deps;
     const deps = { ...this.#deps, slab: this.slab };
-    return this.slab.withSlot(Math.max(...stripes.map(slotBytesOf)), async (offset) => {
-      const toCheck = stripes.map((one) => stripeToCheck(one.manifest, one.stripe, offset, deps));
-      const checks = await meter.task((report) => compute.run('scrub-stripes', toCheck, report));
+    const slotsBytes = stripes.reduce((sum, stripe) => sum + slotBytesOf(stripe), 0);
+    return this.slab.withSlot(slotsBytes, async (first) => {
+      let end = first;
+      const toCheck = stripes.map((one) => {
+        const offset = end;
+        end += slotBytesOf(one);
+        return stripeToCheck(one.manifest, one.stripe, offset, deps);
+      });
+      const checks = await compute.run('scrub-stripes', toCheck, report);
       return stripes.map((stripe, at) => {
         const { findings, sound, bytes, parityDiffers } = must(checks[at], 'a check for each');
         const damaged = this.#recordAll(must(toCheck[at], 'a plan for each'), findings);

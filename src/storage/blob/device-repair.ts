@@ -3,7 +3,7 @@
  * and the states of devices. A device is healthy only after a full survey finds nothing missing.
  */
 
-import { unmetered, type WorkMeter } from '../../runtime/background/index.js';
+import type { WorkMeter } from '../../runtime/background/index.js';
 import { harmless, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { EventLog } from '../../runtime/events/index.js';
@@ -251,7 +251,7 @@ export class DeviceRepair {
     this.#repair.beforeStripe();
     for (const { manifest } of stripes) blobs.pin(manifest.blob);
     try {
-      return await this.#places.scrub(stripes, meter);
+      return await meter.task((report) => this.#places.scrub(stripes, report));
     } finally {
       for (const { manifest } of stripes) blobs.unpin(manifest.blob);
     }
@@ -273,7 +273,7 @@ export class DeviceRepair {
     for (const [blob, stripe] of note?.damaged ?? []) {
       const [value] = this.#repair.decode(await this.#deps.catalog.list(blob - 1, 1));
       if (value?.manifest.blob !== blob) continue;
-      await this.#places.scrub([{ manifest: value.manifest, stripe }], unmetered);
+      await this.#places.scrub([{ manifest: value.manifest, stripe }]);
     }
     return note;
   }

@@ -1,7 +1,7 @@
 /** The compute task of the scrub: verifies every fragment of some stripes, and their parity. */
 import { must } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import type { VolumeExtent } from '../device/index.js';
+import type { PlacedFragment, VolumeExtent } from '../device/index.js';
 import type { FragmentFinding } from './read-pieces.js';
 import { fragmentLength, type StripeInSlot, strideOf } from './stripe-layout.js';
 import type { PostedSlab, TaskContext } from './task-context.js';
@@ -27,38 +27,44 @@ export interface StripeCheck {
   readonly parityDiffers: boolean;
 }
 
-/** Checks one stripe after the other, so they may share a slot. Bypasses the page cache. */
+/**
+ * Each stripe has a slot of its own in one slab. Fragments that are adjacent on a device share one
+ * read, which bypasses the page cache.
+ */
 export function scrubStripes(
   stripes: readonly StripeToCheck[],
   context: TaskContext,
 ): StripeCheck[] {
-  return stripes.map((stripe) => scrubStripe(stripe, context));
+  const first = must(stripes[0], 'a task has a stripe');
+  const slab = context.slabOf(first.slab);
+  const placed = stripes.map(placedFragments);
+  const checks = context.readerOf(first.clusterId).checkMany(placed.flat(), slab.bytes);
+  return stripes.map((stripe, at) => {
+    const { data, parity, length, offset } = stripe;
+    const fragments = must(placed[at], 'fragments for each stripe');
+    const findings = checks.splice(0, fragments.length).flatMap((check, i) => {
+      const { number } = must(fragments[i], 'a fragment for each check').expected;
+      return check.kind === 'ok' ? [] : [{ number, ...check }];
+    });
+    const sound = fragments.length - findings.length;
+    const bytes = fragmentLength(stripe, length);
+    const stride = strideOf(bytes);
+    const isWhole = sound === data + parity && parity > 0;
+    const start = offset + limits.blockBytes;
+    const parityDiffers =
+      isWhole && context.coderOf(stripe).verify(slab, start, stride, bytes) >= 0;
+    return { findings, bytes: fragments.length * stride, sound, parityDiffers };
+  });
 }
 
-function scrubStripe(argument: StripeToCheck, context: TaskContext): StripeCheck {
-  const { blob, stripe, data, parity, length, offset, digests, places } = argument;
-  const slab = context.slabOf(argument.slab);
-  const reader = context.readerOf(argument.clusterId);
-  const bytes = fragmentLength(argument, length);
-  const stride = strideOf(bytes);
-  const findings: FragmentFinding[] = [];
-  let read = 0;
-  let sound = 0;
-  for (const [number, place] of places.entries()) {
-    if (place === null) continue;
-    read += place.bytes;
+function placedFragments(toCheck: StripeToCheck): PlacedFragment[] {
+  const { blob, stripe, length, offset, digests, places } = toCheck;
+  const stride = strideOf(fragmentLength(toCheck, length));
+  return places.flatMap((place, number) => {
+    if (place === null) return [];
     const digest = must(digests[number], 'a digest for each fragment');
-    const found = reader.check(place, { blob, stripe, number, digest });
-    if (found.kind !== 'ok') {
-      findings.push({ number, ...found });
-      continue;
-    }
-    sound += 1;
-    slab.bytes.set(found.bytes.subarray(0, stride), offset + number * stride);
-  }
-  const isWhole = sound === data + parity && parity > 0;
-  const start = offset + limits.blockBytes;
-  const parityDiffers =
-    isWhole && context.coderOf(argument).verify(slab, start, stride, bytes) >= 0;
-  return { findings, bytes: read, sound, parityDiffers };
+    const expected = { blob, stripe, number, digest };
+    // The manifest decides the size, so that no read can leave its part of the slot.
+    return { place: { ...place, bytes: stride }, expected, at: offset + number * stride };
+  });
 }

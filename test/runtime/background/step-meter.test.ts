@@ -169,6 +169,20 @@ for (const [taskMs, name] of [
   });
 }
 
+test('repairs that wait for one sync share its time, and other steps do not', async () => {
+  const [steps, syncMs] = [64, 16];
+  const chargedMs = async (job: BackgroundJob): Promise<number> => {
+    const rig = new Rig();
+    const pass = rig.scheduler.begin(job);
+    const sync = nextTick().then(() => rig.clock.advance(syncMs));
+    await Promise.all(Array.from({ length: steps }, () => pass.step(() => sync)));
+    return rig.chargedMs(job);
+  };
+  const repairMs = await chargedMs('repair');
+  assert.ok(repairMs >= syncMs && repairMs < 4 * syncMs, `${repairMs} ms`);
+  assert.is(await chargedMs('backup'), steps * syncMs);
+});
+
 /** Steps of 2 ms that begin while `count` bursts of `ms` go by; all wait from the start. */
 async function begunBeside(count: number, ms: number): Promise<number> {
   const rig = new Rig();

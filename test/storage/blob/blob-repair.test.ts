@@ -244,7 +244,7 @@ test('findings of a scrub are recorded and reported to their devices', async () 
     { number: 2, kind: 'absent', why: 'another lies there' },
   ] as const;
   const { places, damaged, heard } = played({ places: [0, 1, 2], findings });
-  assert.is((await places.scrub([{ manifest, stripe: 0 }], unmetered))[0]?.damaged, 3);
+  assert.is((await places.scrub([{ manifest, stripe: 0 }]))[0]?.damaged, 3);
   assert.equal(heard, ['damage on 0', 'EIO on 1', 'damage on 2']);
   assert.equal(damaged.devices(), new Set([0, 1, 2]));
 });
@@ -252,7 +252,7 @@ test('findings of a scrub are recorded and reported to their devices', async () 
 test('a fragment that was moved or deleted while it was read is no damage', async () => {
   const findings = [0, 1].map((number) => ({ number, kind: 'absent', why: 'moved' }) as const);
   const { places, damaged, heard } = played({ places: [0, -1, 2], findings, moving: [0] });
-  assert.is((await places.scrub([{ manifest, stripe: 0 }], unmetered))[0]?.damaged, 0);
+  assert.is((await places.scrub([{ manifest, stripe: 0 }]))[0]?.damaged, 0);
   assert.equal(heard, []);
   assert.equal(damaged.devices(), new Set());
 });
