@@ -12,6 +12,7 @@ import {
   type Named,
   openWorld,
   putValues,
+  startScrub,
   until,
   whyNotWhole,
 } from '../../crash/repair-world.js';
@@ -70,6 +71,17 @@ test('a scrub repairs every value of its batches, and counts each once', async (
   assert.equal([success, documentsScanned, bytes], [true, lengths.length, bytesTotal]);
   assert.is(whyNotWhole(files, world, named), null);
   assert.ok(scanned.size < lengths.length / 2, `${scanned.size} steps finished values`);
+  await world.close();
+});
+
+test('the stripes of a batch do not disturb the parity of each other', async () => {
+  const { files, named } = await stored();
+  const world = await openWorld(files, named, options);
+  world.repair.start();
+  const ended = startScrub(world);
+  await until(world, () => ended() !== null, 60);
+  const { success, documentsRepaired } = must(ended(), 'the scrub has ended');
+  assert.equal([success, documentsRepaired, world.report().lastError], [true, 0, null]);
   await world.close();
 });
 
