@@ -246,7 +246,8 @@ bool sync_file(int descriptor, int (*sync)(int)) {
 #ifdef F_FULLFSYNC
   if (fcntl(descriptor, F_FULLFSYNC) == 0) return true;
   // File systems that lack it answer with one of these (google/leveldb, 296de8d).
-  if (errno != ENOTSUP && errno != EINVAL && errno != ENOTTY) return false;
+  // On macOS, the first two are different numbers.
+  if (errno != ENOTSUP && errno != EOPNOTSUPP && errno != EINVAL && errno != ENOTTY) return false;
 #endif
   return sync(descriptor) == 0;
 }

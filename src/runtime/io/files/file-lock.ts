@@ -46,7 +46,7 @@ export function lockFile(
 ): FileLock {
   const { O_CREAT, O_RDONLY, O_RDWR } = fs.constants;
   const flags = use === 'read' ? O_RDONLY : O_RDWR | O_CREAT;
-  if (process.platform === 'darwin') return openLocked(path, flags | lockFlags[use]);
+  if (process.platform === 'darwin') return openLockedOnMacos(path, flags | lockFlags[use]);
   if (isWindows) return openLocked(path, use === 'read' ? flags : flags | exclusiveFlag);
   const descriptor = fs.openSync(path, flags, fileMode);
   const status = call?.(descriptor, true);
@@ -66,6 +66,19 @@ export function lockFile(
   if (errno === EAGAIN || errno === EACCES) return { kind: 'in-use' };
   const named = Object.entries(constants.errno).find(([, number]) => number === errno);
   return { kind: 'refused', code: named?.[0] ?? `errno ${errno}` };
+}
+
+/** A file system without locks is reported as on Linux, by ENOLCK. */
+function openLockedOnMacos(path: string, lockingFlags: number): FileLock {
+  try {
+    return openLocked(path, lockingFlags);
+  } catch (error) {
+    // By number: on macOS these all differ, and Node.js has a code only for the first.
+    const { ENOTSUP, EOPNOTSUPP, ENOLCK } = constants.errno;
+    const errno = error instanceof Error && 'errno' in error ? -Number(error.errno) : 0;
+    if (![ENOTSUP, EOPNOTSUPP, ENOLCK].includes(errno)) throw error;
+    return { kind: 'refused', code: 'ENOLCK' };
+  }
 }
 
 function openLocked(path: string, lockingFlags: number): FileLock {

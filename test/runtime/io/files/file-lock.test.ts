@@ -1,4 +1,6 @@
 /** The answers of the system to a lock; test/store/core/backend/folder-lock covers the locks. */
+import fs from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { constants } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'uvu';
@@ -15,6 +17,32 @@ test('only a lock of another holder means that the file is in use', () => {
   assert.is(answer('EINVAL').kind, 'unsupported', 'a kernel without this call');
   assert.equal(answer('ENOLCK'), { kind: 'refused', code: 'ENOLCK' });
   assert.is(lockFile(join(folder, 'LOCK'), null).kind, 'unsupported', 'no addon');
+});
+
+/** Locks as on a macOS whose open(2) fails with this error. */
+function lockOnMacos(name: keyof typeof constants.errno, code: string) {
+  const [{ openSync }, { platform }] = [fs, process];
+  Object.defineProperty(process, 'platform', { value: 'darwin' });
+  fs.openSync = () => {
+    throw Object.assign(new Error(name), { code, errno: -constants.errno[name] });
+  };
+  syncBuiltinESMExports();
+  try {
+    return lockFile('LOCK', null);
+  } finally {
+    Object.defineProperty(process, 'platform', { value: platform });
+    fs.openSync = openSync;
+    syncBuiltinESMExports();
+  }
+}
+
+test('on macOS, a file system without locks is reported as on Linux', () => {
+  if (process.platform === 'win32') return;
+  for (const name of ['ENOTSUP', 'EOPNOTSUPP', 'ENOLCK'] as const) {
+    assert.equal(lockOnMacos(name, 'UNKNOWN'), { kind: 'refused', code: 'ENOLCK' }, name);
+  }
+  assert.is(lockOnMacos('EAGAIN', 'EAGAIN').kind, 'in-use');
+  assert.throws(() => lockOnMacos('EACCES', 'EACCES'), /EACCES/);
 });
 
 test.run();
