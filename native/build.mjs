@@ -1,17 +1,19 @@
 /**
  * Builds the addon in a checkout, when a source is newer than the result: with cmake-js, or with
- * node-gyp over binding.gyp on a machine without CMake. Where that is impossible Themis runs on its
- * portable kernel, so the build says why in one line and succeeds. THEMIS_REQUIRE_NATIVE=1 or the
- * argument --required makes it fail and show what the compiler said. A source of LevelDB or a patch
- * that does not match always fails it.
+ * node-gyp over binding.gyp on a machine without CMake. Where a tool is missing, Themis runs on its
+ * portable kernel, so the build names the tool in one line and succeeds; THEMIS_REQUIRE_NATIVE=1 or
+ * the argument --required makes it fail. If the tools are there and the addon does not compile, the
+ * build always fails with their output. So it does for a source of LevelDB or a patch that does not
+ * match.
  */
 import { spawnSync } from 'node:child_process';
-import { cpSync, existsSync, readdirSync, statSync, unlinkSync } from 'node:fs';
+import { cpSync, existsSync, unlinkSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { buildWithCmake } from './cmake.mjs';
-import { patchFolder, prepareLeveldb } from './leveldb/sources.mjs';
+import { isNewerThanSources } from './freshness.mjs';
+import { prepareLeveldb } from './leveldb/sources.mjs';
 import { runs } from './platforms.mjs';
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
@@ -20,21 +22,9 @@ const addon = join(root, 'build', 'Release', 'themis.node');
 const packed = join(root, 'prebuilds', `${process.platform}-${process.arch}`, 'themis.node');
 const required = process.env.THEMIS_REQUIRE_NATIVE === '1' || process.argv.includes('--required');
 
-/** Newest change among the sources, in milliseconds. */
-function newestSource() {
-  const native = join(root, 'native');
-  const files = readdirSync(native, { recursive: true, withFileTypes: true })
-    .filter((entry) => entry.isFile() && /\.(cc|h|patch|sha256)$/.test(entry.name))
-    .filter((entry) => !entry.parentPath.startsWith(join(native, 'test')))
-    .map((entry) => join(entry.parentPath, entry.name));
-  // The folder changes when a patch is removed.
-  files.push(join(root, 'binding.gyp'), join(native, 'CMakeLists.txt'), patchFolder);
-  return Math.max(...files.map((file) => statSync(file).mtimeMs));
-}
-
 /** True when the addon is newer than its sources and loads in this Node. */
 function upToDate() {
-  if (!existsSync(addon) || statSync(addon).mtimeMs < newestSource()) return false;
+  if (!isNewerThanSources(addon)) return false;
   const probe = `require(${JSON.stringify(addon)})`;
   return spawnSync(process.execPath, ['-e', probe], { stdio: 'ignore' }).status === 0;
 }
@@ -74,8 +64,8 @@ function hasCompiler() {
   return compilers.some(runs);
 }
 
-/** Why node-gyp failed, in words that a person can act on; missing tools are looked for by name. */
-function reasonOf(output) {
+/** The tool that node-gyp lacked, in words that a person can act on; null if it had all. */
+function missingGypTool(output) {
   if (process.platform === 'win32') {
     if (/find Python|Python is not set/i.test(output)) return 'no Python found';
     if (/find Visual Studio/i.test(output)) return 'no C++ compiler found';
@@ -87,19 +77,21 @@ function reasonOf(output) {
   if (/ENOTFOUND|ECONNREFUSED|ECONNRESET|ETIMEDOUT|EAI_AGAIN|getaddrinfo|tarball/i.test(output)) {
     return 'no Node headers found';
   }
-  return 'the addon did not compile';
+  return null;
 }
 
-/** Runs the build; null when it worked, otherwise why not. */
+/** Null when it worked. Otherwise `output`, and the `missing` tool, which is null if none is. */
 function build() {
   // On Windows, cmake-js would choose Visual C++, whose flags only binding.gyp has.
-  const isCmake = process.platform !== 'win32' && hasCmake() && hasCompiler();
+  // Elsewhere it refuses a machine whose compiler has neither of these names.
+  const isCmake =
+    process.platform !== 'win32' && hasCmake() && hasCompiler() && ['g++', 'clang++'].some(runs);
   for (const name of isCmake ? ['node-addon-api', 'cmake-js'] : ['node-addon-api']) {
     try {
       createRequire(import.meta.url).resolve(name);
     } catch (error) {
       if (error.code !== 'MODULE_NOT_FOUND') throw error;
-      return { reason: `${name} is not installed`, output: String(error) };
+      return { missing: `${name} is not installed`, output: String(error) };
     }
   }
   // An addon older than its sources must not survive a build that fails.
@@ -107,7 +99,7 @@ function build() {
   prepareLeveldb();
   if (!isCmake) return buildWithGyp();
   const { addon: built, output } = buildWithCmake('cmake');
-  if (built === null) return { reason: 'the addon did not compile', output };
+  if (built === null) return { missing: null, output };
   cpSync(built, addon);
   return null;
 }
@@ -116,7 +108,7 @@ function buildWithGyp() {
   const script = nodeGyp();
   if (script === null) {
     const lacksCompiler = process.platform !== 'win32' && !hasCompiler();
-    return { reason: lacksCompiler ? 'no C++ compiler found' : 'no node-gyp found', output: '' };
+    return { missing: lacksCompiler ? 'no C++ compiler found' : 'no node-gyp found', output: '' };
   }
   const result = spawnSync(
     process.execPath,
@@ -129,16 +121,21 @@ function buildWithGyp() {
   );
   if (result.status === 0 && existsSync(addon)) return null;
   const output = `${result.stdout}${result.stderr}${result.error ?? ''}`;
-  return { reason: reasonOf(output), output };
+  return { missing: missingGypTool(output), output };
 }
 
 const failure = upToDate() ? null : build();
 if (failure === null) {
   // yarn has run node-gyp itself by now.
   if (!existsSync(packed)) cpSync(addon, packed);
+} else if (failure.missing === null) {
+  process.stderr.write(
+    `${failure.output}\nthemis: the addon did not compile; see the output above\n`,
+  );
+  process.exitCode = 1;
 } else {
   if (required) process.stderr.write(failure.output);
   const outcome = required ? 'and THEMIS_REQUIRE_NATIVE=1 forbids' : 'using';
-  process.stderr.write(`themis: ${failure.reason}, ${outcome} the portable kernel\n`);
+  process.stderr.write(`themis: ${failure.missing}, ${outcome} the portable kernel\n`);
   process.exitCode = required ? 1 : 0;
 }
