@@ -5,7 +5,7 @@ import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { prepareLeveldb } from './leveldb/sources.mjs';
 
-const buildMsMax = 900_000;
+const buildMsMax = 1_800_000;
 
 /**
  * Builds in `build/<folder>`; `variables` are CMake's. Returns the path of the addon, or null,

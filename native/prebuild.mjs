@@ -7,10 +7,12 @@
  * One file serves all Linux systems of an architecture. It is linked against no library, and takes
  * from the C library of the Node that loads it only what old versions of glibc and musl have, too.
  */
-import { cpSync, rmSync } from 'node:fs';
+import { cpSync, readFileSync, rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { buildWithCmake } from './cmake.mjs';
+import { macosProblems } from './darwin/check.mjs';
+import { macosTarget, zigVariables } from './darwin/zig.mjs';
 import { compilerFor, missingBuildTools, platforms } from './platforms.mjs';
 import { importsOf, unportable } from './portable.mjs';
 
@@ -27,6 +29,7 @@ function build(platform) {
     CMAKE_CXX_COMPILER: compilerFor(platform),
     CMAKE_SYSTEM_NAME: system,
     CMAKE_SYSTEM_PROCESSOR: machine,
+    ...(system === 'Darwin' && zigVariables(macosTarget(machine))),
     ...(system === 'Windows' && {
       THEMIS_NODE_DEF: createRequire(import.meta.url)('node-api-headers').def_paths.node_api_def,
     }),
@@ -34,6 +37,8 @@ function build(platform) {
   if (addon === null) throw new Error(`The addon for ${name} did not compile:\n${output}`);
   const strange = system === 'Linux' ? unportable(importsOf(addon)) : [];
   if (strange.length > 0) throw new Error(`${addon} would not load everywhere: ${strange}`);
+  const problems = system === 'Darwin' ? macosProblems(readFileSync(addon), machine) : [];
+  if (problems.length > 0) throw new Error(`${addon} ${problems.join(', ')}`);
   cpSync(addon, packed);
   return `prebuilds/${name}/themis.node`;
 }

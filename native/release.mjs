@@ -1,21 +1,24 @@
 /**
  * `npm run release`: packs a tarball, and keeps it only if the addon of every promised platform is
  * in it and works. The addon of another processor runs under qemu, in that platform's Node from the
- * npm package `node-<platform>`, and that of Windows under Wine. With a tarball as its argument, it
- * only checks that one.
+ * npm package `node-<platform>`, and that of Windows under Wine. Nothing here can run those of
+ * macOS, so darwin/check.mjs inspects them. With a tarball as its argument, it only checks that
+ * one.
  */
 import { execFileSync } from 'node:child_process';
-import { cpSync, existsSync, mkdirSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
+import { macosProblems } from './darwin/check.mjs';
 import { missingBuildTools, platforms, runs } from './platforms.mjs';
 import { windowsNode } from './windows/wine.mjs';
 
 const root = dirname(import.meta.dirname);
 /** Inside the checkout, so that the unpacked package finds its dependencies. */
 const work = join(root, 'build', 'packed');
-const commandMsMax = 1_800_000;
+const commandMsMax = 3_600_000;
 
 const isOwn = ({ name }) => name === `${process.platform}-${process.arch}`;
+const packedAddon = ({ name }) => join(work, 'package', 'prebuilds', name, 'themis.node');
 
 /** Standard output of the command. Throws when it fails. */
 function run(command, args, cwd = root) {
@@ -32,6 +35,7 @@ function failOn(problemsOf) {
 }
 
 function missingEmulator(platform) {
+  if (platform.system === 'Darwin') return [];
   if (platform.system === 'Windows') {
     const advice = '`npm run test:nightly -- --install windows` installs both';
     const isThere = runs('wine') && existsSync(windowsNode);
@@ -58,7 +62,18 @@ function nodeOf(platform) {
   return [`qemu-${machine}`, '-L', `/usr/${machine}-linux-gnu`, join(folder, 'package/bin/node')];
 }
 
+function fileProblems(platform) {
+  if (!existsSync(packedAddon(platform))) return ['its addon is not in the tarball'];
+  if (platform.system !== 'Darwin') return [];
+  const problems = macosProblems(readFileSync(packedAddon(platform)), platform.machine);
+  return problems.map((problem) => `its addon ${problem}`);
+}
+
 function trialProblems(platform) {
+  if (platform.system === 'Darwin' && !isOwn(platform)) {
+    process.stderr.write(`themis: ${platform.name}: inspected, not run\n`);
+    return [];
+  }
   const [command, ...args] = nodeOf(platform);
   const trial = [join(import.meta.dirname, 'prebuild', 'trial.mjs'), join(work, 'package')];
   try {
@@ -75,10 +90,7 @@ rmSync(work, { recursive: true, force: true });
 mkdirSync(work, { recursive: true });
 const tarball = given === undefined ? pack() : resolve(given);
 run('tar', ['-xzf', tarball], work);
-failOn(({ name }) => {
-  const addon = join(work, 'package', 'prebuilds', name, 'themis.node');
-  return existsSync(addon) ? [] : ['its addon is not in the tarball'];
-});
+failOn(fileProblems);
 failOn(missingEmulator);
 failOn(trialProblems);
 if (given === undefined) cpSync(tarball, join(root, basename(tarball)));

@@ -4,6 +4,7 @@
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, sep } from 'node:path';
+import { libcxxVersion, zigVersion } from '../native/darwin/zig.mjs';
 import { folder } from './entries.mjs';
 
 /** The addon takes both from classic-level, whose version is pinned. NOTICE has their licenses. */
@@ -43,11 +44,25 @@ function addonComponent({ name, version, tag }) {
   };
 }
 
+function libcxxComponent(name, path) {
+  const purl = `pkg:github/llvm/llvm-project@llvmorg-${libcxxVersion}#${path}`;
+  const license = 'Apache-2.0 WITH LLVM-exception';
+  return {
+    ...component({ name, version: libcxxVersion, license }, purl),
+    pedigree: { notes: `The copy in zig ${zigVersion}. Only the addons for macOS contain it.` },
+  };
+}
+
 /** Has neither a time nor a serial number, so that two builds of a commit write the same file. */
 function billOfMaterials(files) {
   const own = npmComponent('.');
   const bundled = [...new Set(files.map(packageOf))].map(npmComponent);
-  const native = [npmComponent('node_modules/node-addon-api'), ...inAddon.map(addonComponent)];
+  const native = [
+    npmComponent('node_modules/node-addon-api'),
+    ...inAddon.map(addonComponent),
+    libcxxComponent('libc++', 'libcxx'),
+    libcxxComponent('libc++abi', 'libcxxabi'),
+  ];
   // npm may install one version of a package in several folders.
   const components = new Map([...bundled, ...native].map((one) => [one.purl, one]));
   return {

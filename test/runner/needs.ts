@@ -68,6 +68,12 @@ export const needs = {
   sandboxes: debian('iproute2 bubblewrap', 'ip bwrap'),
   wine: debian('wine wine64', 'wine'),
   mingw: debian('cmake make g++-mingw-w64-x86-64-posix', 'cmake make x86_64-w64-mingw32-g++-posix'),
+  // The version of native/darwin/zig.mjs.
+  zig: {
+    from: 'conda-forge',
+    packages: 'zig=0.15.2',
+    probe: '{ zig version; build/conda/bin/zig version; } | grep -x 0.15.2',
+  },
   windowsNode: {
     from: 'conda-forge, win-64',
     packages: 'nodejs=20',

@@ -11,6 +11,7 @@ import { storeScenarios } from '../release/store-scenarios.js';
 import type { Profile } from '../simulation/swarm.js';
 import { withCosts } from './costs.js';
 import { findTestFiles, partsOf, type TestFile, testRoot } from './discover.js';
+import { repository } from './execute.js';
 import { type Need, needs, newestNode } from './needs.js';
 import type { Part } from './part.js';
 
@@ -213,6 +214,24 @@ function windowsParts(): Part[] {
   ];
 }
 
+/** The first part also builds the twin. */
+function darwinParts(): Part[] {
+  const twin = join(repository, 'native', 'test', 'darwin-twin.mjs');
+  const files = {
+    twin: 'darwin/twin.js',
+    plain: 'promises/plain.test.js',
+    replicas: 'promises/replicas.test.js',
+    shared: 'promises/shared.test.js',
+    model: 'model/model.test.js',
+    kills: 'crash/kill.test.js',
+    'power-cuts': 'crash/drive-cuts.test.js',
+  };
+  return Object.entries(files).map(([name, file]) => {
+    const command = [process.execPath, twin, join(testRoot, file)];
+    return script(`darwin/${name}`, 240, [], { ...uvu, ...heavy, command });
+  });
+}
+
 /** A suite of one part. */
 function single(
   name: string,
@@ -243,7 +262,7 @@ export function dailySuites(): Suite[] {
   return [
     quick,
     onNewestNode(quick),
-    ofFiles('files', [...needsOfCi, needs.helm]),
+    ofFiles('files', [...needsOfCi, needs.helm, needs.zig]),
     ofFiles('real-time', [...needsOfCi, needs.deno]),
     { ...ofFiles('long', needsOfCi), isLong: true },
     { name: 'changing', parts: changingParts(), isLong: true },
@@ -291,6 +310,12 @@ export function nightlySuites(histories: string | undefined): Suite[] {
     { name: 'emulated', parts: [emulated], needs: [compiler, needs.simde] },
     { name: 'release', parts: releaseParts(releases.slice(0, -1)), needs: [needs.history] },
     { name: 'windows', parts: windowsParts(), needs: [needs.wine, needs.mingw, needs.windowsNode] },
+    {
+      name: 'darwin',
+      parts: darwinParts(),
+      needs: [compiler, needs.zig],
+      uses: [fileSystems, mounts],
+    },
     single('histories', 30, ['histories.js', histories ?? ''], {}, { needs: [published] }),
     single('console', 240, ['tools/console/browser.js'], heavy, { needs: [needs.chromium] }),
     single('s3', 60, ['store/backup/archive/bucket.test.js'], weed, { needs: [needs.seaweed] }),

@@ -134,7 +134,7 @@ test('the CycloneDX file lists every package in the source maps, and no dependen
     .flatMap((file): string[] => read(file).sources)
     .flatMap((source) => /.*node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(source)?.[1] ?? []);
   assert.ok(bundled.includes('cbor-x'));
-  for (const name of [...bundled, 'preact', 'leveldb', 'snappy'])
+  for (const name of [...bundled, 'preact', 'leveldb', 'snappy', 'libc++'])
     assert.ok(listed.includes(name), name);
   for (const name of Object.keys(read('package.json').dependencies))
     assert.not(listed.includes(name), name);

@@ -1,4 +1,4 @@
-/** Where the addon cannot be built, an installation says why and goes on, and a release fails. */
+/** Without tools, an installation says why and goes on, and a release fails. A compile error fails both. */
 
 import { spawnSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -52,6 +52,30 @@ onUnix('THEMIS_REQUIRE_NATIVE=1 turns that into a failure', () => {
   assert.match(output, 'no C++ compiler found, and THEMIS_REQUIRE_NATIVE=1 forbids');
 });
 
+/** Each tool has a version, and fails at any work. */
+const brokenTool = `#!/bin/sh
+if [ "$1" = --version ]; then echo version 3.25.1; exit; fi
+echo 'error: no matching function' >&2
+exit 1
+`;
+
+for (const [builder, tools] of [
+  ['CMake', ['g++', 'make', 'cmake']],
+  ['node-gyp', ['c++', 'make', 'python3']],
+] as const) {
+  onUnix(`an addon that does not compile fails the installation, with ${builder}`, () => {
+    const folder = temporaryFolder();
+    const bin = join(folder, 'bin');
+    mkdirSync(bin);
+    for (const tool of tools) writeFileSync(join(bin, tool), brokenTool, { mode: 0o755 });
+    const gyp = join(bin, 'node-gyp.cjs');
+    writeFileSync(gyp, "console.error('error: no matching function'); process.exitCode = 1;");
+    const { status, output } = buildWithoutTools(folder, { PATH: bin, npm_config_node_gyp: gyp });
+    assert.match(output, /no matching function(.*\n)+themis: the addon did not compile/);
+    assert.is(status, 1);
+  });
+}
+
 test('an addon newer than its sources is packed and not built again', () => {
   if (addonFile === null) return assert.not(existsSync(join(root, 'build/Release/themis.node')));
   const built = addonFile;
@@ -79,22 +103,32 @@ onUnix('a release is refused before it compiles, with every tool that is missing
   for (const name of ['linux-x64', 'linux-arm64', 'win32-x64']) {
     assert.match(output, `no release: ${name}: no compiler found (Debian has it as g++-`);
   }
+  for (const name of ['darwin-arm64', 'darwin-x64']) {
+    assert.match(output, `no release: ${name}: no compiler found (zig 0.15.2`);
+  }
   assert.match(output, /no CMake found(.*\n)+.*qemu-user/);
 });
 
-onUnix('a tarball that lacks a promised platform is no release', () => {
-  const folder = temporaryFolder();
-  mkdirSync(join(folder, 'package/prebuilds/linux-x64'), { recursive: true });
-  writeFileSync(join(folder, 'package/prebuilds/linux-x64/themis.node'), '');
-  spawnSync('tar', ['-czf', 'half.tgz', 'package'], { cwd: folder });
-  const env = { PATH: process.env['PATH'] ?? '' };
-  assert.equal(buildWithoutTools(folder, env, ['release.mjs', 'half.tgz']), {
-    status: 1,
-    output: ['linux-arm64', 'win32-x64']
-      .map((name) => `themis: no release: ${name}: its addon is not in the tarball\n`)
-      .join(''),
-  });
-});
+onUnix(
+  'a tarball that lacks a promised platform, or has a bad file for macOS, is no release',
+  () => {
+    const folder = temporaryFolder();
+    for (const name of ['linux-x64', 'darwin-x64']) {
+      mkdirSync(join(folder, 'package/prebuilds', name), { recursive: true });
+      writeFileSync(join(folder, 'package/prebuilds', name, 'themis.node'), 'no addon');
+    }
+    spawnSync('tar', ['-czf', 'half.tgz', 'package'], { cwd: folder });
+    const env = { PATH: process.env['PATH'] ?? '' };
+    assert.equal(buildWithoutTools(folder, env, ['release.mjs', 'half.tgz']), {
+      status: 1,
+      output: ['linux-arm64', 'win32-x64', 'darwin-arm64']
+        .map((name) => `${name}: its addon is not in the tarball`)
+        .concat('darwin-x64: its addon is no whole Mach-O file (its magic number is wrong)')
+        .map((line) => `themis: no release: ${line}\n`)
+        .join(''),
+    });
+  },
+);
 
 // `npm pack` refuses other functions, and takes too long for a test.
 const onLinux = addonFile !== null && process.platform === 'linux' ? test : test.skip;
