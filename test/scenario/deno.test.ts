@@ -23,7 +23,7 @@ const program = `
   await written.close();
   const read = await open('./data', options);
   assert.deepEqual(await read.iterator().all(), [...entries, ['twin', entries[1][1]]]);
-  await read.close();
+  // An idle store must not keep the program alive.
   console.log('read back');
 `;
 

@@ -52,6 +52,8 @@ export function answerCalls(
   };
   // Refused if the system has no watches left, or none at all.
   const watcher = unlessRefused(() => fs.watch(bell, { persistent: false }, listen));
+  // Deno ignores `persistent`.
+  watcher?.unref();
   // The folder was removed, for example.
   watcher?.on('error', () => watcher.close());
   if (isExpected) listen();
