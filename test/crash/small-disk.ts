@@ -17,6 +17,7 @@ export async function withSmallDisk(
   mebibytes: number,
   use: (mount: string) => Promise<void>,
 ): Promise<boolean> {
+  if (process.platform !== 'linux') return false;
   const place = mkdtempSync(join(tmpdir(), 'themis-disk-'));
   const mount = mkdtempSync(join(tmpdir(), 'themis-full-'));
   const isMounted = mountAt(kind, mebibytes, place, mount);

@@ -59,7 +59,9 @@ export async function runPart(
   othersDone: Promise<unknown> | null,
 ): Promise<PartResult> {
   // The name is short because the paths of sockets below it are limited to about 100 bytes.
-  const folder = realpathSync(mkdtempSync(join(tmpdir(), 'th-')));
+  // The usual folder of macOS takes half of them. On Windows, `native` expands names like RUNNER~1.
+  const parent = process.platform === 'darwin' ? '/tmp' : tmpdir();
+  const folder = realpathSync.native(mkdtempSync(join(parent, 'th-')));
   // Some tests run programs as another user.
   chmodSync(folder, 0o1777);
   try {
