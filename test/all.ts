@@ -3,10 +3,12 @@
  * and one table of their results.
  *
  *   node dist/test/all.js [suite or part ...] [--nightly | --ci] [--list] [--minutes n]
- *                         [--install] [--histories folder] [--record] [--jobs n]
+ *                         [--install] [--histories folder] [--record] [--jobs n] [--share k/n]
  *
  * `--ci` leaves out the long suites, and counts a part that does not finish in time as failed.
- * `--list` prints the suites, and with names also their parts in order; it runs nothing.
+ * `--list` prints the suites, and with names also their parts in order; it runs nothing,
+ * but `--install` still installs their needs.
+ * `--share 2/3` takes every third part, from the second on: three machines then run all.
  * `--record` writes the measured durations to runner/costs.json.
  * A nightly run leaves out the parts that have passed on this very tree, unless they are named.
  */
@@ -14,7 +16,7 @@ import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { runCommand, runnerOf, sharedOptions } from './runner/command.js';
 import { recordCosts, withCosts } from './runner/costs.js';
-import { describeNeed, extendPath, install, isMet } from './runner/needs.js';
+import { describeNeed, extendPath, install, isMet, type Need } from './runner/needs.js';
 import type { Part, PartResult } from './runner/part.js';
 import { Passes } from './runner/passes.js';
 import { summaryOf, tableOf, totalsOf } from './runner/report.js';
@@ -32,6 +34,20 @@ function choose(suites: readonly Suite[], names: readonly string[]): readonly Su
     const parts = suite.parts.filter(({ name }) => names.includes(name));
     return parts.length === 0 ? [] : [{ ...suite, parts }];
   });
+}
+
+/** Reduces the suites to every n-th of their parts, from the k-th on. `share` is `k/n`. */
+function shareOf(suites: readonly Suite[], share: string): Suite[] {
+  const [k = 0, n = 0] = /^\d+\/\d+$/.test(share) ? share.split('/').map(Number) : [];
+  if (k < 1 || k > n) throw new RangeError('--share needs k/n, with k from 1 to n');
+  const own = suites.flatMap(({ parts }) => parts).filter((_, at) => at % n === k - 1);
+  return suites
+    .map((suite) => ({ ...suite, parts: suite.parts.filter((part) => own.includes(part)) }))
+    .filter(({ parts }) => parts.length > 0);
+}
+
+function needsOf(suites: readonly Suite[]): Need[] {
+  return suites.flatMap(({ needs = [], uses = [] }) => [...needs, ...uses]);
 }
 
 function minutesOf(timed: readonly { readonly seconds: number }[]): string {
@@ -66,6 +82,7 @@ await runCommand(async () => {
       nightly: { type: 'boolean', default: false },
       ci: { type: 'boolean', default: false },
       install: { type: 'boolean', default: false },
+      share: { type: 'string', default: '1/1' },
       histories: { type: 'string' },
       record: { type: 'boolean', default: false },
     },
@@ -77,11 +94,13 @@ await runCommand(async () => {
   const nightly = nightlySuites(values.histories && resolve(values.histories));
   const isDue = (part: Part) => positionals.includes(part.name) || !passes?.isCurrent(part);
   const offered = values.nightly ? nightly : values.ci ? ciSuites() : daily;
-  const chosen = choose(offered, positionals).map((suite) => {
+  const chosen = shareOf(choose(offered, positionals), values.share).map((suite) => {
     return { ...suite, parts: withCosts(suite.parts) };
   });
   const inOrder = (some: readonly Suite[]) => longestFirst(some.flatMap(({ parts }) => parts));
+  extendPath();
   if (values.list) {
+    if (values.install) install(needsOf(chosen));
     for (const part of positionals.length > 0 ? inOrder(chosen) : []) {
       const last = passes === null ? '' : `  (last pass: ${passes.lastOf(part) ?? 'none'})`;
       console.log(`${`${part.seconds}`.padStart(5)} s  ${part.name}${last}`);
@@ -97,10 +116,8 @@ await runCommand(async () => {
   if (done > 0) console.log(`${done} parts have passed on this tree, and do not run again.`);
   if (done > 0 && suites.length === 0) return null;
 
-  extendPath();
-  const wanted = suites.flatMap(({ needs = [], uses = [] }) => [...needs, ...uses]);
   // Packages of npm need no rights and no further tool.
-  install(wanted.filter(({ from }) => values.install || from === 'npm'));
+  install(needsOf(suites).filter(({ from }) => values.install || from === 'npm'));
   const lacking = suites.map(({ needs = [] }) => {
     return needs.flatMap((need) => (isMet(need) ? [] : [describeNeed(need)])).join(', ');
   });

@@ -5,8 +5,10 @@
  *                         [--timeout seconds] [--teardown seconds] [--coverage folder]
  *
  * `--filter` chooses from all test files, and `--root` takes all below another folder.
+ * With THEMIS_REQUIRE_NATIVE=1, the run fails at once unless the addon loads with its LevelDB.
  */
 import { parseArgs } from 'node:util';
+import { loadLevelCalls } from '../src/runtime/kernel/index.js';
 import { runCommand, runnerOf, sharedOptions } from './runner/command.js';
 import { withCosts } from './runner/costs.js';
 import { findTestFiles, partOfFile, partsOf, testRoot } from './runner/discover.js';
@@ -18,6 +20,12 @@ await runCommand(async () => {
     options: { ...sharedOptions, filter: { type: 'string' }, root: { type: 'string' } },
   });
   const run = runnerOf(values);
+  if (process.env['THEMIS_REQUIRE_NATIVE'] === '1' && loadLevelCalls(undefined) === null) {
+    console.log(
+      'FAIL THEMIS_REQUIRE_NATIVE=1, and no addon with LevelDB loads; see `themis doctor`',
+    );
+    return { passed: 0, failed: 1, skipped: 0 };
+  }
   const isChosen = values.filter !== undefined || values.root !== undefined;
   const files = findTestFiles(values.root ?? testRoot).filter(({ name, suite }) => {
     return isChosen ? name.includes(values.filter ?? '') : suite === 'quick';

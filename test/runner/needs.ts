@@ -30,7 +30,7 @@ function conda(packages: string, programs: string): Need {
 const windowsPrefix = 'build/windows/node';
 
 /** The newest long-term release of Node.js; a new one begins each October. */
-const newestMajor = 26;
+export const newestMajor = 26;
 const npmPrefix = 'build/npm';
 export const newestNode = join(repository, npmPrefix, 'node_modules', '.bin', 'node');
 export const deno = join(repository, npmPrefix, 'node_modules', '.bin', 'deno');
@@ -79,6 +79,7 @@ export const needs = {
     packages: 'nodejs=20',
     probe: `test -f ${windowsPrefix}/node.exe`,
   },
+  actionlint: conda('actionlint', 'actionlint'),
   seaweed: conda('seaweedfs', 'weed'),
   helm: conda('kubernetes-helm', 'helm'),
   kubernetes: conda(

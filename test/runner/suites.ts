@@ -262,7 +262,7 @@ export function dailySuites(): Suite[] {
   return [
     quick,
     onNewestNode(quick),
-    ofFiles('files', [...needsOfCi, needs.helm, needs.zig]),
+    ofFiles('files', [...needsOfCi, needs.actionlint, needs.helm, needs.zig]),
     ofFiles('real-time', [...needsOfCi, needs.deno]),
     { ...ofFiles('long', needsOfCi), isLong: true },
     { name: 'changing', parts: changingParts(), isLong: true },
