@@ -116,6 +116,8 @@ export type {
   TransactionStatus,
 } from './protocols/transaction/index.js';
 export {
+  type ErasureCause,
+  type ErasureHold,
   type ErrorCode,
   type ErrorHints,
   type EventDetails,

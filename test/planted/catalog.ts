@@ -5,6 +5,7 @@ import { collectionBugs } from './collection-bugs.js';
 import { commitBugs } from './commit-bugs.js';
 import { consensusBugs } from './consensus-bugs.js';
 import { engineBugs } from './engine-bugs.js';
+import { erasureBugs } from './erasure-bugs.js';
 import { expiryBugs } from './expiry-bugs.js';
 import { fiveBugs } from './five-bugs.js';
 import { leaseBugs } from './lease-bugs.js';
@@ -31,6 +32,7 @@ export const testedBugs = [
   ...commitBugs,
   ...votingBugs,
   ...fiveBugs,
+  ...erasureBugs,
   ...expiryBugs,
   ...collectionBugs,
   ...queueBugs,

@@ -74,14 +74,6 @@ export const probes: Readonly<Record<string, (trial: Trial) => Promise<string>>>
     worksOr(async () => own(await openNew(site.access, { durability: 'buffered' }))),
   inlineCommit: ({ site, own }) =>
     worksOr(async () => own(await openNew(site.access, { inlineCommit: true }))),
-  "compactRange with history: 'drop'": async ({ site, own }) => {
-    const [db, key] = [own(await openNew(site.access, {})), 'dropped'];
-    await db.put(key, 'first');
-    await db.put(key, 'second');
-    const result = await worksOr(() => db.compactRange({ gte: key, lte: key, history: 'drop' }));
-    assert.is(await db.get(key), 'second');
-    return result;
-  },
   'redundancy, redundancyByPrefix': async ({ site: { access } }) => {
     const folder = temporaryFolder();
     const redundancyByPrefix = { k: 'MIRROR:2', 'kept/': 'MIRROR:3' } as const;

@@ -22,7 +22,7 @@ export interface LateClient {
 
 export class Nodes {
   readonly addresses: readonly string[];
-  readonly #folder = temporaryFolder();
+  readonly folder = temporaryFolder();
   readonly #running: RunningNode[] = [];
 
   private constructor(addresses: readonly string[]) {
@@ -36,7 +36,7 @@ export class Nodes {
   }
 
   async start(at: number): Promise<void> {
-    const directory = join(this.#folder, `${at}`);
+    const directory = join(this.folder, `${at}`);
     const own = { directory, listen: this.addresses[at], engine: { ...engine, ...patient } };
     const peers = [...this.addresses];
     const starting = startNode({ ...own, peers, certificates: null, shards });
@@ -51,7 +51,7 @@ export class Nodes {
   async stop(at: number, how: 'drained' | 'abrupt' | 'wiped'): Promise<void> {
     if (how === 'drained') await this.#running[at]?.drain();
     await this.#running[at]?.stop();
-    if (how === 'wiped') rmSync(join(this.#folder, `${at}`), { recursive: true });
+    if (how === 'wiped') rmSync(join(this.folder, `${at}`), { recursive: true });
   }
 
   async close(): Promise<void> {

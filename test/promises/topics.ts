@@ -10,6 +10,7 @@ import { collections } from './collections.js';
 import { counted } from './counted.js';
 import { differences } from './differences.js';
 import { durability } from './durability.js';
+import { erasure } from './erasure.js';
 import { expiry } from './expiry.js';
 import { explanations } from './explanations.js';
 import { isolation } from './isolation.js';
@@ -80,6 +81,7 @@ export const topics = Object.entries({
   queues,
   adapters,
   durability,
+  erasure,
   client,
   outages,
   expiry: { ...expiry, ...shortLived, ...expiringPages },

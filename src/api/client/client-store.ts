@@ -1,6 +1,11 @@
 /** The store behind `connect`: a router whose shards are all in other processes. */
 
-import { DirectorySlots, RoutedStore, ShardLeader } from '../../cluster/router/index.js';
+import {
+  DirectorySlots,
+  eraseNodes,
+  RoutedStore,
+  ShardLeader,
+} from '../../cluster/router/index.js';
 import type { CallPolicy } from '../../network/resilience/index.js';
 import { type CertificateFolder, defineCertificateGauges } from '../../network/security/index.js';
 import type { RemoteNode } from '../../network/session/index.js';
@@ -30,10 +35,12 @@ import type { Counter, Gauge, MetricsArena, Scrape } from '../../runtime/telemet
 import type { StoreCursor } from '../../storage/state/index.js';
 import {
   decodeRestore,
+  ErasureWaits,
   type Health,
   type NodeAnswer,
   type ReadPoint,
   refuseHalfRestored,
+  requireErased,
   restoreKey,
   type ShardService,
   type StoreStatus,
@@ -275,6 +282,12 @@ export class ClientStore extends RoutedStore {
     await this.#deps.view.update();
     const isNew = ({ number }: RemoteNode): boolean => known.every((one) => one.number !== number);
     await Promise.all(this.#access.nodes('direct').filter(isNew).map(takeSnapshotAt));
+  }
+
+  async erase(): Promise<void> {
+    await this.#deps.view.update();
+    const nodes = this.#access.nodes('direct');
+    requireErased(await eraseNodes({ nodes, waits: new ErasureWaits(this.#deps) }));
   }
 
   override async close(): Promise<void> {

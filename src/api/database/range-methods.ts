@@ -20,8 +20,9 @@ export interface RangeOptions<K = string> extends KeyBounds<K>, KeyOptions {}
 
 export interface CompactOptions<K = string> extends RangeOptions<K> {
   /**
-   * `'drop'` also frees the log and older snapshots, of all keys. A watch that is behind then fails
-   * with THEMIS_REVISION_COMPACTED. Only in a store without replicas.
+   * `'drop'` erases all deleted and replaced values from every file of the store, whatever the
+   * range, or fails with THEMIS_ERASURE_INCOMPLETE. A watch that is behind then fails with
+   * THEMIS_REVISION_COMPACTED.
    */
   readonly history?: 'drop' | undefined;
 }

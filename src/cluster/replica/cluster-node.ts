@@ -45,6 +45,7 @@ import type { CopyReport, FragmentNode, ShardService } from '../../store/contrac
 import { type AuditProgress, sumOfAudits } from '../../store/contract/index.js';
 import {
   type Backend,
+  type ComputeTarget,
   DiskWatch,
   firstGroup,
   firstMembership,
@@ -172,6 +173,19 @@ export class ClusterNode {
         if (isWinner || timedAt === 'replicas') calls.elected(ms);
       },
     });
+  }
+
+  get backend(): Backend {
+    return this.#options.backend;
+  }
+
+  get log(): Log {
+    return this.#log;
+  }
+
+  /** The node's folder, as compute tasks take it. */
+  get folder(): Pick<ComputeTarget, 'directory' | 'kernel'> {
+    return { directory: this.#options.directory, kernel: this.#options.options.kernel };
   }
 
   /** Every group, by number. */

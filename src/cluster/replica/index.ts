@@ -35,8 +35,10 @@ export { type ClusterPorts, portsOf, readBlock, writeBlock } from './sealed-file
 export type { LogState } from './shards/fitness.js';
 export { type LossCause, lossTexts } from './shards/leader-losses.js';
 export { isDamage, stoppedError } from './shards/open-errors.js';
+export { eraseReplica, unreadyReplica } from './shards/replica-erasure.js';
 export { ReplicaHost } from './shards/replica-host.js';
 export { ShardReplica } from './shards/shard-replica.js';
 export { isSameMember } from './unsafe-recover.js';
 export { tooWideFor } from './values/cluster-code.js';
+export { eraseFragments } from './values/fragment-erasure.js';
 export { hasDevices } from './values/local-fragments.js';

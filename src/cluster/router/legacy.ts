@@ -106,3 +106,8 @@ export class UntrackedReads {
     return { keys: this.#keys, ranges, tracked: null };
   }
 }
+
+/** For a call without a fallback: a node below level 6 cannot erase its files. */
+export function isOfEarlierRelease(error: unknown): boolean {
+  return isThemisError(error, 'THEMIS_CALL_UNKNOWN');
+}

@@ -12,6 +12,7 @@
  *   2      0.2.0    all fields
  *   3, 4   0.3.0    all fields
  *   5      0.4.0    all fields
+ *   6      0.5.0    all fields
  */
 import { ThemisError } from '../../runtime/base/index.js';
 import { type BodyReader, bodyOf } from '../../runtime/codec/index.js';
@@ -19,7 +20,7 @@ import { packageVersion } from '../../runtime/io/index.js';
 import { greetingOf, type PeerRelease } from '../frames/index.js';
 
 /** Rises with each release that adds a call, or a format that all nodes must read. */
-export const featureLevel = 5;
+export const featureLevel = 6;
 
 /** The version of the releases whose greeting has none. */
 const firstVersion = '0.1.0';

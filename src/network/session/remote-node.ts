@@ -41,6 +41,7 @@ export class RemoteNode {
   /** The node's time in milliseconds since 1970. */
   readonly wallClock = callOf(this.#answered, methods.wallClock);
   readonly takeSnapshot = callOf(this.#answered, methods.takeSnapshot);
+  readonly erase = callOf(this.#answered, methods.erase);
   readonly compareReplicas = callOf(this.#answered, methods.compareReplicas);
   readonly comparisonRequest = callOf(this.#answered, methods.comparisonRequest);
   readonly archiveProgress = callOf(this.#answered, methods.archiveProgress);

@@ -64,6 +64,7 @@ export class RemoteShard implements ShardService {
   readonly confirm: ShardService['confirm'];
   readonly clear: ShardService['clear'];
   readonly unnamedValues: ShardService['unnamedValues'];
+  readonly namedValues: ShardService['namedValues'];
   readonly repairValues: ShardService['repairValues'];
   readonly history: ShardService['history'];
   readonly origin: ShardService['origin'];
@@ -89,6 +90,7 @@ export class RemoteShard implements ShardService {
     this.confirm = at(methods.confirm);
     this.clear = at(methods.clearUpTo);
     this.unnamedValues = at(methods.unnamedValues);
+    this.namedValues = at(methods.namedValues);
     this.repairValues = at(methods.repairValues);
     this.history = at(methods.history);
     this.origin = at(methods.origin);

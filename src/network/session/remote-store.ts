@@ -31,6 +31,7 @@ import type {
   StoreStatus,
   ValueStat,
 } from '../../store/contract/index.js';
+import { orIfUnknown, requireErased } from '../../store/contract/index.js';
 import { JoinTries, SnapshotPins, WaitingCursor } from '../../store/scans/index.js';
 import { noDevices } from '../../store/values/index.js';
 import {
@@ -291,8 +292,12 @@ export class RemoteStore implements PublicStore {
     await this.#ask('takeSnapshot', {});
   }
 
-  async dropHistory(): Promise<void> {
-    await this.#ask('dropHistory', {});
+  async erase(): Promise<void> {
+    await orIfUnknown(this.#ask('erase', {}), async () => {
+      const why = 'The process that has the store open runs release 0.4.0 or earlier; upgrade it.';
+      requireErased([{ cause: 'release', why }]);
+      return null;
+    });
   }
 
   compareReplicas(shard: number | null): Promise<ShardComparison[]> {

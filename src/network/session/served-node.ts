@@ -23,6 +23,8 @@ import {
 import type {
   ArchiveProgress,
   ComparisonRequest,
+  ErasureAnswer,
+  ErasureRequest,
   NodeCoordinator,
   NodeReport,
   ServedFragments,
@@ -30,6 +32,7 @@ import type {
   ShardService,
   ValueService,
 } from '../../store/contract/index.js';
+import { checkedErasureRequest } from '../../store/contract/index.js';
 import type { SnapshotPins } from '../../store/scans/index.js';
 import {
   Answerer,
@@ -65,6 +68,7 @@ export interface ServedNodeDeps extends Pick<Runtime, 'timers' | 'hold'> {
   readonly drains?: Drains;
   readonly report: () => NodeReport | Promise<NodeReport>;
   readonly archiveProgress?: () => ArchiveProgress | null;
+  readonly erase: (request: ErasureRequest) => Promise<ErasureAnswer>;
   readonly comparisons: () => {
     compare(shard: number | null): Promise<ShardComparison[]>;
     answer(request: ComparisonRequest): Promise<unknown>;
@@ -206,6 +210,7 @@ export class ServedNode {
       events: (query) => selectEvents(deps.events?.all ?? [], checkEventQuery({ ...query })),
       wallClock: () => (deps.clock ?? nodeClock()).wallMs(),
       takeSnapshot: () => audited('takeSnapshot', () => deps.engine().takeSnapshot()),
+      erase: (request) => audited('erase', async () => deps.erase(checkedErasureRequest(request))),
       compareReplicas: (shard) =>
         audited('compareReplicas', () => deps.comparisons().compare(shard)),
       comparisonRequest: (request) => deps.comparisons().answer(request),

@@ -38,6 +38,7 @@ export function shardHandlers(serviceAt: ServiceAt, calls: ServedCalls, caller: 
       mark: (shard) => serviceAt(shard).mark(),
       confirm: (shard) => serviceAt(shard).confirm(),
       clearUpTo: (shard, upTo, what) => serviceAt(shard).clear(upTo, what, caller),
+      namedValues: (shard, values) => serviceAt(shard).namedValues(values),
       unnamedValues: (shard, values) => serviceAt(shard).unnamedValues(values),
       repairValues: (shard, step, at) => serviceAt(shard).repairValues(step, at),
       history: (shard, after, range) => serviceAt(shard).history(after, range),

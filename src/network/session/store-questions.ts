@@ -3,7 +3,7 @@
 import { checkEventQuery, type EventQuery } from '../../runtime/events/index.js';
 import { type FramePort, packageVersion } from '../../runtime/io/index.js';
 import { checkedQuestion, type SloQuestion } from '../../runtime/slo/index.js';
-import { dropHistoryOf, type PublicStore } from '../../store/contract/index.js';
+import type { PublicStore } from '../../store/contract/index.js';
 import { greetCaller, restCaller } from './command-callers.js';
 import { answerUnfinished, unfinishedOf } from './unfinished-of.js';
 
@@ -75,7 +75,9 @@ export const questions = {
     return store.observe({ ...checkedQuestion(question), withCalls: question.withCalls === true });
   },
   takeSnapshot: (store) => store.takeSnapshot().then(() => null),
-  dropHistory: (store) => dropHistoryOf(store).then(() => null),
+  /** Asked by 0.4.0 and earlier, whose owners answer it without erasing large values. */
+  dropHistory: (store) => store.erase().then(() => null),
+  erase: (store) => store.erase().then(() => null),
   compareReplicas: async (store, { shard }: { shard: number | null }) =>
     (await store.compareReplicas?.(shard)) ?? [],
   blobs: async ({ blobs: { inUse, devices } }) => ({ inUse, devices }),

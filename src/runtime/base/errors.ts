@@ -65,6 +65,7 @@ const registry = {
   THEMIS_DEVICE_FULL: { retryable: true, status: 'RESOURCE_EXHAUSTED' }, // A device has no room for a fragment; deleting frees some.
   THEMIS_DISK_FULL: { retryable: true, status: 'RESOURCE_EXHAUSTED' }, // No space is left; the write was refused, nothing was lost.
   THEMIS_EPOCH_STALE: { retryable: false, status: 'FAILED_PRECONDITION' }, // Retired: never raised.
+  THEMIS_ERASURE_INCOMPLETE: { retryable: true, status: 'FAILED_PRECONDITION' }, // After `history: 'drop'`, files may still have deleted values; `hints.heldBy` has the causes.
   THEMIS_FENCED: { retryable: false, status: 'FAILED_PRECONDITION' }, // The lease of a write has expired or was released; nothing was written.
   THEMIS_FENCE_REFUSED: { retryable: false, status: 'FAILED_PRECONDITION' }, // Without that node a shard would lose its majority, or a value its only copy.
   THEMIS_FOLDER_FOREIGN: { retryable: false, status: 'FAILED_PRECONDITION' }, // The folder's files belong to another cluster or node.
@@ -127,6 +128,24 @@ export type ErrorCode = keyof typeof registry;
 
 export const errorCodes: Readonly<Record<ErrorCode, ErrorTraits>> = registry;
 
+export type ErasureCause =
+  | 'reader'
+  | 'transaction'
+  | 'node'
+  | 'release'
+  | 'replica'
+  | 'split'
+  | 'device'
+  | 'table'
+  | 'log';
+
+/** One cause that has held an erasure back, with its node and shard in a cluster. */
+export interface ErasureHold {
+  readonly cause: ErasureCause;
+  readonly node?: number | undefined;
+  readonly shard?: number | undefined;
+}
+
 /** Machine-readable details of an error. */
 export interface ErrorHints {
   /** For THEMIS_UNIQUE_CONFLICT and THEMIS_RECORD_INVALID: the fields at fault. */
@@ -151,6 +170,8 @@ export interface ErrorHints {
   readonly files?: readonly string[] | undefined;
   /** For THEMIS_STATE_CORRUPT: a record failed its own checksum. */
   readonly isWrongRecord?: true | undefined;
+  /** For THEMIS_ERASURE_INCOMPLETE: all causes that the call has found. */
+  readonly heldBy?: readonly ErasureHold[] | undefined;
 }
 
 /** Names of the system's errors by the negative number that Node reports. */

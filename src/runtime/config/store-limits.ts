@@ -243,3 +243,12 @@ assert(segmentBytes % blockBytes === 0, 'segments are whole blocks');
 assert(blockBytes % sectorBytes === 0, 'blocks are whole sectors');
 /** Three-phase transactions whose end a leader remembers for coordinators that did not end them. */
 export const recentVerdictsMax = 1_024;
+
+/** An erasure waits this long for a reader, a transaction, or a node that does not serve. */
+export const erasureShortWaitMs = 5_000;
+/** It waits this long for a replica that catches up, and for the log to free its segments. */
+export const erasureLongWaitMs = 30_000;
+/** Bytes of keys and values that one task of an erasure verifies. */
+export const erasureStepBytes = 8 * MiB;
+/** Compactions may disturb that task this often in a row. */
+export const erasureReadTriesMax = 20;

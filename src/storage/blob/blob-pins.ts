@@ -18,6 +18,10 @@ export class BlobPins {
     this.#remove = remove;
   }
 
+  get pinned(): number[] {
+    return [...this.#counts.keys()];
+  }
+
   /** Pins are counted. */
   pin(blob: number): void {
     this.#counts.set(blob, (this.#counts.get(blob) ?? 0) + 1);

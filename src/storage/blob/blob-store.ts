@@ -103,6 +103,11 @@ export class BlobStore {
     return this.#writes.active + this.#reads;
   }
 
+  /** See BlobWrites. */
+  get uncommitted(): number[] {
+    return this.#writes.uncommitted;
+  }
+
   /**
    * Resolves when enough fragments are durable. The caller then writes `draft.manifest` to the log
    * and calls `settle`. It may change the value once the call returns; `isStable` promises that it

@@ -135,6 +135,10 @@ export class BlobWriter implements StripeListener {
     this.#listener = listener;
   }
 
+  get isCommitted(): boolean {
+    return this.#state === 'committed';
+  }
+
   /** Takes parts from the source while there is room. */
   pull(): void {
     if (this.#isPulling) return;

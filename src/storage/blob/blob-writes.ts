@@ -70,6 +70,11 @@ export class BlobWrites implements WriterListener {
     return this.#active.size;
   }
 
+  /** The blobs that are being written, and whose commit has no result yet. */
+  get uncommitted(): number[] {
+    return [...this.#active].filter(({ isCommitted }) => !isCommitted).map(({ blob }) => blob);
+  }
+
   isWriting(blob: number): boolean {
     return [...this.#active].some((writer) => writer.blob === blob);
   }

@@ -59,6 +59,30 @@ export class Compaction {
     while (this.#run !== null) await this.#run;
   }
 
+  /** Frees all garbage, however little. False if some stays, as beside a damaged fragment. */
+  async purge(): Promise<boolean> {
+    const { book, call, faulted, mayFree } = this.#deps;
+    // A running step may still copy fragments that were removed after it began.
+    await this.idle();
+    if (!mayFree()) return false;
+    // A failed write may have left a part of a fragment after the end of a volume.
+    for (const volume of book.condemnGarbage()) {
+      if (volume.hold !== 'none' || volume.end === volume.fileBytes) continue;
+      if (book.volume(volume.number) !== volume) continue;
+      volume.hold = 'busy';
+      const cut = await call.run('cut-volume', { volume: volume.number, end: volume.end });
+      volume.hold = 'none';
+      if (cut.kind === 'fault') {
+        faulted(cut.fault);
+        return false;
+      }
+      book.cut(volume, volume.end);
+    }
+    this.wake();
+    await this.idle();
+    return !book.hasCondemned && mayFree();
+  }
+
   #candidate(): Volume | null {
     if (!this.#deps.mayFree()) return null;
     return this.#deps.book.candidate(this.#deps.copies());

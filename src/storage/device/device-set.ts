@@ -308,6 +308,13 @@ export class DeviceSet {
     this.#notifyChanged(old);
   }
 
+  /** Frees the space of every removed fragment. Resolves with the devices that may keep some. */
+  async purge(): Promise<DeviceView[]> {
+    const { devices } = this.#register;
+    const arePurged = await Promise.all(devices.map((device) => device.purge()));
+    return devices.filter((_, at) => !arePurged[at]);
+  }
+
   /** Waits until no write, compaction or probe is running. */
   async idle(): Promise<void> {
     await this.#watch.idle();

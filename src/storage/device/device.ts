@@ -273,6 +273,14 @@ export class Device {
     return true;
   }
 
+  /** Frees all garbage; false if some may be left. */
+  async purge(): Promise<boolean> {
+    // This folder has never been a device.
+    if (this.deviceId === null) return true;
+    const compaction = this.#compaction;
+    return (await compaction.purge()) && compaction === this.#compaction;
+  }
+
   /** Applies the result of a probe. */
   noteRoom(room: DeviceRoom): void {
     const isMore = room.freeBytes > this.#probedFreeBytes;

@@ -37,6 +37,8 @@ export class VolumeBook {
   /** Size of a new volume. */
   readonly volumeBytes: number;
   readonly #volumes = new Map<number, Volume>();
+  /** Volumes that are compacted however little garbage they have. */
+  readonly #condemned = new Set<Volume>();
   #current: Volume | null = null;
   #nextNumber = 1;
   #liveBytes = 0;
@@ -134,6 +136,19 @@ export class VolumeBook {
   drop(volume: Volume): void {
     assert(volume.fragments === 0, 'a volume that is freed holds no fragment');
     this.#volumes.delete(volume.number);
+    this.#condemned.delete(volume);
+  }
+
+  /** Makes a candidate of every volume that has garbage. Returns the other sealed volumes. */
+  condemnGarbage(): Volume[] {
+    const all = [...this.#volumes.values()];
+    for (const volume of all) if (deadBytesOf(volume) > 0) this.#condemned.add(volume);
+    this.release();
+    return all.filter((volume) => volume.isSealed && !this.#condemned.has(volume));
+  }
+
+  get hasCondemned(): boolean {
+    return this.#condemned.size > 0;
   }
 
   /**
@@ -158,6 +173,7 @@ export class VolumeBook {
 
   #isWorthIt(volume: Volume, copies: 'none' | 'some' | 'all'): boolean {
     const { isSealed, fragments, liveBytes, end } = volume;
+    if (this.#condemned.has(volume)) return fragments === 0 || copies !== 'none';
     const dead = deadBytesOf(volume);
     const some = this.volumeBytes * someDead;
     const hasSomeDead = dead >= (copies === 'all' ? Math.min(some, end * someDeadOfSmall) : some);

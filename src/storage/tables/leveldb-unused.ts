@@ -13,6 +13,10 @@ export interface FolderTables {
   readonly live: readonly LiveTable[];
   /** Paths of tables that are being written, were abandoned, or are kept for a reader. */
   readonly unused: readonly string[];
+  /** Paths of logs whose writes are all in tables. */
+  readonly unusedLogs: readonly string[];
+  /** LevelDB's sequence number of the newest write when the tables last changed. */
+  readonly lastSequence: number;
   /** Live tables without a file. */
   readonly missing: readonly LiveTable[];
   /** False if a listed file is missing: a MANIFEST that lost its end looks like a crash. */
@@ -49,7 +53,11 @@ export function folderTables(
   const present = new Set(names.map((name) => Number.parseInt(name, 10)));
   const missing = live.filter(({ number }) => !present.has(number));
   const hasLog = !version.logNumber || present.has(version.logNumber);
-  return { live, unused, missing, isComplete: hasLog && missing.length === 0 };
+  const isFlushed = (name: string) => Number.parseInt(name, 10) < (version.logNumber ?? 0);
+  const logs = names.filter((name) => /^\d+\.log$/.test(name) && isFlushed(name));
+  const unusedLogs = logs.map((name) => `${path}/${name}`);
+  const isComplete = hasLog && missing.length === 0;
+  return { live, unused, unusedLogs, lastSequence: version.lastSequence ?? 0, missing, isComplete };
 }
 
 /** Deletes the unused tables. The LevelDB must be closed, or accept no more writes. */

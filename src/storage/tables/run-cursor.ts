@@ -1,5 +1,5 @@
 /** Reads the entries of a LevelDB folder's tables in the order of their keys, level by level. */
-import { compareKeys } from '../../runtime/base/index.js';
+import { compareKeys, must } from '../../runtime/base/index.js';
 import type { FileHandle } from '../../runtime/io/index.js';
 import { blockEntries, type DataBlock, dataBlocks, type TableEntry } from './leveldb-table.js';
 import type { LiveTable } from './leveldb-version.js';
@@ -27,7 +27,8 @@ export class RunCursor {
   readonly #files: FolderFiles;
   /** Each of the three lists is reversed, so that its next item is its last. */
   readonly #tables: LiveTable[];
-  #table: { readonly name: string; readonly file: FileHandle; blocks: DataBlock[] } | null = null;
+  #table: { readonly live: LiveTable; readonly file: FileHandle; blocks: DataBlock[] } | null =
+    null;
   #entries: TableEntry[] = [];
 
   constructor(folder: string, tables: readonly LiveTable[], files: FolderFiles) {
@@ -46,6 +47,17 @@ export class RunCursor {
     }
   }
 
+  /** The version or key after the entry that the last call has returned. */
+  next(): TableEntry | undefined {
+    const passed = this.#entries.pop();
+    return passed && this.seek(passed.key);
+  }
+
+  /** The table of the entry that the last call has returned. */
+  get table(): LiveTable {
+    return must(this.#table, 'an entry was read').live;
+  }
+
   close(): void {
     this.#table?.file.close();
     this.#table = null;
@@ -53,10 +65,10 @@ export class RunCursor {
 
   #readBlock(key: Uint8Array): boolean {
     if (this.#table === null) return false;
-    const { name, file, blocks } = this.#table;
+    const { live, file, blocks } = this.#table;
     const block = popUntil(blocks, ({ bound }) => compareKeys(bound, key) >= 0);
     if (block === undefined) return false;
-    this.#entries = sound(blockEntries(file, this.#files.kernel, block), name).reverse();
+    this.#entries = sound(blockEntries(file, this.#files.kernel, block), tableName(live)).reverse();
     return true;
   }
 
@@ -66,7 +78,7 @@ export class RunCursor {
     if (table === undefined) return false;
     const name = tableName(table);
     const file = this.#files.fileSystem.open(`${this.#folder}/${name}`, { access: 'read' });
-    this.#table = { name, file, blocks: [] };
+    this.#table = { live: table, file, blocks: [] };
     this.#table.blocks = sound(dataBlocks(file, this.#files.kernel, table), name).reverse();
     return true;
   }

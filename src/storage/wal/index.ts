@@ -17,7 +17,7 @@ export type { LogTail } from './log-tail.js';
 export { LogThread } from './log-thread.js';
 export { LogThreadDriver } from './log-thread-driver.js';
 export { LogWriter, type LogWriterStatus } from './log-writer.js';
-export { giveUpSegments, missingText } from './missing-segments.js';
+export { giveUpSegments, isSuperseded, missingText } from './missing-segments.js';
 export { createPreparationPool, makeBallast, type PreparationPool } from './preparation.js';
 export { readRecordHeader, recordHeaderBytes, recordKinds, writeRecordHeader } from './record.js';
 export { type RecoveredLog, recoverLog, requireSegments } from './recovery.js';
@@ -39,7 +39,7 @@ export {
 export { type LogIdentity, segmentName, segmentSequence, segmentSequences } from './segment.js';
 export { checkSegment } from './segment-check.js';
 export { segmentBytesOf } from './segment-files.js';
-export { historySequence } from './segment-history.js';
+export { historySequence, mayHaveRecordsUpTo } from './segment-history.js';
 export { serveLogs } from './serve-logs.js';
 export {
   adoptSnapshot,

@@ -98,3 +98,7 @@ export function supersede(fileSystem: FileSystem, path: string): void {
   for (let i = 2; fileSystem.stat(aside) !== null; i++) aside = `${path}.superseded-${i}`;
   fileSystem.rename(path, aside);
 }
+
+export function isSuperseded(name: string): boolean {
+  return /\.superseded(-\d+)?$/.test(name);
+}

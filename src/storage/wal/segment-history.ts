@@ -20,6 +20,14 @@ export function historySequence(name: string): number | null {
   return name.endsWith('.old') ? segmentSequence(name.replace(/old$/, 'wal')) : null;
 }
 
+/** Whether a file of the log may have records of the segments up to `sequence`. */
+export function mayHaveRecordsUpTo(name: string, sequence: number): boolean {
+  // A recycled segment has its records until it is zeroed.
+  if (/^spare-\d+\.raw$/.test(name)) return true;
+  const own = segmentSequence(name.replace(/old(\.partial|\.ready)?$/, 'wal'));
+  return own !== null && own <= sequence;
+}
+
 /** The names of a compressed copy of the segment at `path`, before it replaces the segment. */
 export function copyPaths(path: string) {
   return { partial: `${path}.partial`, ready: `${path}.ready` };

@@ -354,7 +354,8 @@ export class SegmentStore {
   /** Drops the whole history, durably, and cuts the other pools to what the data then needs. */
   dropHistory(): void {
     if (this.#history.clear()) this.changes.add({ kind: 'syncDirectory', path: this.#folder });
-    if (this.#isNextQuick) this.#dropSpares();
+    // A spare that is not zeroed yet still has the records of a segment.
+    this.#dropSpares(this.#isNextQuick ? 0 : Number.POSITIVE_INFINITY);
     this.#applyUnlessLent();
     // A full disk needs its pools for the next open, and under a quota the ballast admits puts.
     if (this.#plan.level > spaceLevels.ok || this.#hasQuota) return;

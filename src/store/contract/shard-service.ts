@@ -185,6 +185,8 @@ export interface ShardService {
   readonly values: ValueService;
   /** Returns the large values that the shard does not reference, and that no later write will. */
   unnamedValues(values: readonly number[]): Promise<number[]>;
+  /** Returns the large values that the shard references, in a key or for a snapshot. */
+  namedValues(values: readonly number[]): Promise<number[]>;
   /** The next step of a repair of its large values. */
   repairValues(step: RepairStep, at: RepairPosition): Promise<RepairStepReport>;
   readonly space: StoreSpace;

@@ -31,10 +31,19 @@ import {
   takeOverCommand,
 } from '../../storage/device/index.js';
 import type { BlobEntry, BlobReference } from '../../storage/state/index.js';
-import type { BlobSource, DeviceStatus, RepairRequest, ValueStat } from '../contract/index.js';
+import type {
+  BlobSource,
+  DeviceStatus,
+  ErasureWaits,
+  Obstacle,
+  RepairRequest,
+  ValueStat,
+} from '../contract/index.js';
 import type { Backend, BlobClasses } from './backend/backend.js';
 import type { OpenState } from './backend/open-state.js';
 import { BlobCatalog } from './blob-catalog.js';
+import { eraseDevices } from './erasure/device-erasure.js';
+import { openReader } from './erasure/state-erasure.js';
 import type { StoreBlobs } from './store.js';
 import { rulesOf, storeRedundancy } from './store-redundancy.js';
 
@@ -218,6 +227,30 @@ export class BlobLayer implements BlobSource, StoreBlobs {
     this.#unreferenced.push(...references);
     this.#deleting ??= this.#inBackground(() => this.#deleteUnreferenced()).finally(() => {
       this.#deleting = null;
+    });
+  }
+
+  /** Removes the unreferenced values from the files of the devices. */
+  async erase(waits: ErasureWaits): Promise<Obstacle[]> {
+    if (this.#opening === null) return [];
+    const { backend, state, log } = this.#deps;
+    const { devices, blobs } = await this.#open();
+    await this.#collecting;
+    return eraseDevices({
+      backend,
+      devices,
+      waits,
+      unnamed: async (values) => {
+        const uncommitted = new Set(blobs.uncommitted);
+        await state.client.whenApplied(log.committedIndex);
+        const named = await this.#catalog.blobs();
+        return values.filter((blob) => !named.has(blob) && !uncommitted.has(blob));
+      },
+      obstacleOf: (values) => {
+        const isKept = values.some((blob) => this.#keeps(devices, blob));
+        const why = isKept ? this.caveats.join(' ') : this.#garbageFailure?.message;
+        return why === undefined ? openReader : { cause: 'device', why };
+      },
     });
   }
 

@@ -23,6 +23,7 @@ export function unchangingStore(store: PublicStore): PublicStore {
     clear: refuse,
     putStream: refuse,
     takeSnapshot: refuse,
+    erase: refuse,
     dropHistory: refuse,
     compareReplicas: refuse,
     directTables: async () => {

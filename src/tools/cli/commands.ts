@@ -137,12 +137,12 @@ const compact = storeCommand('compact', async () => (await import('./compact.js'
   summary: 'free the disk space of deleted and replaced values',
   about:
     'Rewrites the tables without deleted and replaced values. The log keeps such values for ' +
-    'watches, until --drop-history replaces it by a snapshot. A watch that is behind then fails. ' +
-    'Only a store without replicas takes that flag.',
-  flags: [{ key: 'dropHistory', kind: 'switch', description: 'also free the log and snapshots' }],
+    'watches, and the devices keep large ones. --drop-history erases them from every file on ' +
+    'every node, or fails and says why. A watch that is behind then fails.',
+  flags: [{ key: 'dropHistory', kind: 'switch', description: 'erase them from every file' }],
   examples: [
     { line: 'themis compact --dir ./data', what: 'keep the history for watches' },
-    { line: 'themis compact --drop-history --dir ./data', what: 'as small as possible' },
+    { line: 'themis compact --drop-history --dir ./data', what: 'erase what was deleted' },
   ],
 });
 

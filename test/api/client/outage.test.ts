@@ -43,6 +43,7 @@ class Outage extends VirtualTime {
     const service = { confirm: () => this.after(10).then(() => 1) };
     return new ServedNode({
       ...{ timers: this.timers, hold, coordinator: unused, report: unused, comparisons: unused },
+      erase: unused,
       identity: () => ({ clusterId: 'a', node }),
       serviceOf: () => service as ReturnType<ServedNodeDeps['serviceOf']>,
       engine: () => engine as ReturnType<ServedNodeDeps['engine']>,

@@ -115,6 +115,7 @@ export async function serveCluster(
       }),
       coordinator: () => coordinator,
       comparisons: () => ({ compare: async () => [], answer: async () => null }),
+      erase: () => Promise.reject(new Error('These nodes do not erase.')),
       report: () => ({ ...reportOf(store, number), oldestSnapshot: pins.oldest }),
       openPeer: (node) => openTo(node, setImmediate),
     });

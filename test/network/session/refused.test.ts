@@ -31,6 +31,7 @@ function shardNowhere(): { readonly shard: RemoteShard; readonly close: () => vo
     coordinator: unused,
     report: unused,
     comparisons: unused,
+    erase: unused,
     openPeer: unused,
   });
   const connect = (): FramePort => {

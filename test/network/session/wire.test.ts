@@ -410,6 +410,8 @@ test('every call and its answer have the recorded bytes, and arrive as sent', as
     ...countSteps,
     'progress of the archive': () => node.archiveProgress(),
     ...joinSteps,
+    'a step of an erasure': () => node.erase({ step: 'begin' }),
+    'named values': () => shard.namedValues([1, 200]),
   };
   const release = holdProcess();
   try {

@@ -14,6 +14,7 @@ import type {
   ShardComparison,
   StoreStatus,
 } from '../../../store/contract/index.js';
+import { ErasureWaits, requireErased } from '../../../store/contract/index.js';
 import {
   type Backend,
   type EngineMetrics,
@@ -23,7 +24,7 @@ import {
 import { caveatsOf, judge } from '../../../store/health/index.js';
 import type { SnapshotPins } from '../../../store/scans/index.js';
 import { type ShardReplica, tooWideFor } from '../../replica/index.js';
-import { RoutedStore } from '../../router/index.js';
+import { eraseNodes, RoutedStore } from '../../router/index.js';
 import { placedShards } from '../observe/health-watch.js';
 import type { Cluster } from './cluster.js';
 
@@ -79,6 +80,16 @@ export class ClusterStore extends RoutedStore {
 
   async takeSnapshot(): Promise<void> {
     for (const host of this.cluster.runningHosts()) await host.replica?.checkpoint.take();
+  }
+
+  async erase(): Promise<void> {
+    const { backend } = this.#deps;
+    const erased = eraseNodes({
+      nodes: this.cluster.erasingNodes,
+      waits: new ErasureWaits(backend),
+      flushArchive: () => this.archive.running?.flush(),
+    });
+    requireErased(await erased.finally(backend.hold()));
   }
 
   compareReplicas(shard: number | null): Promise<ShardComparison[]> {

@@ -11,7 +11,7 @@ import type {
 } from '../../../store/contract/index.js';
 import type { Backend } from '../../../store/core/index.js';
 import type { ClusterNode, ReplicaHost, ShardReplica } from '../../replica/index.js';
-import { ShardLeader } from '../../router/index.js';
+import { type ErasingNode, ShardLeader } from '../../router/index.js';
 import { type ClusterShape, nodeName } from '../stopped/cluster-folder.js';
 import type { LocalNode } from './local-node.js';
 
@@ -95,6 +95,11 @@ export class Cluster {
     if (first === undefined)
       throw new ThemisError('THEMIS_UNAVAILABLE', 'No node runs; reopen the store.');
     return first.compare(shard).finally(this.#backend.hold());
+  }
+
+  /** A node that was not started is left out; the other nodes then name it. */
+  get erasingNodes(): ErasingNode[] {
+    return this.#members.flatMap((member) => member ?? []);
   }
 
   /** Stops a node as a crash would; the others continue. */

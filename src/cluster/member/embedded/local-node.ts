@@ -3,8 +3,9 @@
 import { type ConsensusTiming, consensusTiming } from '../../../protocols/consensus/index.js';
 import { assert, Deferred } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import type { NodeReport } from '../../../store/contract/index.js';
+import type { ErasureAnswer, ErasureRequest, NodeReport } from '../../../store/contract/index.js';
 import { type ClusterNode, NodeEngine, type NodeEngineDeps } from '../../replica/index.js';
+import { notServing } from '../directory/node-context.js';
 import type { NodeEnvironment, NodeOwner } from '../node-links.js';
 import type { NodeProcess } from '../start/node-process.js';
 import { startNodeOn } from '../start/start-node-on.js';
@@ -100,6 +101,12 @@ export class LocalNode implements NodeOwner {
   /** Null unless the node runs. */
   get comparisons(): NodeProcess['comparisons'] | null {
     return this.stage.kind === 'started' ? (this.#running?.comparisons ?? null) : null;
+  }
+
+  /** Rejects with THEMIS_UNAVAILABLE unless the node serves. */
+  async erase(request: ErasureRequest): Promise<ErasureAnswer> {
+    if (this.#running === null) throw notServing('it has not started');
+    return this.#running.erasure.answer(request);
   }
 
   rejoins(why: string): void {

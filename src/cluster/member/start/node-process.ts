@@ -51,6 +51,7 @@ import { MembershipRecord } from '../directory/membership-record.js';
 import { type NodeContext, notServing } from '../directory/node-context.js';
 import { Failover } from '../directory/node-failover.js';
 import { NodeSlots } from '../directory/node-slots.js';
+import { NodeErasure } from '../erasure/node-erasure.js';
 import type {
   NodeCheck,
   NodeFailure,
@@ -96,6 +97,7 @@ export class NodeProcess implements RunningNode, NodeContext {
   /** Status, checks, reports and events. */
   readonly observer: NodeObserver;
   readonly comparisons: ReplicaComparisons;
+  readonly erasure: NodeErasure = new NodeErasure(this);
   readonly gate: ArchiveGate = new ArchiveGate(this);
   readonly #folder: NodeFolder;
   readonly #eventFile: EventFile | null;
@@ -173,6 +175,7 @@ export class NodeProcess implements RunningNode, NodeContext {
       report: () => this.observer.currentReport(),
       archiveProgress: () => environment.archiver?.progress() ?? null,
       comparisons: () => this.comparisons,
+      erase: (request) => this.erasure.answer(request),
       openPeer: (node) => this.#peers.openRelayed(node),
     });
   }

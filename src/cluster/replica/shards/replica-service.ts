@@ -335,6 +335,14 @@ export class ReplicaService implements ShardService {
     });
   }
 
+  namedValues(values: readonly number[]): Promise<number[]> {
+    return this.#atLeader(async (replica) => {
+      const named = await replica.namedValues(values);
+      this.#check(replica.territory.generation);
+      return named;
+    });
+  }
+
   repairValues(step: RepairStep, at: RepairPosition): Promise<RepairStepReport> {
     return this.#atLeader(async (replica) => {
       return replica.valueRepair?.step(step, at) ?? nothingRepaired;

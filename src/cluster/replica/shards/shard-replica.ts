@@ -235,6 +235,10 @@ export class ShardReplica implements StoreReplica {
     return this.#deps.node;
   }
 
+  get state(): ReplicaState {
+    return this.#deps.state;
+  }
+
   get pendingOperations(): number {
     return this.store.committer.pending.size;
   }
@@ -327,6 +331,12 @@ export class ShardReplica implements StoreReplica {
     const candidates = values.filter((value) => !this.#deps.values.isNeeded(value));
     await this.#deps.state.client.whenApplied(await this.confirm());
     return this.#values.unnamed(candidates);
+  }
+
+  /** See ShardService. */
+  async namedValues(values: readonly number[]): Promise<number[]> {
+    await this.#deps.state.client.whenApplied(await this.confirm());
+    return this.#values.inCatalog(values);
   }
 
   /** See ShardService. */

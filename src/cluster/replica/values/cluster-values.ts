@@ -33,6 +33,7 @@ import {
   stripeLength,
 } from '../../../storage/blob/index.js';
 import type {
+  BusyValues,
   FragmentNode,
   RepairFence,
   ValueChunks,
@@ -164,6 +165,10 @@ export class ClusterValues implements ValueService {
    */
   isNeeded(value: number): boolean {
     return this.isKept(value) || this.#writes.isWriting(value);
+  }
+
+  get busy(): BusyValues {
+    return { written: this.#writes.uncommitted, used: [...this.#kept.values, ...this.pins.pinned] };
   }
 
   /**

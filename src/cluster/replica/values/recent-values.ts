@@ -29,6 +29,15 @@ export class RecentValues {
     return this.#clock.monotonicMs() - touchedMs <= limits.unnamedValueMs;
   }
 
+  /** Whether `has` is true by a use at or after this monotonic time. */
+  hasSince(value: number, sinceMs: number): boolean {
+    return this.has(value) && (this.#touchedMs.get(value) ?? sinceMs) >= sinceMs;
+  }
+
+  get values(): number[] {
+    return [...this.#touchedMs.keys()].filter((value) => this.has(value));
+  }
+
   delete(value: number): void {
     this.#touchedMs.delete(value);
   }

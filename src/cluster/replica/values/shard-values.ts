@@ -89,12 +89,19 @@ export class ShardValues implements StoreBlobs {
 
   /** Filters for values that no reader of this shard needs. Committed entries must be applied. */
   async unnamed(candidates: readonly number[]): Promise<number[]> {
-    const unnamed: number[] = [];
-    for (const value of await this.#outsideSnapshots(candidates)) {
+    const unread = await this.#outsideSnapshots(candidates);
+    const named = new Set(await this.inCatalog(unread));
+    return unread.filter((value) => !named.has(value));
+  }
+
+  /** Filters for values that the applied state names. */
+  async inCatalog(values: readonly number[]): Promise<number[]> {
+    const named: number[] = [];
+    for (const value of values) {
       const [next] = await this.#deps.catalog.list(value - 1, 1);
-      if (next?.blob !== value) unnamed.push(value);
+      if (next?.blob === value) named.push(value);
     }
-    return unnamed;
+    return named;
   }
 
   /** Called when a committed write refers to the values. */

@@ -32,6 +32,7 @@ import type { RepairJob } from '../../../storage/blob/index.js';
 import type {
   ArchiveProgress,
   ComparisonRequest,
+  ErasureAnswer,
   NodeReport,
   ReadPoint,
   RepairStepReport,
@@ -286,6 +287,7 @@ export const methods = {
   abandonValue: row(39, write, [lastView], done),
   readValue: row(61, read, [resource, c.byteRange, lastBytes], done),
   unnamedValues: row(67, 'node', [shard, numbers], answerOf(numbers)),
+  namedValues: row(241, 'node', [shard, numbers], answerOf(numbers), { since: 6 }),
   repairValues: row(
     69,
     write,
@@ -332,6 +334,11 @@ export const methods = {
   }),
   comparisonRequest: row(211, 'node', [json<ComparisonRequest>()], jsonAnswer<unknown>(), {
     since: 3,
+  }),
+  /** One step of an erasure. Direct, like `takeSnapshot`. */
+  erase: row(240, ['admin'], [json<unknown>()], jsonAnswer<ErasureAnswer>(), {
+    since: 6,
+    isDirect: true,
   }),
   /** Null unless the node writes the archive, and makes progress. */
   archiveProgress: row(220, 'node', [], jsonAnswer<ArchiveProgress | null>(), { since: 5 }),

@@ -37,6 +37,7 @@ import {
   removeCorruptionMarker,
   writeCorruptionMarker,
 } from '../state/corruption-marker.js';
+import { erasureTasks } from '../state/erasure-tasks.js';
 import { replicaRepairTasks } from '../state/replica-repair-tasks.js';
 import {
   checkStop,
@@ -95,6 +96,7 @@ export interface ComputeTaskDeps extends TableDeps {
 const tasks = {
   ...tableCopyTasks,
   ...replicaRepairTasks,
+  ...erasureTasks,
   'audit-state': auditState,
   'audit-step': auditStep,
   'mark-corrupt': (argument: MarkCorruptArgument, deps) => {

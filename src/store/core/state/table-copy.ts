@@ -167,7 +167,10 @@ export const tableCopyTasks = {
   },
 };
 
-export function copyPath({ directory }: SnapshotOwner, name?: number | 'incoming'): string {
+export function copyPath(
+  { directory }: Pick<SnapshotOwner, 'directory'>,
+  name?: number | 'incoming',
+): string {
   return `${directory}/snapshots/copies${name === undefined ? '' : `/${name}`}`;
 }
 

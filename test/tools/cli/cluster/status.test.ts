@@ -54,6 +54,7 @@ async function startServers(count: number): Promise<{ nodes: NodeRecord[]; serve
       ...{ timers: nodeTimers(), hold: holdProcess, engine: unused, coordinator: unused },
       ...{ identity: () => ({ clusterId, node }), serviceOf: unused, openPeer: unused },
       comparisons: unused,
+      erase: unused,
       report: () => ({ kernel: '', findings: [], groups }),
     });
     const server = await RpcServer.listen({

@@ -1,0 +1,56 @@
+/** Erases the state and the snapshots of one replica, and moves its journal's base past them. */
+
+import { recordKeys } from '../../../protocols/transaction/index.js';
+import { must } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
+import { type KeyValueStore, pagesOf, toStoredKey } from '../../../storage/state/index.js';
+import type { ErasureWaits, Obstacle } from '../../../store/contract/index.js';
+import { eraseState } from '../../../store/core/index.js';
+import type { ReplicaHost } from './replica-host.js';
+
+export const unreadyReplica: Obstacle = {
+  cause: 'replica',
+  why: 'The replica lags, moves or is being repaired; wait until the cluster is healthy.',
+};
+
+const unfinishedTransaction: Obstacle = {
+  cause: 'transaction',
+  why: 'A transaction over several shards has not ended; see `themis transaction list`.',
+};
+
+const storedRecordKeys = {
+  gte: toStoredKey(must(recordKeys.gte, 'the records have a first key')),
+  lt: toStoredKey(must(recordKeys.lt, 'the records have an end')),
+};
+
+/** `mark` is an entry that the shard's leader has logged after the erasure began. */
+export async function eraseReplica(
+  host: ReplicaHost,
+  mark: number,
+  waits: ErasureWaits,
+): Promise<Obstacle[]> {
+  const hasCaughtUp = () => !host.isRestoring && host.appliedIndex >= mark;
+  const replica = (await waits.until('replica', hasCaughtUp)) ? host.replica : null;
+  if (replica === null) return [unreadyReplica];
+  const { backend, node, group } = host;
+  const { state, checkpoint } = replica;
+  // The record of a transaction has its values until every shard has applied them.
+  const records = await waits.untilGone('transaction', () => recordsIn(state.store));
+  const obstacles = records.length === 0 ? [] : [unfinishedTransaction];
+  const version = replica.log.committedIndex;
+  const inState = await eraseState({ backend, state, checkpoint, waits }, version);
+  if (inState !== null) obstacles.push(inState);
+
+  await checkpoint.take(undefined, 1);
+  const hasMovedBase = () => (node.runningReplica(group)?.journalBase ?? -1) >= version;
+  if (!(await waits.until('replica', hasMovedBase))) return [unreadyReplica];
+  return obstacles;
+}
+
+async function recordsIn(store: KeyValueStore): Promise<string[]> {
+  const keys: string[] = [];
+  for await (const entries of pagesOf(store.iterate(storedRecordKeys), limits.readKeysMax)) {
+    for (const [key] of entries) keys.push(key.toString('latin1'));
+  }
+  return keys;
+}

@@ -1,0 +1,85 @@
+/**
+ * Finds values in the tables of an open LevelDB that a later write has replaced or deleted.
+ *
+ * A compaction of all keys does not remove every such value. It keeps the versions that a snapshot
+ * sees, and leaves a table of the last level alone unless a newer table overlaps it. LevelDB
+ * reports neither, so an erasure reads the tables.
+ */
+import { compareKeys } from '../../runtime/base/index.js';
+import { unlessRefused } from '../../runtime/io/index.js';
+import type { TableEntry } from './leveldb-table.js';
+import { tablesIn } from './leveldb-unused.js';
+import type { LiveTable } from './leveldb-version.js';
+import { RunCursor, sortedRuns } from './run-cursor.js';
+import type { FolderFiles } from './state-note.js';
+
+/** Plain data, sent between threads. */
+export interface DeadValueQuery {
+  readonly statePath: string;
+  /** LevelDB's sequence number of the last write that counts. */
+  readonly sequence: number;
+  readonly from: Uint8Array;
+  /** A step ends after about this many bytes of keys and values. */
+  readonly bytesMax: number;
+}
+
+export type DeadValueStep =
+  | { readonly kind: 'end' }
+  /** No key below `next` has a dead value. */
+  | { readonly kind: 'more'; readonly next: Uint8Array }
+  /** The first key with a dead value, and the bounds of the table that has the value. */
+  | ({ readonly kind: 'found'; readonly key: Uint8Array } & Pick<LiveTable, 'first' | 'last'>)
+  /** A compaction has replaced a file during the step. */
+  | { readonly kind: 'changed' };
+
+/** Throws THEMIS_STATE_CORRUPT for a damaged table, and the system's errors. */
+export function findDeadValue(query: DeadValueQuery, files: FolderFiles): DeadValueStep {
+  const tables = tablesIn(files.fileSystem, query.statePath, files.kernel);
+  if (tables === null) return { kind: 'changed' };
+  const runs = sortedRuns(tables.live).map((run) => new RunCursor(query.statePath, run, files));
+  try {
+    return unlessRefused(() => search(runs, query), 'ENOENT') ?? { kind: 'changed' };
+  } finally {
+    for (const run of runs) run.close();
+  }
+}
+
+/**
+ * The writes after `sequence` lie in upper runs, and hide values that are rightly there. Within one
+ * run any older value is dead: a compaction may have dropped the deletion between two values.
+ */
+function search(runs: readonly RunCursor[], query: DeadValueQuery): DeadValueStep {
+  const { from, sequence, bytesMax } = query;
+  const heads = runs.map((run) => run.seek(from));
+  for (let bytes = 0; ; ) {
+    const key = lowestKey(heads);
+    if (key === undefined) return { kind: 'end' };
+    if (bytes >= bytesMax) return { kind: 'more', next: Uint8Array.from(key) };
+    let isReplaced = false;
+    for (const [at, run] of runs.entries()) {
+      let entry = heads[at];
+      for (let newer = 0; entry !== undefined && compareKeys(entry.key, key) === 0; newer++) {
+        const isOld = entry.sequence <= sequence;
+        if (isOld && !entry.isDeletion && (isReplaced || newer > 0)) return found(key, run.table);
+        isReplaced ||= isOld;
+        bytes += key.length + entry.value.length;
+        entry = run.next();
+      }
+      heads[at] = entry;
+    }
+  }
+}
+
+function lowestKey(entries: readonly (TableEntry | undefined)[]): Uint8Array | undefined {
+  let lowest: Uint8Array | undefined;
+  for (const entry of entries) {
+    if (entry === undefined) continue;
+    if (lowest === undefined || compareKeys(entry.key, lowest) < 0) lowest = entry.key;
+  }
+  return lowest;
+}
+
+function found(key: Uint8Array, { first, last }: LiveTable): DeadValueStep {
+  const copy = (bytes: Uint8Array) => Uint8Array.from(bytes);
+  return { kind: 'found', key: copy(key), first: copy(first), last: copy(last) };
+}

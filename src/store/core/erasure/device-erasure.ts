@@ -1,0 +1,61 @@
+/**
+ * Removes the fragments of unreferenced large values from devices. A deletion only takes a fragment
+ * out of the index, so each volume with such garbage is then compacted into a new one.
+ */
+
+import { limits } from '../../../runtime/config/index.js';
+import { heldPause } from '../../../runtime/io/index.js';
+import type { DeviceSet } from '../../../storage/device/index.js';
+import type { ErasureWaits, Obstacle } from '../../contract/index.js';
+import type { Backend } from '../backend/backend.js';
+
+export interface DeviceErasureDeps {
+  readonly backend: Backend;
+  readonly devices: DeviceSet;
+  readonly waits: ErasureWaits;
+  /** Filters for the values that no key names, and that are not being written. */
+  readonly unnamed: (values: readonly number[]) => Promise<readonly number[]>;
+  /** Deletes those that may go. Absent where every such value is deleted as soon as it may. */
+  readonly collect?: (values: readonly number[]) => Promise<void>;
+  /** The reason why these values stay. */
+  readonly obstacleOf: (values: readonly number[]) => Obstacle;
+}
+
+export async function eraseDevices(deps: DeviceErasureDeps): Promise<Obstacle[]> {
+  const { backend, devices, waits, unnamed, collect } = deps;
+  let left: readonly number[] = [...(await valuesOn(devices, backend))];
+  const isCollected = await waits.until('reader', async () => {
+    left = await unnamed(left);
+    if (left.length === 0) return true;
+    await collect?.(left);
+    const present = await valuesOn(devices, backend);
+    left = left.filter((value) => present.has(value));
+    return left.length === 0;
+  });
+  const unpurged = (await devices.purge()).map(({ path, why }): Obstacle => {
+    const reason = why === '' ? 'it has changed meanwhile' : why;
+    return {
+      cause: 'device',
+      why: `The device ${path} was not cleared (${reason}); see health().`,
+    };
+  });
+  return isCollected ? unpurged : [deps.obstacleOf(left), ...unpurged];
+}
+
+async function valuesOn(devices: DeviceSet, backend: Backend): Promise<Set<number>> {
+  const values = new Set<number>();
+  await visitFragments(devices, backend, ({ blob }) => void values.add(blob));
+  return values;
+}
+
+/** Yields to the event loop between steps. */
+export async function visitFragments(
+  devices: DeviceSet,
+  backend: Backend,
+  visit: Parameters<DeviceSet['visit']>[2],
+): Promise<void> {
+  for (let cursor: number | null = 0; cursor !== null; ) {
+    cursor = devices.visit(cursor, limits.garbageStepEntries, visit);
+    if (cursor !== null) await heldPause(backend, 0);
+  }
+}

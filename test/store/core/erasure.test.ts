@@ -1,0 +1,98 @@
+/** An erasure finds the values that LevelDB's compaction leaves, with and without the addon. */
+// own process: it sets the size of tables
+import { renameSync } from 'node:fs';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { open, type Themis, type ThemisError } from '../../../src/index.js';
+import { KiB } from '../../../src/runtime/base/index.js';
+import { filesWith, markedValue, newMark } from '../../fixtures/stored-bytes.js';
+import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { useRealTables, useTinyTables } from '../../fixtures/tiny-tables.js';
+
+const drop = { history: 'drop' } as const;
+const keys = Array.from({ length: 600 }, (_, at) => `key-${String(at).padStart(4, '0')}`);
+
+test.after.each(() => useRealTables());
+
+async function opened(kernel?: 'portable') {
+  const [folder, mark] = [temporaryFolder(), newMark()];
+  const db = await open<string, Buffer>(folder, { valueEncoding: 'buffer', kernel });
+  const traces = () => filesWith(folder, { marks: [mark], blobs: [] });
+  return { db, folder, traces, leaving: (bytes = KiB) => markedValue(mark, bytes, 'random') };
+}
+
+async function fill(db: Themis<string, Buffer>, value: () => Buffer): Promise<void> {
+  await db.batch(keys.map((key) => ({ type: 'put', key, value: value() })));
+}
+
+function causesOf(db: Themis<string, Buffer>): Promise<unknown> {
+  return db.compactRange(drop).catch(({ hints }: ThemisError) => hints.heldBy);
+}
+
+for (const kernel of [undefined, 'portable'] as const) {
+  const form = kernel ?? 'default';
+
+  test(`${form}: values that were replaced within the first memtable`, async () => {
+    const { db, traces, leaving } = await opened(kernel);
+    await db.put('key', leaving());
+    await db.put('key', Buffer.from('stays'));
+    await db.compactRange(drop);
+    assert.equal(traces(), []);
+    assert.equal(await db.iterator().all(), [['key', Buffer.from('stays')]]);
+    await db.close();
+  });
+
+  test(`${form}: values that a compaction has kept for an iterator`, async () => {
+    useTinyTables();
+    const { db, folder, traces, leaving } = await opened(kernel);
+    await fill(db, leaving);
+    await db.compactRange();
+    const iterator = db.iterator();
+    await iterator.nextv(1);
+    const staying = markedValue(newMark(), KiB, 'random');
+    await fill(db, () => staying);
+    await db.compactRange();
+    await iterator.close();
+    await db.compactRange(drop);
+    assert.equal(traces(), []);
+    await db.close();
+    const again = await open<string, Buffer>(folder, { valueEncoding: 'buffer', kernel });
+    assert.equal(await again.keys().all(), keys);
+    assert.ok((await again.values().all()).every((value) => value.equals(staying)));
+    assert.is((await again.health()).verdict, 'healthy');
+    await again.close();
+  });
+}
+
+test('an iterator that holds replaced tables is reported', async () => {
+  const { db, traces, leaving } = await opened();
+  await fill(db, leaving);
+  await db.compactRange();
+  await db.clear({ lt: 'key-0300' });
+  const iterator = db.iterator();
+  await iterator.nextv(1);
+  await db.clear();
+  assert.equal(await causesOf(db), [{ cause: 'reader' }]);
+  assert.is((await iterator.all()).length, 299);
+  await db.compactRange(drop);
+  assert.equal(traces(), []);
+  await db.close();
+});
+
+test('a device that is away is reported, and is erased after its return', async () => {
+  const { db, folder, traces, leaving } = await opened();
+  await db.put('leaves', leaving(300 * KiB));
+  await db.close();
+  renameSync(`${folder}/device-1`, `${folder}/unmounted`);
+  await db.open();
+  await db.del('leaves');
+  assert.equal(await causesOf(db), [{ cause: 'device' }]);
+  await db.close();
+  renameSync(`${folder}/unmounted`, `${folder}/device-1`);
+  await db.open();
+  await db.compactRange(drop);
+  assert.equal(traces(), []);
+  await db.close();
+});
+
+test.run();
