@@ -156,7 +156,12 @@ export type {
   UsagePoint,
 } from './runtime/slo/index.js';
 export type { RepairJob, ShardHealthReport, ShardStatus } from './storage/blob/index.js';
-export type { BackupOptions, BackupProgress, BackupReport } from './store/backup/index.js';
+export type {
+  BackupOptions,
+  BackupProgress,
+  BackupReport,
+  LostKeyRange,
+} from './store/backup/index.js';
 export type {
   Activity,
   ArchiveStatus,

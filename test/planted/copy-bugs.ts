@@ -6,9 +6,9 @@ const test = 'test/store/backup/direct-tables.test.js';
 export const copyBugs: readonly PlantedBug[] = [
   {
     name: 'a restored store keeps a log that lacks its entries',
-    file: 'src/store/backup/back-up.js',
-    find: 'isBackup || mayLogLackEntries',
-    replace: 'isBackup',
+    file: 'src/store/backup/copy.js',
+    find: 'plan.isBackup || mayLogLackEntries',
+    replace: 'plan.isBackup',
     test,
     expects: 'a restored store is rebuilt whole or not at all',
   },
@@ -27,6 +27,30 @@ export const copyBugs: readonly PlantedBug[] = [
     replace: '',
     test,
     expects: 'each kind of entry replaces each other kind in the next backup',
+  },
+  {
+    name: 'an interrupted update forgets its removals',
+    file: 'src/store/backup/copy.js',
+    find: 'isFirst ? copied.voidLiveBytes() : null',
+    replace: 'null',
+    test: 'test/store/backup/nightly.test.js',
+    expects: 'the next night frees the space after THEMIS_IO at the open of store 2',
+  },
+  {
+    name: 'a restored store replaces the backup of any store',
+    file: 'src/store/backup/lineage.js',
+    find: "owner.kind === 'named' && !isComplete",
+    replace: 'ids.length > 1',
+    test: 'test/store/backup/nightly.test.js',
+    expects: 'only the relatives of a store replace its backup',
+  },
+  {
+    name: 'a backup drops the keys of sound shards within a lost range',
+    file: 'src/store/backup/restore-source.js',
+    find: 'source.iterate({ ...part, skipsLost: true })',
+    replace: 'null',
+    test: 'test/store/backup/lost-ranges.test.js',
+    expects: 'the other shards keep their keys within the range, also for a command',
   },
   {
     name: 'a write after a stall precedes the overdue cut',

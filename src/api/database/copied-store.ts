@@ -14,7 +14,7 @@ import { backupPorts } from './open-any-store.js';
 import type { Themis } from './themis.js';
 
 /** The database must be open. */
-export function storeOf(db: Themis): PublicStore {
+export function storeOf<K, V>(db: Themis<K, V>): PublicStore {
   return db[openedStore]();
 }
 

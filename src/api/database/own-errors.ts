@@ -3,7 +3,7 @@ import { ThemisError } from '../../runtime/base/index.js';
 
 interface Listeners {
   readonly onProgress?: (progress: never) => void;
-  readonly onLost?: (key: never) => void;
+  readonly onLost?: (key: never, range?: never) => void;
 }
 
 /** Rejects with the first error that a listener throws, however `work` ends. */
@@ -16,9 +16,9 @@ export async function withOwnErrors<Options extends Listeners, T>(
   for (const name of ['onProgress', 'onLost'] as const) {
     const listener = options[name];
     if (typeof listener !== 'function') continue;
-    const guard = (value: never): void => {
+    const guard = (...values: [never]): void => {
       try {
-        listener(value);
+        listener(...values);
       } catch (error) {
         thrown[0] ??= error;
         // With the original code, the work might mistake the error for its own, and retry.

@@ -1,24 +1,37 @@
 /** Creates or fills a store from a backup, after verifying the whole backup. */
 
-import { invalid, type KeyRange, ThemisError } from '../../runtime/base/index.js';
+import { harmless, invalid, type KeyRange, ThemisError } from '../../runtime/base/index.js';
 import {
   archiveOptionNames,
   type ThemisOptions,
   validateOptions,
 } from '../../runtime/config/index.js';
-import { coded, nodeClock, nodeFileSystem, wholePath } from '../../runtime/io/index.js';
+import {
+  coded,
+  nodeBackgroundFiles,
+  nodeClock,
+  nodeFileSystem,
+  wholePath,
+} from '../../runtime/io/index.js';
 import {
   type BackupOptions,
   type BackupReport,
   type BeforeFinish,
+  CopiedValues,
   descriptorName,
   fillStore,
+  idsOf,
+  joinedIds,
+  Omissions,
   Pace,
   type RestoreSource,
   refuseUrl,
+  reportRange,
   restoreToFolder,
   sourceOfStore,
+  unlessDamaged,
   withoutLost,
+  withoutLostRanges,
   withTotals,
 } from '../../store/backup/index.js';
 import {
@@ -41,7 +54,7 @@ export interface RestoreOptions extends BackupOptions {
 export interface RestoreReport extends BackupReport {
   /** Those of `entries` that have expired, by this machine's clock; the store does not show them. */
   readonly expired: number;
-  /** Of the source's health, such as a damaged state that had to be rebuilt. */
+  /** The keys that the backup lacks, and findings of its health, such as a rebuilt state. */
   readonly findings: readonly string[];
 }
 
@@ -80,14 +93,31 @@ async function restoreClosed<K, V>(
   const closed = validateOptions(location, { createIfMissing: false, readOnly: true });
   const store = await openAnyStore(closed, { keepsExpired: true });
   try {
-    refuseHalfRestored(await unfinishedRestore(store));
+    refuseHalfRestored(await unlessDamaged(unfinishedRestore(store)));
+    const omissions = await unlessDamaged(Omissions.read(store));
+    const source = withBackupOwner(sourceOfStore(store, location));
     const report = await withOwnErrors(options, (guarded) => {
-      return restoreFrom(sourceOfStore(store, location), into, { ...guarded, space: store.space });
+      return restoreFrom(source, into, { ...guarded, space: store.space });
     });
-    return { ...report, findings: (await store.health()).findings };
+    return {
+      ...report,
+      findings: [...(omissions?.findings ?? []), ...(await store.health()).findings],
+    };
   } finally {
     await store.close();
   }
+}
+
+/** A backup by 0.4.0 has the id of its store only in its file `backup`. */
+function withBackupOwner(source: RestoreSource): RestoreSource {
+  const lineage = async () => {
+    const own = await source.lineage();
+    const owner = await CopiedValues.ownerOf(nodeBackgroundFiles(), source.location).catch(
+      harmless('a restore needs only the store, and an update reports the damaged file'),
+    );
+    return { ...own, ids: joinedIds(own.ids, owner ? idsOf(owner) : []) };
+  };
+  return { ...source, lineage };
 }
 
 /** Ignoring these would give the new store less protection than the caller asked for. */
@@ -141,7 +171,8 @@ export async function restoreFrom<K, V>(
     lost.push(Buffer.from(key));
     onLost?.(key);
   };
-  const source = onLost === undefined ? whole : withoutLost(whole, leaveOut);
+  const sound = onLost && withoutLostRanges(whole, (range) => reportRange(onLost, range));
+  const source = sound === undefined ? whole : withoutLost(sound, leaveOut);
   const beforeFinish: BeforeFinish = async (restored) => options.beforeFinish?.(restored, lost);
   const ports = backupPorts();
   const { clock, timers } = ports;

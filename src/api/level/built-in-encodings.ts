@@ -5,7 +5,7 @@
  */
 
 import { types } from 'node:util';
-import { invalid, isBytes, warnOnce } from '../../runtime/base/index.js';
+import { bufferOf, invalid, isBytes, keyAbovePrefix, warnOnce } from '../../runtime/base/index.js';
 import { shown } from './call-options.js';
 import type { AnyLevel } from './levels.js';
 import { decodeTuple, encodeTuple, tuplesFrom } from './tuple-keys.js';
@@ -38,11 +38,8 @@ function isEncoded(data: unknown): data is Buffer {
 
 /** The keys that begin with these bytes. */
 export function spanFrom(low: Buffer): EncodedSpan {
-  const last = low.findLastIndex((byte) => byte < 0xff);
-  if (last < 0) return [low, null];
-  const high = Buffer.from(low.subarray(0, last + 1));
-  high[last] = high.readUInt8(last) + 1;
-  return [low, high];
+  const high = keyAbovePrefix(low);
+  return [low, high && bufferOf(high)];
 }
 
 /** An encoding that stores bytes as they are, and anything else as the string that it stands for. */

@@ -172,6 +172,8 @@ export interface ErrorHints {
   readonly isWrongRecord?: true | undefined;
   /** For THEMIS_ERASURE_INCOMPLETE: all causes that the call has found. */
   readonly heldBy?: readonly ErasureHold[] | undefined;
+  /** For THEMIS_RANGE_DAMAGED: keys in hexadecimal. `to` is excluded, or null for no end. */
+  readonly ranges?: readonly { readonly from: string; readonly to: string | null }[] | undefined;
 }
 
 /** Names of the system's errors by the negative number that Node reports. */
@@ -224,11 +226,12 @@ export class ThemisError extends Error {
  */
 export function faultHints(error: unknown): ErrorHints {
   if (isThemisError(error)) {
-    const { errno, files, isWrongRecord } = error.hints;
+    const { errno, files, isWrongRecord, ranges } = error.hints;
     return {
       ...(errno && { errno }),
       ...(files && { files }),
       ...(isWrongRecord && { isWrongRecord }),
+      ...(ranges && { ranges }),
     };
   }
   const errno = codeOf(error);

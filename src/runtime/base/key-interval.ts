@@ -9,6 +9,8 @@ export interface KeyRange {
   readonly reverse?: boolean | undefined;
   /** The caller ignores the values, so a cursor may return `omittedValue` in their place. */
   readonly keysOnly?: boolean | undefined;
+  /** Each shard leaves out its lost ranges. The caller must know that it may lack any key. */
+  readonly skipsLost?: boolean | undefined;
 }
 
 export interface KeyInterval {
@@ -64,4 +66,13 @@ export function keyAfter(key: Uint8Array): Uint8Array {
   const after = new Uint8Array(key.length + 1);
   after.set(key);
   return after;
+}
+
+/** The lowest key above all keys with this prefix; null if there is none. */
+export function keyAbovePrefix(prefix: Uint8Array): Uint8Array | null {
+  const at = prefix.findLastIndex((byte) => byte < 0xff);
+  if (at < 0) return null;
+  const above = Uint8Array.from(prefix.subarray(0, at + 1));
+  above[at] = (prefix[at] as number) + 1;
+  return above;
 }

@@ -6,48 +6,31 @@
 
 import type { KeyRange } from '../../runtime/base/index.js';
 import { harmless, isThemisError, ThemisError, untilAborted } from '../../runtime/base/index.js';
-import { type ThemisOptions, validateOptions } from '../../runtime/config/index.js';
+import { validateOptions } from '../../runtime/config/index.js';
 import {
-  type BackgroundFiles,
   type FileSystem,
+  folderBytes,
   giveToOwner,
   heldPause,
   holdProcess,
+  removeFolder,
   retrying,
-  spaceOf,
-  stateSpaceOf,
   systemFailure,
-  type Timing,
 } from '../../runtime/io/index.js';
-import { type Kernel, loadKernel } from '../../runtime/kernel/index.js';
-import {
-  type BlobReference,
-  belongsToData,
-  EntryDigest,
-  filtered,
-  floorAbove,
-  versionFloorKey,
-} from '../../storage/state/index.js';
+import { filtered } from '../../storage/state/index.js';
 import { isShortOfSpace, releaseReserve } from '../../storage/wal/index.js';
-import {
-  type OpenStore,
-  type PublicStore,
-  refuseHalfRestored,
-  unfinishedRestore,
-  writeVersionFloor,
-} from '../contract/index.js';
+import { refuseHalfRestored, unfinishedRestore } from '../contract/index.js';
 import { givingUp, takeOverFolder } from '../core/index.js';
 import type { SnapshotPin } from '../scans/index.js';
-import { commitsOf, type FeedPosition } from '../watch/index.js';
 import { BackupFolder, checkFolder, workFolderFor } from './backup-folder.js';
-import type { WriteBatch } from './batch-writer.js';
-import { backupName, CopiedValues } from './copied-values.js';
-import { isCopyOf, Mirror, readBack } from './mirror.js';
+import { liveBytesAfter } from './backup-size.js';
+import { backupName } from './copied-values.js';
+import { type BackupPorts, type BackupTarget, Copy, diskIsFull, type WrittenCopy } from './copy.js';
+import { idsOf, joinedIds } from './lineage.js';
 import { type BackupOptions, type MirrorProgress, Pace } from './pace.js';
 import { withTotals } from './progress-totals.js';
 import {
   abortableSource,
-  type BeforeFinish,
   type CopiedStore,
   checkSource,
   dataRange,
@@ -55,9 +38,8 @@ import {
   type RestoreProgress,
   type RestoreSource,
   sourceOfStore,
-  withoutLost,
+  unlessDamaged,
 } from './restore-source.js';
-import { TableWriter } from './table-writer.js';
 
 /** Result of a backup. `written` and `deleted` count the differences to the earlier one. */
 export interface BackupReport extends MirrorProgress {
@@ -65,22 +47,9 @@ export interface BackupReport extends MirrorProgress {
   readonly durationMs: number;
 }
 
-export interface BackupPorts extends Timing {
-  readonly openStore: OpenStore;
-  readonly fileSystem: FileSystem;
-  /** For syncs, which take long on the busy disk of a copy. */
-  readonly files: BackgroundFiles;
-}
-
 export interface BackupSource {
   readonly store: CopiedStore;
   readonly location: string;
-}
-
-export interface BackupTarget {
-  readonly folder: string;
-  readonly options: ThemisOptions;
-  readonly beforeFinish?: BeforeFinish | undefined;
 }
 
 /** How often a copy restarts at another node of a cluster, and the delay in milliseconds. */
@@ -121,9 +90,9 @@ async function backUpOnce(
   const pace = new Pace(ports, withTotals(options, store.space), store.background);
   const held = new HeldSource(store);
   try {
-    refuseHalfRestored(await pace.wait(unfinishedRestore(store, held.version)));
+    refuseHalfRestored(await pace.wait(unlessDamaged(unfinishedRestore(store, held.version))));
     const source = abortableSource(sourceOfStore(store, location, held.version), pace);
-    const plan = { source, target, pace, onLost, isBackup: true, storeId: store.watches.storeId };
+    const plan = { source, target, pace, onLost, isBackup: true };
     return await copyTo(ports, plan, () => held.release());
   } finally {
     held.release();
@@ -141,11 +110,7 @@ export async function restoreToFolder(
   const { fileSystem, clock } = ports;
   const nowMs = clock.wallMs();
   const copy = (from: RestoreSource) => {
-    return copyTo(
-      ports,
-      { source: from, target, pace, isBackup: false, storeId: null },
-      () => undefined,
-    );
+    return copyTo(ports, { source: from, target, pace, isBackup: false }, () => undefined);
   };
   if (target.isDryRun) {
     checkFolder({ fileSystem, source: source.location, folder: target.folder, replaces: false });
@@ -172,10 +137,7 @@ interface CopyPlan {
   readonly target: BackupTarget;
   readonly pace: Pace;
   readonly onLost?: BackupOptions['onLost'];
-  /** False for a restore, which needs an empty folder and leaves no `backup` file in it. */
   readonly isBackup: boolean;
-  /** The id of the store that is backed up; null for a restore, or if it is unknown. */
-  readonly storeId: string | null;
 }
 
 /** Calls `copied` after its last read of the source. */
@@ -187,20 +149,21 @@ async function copyTo(
   const { fileSystem } = ports;
   const { source, target, isBackup: replaces } = plan;
   const { folder } = target;
-  // A restored store has a new id, and continues the backups of its original.
-  const isRestored = replaces && (await source.floorRecord()) !== undefined;
-  const storeId = isRestored ? null : plan.storeId;
-  const where = { fileSystem, source: source.location, folder, replaces, storeId };
+  const lineage = await source.lineage();
+  const where = { fileSystem, source: source.location, folder, replaces, lineage };
   let place: BackupFolder | null = null;
   try {
     place = await BackupFolder.take(where, ports.files);
     const own = replaces ? target : withDevicesIn(place.store, target);
     const copy = new Copy(ports, place.store, own, plan.pace);
-    const progress = await copy.write(source, plan);
+    const { earlierOwner } = place;
+    const ids = joinedIds(lineage.ids, earlierOwner === null ? [] : idsOf(earlierOwner));
+    const how = { isBackup: replaces, replacesBackup: earlierOwner !== null, onLost: plan.onLost };
+    const written = await copy.write(source, { ...how, lineage: ids });
     copied();
-    await copy.verify(progress);
-    // A backup takes no writes, so it needs no space for them.
-    if (plan.isBackup) releaseReserve(fileSystem, place.store, Number.POSITIVE_INFINITY);
+    const committedIndex = await copy.verify(written.counts);
+    const verified = { copy, written, committedIndex, lineage: ids };
+    if (replaces) await completeBackup(ports, plan, place, verified);
     else fileSystem.unlink(`${place.store}/${backupName}`);
     // Also before the renames, since a crash after them leaves a complete store.
     if (!replaces && fileSystem.stat(folder) !== null) await giveToOwner(folder);
@@ -211,7 +174,7 @@ async function copyTo(
     for (const path of [folder, ...devices, ...spares]) {
       if (!replaces && fileSystem.stat(path) !== null) await giveToOwner(path);
     }
-    return progress;
+    return written.counts;
   } catch (error) {
     const failure = systemFailure(`The copy to ${folder}`, error);
     const work = workFolderFor(where);
@@ -220,6 +183,59 @@ async function copyTo(
   } finally {
     await place?.release();
   }
+}
+
+interface VerifiedCopy {
+  readonly copy: Copy;
+  readonly written: WrittenCopy;
+  readonly committedIndex: number;
+  readonly lineage: readonly string[];
+}
+
+/** Marks the copy as complete, and rewrites it if it has outgrown its data: see backup-size.ts. */
+async function completeBackup(
+  ports: BackupPorts,
+  plan: CopyPlan,
+  place: BackupFolder,
+  verified: VerifiedCopy,
+): Promise<void> {
+  const { written, committedIndex, lineage } = verified;
+  const diskBytes = await trimmedBytes(ports.fileSystem, place.store);
+  const liveBytes = liveBytesAfter(written.copied.liveBytes, written.removedBytes, diskBytes);
+  await written.copied.complete({ committedIndex, lineage, liveBytes });
+  if (liveBytes !== null) return;
+  try {
+    await rewrite(ports, plan, place.rewritten, verified);
+  } catch (error) {
+    await removeFolder(place.rewritten);
+    if (!isThemisError(systemFailure('The rewrite', error), 'THEMIS_DISK_FULL')) throw error;
+    // A large backup is better than none. The next call tries again.
+    await trimmedBytes(ports.fileSystem, place.store);
+    return;
+  }
+  await place.adoptRewritten();
+}
+
+/** Copies the verified copy, since the source may have lost large values that only the copy has. */
+async function rewrite(
+  ports: BackupPorts,
+  { target, pace }: CopyPlan,
+  folder: string,
+  { copy, written: { floor, omissions, copied: earlier }, lineage }: VerifiedCopy,
+): Promise<void> {
+  const fresh = new Copy(ports, folder, target, pace);
+  const plan = { isBackup: true, replacesBackup: false, lineage, floor, omissions };
+  const { counts, copied } = await copy.read((source) => fresh.write(source, plan));
+  const committedIndex = await fresh.verify(counts);
+  copied.bypass(earlier);
+  const liveBytes = await trimmedBytes(ports.fileSystem, folder);
+  await copied.complete({ committedIndex, lineage, liveBytes });
+}
+
+/** Frees the space that a store reserves for writes, and measures the rest. */
+function trimmedBytes(fileSystem: FileSystem, folder: string): Promise<number> {
+  releaseReserve(fileSystem, folder, Number.POSITIVE_INFINITY);
+  return folderBytes(folder);
 }
 
 /** Devices inside the store's folder are written inside its copy, and move with that. */
@@ -248,166 +264,6 @@ export class HeldSource {
   release(): void {
     if (this.#pin.close()) this.#store.releaseSnapshot(this.version);
   }
-}
-
-/** The store that is being written. */
-class Copy {
-  readonly #ports: BackupPorts;
-  readonly #folder: string;
-  readonly #target: BackupTarget;
-  readonly #pace: Pace;
-  readonly #kernel: Kernel;
-  readonly #digest: EntryDigest;
-
-  constructor(ports: BackupPorts, folder: string, target: BackupTarget, pace: Pace) {
-    this.#ports = ports;
-    this.#folder = folder;
-    this.#target = target;
-    this.#pace = pace;
-    this.#kernel = loadKernel({ force: validateOptions(folder, target.options).kernel }).kernel;
-    this.#digest = new EntryDigest(this.#kernel);
-  }
-
-  write(whole: RestoreSource, { onLost, isBackup, storeId }: CopyPlan): Promise<MirrorProgress> {
-    return this.#opened(async (target, copied) => {
-      const isCopied = async (key: Uint8Array, value: BlobReference): Promise<boolean> => {
-        const cursor = target.iterate({ gte: key, lte: key });
-        const [entry] = await cursor.nextv(1).finally(() => cursor.close());
-        return isCopyOf(value, entry?.[1], { target, copied });
-      };
-      const source = onLost === undefined ? whole : withoutLost(whole, onLost, isCopied);
-      await this.#refuseOthersWrites(target, copied);
-      const sourceFloor = await source.floorRecord();
-      // After a restored store, its original may still back up here.
-      const keepsName = sourceFloor !== undefined && copied.storeId !== null;
-      if (storeId !== null && !keepsName) copied.nameStore(storeId);
-      await copied.complete(null);
-      const own = { record: await target.get(versionFloorKey), splits: false };
-      const floor = floorAbove(sourceFloor, own, this.#ports.clock.wallMs());
-      await writeVersionFloor(target, floor);
-      const counts = { entries: 0, bytes: 0, written: 0, deleted: 0 };
-      const writeBatch: WriteBatch = (operations) => target.write(operations);
-      const requireSpace = () => this.#requireSpace();
-      const tables = await target.directTables?.();
-      await new Mirror({
-        source,
-        target,
-        range: dataRange,
-        counts,
-        ...this.#pace.in('copy'),
-        readsWhole: this.#target.options.replicas !== undefined,
-        copy: { copied, digest: this.#digest },
-        writeBatch,
-        tables: tables && new TableWriter({ tables, writeBatch, requireSpace }),
-      }).run();
-      // An interrupted call may have written tables, too.
-      const mayLogLackEntries = tables !== undefined || own.record !== undefined;
-      if (isBackup || mayLogLackEntries) await target.dropHistory?.();
-      return counts;
-    });
-  }
-
-  /** Reads every byte of the copy: small values against the digest, large ones by a scrub. */
-  verify(written: MirrorProgress): Promise<void> {
-    return this.#opened(async (target, copied) => {
-      const { pace, onProgress } = this.#pace.in('verify');
-      const progress = { ...written, entries: 0, bytes: 0 };
-      const digest = new EntryDigest(this.#kernel);
-      await readBack({ target, copied }, digest, ({ entries, bytes }) => {
-        progress.entries += entries;
-        progress.bytes += bytes;
-        onProgress(progress);
-        return pace(bytes);
-      });
-      if (!digest.equals(this.#digest)) {
-        const message = 'What was written to the copy is not what is read from it. Check the disk.';
-        throw new ThemisError('THEMIS_STATE_CORRUPT', message);
-      }
-      await scrubLarge(target);
-      await this.#target.beforeFinish?.(target);
-      await copied.complete((await target.status()).committedIndex);
-    });
-  }
-
-  /** Keeps the space that compactions need: the source may be on the same disk. */
-  #requireSpace(): void {
-    const space = spaceOf(this.#ports.fileSystem, this.#folder);
-    if (space === null || space.freeBytes >= stateSpaceOf(space)) return;
-    throw new ThemisError('THEMIS_DISK_FULL', diskIsFull(this.#target.folder));
-  }
-
-  /** Refuses to replace an earlier backup that a program has opened and written to. */
-  async #refuseOthersWrites(target: PublicStore, { completeAt }: CopiedValues): Promise<void> {
-    if (completeAt === null || !(await isWritten(target, completeAt))) return;
-    const { folder } = this.#target;
-    const message =
-      `${folder} was written to after it was backed up to. Choose another folder: those writes ` +
-      `may exist only there. This call has begun a copy; ${givingUp(folder, 'to free its space')}.`;
-    throw new ThemisError('THEMIS_FOLDER_INVALID', message);
-  }
-
-  async #opened<T>(work: (store: PublicStore, copied: CopiedValues) => Promise<T>): Promise<T> {
-    const { openStore, files } = this.#ports;
-    const given = { ...this.#target.options, createIfMissing: true, errorIfExists: false };
-    const use = { keepsExpired: true, writesCopy: true };
-    const store = await openStore(validateOptions(this.#folder, given), use).catch((error) => {
-      throw asDamagedTarget(error, this.#target.folder);
-    });
-    try {
-      return await work(store, await CopiedValues.open(files, this.#folder));
-    } finally {
-      await store.close();
-    }
-  }
-}
-
-/** Whether user data was written after this version. Deletions by expiry do not count. */
-async function isWritten(store: PublicStore, version: number): Promise<boolean> {
-  const feed = await store.changes({});
-  let place: FeedPosition = { after: version, position: null };
-  try {
-    while (place.after < feed.version) {
-      const page = await feed.read(place, {});
-      for (const { changes } of commitsOf(page)) {
-        if (changes.some(({ kind, key }) => kind !== 'expire' && belongsToData(key))) return true;
-      }
-      place = { after: page.upTo, position: page.position };
-    }
-    return false;
-  } catch (error) {
-    // The log was truncated, so there were many writes.
-    if (isThemisError(error, 'THEMIS_REVISION_COMPACTED')) return true;
-    throw error;
-  }
-}
-
-/** Throws when a large value is lost; repairs those that are only degraded. */
-async function scrubLarge(store: PublicStore): Promise<void> {
-  if (!store.blobs.inUse) return;
-  const { success, errorMessage } = await store.blobs.repair({ kind: 'scrub' }, () => undefined);
-  if (success) return;
-  throw new ThemisError('THEMIS_BLOB_LOST', `Large values cannot be read back: ${errorMessage}`);
-}
-
-const damageCodes: readonly string[] = [
-  'THEMIS_SUPERBLOCK_CORRUPT',
-  'THEMIS_LOG_CORRUPT',
-  'THEMIS_LOG_UNKNOWN',
-  'THEMIS_SNAPSHOT_CORRUPT',
-  'THEMIS_STATE_CORRUPT',
-];
-
-/** The advice for a damaged store would be taken to mean the source. */
-function asDamagedTarget(error: unknown, folder: string): unknown {
-  if (!isThemisError(error) || !damageCodes.includes(error.code)) return error;
-  const message =
-    `The copy at ${folder} is damaged (${error.code}); the source needs no repair. Check that ` +
-    `disk, and choose a new folder; ${givingUp(folder, 'to free the space of this attempt')}.`;
-  return new ThemisError('THEMIS_FOLDER_INVALID', message);
-}
-
-function diskIsFull(folder: string): string {
-  return `The disk of ${folder} is full; make room on it.`;
 }
 
 /** Appends advice on how to continue or abandon the copy. */

@@ -4,6 +4,7 @@
  *   <folder>                        the complete copy, never a partial one
  *   <folder>.themis-new/lock        held by the running call
  *   <folder>.themis-new/store       the copy in progress; the next call continues it
+ *   <folder>.themis-new/rewritten   a compact copy of `store`, until it replaces that
  *   <folder>.themis-new/earlier     the previous copy, while the two are swapped
  *
  * A restore keeps a folder that exists: it may be a mount point, and has its owner. The work folder
@@ -34,6 +35,7 @@ import {
   workName,
 } from '../core/index.js';
 import { backupName, CopiedValues } from './copied-values.js';
+import { type BackupOwner, idsOf, type Lineage, mayReplace } from './lineage.js';
 
 export interface BackupFolderOptions {
   readonly fileSystem: FileSystem;
@@ -42,12 +44,16 @@ export interface BackupFolderOptions {
   readonly folder: string;
   /** Whether an earlier backup is replaced; otherwise the folder must be new or empty. */
   readonly replaces: boolean;
-  /** If given, an earlier backup must be of this store. */
-  readonly storeId?: string | null;
+  /** If given, a backup that is replaced must be of a related store. */
+  readonly lineage?: Lineage | undefined;
 }
 
 export class BackupFolder {
   readonly store: string;
+  /** The next call removes it. */
+  readonly rewritten: string;
+  /** Null if the folder has no backup yet. */
+  earlierOwner: BackupOwner | null = null;
   readonly #options: BackupFolderOptions;
   readonly #files: BackgroundFiles;
   readonly #work: string;
@@ -61,6 +67,7 @@ export class BackupFolder {
     this.#work = workFolderFor(options);
     this.#isInPlace = dirname(this.#work) === options.folder;
     this.store = `${this.#work}/store`;
+    this.rewritten = `${this.#work}/rewritten`;
     this.#earlier = `${this.#work}/earlier`;
   }
 
@@ -79,6 +86,17 @@ export class BackupFolder {
       await place.release();
       throw error;
     }
+  }
+
+  /** Replaces `store`. After a crash between the renames, the next call starts from the backup. */
+  async adoptRewritten(): Promise<void> {
+    const { fileSystem } = this.#options;
+    const replaced = `${this.#work}/copying`;
+    await removeFolder(replaced);
+    fileSystem.rename(this.store, replaced);
+    fileSystem.rename(this.rewritten, this.store);
+    await this.#files.syncDirectory(this.#work);
+    await removeFolder(replaced);
   }
 
   /** Renames the complete copy, and removes the previous one. */
@@ -105,13 +123,14 @@ export class BackupFolder {
     // Another call may have finished meanwhile.
     checkFolder(this.#options);
     if (this.#isInPlace) return this.#takeBack();
+    await removeFolder(this.rewritten);
     if (fileSystem.stat(this.#earlier) !== null) {
       if (fileSystem.stat(folder) === null) fileSystem.rename(this.#earlier, folder);
       else await this.#removeEarlier();
     }
     if (fileSystem.stat(`${folder}/${backupName}`) === null) return;
     this.#locks.push(await acquireFolderLock(folder));
-    await refuseOtherStore(this.#options, this.#files);
+    this.earlierOwner = await refuseOtherStore(this.#options, this.#files);
     if (fileSystem.stat(`${this.store}/${backupName}`) === null) await this.#copyEarlier();
   }
 
@@ -240,14 +259,15 @@ export function checkFolder({ fileSystem, source, folder, replaces }: BackupFold
 
 /** A wrong path, or a store that has started empty, must not cost the only backup of another. */
 async function refuseOtherStore(
-  { fileSystem, folder, storeId = null }: BackupFolderOptions,
+  { fileSystem, folder, replaces, lineage }: BackupFolderOptions,
   files: BackgroundFiles,
-): Promise<void> {
-  if (storeId === null || fileSystem.stat(`${folder}/${backupName}`) === null) return;
-  const { storeId: earlier } = await CopiedValues.open(files, folder);
-  if (earlier === null || earlier === storeId) return;
-  const what = `holds the backup of the store ${earlier}, and this is the store ${storeId}`;
-  throw invalid(folder, what);
+): Promise<BackupOwner | null> {
+  if (!replaces || lineage === undefined || fileSystem.stat(`${folder}/${backupName}`) === null)
+    return null;
+  const owner = await CopiedValues.ownerOf(files, folder);
+  if (mayReplace(lineage, owner)) return owner;
+  const [earlier, own] = [idsOf(owner)[0], lineage.ids[0]];
+  throw invalid(folder, `holds the backup of the store ${earlier}, and this is the store ${own}`);
 }
 
 function invalid(folder: string, what: string): ThemisError {

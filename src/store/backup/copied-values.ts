@@ -3,18 +3,23 @@
  * so that the next backup copies none twice.
  *
  *   {"themis":"backup","format":1}
- *   {"store":"9f86d081884c7d659a2feaa0c55ad015"}    the source's id; 0.3.0 and earlier wrote none
+ *   {"store":"9f86d081884c7d659a2feaa0c55ad015"}    the oldest id of the lineage, which 0.4.0 reads
+ *   {"lineage":["3c1f...","9f86..."]}               see lineage.ts; up to 0.4.0 there is none
  *   {"blob":4294967297,"from":"0100000001000000a1b2c3d4e5f60718"}     a line for each copy
+ *   {"liveBytes":52428800,"at":1234}     see backup-size.ts; null once an update removes an entry
  *   {"complete":1234}                    the last line of a complete one, null while it changes
  *
  * `from` is the number and the nonce in the source's manifest, which are unique. A torn or missing
  * line costs one more copy and nothing else. `complete` is the committed index of the backup: later
- * writes were not made by a backup.
+ * writes were not made by a backup. Readers ignore unknown lines, so `liveBytes` counts only while
+ * its `at` is that index. A running copy appends lines, and its completion replaces the file.
  */
 import { constants } from 'node:buffer';
 import { messageOf, ThemisError } from '../../runtime/base/index.js';
 import type { BackgroundFiles } from '../../runtime/io/index.js';
 import { type BlobReference, blobOffset } from '../../storage/state/index.js';
+import type { LiveBytes } from './backup-size.js';
+import type { BackupOwner } from './lineage.js';
 
 const format = 1;
 const header = { themis: 'backup', format };
@@ -24,27 +29,42 @@ export const backupName = 'backup';
  */
 const identityBytes = 16;
 
+export interface Completion {
+  readonly committedIndex: number;
+  readonly lineage: readonly string[];
+  readonly liveBytes: number | null;
+}
+
 export class CopiedValues {
   readonly #files: BackgroundFiles;
   readonly #path: string;
-  readonly #sources = new Map<number, string>();
-  #added: string[] = [];
+  #sources = new Map<number, string>();
+  /** The copies whose originals this call has seen in the source. */
+  readonly #confirmed = new Set<number>();
+  #added: object[] = [];
+  /** A crash has cut off the last line, which a new line must not continue. */
+  #isTorn = false;
   #completeAt: number | null = null;
-  #storeId: string | null = null;
+  #owner: BackupOwner = { kind: 'unknown' };
+  #liveBytes: LiveBytes = 'fresh';
 
-  private constructor(files: BackgroundFiles, path: string) {
+  private constructor(files: BackgroundFiles, folder: string) {
     this.#files = files;
-    this.#path = path;
+    this.#path = `${folder}/${backupName}`;
   }
 
   /** Reads or creates the file of a folder. Throws THEMIS_FORMAT_NEWER and system errors. */
   static async open(files: BackgroundFiles, folder: string): Promise<CopiedValues> {
-    const path = `${folder}/${backupName}`;
-    const copied = new CopiedValues(files, path);
-    const bytes = await files.read(path, constants.MAX_STRING_LENGTH);
-    if (bytes === null) await files.replace(path, bytesOf([JSON.stringify(header)]));
-    else copied.#parse(Buffer.from(bytes).toString('utf8'));
+    const copied = new CopiedValues(files, folder);
+    if (!(await copied.#read())) await files.replace(copied.#path, bytesOf([header]));
     return copied;
+  }
+
+  /** Changes nothing in the folder. Throws as `open`. */
+  static async ownerOf(files: BackgroundFiles, folder: string): Promise<BackupOwner> {
+    const copied = new CopiedValues(files, folder);
+    await copied.#read();
+    return copied.#owner;
   }
 
   /** The committed index at which the backup was completed; null while it is incomplete. */
@@ -52,14 +72,9 @@ export class CopiedValues {
     return this.#completeAt;
   }
 
-  /** The id of the store that was backed up; null if it is unknown. */
-  get storeId(): string | null {
-    return this.#storeId;
-  }
-
-  nameStore(storeId: string): void {
-    if (storeId !== this.#storeId) this.#added.push(JSON.stringify({ store: storeId }));
-    this.#storeId = storeId;
+  /** As of the open. */
+  get liveBytes(): LiveBytes {
+    return this.#liveBytes;
   }
 
   /** The `identityOf` of the source value that this is a copy of. */
@@ -69,39 +84,91 @@ export class CopiedValues {
 
   add(blob: number, from: string): void {
     this.#sources.set(blob, from);
-    this.#added.push(JSON.stringify({ blob, from }));
+    this.#confirmed.add(blob);
+    this.#added.push({ blob, from });
   }
 
-  /** Marks the backup as complete at this committed index, or with null as incomplete. */
-  complete(committedIndex: number | null): Promise<void> {
-    this.#added.push(JSON.stringify({ complete: committedIndex }));
+  confirm(copy: BlobReference): void {
+    this.#confirmed.add(copy.blob);
+  }
+
+  /** Call it after the whole source was read: other originals are deleted, or inline by now. */
+  keepConfirmed(): void {
+    this.#sources = new Map([...this.#sources].filter(([blob]) => this.#confirmed.has(blob)));
+  }
+
+  /** For a copy of the copy `between`: maps its values to the originals of that copy. */
+  bypass(between: CopiedValues): void {
+    for (const [blob, from] of this.#sources) {
+      const original = between.#sources.get(Number(Buffer.from(from, 'hex').readBigUInt64LE()));
+      if (original === undefined) this.#sources.delete(blob);
+      else this.#sources.set(blob, original);
+    }
+  }
+
+  /** Marks the backup as incomplete. */
+  begin(): Promise<void> {
+    this.#added.push({ complete: null });
     return this.save();
+  }
+
+  /** Call it before the first removal, which an interrupted call would not count. */
+  voidLiveBytes(): Promise<void> {
+    this.#added.push({ liveBytes: null });
+    return this.save();
+  }
+
+  complete({ committedIndex, lineage, liveBytes }: Completion): Promise<void> {
+    const lines = [
+      header,
+      ...(lineage.length === 0 ? [] : [{ store: lineage.at(-1) }, { lineage }]),
+      ...Array.from(this.#sources, ([blob, from]) => ({ blob, from })),
+      { liveBytes, at: committedIndex },
+      { complete: committedIndex },
+    ];
+    return this.#files.replace(this.#path, bytesOf(lines));
   }
 
   /** Appends the added lines durably. Await it before any other change. */
   async save(): Promise<void> {
     if (this.#added.length === 0) return;
-    await this.#files.append(this.#path, bytesOf(this.#added));
+    await this.#files.append(this.#path, bytesOf(this.#added, this.#isTorn ? '\n' : ''));
     this.#added = [];
+    this.#isTorn = false;
   }
 
-  #parse(text: string): void {
-    const [first = '', ...lines] = text.split('\n');
+  /** False if there is no file. */
+  async #read(): Promise<boolean> {
+    const bytes = await this.#files.read(this.#path, constants.MAX_STRING_LENGTH);
+    if (bytes === null) return false;
+    const [first = '', ...lines] = Buffer.from(bytes).toString('utf8').split('\n');
     checkHeader(first, this.#path);
+    let liveAt: string | undefined;
+    let complete: string | undefined;
     for (const line of lines) {
-      this.#storeId = /^\{"store":"([0-9a-f]+)"\}$/.exec(line)?.[1] ?? this.#storeId;
+      this.#owner = ownerIn(line, this.#owner);
       const known = /^\{"blob":(\d+),"from":"([0-9a-f]{32})"\}$/.exec(line);
       if (known !== null) this.#sources.set(Number(known[1]), known[2] as string);
+      const live = /^\{"liveBytes":(?:(\d+),"at":(\d+)\}$|null)/.exec(line);
+      if (live !== null) [this.#liveBytes, liveAt] = [Number(live[1]) || 'unknown', live[2]];
+      if (line !== '') complete = /^\{"complete":(\d+)\}$/.exec(line)?.[1];
+      if (complete !== undefined && complete !== liveAt) this.#liveBytes = 'unknown';
     }
-    const complete = /^\{"complete":(\d+)\}$/.exec(lines.at(-2) ?? '');
-    if (complete !== null && lines.at(-1) === '') this.#completeAt = Number(complete[1]);
-    // A new line must not continue one that a crash cut off.
-    if (lines.at(-1) !== '') this.#added.push('');
+    this.#isTorn = lines.at(-1) !== '';
+    if (complete !== undefined && !this.#isTorn) this.#completeAt = Number(complete);
+    return true;
   }
 }
 
-function bytesOf(lines: readonly string[]): Buffer {
-  return Buffer.from(lines.map((line) => `${line}\n`).join(''));
+function ownerIn(line: string, before: BackupOwner): BackupOwner {
+  const lineage = /^\{"lineage":(\["[0-9a-f]+"(?:,"[0-9a-f]+")*\])\}$/.exec(line)?.[1];
+  if (lineage !== undefined) return { kind: 'lineage', ids: JSON.parse(lineage) as string[] };
+  const id = /^\{"store":"([0-9a-f]+)"\}$/.exec(line)?.[1];
+  return id === undefined || before.kind === 'lineage' ? before : { kind: 'named', ids: [id] };
+}
+
+function bytesOf(lines: readonly object[], start = ''): Buffer {
+  return Buffer.from(start + lines.map((line) => `${JSON.stringify(line)}\n`).join(''));
 }
 
 function checkHeader(line: string, path: string): void {

@@ -1,6 +1,5 @@
 /** Entries of a cursor one by one, read many at a time. */
 import { harmless, MiB } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
 import { chunksOfKey, lengthOf } from '../../storage/blob/index.js';
 import {
   BlobReference,
@@ -103,18 +102,19 @@ export function prefetching(cursor: StoreCursor): StoreCursor {
 }
 
 /**
- * Replaces references by their bytes for all large values that fit a log entry, since the target
- * may store them inline. Each such value ends its page, which bounds the memory.
+ * Replaces references by their bytes for all large values of at most `bytesMax`.
+ * Each such value ends its page, which bounds the memory.
  */
 export function wholeValues(
   cursor: StoreCursor,
+  bytesMax: number,
   readLarge: (reference: BlobReference) => AsyncIterable<Buffer>,
 ): StoreCursor {
   let ahead: StoreEntry[] = [];
   return readBy(cursor, async (count) => {
     if (ahead.length === 0) ahead = await cursor.nextv(count);
     const at = ahead.findIndex(([, value]) => {
-      return value instanceof BlobReference && lengthOf(value.manifest) <= limits.valueBytesMax;
+      return value instanceof BlobReference && lengthOf(value.manifest) <= bytesMax;
     });
     const page = ahead.splice(0, at < 0 ? ahead.length : at + 1);
     const entry = page[at];

@@ -4,7 +4,7 @@
  *   1  admit   the store is empty, or has an unfinished restore
  *   2  check   read the whole source
  *   3  claim   write the restore record, which refuses new clients and other restores
- *   4  floor   raise the versions of all shards
+ *   4  floor   raise the versions of all shards, and record the source's lineage
  *   5  copy    write the differences; after a lost leader, resume at the last key known to be equal
  *   6  finish  delete the record
  *
@@ -13,6 +13,7 @@
  */
 import { randomUUID } from 'node:crypto';
 import { harmless, isThemisError, type KeyRange, ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
 import { holdProcess, type Timing } from '../../runtime/io/index.js';
 import {
   asInternal,
@@ -28,6 +29,7 @@ import {
   refuseHalfRestored,
   restoreKey,
 } from '../contract/index.js';
+import { lineageWrite } from './lineage.js';
 import { Mirror, type MirrorCounts } from './mirror.js';
 import { type OutageDeps, repeated } from './outages.js';
 import type { Pace } from './pace.js';
@@ -98,7 +100,7 @@ class Fill {
     });
     let isUntouched = wasWhole;
     try {
-      if (range === null) await repeated(this.#outages, () => this.#raiseFloor());
+      if (range === null) await repeated(this.#outages, () => this.#succeedSource());
       isUntouched = false;
       await copy();
       await repeated(this.#outages, async () => beforeFinish?.(store));
@@ -129,12 +131,13 @@ class Fill {
     throw new ThemisError('THEMIS_STORE_NOT_EMPTY', message);
   }
 
-  async #raiseFloor(): Promise<void> {
+  async #succeedSource(): Promise<void> {
     const { source, store, clock } = this.#deps;
     const record = await store.get(versionFloorKey);
     const target = { record, splits: store.shardOf !== undefined };
     const original = await source.floorRecord();
     await this.#claim.writeFloor(floorAbove(original, target, clock.wallMs()));
+    await this.#claim.write([lineageWrite((await source.lineage()).ids)]);
   }
 
   #copy(source: RestoreSource, keys: KeyRange): Promise<void> {
@@ -152,7 +155,7 @@ class Fill {
         source,
         target,
         range,
-        readsWhole: true,
+        wholeBytesMax: limits.valueBytesMax,
         copy: null,
         counts: this.#counts,
         ...pace.in('copy'),

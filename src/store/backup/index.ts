@@ -28,17 +28,20 @@ export { restoreWriter } from './archive/segments.js';
 export { parseTime, readContents, timeText } from './archive/spans.js';
 export type { TimeSpan } from './archive/timeline.js';
 export {
-  type BackupPorts,
   type BackupReport,
   backUp,
   HeldSource,
   restoreToFolder,
 } from './back-up.js';
 export { refuseUrl } from './backup-folder.js';
+export { CopiedValues } from './copied-values.js';
+export type { BackupPorts } from './copy.js';
 export { EntryReader } from './entry-reader.js';
 export { fillStore } from './fill-store.js';
+export { idsOf, joinedIds } from './lineage.js';
+export { lostRangeText, Omissions } from './omissions.js';
 export { type OutageDeps, repeated } from './outages.js';
-export { type BackupOptions, type BackupProgress, Pace } from './pace.js';
+export { type BackupOptions, type BackupProgress, type LostKeyRange, Pace } from './pace.js';
 export { withTotals } from './progress-totals.js';
 export { RestoreClaim } from './restore-claim.js';
 export {
@@ -46,6 +49,9 @@ export {
   type CopiedStore,
   countEntries,
   type RestoreSource,
+  reportRange,
   sourceOfStore,
+  unlessDamaged,
   withoutLost,
+  withoutLostRanges,
 } from './restore-source.js';

@@ -30,14 +30,18 @@ import type { TableWriter } from './table-writer.js';
 
 export type MirrorCounts = { -readonly [Name in keyof MirrorProgress]: number };
 
+export type Removal = 'replaced' | 'deleted';
+
 export interface MirrorOptions {
   readonly source: RestoreSource;
   readonly range: KeyRange;
   readonly target: DataStore;
-  /** Read large values into memory, since the target may store them inline. */
-  readonly readsWhole: boolean;
+  /** Large values up to this length are read into memory, since the target may store them inline. */
+  readonly wholeBytesMax: number;
   /** Set for a copy into a folder. With null, large values are compared byte by byte. */
   readonly copy: { readonly copied: CopiedValues; readonly digest: EntryDigest } | null;
+  /** Called before an entry of the target is replaced or deleted. The mirror awaits a promise. */
+  readonly beforeRemoval?: (entry: BackupEntry, how: Removal) => Promise<void> | null;
   /** Running totals, which the mirror increments. */
   readonly counts: MirrorCounts;
   /** Resolves when this many more bytes may be read; rejects to abort. */
@@ -68,12 +72,12 @@ export class Mirror {
 
   /** Writes the differences, and resolves once they are durable. */
   async run(): Promise<void> {
-    const { source, target, range, tables } = this.#options;
+    const { source, target, range, tables, wholeBytesMax } = this.#options;
     const to = new EntryReader(dataOf(target.iterate(asInternal(range))), async () => undefined);
     try {
       const cursor = prefetching(dataOf(source.iterate(range)));
       const from = new EntryReader(
-        this.#options.readsWhole ? wholeValues(cursor, (value) => source.readLarge(value)) : cursor,
+        wholeValues(cursor, wholeBytesMax, (value) => source.readLarge(value)),
         (entries, size) => this.#read(entries, size),
       );
       await this.#merge(from, to).finally(() => from.close());
@@ -93,12 +97,13 @@ export class Mirror {
     let there = await to.next();
     while (here !== null || there !== null) {
       const order = here === null ? 1 : there === null ? -1 : compareBytes(here[0], there[0]);
-      let room: Promise<void> | null = null;
-      if (here !== null && order <= 0) {
-        const isSame = order === 0 && there !== null && (await this.#isSame(here, there));
-        if (!isSame) room = this.#put(here, order === 0 ? there : null);
-      } else if (there !== null) room = this.#delete(there);
-      if (room !== null) await room;
+      const [own, old] = [order <= 0 ? here : null, order >= 0 ? there : null];
+      if (own === null || old === null || !(await this.#isSame(own, old))) {
+        const noted = old && this.#options.beforeRemoval?.(old, own ? 'replaced' : 'deleted');
+        if (noted) await noted;
+        const room = own === null ? old && this.#delete(old) : this.#put(own, old);
+        if (room !== null) await room;
+      }
       this.#lastKey = (order <= 0 ? here : there)?.[0] ?? null;
       if (order <= 0) here = from.take() ?? (await from.next());
       if (order >= 0) there = to.take() ?? (await to.next());
@@ -129,7 +134,9 @@ export class Mirror {
     const isLarge = here instanceof BlobReference;
     if (isLarge && copy !== null) {
       await pace(0);
-      return isCopyOf(here, there, { target, copied: copy.copied });
+      const isCopy = await isCopyOf(here, there, { target, copied: copy.copied });
+      if (isCopy) copy.copied.confirm(there);
+      return isCopy;
     }
     if (lengthOf(there.manifest) !== (isLarge ? lengthOf(here.manifest) : here.length))
       return false;
@@ -195,7 +202,7 @@ async function hashOf(chunks: AsyncIterable<Buffer>): Promise<string> {
   return hash.digest('hex');
 }
 
-/** A large value counts in a digest by the identity of its original. */
+/** A value counts in a digest as the source has it: a large one by its identity, others by bytes. */
 function digested(value: Uint8Array | string): Uint8Array {
   return typeof value === 'string' ? Buffer.from(value) : value;
 }

@@ -23,8 +23,17 @@ export interface BackupOptions {
   readonly bytesPerSecond?: number;
   readonly signal?: AbortSignal;
   readonly onProgress?: (progress: BackupProgress) => void;
-  /** Leaves out large values that have too few fragments, and calls this with each key. */
-  readonly onLost?: (key: Buffer) => void;
+  /**
+   * Leaves out large values that have too few fragments, and calls this with each key. It also
+   * leaves out lost ranges, and calls this with the lowest key of each and the range.
+   */
+  readonly onLost?: (key: Buffer, range?: LostKeyRange) => void;
+}
+
+/** Keys that may be missing. Without `lt`, the range has no end. */
+export interface LostKeyRange {
+  readonly gte: Buffer;
+  readonly lt?: Buffer;
 }
 
 /** `check`: a backup is read before it is restored. `verify`: the copy is read again. */

@@ -1,6 +1,11 @@
 /** The entries that a backup or a restore copies. */
 
-import { eachInLanes, isThemisError, type KeyRange } from '../../runtime/base/index.js';
+import {
+  eachInLanes,
+  isThemisError,
+  type KeyInterval,
+  type KeyRange,
+} from '../../runtime/base/index.js';
 import { nodeClock, nodeTimers } from '../../runtime/io/index.js';
 import { chunksOfKey } from '../../storage/blob/index.js';
 import {
@@ -18,10 +23,12 @@ import {
   versionFloorKey,
 } from '../../storage/state/index.js';
 import type { DataStore, PublicStore } from '../contract/index.js';
+import { AroundLost } from '../scans/index.js';
 import { checkEntries } from './checked-entries.js';
 import { identityOf } from './copied-values.js';
 import { EntryReader, type PageListener } from './entry-reader.js';
-import { type BackupOptions, type MirrorProgress, Pace } from './pace.js';
+import { type Lineage, lineageKey, lineageOf } from './lineage.js';
+import { type BackupOptions, type LostKeyRange, type MirrorProgress, Pace } from './pace.js';
 
 /** The entries of one point in time. They can be read several times. */
 export interface RestoreSource {
@@ -38,6 +45,7 @@ export interface RestoreSource {
   requireWhole?(range: KeyRange): Promise<void>;
   /** The record under `versionFloorKey`. */
   floorRecord(): Promise<Uint8Array | undefined>;
+  lineage(): Promise<Lineage>;
 }
 
 /** The methods by which a store is copied. */
@@ -80,7 +88,20 @@ export function sourceOfStore(
     readLarge: (reference) => store.blobs.readStream(reference, {}),
     directTables: snapshot === undefined ? store.directTables?.bind(store) : undefined,
     floorRecord: () => store.get(versionFloorKey, snapshot),
+    lineage: async () => {
+      const read = (key: Uint8Array) => unlessDamaged(store.get(key, snapshot));
+      const [record, floor] = await Promise.all([read(lineageKey), read(versionFloorKey)]);
+      return lineageOf(store.watches.storeId, record ?? undefined, floor !== undefined);
+    },
   };
+}
+
+/** Null for a read in a lost range. */
+export function unlessDamaged<T>(read: Promise<T>): Promise<T | null> {
+  return read.catch((error: unknown) => {
+    if (isThemisError(error, 'THEMIS_RANGE_DAMAGED')) return null;
+    throw error;
+  });
 }
 
 /**
@@ -105,7 +126,8 @@ export function abortableSource(source: RestoreSource, pace: Pace): RestoreSourc
     }
   }
   const floorRecord = () => pace.wait(source.floorRecord());
-  return { location: source.location, iterate, readLarge, floorRecord };
+  const lineage = () => pace.wait(source.lineage());
+  return { location: source.location, iterate, readLarge, floorRecord, lineage };
 }
 
 export function dataOf(cursor: StoreCursor): StoreCursor {
@@ -151,7 +173,38 @@ export function withoutLost(
     iterate,
     readLarge: (reference) => source.readLarge(reference),
     floorRecord: () => source.floorRecord(),
+    lineage: () => source.lineage(),
   };
+}
+
+/**
+ * Leaves out lost ranges, and reports each once. A range is lost in one shard, so the entries of
+ * the other shards within it are read.
+ */
+export function withoutLostRanges(
+  source: RestoreSource,
+  onLost: (lost: KeyInterval) => void,
+): RestoreSource {
+  const reported = new Set<string>();
+  const openLost = (part: KeyRange, lost: KeyInterval): StoreCursor => {
+    const name = [lost.from, lost.to].map((key) => key && Buffer.from(key).toString('hex')).join();
+    if (!reported.has(name)) onLost(lost);
+    reported.add(name);
+    return source.iterate({ ...part, skipsLost: true });
+  };
+  return {
+    ...source,
+    iterate: (range) => new AroundLost({ range, open: (part) => source.iterate(part), openLost }),
+    directTables: undefined,
+    floorRecord: async () => (await unlessDamaged(source.floorRecord())) ?? undefined,
+  };
+}
+
+/** Passes a lost range to the `onLost` of a caller. */
+export function reportRange(onLost: NonNullable<BackupOptions['onLost']>, lost: KeyInterval): void {
+  const gte = Buffer.from(lost.from);
+  const range: LostKeyRange = lost.to === null ? { gte } : { gte, lt: Buffer.from(lost.to) };
+  onLost(Buffer.from(gte), range);
 }
 
 /** False for a large value that has too few fragments. */

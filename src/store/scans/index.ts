@@ -3,6 +3,7 @@
  * Invariants: both are bounded, and end with the cursor.
  */
 
+export { AroundLost } from './around-lost.js';
 export { BoundedMerge } from './bounded-merge.js';
 export { JoinTries } from './join-tries.js';
 export { PinnedCursor } from './pinned-cursor.js';

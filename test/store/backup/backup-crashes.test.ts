@@ -1,4 +1,5 @@
 /** A backup that ends at any step leaves the earlier one or the new one, and the next call ends it. */
+import { randomBytes } from 'node:crypto';
 import * as fs from 'node:fs';
 import * as path from 'node:path';
 import { test } from 'uvu';
@@ -18,14 +19,18 @@ import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 const root = temporaryFolder();
 const changes = ['makeDirectory', 'rename', 'unlink', 'syncDirectory'] as const;
 
-/** Its nth change of a folder fails, and every one after that, as after the end of a process. */
-function endingAt(step: number): { fileSystem: FileSystem; ended: () => boolean } {
+/**
+ * Its nth change of a folder fails, and every one after that, as after the end of a process. The
+ * count starts at the first change whose last path ends with `from`.
+ */
+function endingAt(step: number, from: string): { fileSystem: FileSystem; ended: () => boolean } {
   const fileSystem = { ...nodeFileSystem() };
   let steps = 0;
   for (const name of changes) {
     const change = fileSystem[name] as (...args: string[]) => void;
     fileSystem[name] = (...args: string[]) => {
-      if (steps++ >= step) throw new Error('ended');
+      const isCounted = steps > 0 || args.at(-1)?.endsWith(from);
+      if (isCounted && steps++ >= step) throw new Error('ended');
       change(...args);
     };
   }
@@ -47,21 +52,36 @@ async function valueIn(folder: string): Promise<string | undefined> {
   }
 }
 
-test('a backup that ends at any step loses neither the earlier one nor the next', async () => {
+const loses = 'that ends at any step loses neither the earlier one nor the next';
+test(`a backup ${loses}`, () => endAtEachStep('backup', 0, ''));
+// The replaced value is most of the backup, so each update rewrites it.
+test(`the rewrite of a backup ${loses}`, () => endAtEachStep('rewritten', 500_000, '/copying'));
+
+async function endAtEachStep(name: string, paddingBytes: number, from: string): Promise<void> {
   const source = await openAnyStore(validateOptions(path.join(root, 'source'), {}));
-  const folder = path.join(root, 'backup');
+  const folder = path.join(root, name);
+  const padding = randomBytes(paddingBytes);
   let earlier: string | undefined;
+  if (paddingBytes > 0) {
+    await source.put(Buffer.from('padding'), padding);
+    await backUpOn(nodeFileSystem(), source, folder);
+    earlier = await valueIn(folder);
+  }
   for (let step = 0; ; step++) {
     const next = `value ${step}`;
     await source.put(Buffer.from('key'), Buffer.from(next));
-    const { fileSystem, ended } = endingAt(step);
+    await source.put(Buffer.from('padding'), padding);
+    const { fileSystem, ended } = endingAt(step, from);
     const outcome = await backUpOn(fileSystem, source, folder).catch((error: Error) => error);
     assert.is(outcome instanceof Error, ended(), `step ${step}: ${outcome}`);
     if (fs.existsSync(folder)) {
       const found = await valueIn(folder);
       assert.ok(found === earlier || found === next, `step ${step}: ${found}`);
     } else assert.ok(earlier === undefined || fs.existsSync(`${folder}.themis-new/earlier`));
-    if (!ended()) break;
+    if (!ended()) {
+      assert.ok(step >= 5, `only ${step} steps`);
+      break;
+    }
     assert.ok(step < 100);
     await backUpOn(nodeFileSystem(), source, folder);
     assert.is(await valueIn(folder), next, `step ${step}`);
@@ -69,7 +89,7 @@ test('a backup that ends at any step loses neither the earlier one nor the next'
   }
   assert.not(fs.existsSync(`${folder}.themis-new`));
   await source.close();
-});
+}
 
 test('a full disk is said to be one, and the earlier backup stays', async () => {
   const source = await openAnyStore(validateOptions(path.join(root, 'source'), {}));

@@ -198,4 +198,18 @@ test('a value that only one of store and copy has lost ends up in both', async (
   await Promise.all([copy.close(), db.close()]);
 });
 
+test('the restore of a backup names the large values that it lacks', async () => {
+  const [folder, backup] = [path.join(root, 'lacking'), path.join(root, 'lacking-backup')];
+  const options = { redundancy: { copies: 2 } };
+  let db = await open(folder, options);
+  await db.put('picture', 'lost'.repeat(50_000));
+  await db.close();
+  rot(folder, 'lost');
+  db = await open(folder, options);
+  await db.backup(backup, { onLost: () => undefined }).finally(() => db.close());
+  assert.equal((await restore(backup, `${backup}-restored`)).findings, [
+    'The backup lacks large values that its store had lost: "picture".',
+  ]);
+});
+
 test.run();

@@ -108,6 +108,10 @@ test('a restore fills a cluster through an interruption and a lost node', async 
     versions.push(must((await watch.next()).value, 'it saw the restore').version);
     assert.ok(Math.min(...versions) > highest + 64 * logIndexesMax, `${versions}`);
     assert.is(await outcome(restore(backup, db)), 'THEMIS_STORE_NOT_EMPTY');
+    const unrelated = await open(`${backup}-blog`);
+    await unrelated.backup(`${backup}-of-blog`).finally(() => unrelated.close());
+    assert.is(await outcome(app.backup(`${backup}-of-blog`)), 'THEMIS_FOLDER_INVALID');
+    assert.is(await outcome(app.backup(backup)), 'done');
     await Promise.all([app.close(), db.close()]);
   });
 });

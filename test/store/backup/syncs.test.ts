@@ -1,4 +1,5 @@
 /** A backup's syncs leave the event loop free, and suit a network share. */
+import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { test } from 'uvu';
@@ -21,6 +22,8 @@ async function updateBackupWith(calls: object): Promise<void> {
   const root = temporaryFolder();
   const db = await open(`${root}/source`);
   try {
+    // Without this, the update would outgrow the backup, and create a store to rewrite it.
+    await db.put('ballast', randomBytes(MiB), { valueEncoding: 'buffer' });
     await db.backup(`${root}/backup`);
     await db.put('key', large);
     replaceCalls(calls);

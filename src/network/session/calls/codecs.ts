@@ -120,6 +120,8 @@ export const countLimit: Codec<number> = {
 
 const bounds = ['gte', 'gt', 'lte', 'lt'] as const;
 const reverseFlag = 1 << bounds.length;
+/** Releases up to 0.4.0 ignore it, and fail at a lost range. */
+const skipsLostFlag = 0x20;
 /** Like the argument `keysOnly`. */
 const keysOnlyFlag = 0x40;
 /** Marks a range or an operation as internal traffic. Feature level 0 ignores it. */
@@ -137,6 +139,7 @@ export const range: Codec<KeyRange, KeyRange & MaybeInternal> = {
   write: (body, written) => {
     let flags = (written.reverse === true ? reverseFlag : 0) | internalFlagOf(written);
     if (written.keysOnly === true) flags |= keysOnlyFlag;
+    if (written.skipsLost === true) flags |= skipsLostFlag;
     for (const [at, bound] of bounds.entries()) if (written[bound] !== undefined) flags |= 1 << at;
     body.u8(flags);
     for (const bound of bounds) {
@@ -152,6 +155,7 @@ export const range: Codec<KeyRange, KeyRange & MaybeInternal> = {
     }
     if ((flags & reverseFlag) !== 0) read.reverse = true;
     if ((flags & keysOnlyFlag) !== 0) read.keysOnly = true;
+    if ((flags & skipsLostFlag) !== 0) read.skipsLost = true;
     return marked(flags, read);
   },
 };

@@ -8,7 +8,11 @@ import {
   boundsOf,
   bufferOf,
   compareKeys,
+  type ErrorHints,
+  isThemisError,
+  type KeyInterval,
   type KeyRange,
+  keyAbovePrefix,
   keyAfter,
   printableText,
   ThemisError,
@@ -22,6 +26,10 @@ import type { KeyValueIterator, KeyValueStore } from './key-value-store.js';
 
 /** The ranges that one sentence names. */
 const namedMax = 8;
+/** The ranges in the hints of an error. The last one covers all further ranges. */
+const hintedMax = 1_000;
+
+export type HexRange = NonNullable<ErrorHints['ranges']>[number];
 
 export function holdsKey({ first, last }: DamagedKeyRange, stored: Uint8Array): boolean {
   return compareKeys(first, stored) <= 0 && compareKeys(stored, last) <= 0;
@@ -90,12 +98,45 @@ function keyText(stored: Uint8Array): string {
   return `"${printableText(beginningOf(key, limits.lostKeyBytesMax))}"${cut}`;
 }
 
+/** The hinted ranges cover the damaged ones, with keys of a bounded length. */
+function hintsOf(ranges: readonly DamagedKeyRange[]): ErrorHints {
+  const sorted = ranges.filter(hasKeys).sort((a, b) => compareKeys(a.first, b.first));
+  const ends = sorted.slice(hintedMax - 1).map(({ last }) => last);
+  const [end] = ends.sort((a, b) => compareKeys(b, a));
+  const hinted = sorted.slice(0, hintedMax).map(({ first, last }, at) => ({
+    from: toUserKey(bufferOf(first)).toString('hex', 0, limits.lostKeyBytesMax),
+    to: boundAbove(at === hintedMax - 1 ? (end ?? last) : last)?.toString('hex') ?? null,
+  }));
+  return { ranges: hinted };
+}
+
+/** A short user key above a stored key; null if there is none. */
+function boundAbove(stored: Uint8Array): Buffer | null {
+  if (compareKeys(stored, userKeysEnd) >= 0) return null;
+  const key = toUserKey(bufferOf(stored));
+  if (key.length <= limits.lostKeyBytesMax) return bufferOf(keyAfter(key));
+  const above = keyAbovePrefix(key.subarray(0, limits.lostKeyBytesMax));
+  return above && bufferOf(above);
+}
+
+export function intervalOfHex({ from, to }: HexRange): KeyInterval {
+  return { from: Buffer.from(from, 'hex'), to: to === null ? null : Buffer.from(to, 'hex') };
+}
+
+/** The user keys that a THEMIS_RANGE_DAMAGED names. Releases up to 0.4.0 name none. */
+export function lostRangesOf(error: unknown): KeyInterval[] {
+  if (!isThemisError(error, 'THEMIS_RANGE_DAMAGED')) return [];
+  return (error.hints.ranges ?? []).map(intervalOfHex);
+}
+
 export function rangeDamaged(ranges: readonly DamagedKeyRange[]): ThemisError {
   return new ThemisError(
     'THEMIS_RANGE_DAMAGED',
     `The ${rangesText(ranges)} are damaged or unreadable, and no snapshot or log can rebuild ` +
       'them. Copy out what you need, check the disk and open the store again. Then restore a ' +
       "backup, or open once with recovery: 'accept-loss', whose cost health() names after an open.",
+    undefined,
+    hintsOf(ranges),
   );
 }
 
@@ -106,6 +147,8 @@ export function rangeInDoubt(ranges: readonly DamagedKeyRange[]): ThemisError {
     `The ${rangesText(ranges)} are damaged in one shard, and no other replica can give them now. ` +
       'Start any node that is down, or check the disks and restart. Otherwise restore a backup, ' +
       "or start once with recovery: 'accept-loss', which discards them.",
+    undefined,
+    hintsOf(ranges),
   );
 }
 

@@ -4,6 +4,7 @@ import { isThemisError, type KeyRange, must, ThemisError } from '../../../runtim
 import { archiveLocationOf, limits } from '../../../runtime/config/index.js';
 import type { EventRecorder } from '../../../runtime/events/index.js';
 import { nodeClock, nodeRuntime, spooledObjects } from '../../../runtime/io/index.js';
+import { joinedIds } from '../lineage.js';
 import type { BeforeFinish, RestoreSource } from '../restore-source.js';
 import { ArchiveObjects, accessTo, noArchive, readSecret } from './archive-objects.js';
 import { listNotes } from './large-values.js';
@@ -144,12 +145,14 @@ export async function restorePointAt(
   if (chosenMs !== null && alike.length > 1) {
     warnings.push('A clock was set back, so the archive has this time twice; this is the later.');
   }
+  const { owner, fenced } = head.header;
+  const lineage = async () => ({ ids: joinedIds([owner], fenced.toReversed()), isComplete: true });
   const isRunning = seemsRunning(head, clock.wallMs(), limits.archiveOverdueMs);
   return {
     timeMs: moment.timeMs,
     owners: [head.header.owner, span.last.header.owner],
     // The newest floor is above the versions of all stores that have written the archive.
-    source: { ...moment.source(head.header.floor), isStreamed },
+    source: { ...moment.source(head.header.floor), isStreamed, lineage },
     warnings,
     runningAtMs: isRunning ? head.header.timeMs : null,
     hasGrown: async () => (await readHead(archive, head))?.number !== head.number,

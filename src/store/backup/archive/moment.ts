@@ -109,7 +109,7 @@ export class ArchiveMoment {
   }
 
   /** `floor` is the store's version floor record, in base64. */
-  source(floor: string | null): RestoreSource {
+  source(floor: string | null): Omit<RestoreSource, 'lineage'> {
     return {
       location: this.#archive.location,
       iterate: (range) => cursorOver((from) => this.entries(from), range),

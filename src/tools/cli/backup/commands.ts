@@ -15,7 +15,7 @@ const rate: Flag = {
 const skipLost: Flag = {
   key: 'skipLost',
   kind: 'switch',
-  description: 'name and leave out large values that cannot be read',
+  description: 'name and leave out large values and ranges of keys that cannot be read',
 };
 
 const resume: Flag = {

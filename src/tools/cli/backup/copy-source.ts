@@ -1,6 +1,12 @@
-/** The source of `backup` and `export`, and the handling of its lost large values. */
+/** The source of `backup` and `export`, and the handling of its lost large values and ranges. */
 
 import { isThemisError, ThemisError } from '../../../runtime/base/index.js';
+import { lostRangesOf } from '../../../storage/state/index.js';
+import {
+  type BackupOptions,
+  type LostKeyRange,
+  lostRangeText,
+} from '../../../store/backup/index.js';
 import { decisionAt, inspectFolder } from '../../../store/core/index.js';
 import type { CommandContext } from '../common/command.js';
 import { endpointsOf, storeFolder } from '../common/with-store.js';
@@ -17,16 +23,22 @@ export function stoppedNodeOf(context: CommandContext): string | null {
   return folder;
 }
 
-/** With `--skip-lost`, a listener that names each value that is left out. */
-export function lostListener({ settings, terminal }: CommandContext): {
-  onLost?: (key: Buffer) => void;
-} {
+/** With `--skip-lost`, a listener that names each value and range that is left out. */
+export function lostListener({
+  settings,
+  terminal,
+}: CommandContext): Pick<BackupOptions, 'onLost'> {
   if (!settings.isOn('skipLost')) return {};
-  return { onLost: (key) => terminal.note(`lost, and left out: ${escapedLine(key.toString())}\n`) };
+  const onLost = (key: Buffer, range?: LostKeyRange): void => {
+    const keys = range && `keys ${lostRangeText({ from: range.gte, to: range.lt ?? null })}`;
+    terminal.note(`lost, and left out: ${keys ?? escapedLine(key.toString())}\n`);
+  };
+  return { onLost };
 }
 
 export function adviseOnLost(error: unknown): never {
-  if (!isThemisError(error, 'THEMIS_BLOB_LOST')) throw error;
-  const message = `${error.message} With --skip-lost, such values are named and left out.`;
-  throw new ThemisError(error.code, message, error);
+  const isRange = lostRangesOf(error).length > 0;
+  if (!isThemisError(error) || !(isRange || error.code === 'THEMIS_BLOB_LOST')) throw error;
+  const advice = `With --skip-lost, such ${isRange ? 'ranges' : 'values'} are named and left out.`;
+  throw new ThemisError(error.code, `${error.message} ${advice}`, error);
 }

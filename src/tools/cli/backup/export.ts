@@ -11,8 +11,11 @@ import {
   HeldSource,
   type RestoreSource,
   repeated,
+  reportRange,
   sourceOfStore,
+  unlessDamaged,
   withoutLost,
+  withoutLostRanges,
 } from '../../../store/backup/index.js';
 import { refuseHalfRestored, unfinishedRestore } from '../../../store/contract/index.js';
 import type { CommandContext } from '../common/command.js';
@@ -54,7 +57,8 @@ async function exportRange(
   let moments = 0;
 
   const writeRest = async (whole: RestoreSource): Promise<void> => {
-    const source = onLost === undefined ? whole : withoutLost(whole, onLost);
+    const sound = onLost && withoutLostRanges(whole, (lost) => reportRange(onLost, lost));
+    const source = sound ? withoutLost(sound, onLost) : whole;
     const cursor = source.iterate(rest);
     const limited = readBy(cursor, async (count) => {
       return written < limit ? cursor.nextv(Math.min(count, limit - written)) : [];
@@ -78,7 +82,7 @@ async function exportRange(
 
   const { clock, timers } = environment;
   const outages = { clock, timers, check: () => throwIfAborted(signal) };
-  refuseHalfRestored(await repeated(outages, () => unfinishedRestore(store)));
+  refuseHalfRestored(await repeated(outages, () => unlessDamaged(unfinishedRestore(store))));
   await terminal.write(`${JSON.stringify(exportHeader)}\n`);
   await repeated({ ...outages, hasAdvanced: () => written > before }, async () => {
     before = written;

@@ -1,0 +1,113 @@
+/**
+ * The lost large values and ranges that a backup has left out. The backup has them under
+ * `omissionsKey` as JSON, with keys in hexadecimal, so that its restore can name them:
+ *
+ *   {"keys":["6b31"],"moreKeys":0,"ranges":[{"from":"61","to":"62"}]}
+ *
+ * `to` is the first key after a range, or null for no end.
+ */
+import type { TransactionOperation } from '../../protocols/transaction/index.js';
+import {
+  beginningOf,
+  compareKeys,
+  intervalFrom,
+  type KeyInterval,
+  printableText,
+} from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import {
+  type HexRange,
+  intervalOfHex,
+  isReserved,
+  localKeysStart,
+} from '../../storage/state/index.js';
+import type { PublicStore } from '../contract/index.js';
+
+const omissionsKey: Uint8Array = Buffer.concat([localKeysStart, Buffer.from('omissions')]);
+
+/** Further keys are only counted, and further ranges extend the last one. */
+const recordedMax = 1_000;
+/** Keys or ranges that a sentence names. */
+const namedMax = 20;
+
+interface OmissionsRecord {
+  readonly keys: readonly string[];
+  readonly moreKeys: number;
+  readonly ranges: readonly HexRange[];
+}
+
+export class Omissions {
+  #keys: Uint8Array[] = [];
+  #moreKeys = 0;
+  #ranges: KeyInterval[] = [];
+
+  static async read(store: Pick<PublicStore, 'get'>): Promise<Omissions> {
+    const omissions = new Omissions();
+    const value = await store.get(omissionsKey);
+    if (value === undefined) return omissions;
+    const { keys, moreKeys, ranges } = JSON.parse(value.toString()) as OmissionsRecord;
+    omissions.#keys = keys.map((key) => Buffer.from(key, 'hex'));
+    omissions.#moreKeys = moreKeys;
+    omissions.#ranges = ranges.map(intervalOfHex);
+    return omissions;
+  }
+
+  addKey(key: Uint8Array): void {
+    if (this.#keys.length === recordedMax) this.#moreKeys++;
+    else this.#keys.push(Uint8Array.from(beginningOf(key, limits.lostKeyBytesMax)));
+  }
+
+  /** Ranges must ascend. */
+  addRange({ from, to }: KeyInterval): void {
+    const last = this.#ranges.at(-1);
+    const touches = last?.to != null && compareKeys(last.to, from) === 0;
+    const joined = touches || this.#ranges.length === recordedMax ? this.#ranges.pop() : undefined;
+    this.#ranges.push({ from: joined?.from ?? from, to });
+  }
+
+  rangeOf(key: Uint8Array): KeyInterval | undefined {
+    return this.#ranges.find((range) => intervalFrom(range, key, false) !== null);
+  }
+
+  /** Replaces the record of an earlier backup. */
+  get write(): TransactionOperation {
+    const key = omissionsKey;
+    if (this.#keys.length + this.#ranges.length === 0) return { type: 'del', key };
+    const record: OmissionsRecord = {
+      keys: this.#keys.map(hexOf),
+      moreKeys: this.#moreKeys,
+      ranges: this.#ranges.map(({ from, to }) => ({ from: hexOf(from), to: to && hexOf(to) })),
+    };
+    return { type: 'put', key, value: Buffer.from(JSON.stringify(record)) };
+  }
+
+  /** Sentences for the report of a restore. */
+  get findings(): string[] {
+    const lists = [
+      ['large values', this.#keys.map(keyText), this.#moreKeys],
+      ['keys', this.#ranges.map(lostRangeText), 0],
+    ] as const;
+    return lists.flatMap(([what, names, unnamed]) => {
+      if (names.length === 0) return [];
+      const more = unnamed + Math.max(0, names.length - namedMax);
+      const list = names.slice(0, namedMax).join(', ') + (more === 0 ? '' : ` and ${more} more`);
+      return `The backup lacks ${what} that its store had lost: ${list}.`;
+    });
+  }
+}
+
+export function lostRangeText({ from, to }: KeyInterval): string {
+  if (isReserved(from)) return 'among the records of sagas and leases';
+  if (to === null || isReserved(to))
+    return `from ${keyText(from)} to the end, with sagas and leases`;
+  // The key after another ends with a zero byte.
+  return `from ${keyText(from)} to ${keyText(to.at(-1) === 0 ? to.subarray(0, -1) : to)}`;
+}
+
+function keyText(key: Uint8Array): string {
+  return `"${printableText(key)}"`;
+}
+
+function hexOf(key: Uint8Array): string {
+  return Buffer.from(key).toString('hex');
+}

@@ -1,0 +1,140 @@
+/** Backups, exports and restores of stores that have lost a range of keys. */
+// long: it damages a store for each form
+import assert from 'node:assert/strict';
+import { readdirSync, rmSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'uvu';
+import { storeOf } from '../../../src/api/database/index.js';
+import {
+  type LostKeyRange,
+  open,
+  restore,
+  type Themis,
+  type ThemisOptions,
+} from '../../../src/index.js';
+import { KiB, MiB, must } from '../../../src/runtime/base/index.js';
+import { loadLevelCalls } from '../../../src/runtime/kernel/index.js';
+import { keyAt, load, valueAt } from '../../crash/large-state.js';
+import { tablesOf, wreckTable } from '../../fixtures/table-damage.js';
+import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { useRealTables, useTinyTables } from '../../fixtures/tiny-tables.js';
+import { runCli } from '../../tools/cli/spawn-cli.js';
+
+const withAddon = loadLevelCalls(undefined) === null ? test.skip : test;
+const records = 3_000;
+const small = { segmentBytes: MiB, snapshotLogBytes: MiB, cacheBytes: MiB } as const;
+const env = { THEMIS_SEGMENT_BYTES: `${small.segmentBytes}` };
+
+test.before(() => useTinyTables({ writeBufferBytes: MiB, fileBytes: 512 * KiB }));
+test.after(useRealTables);
+
+/** A closed store with a sound backup. Its log cannot stand in for a table. */
+async function soundStore(options: ThemisOptions) {
+  const root = temporaryFolder();
+  const [location, earlier] = [join(root, 'store'), join(root, 'earlier')];
+  const db = await open(location, { ...small, ...options });
+  for (let round = 0; round < 2; round++) await load(db, 0, records);
+  await db.compactRange('', '~');
+  await db.takeSnapshot();
+  await db.backup(earlier);
+  await db.close();
+  return { root, location, earlier };
+}
+
+/** Also removes the parity across tables, which would repair one. */
+function wreck(shard: string): void {
+  for (const name of readdirSync(shard, { recursive: true }).map(String)) {
+    if (name.endsWith('.parity')) rmSync(join(shard, name));
+  }
+  const bySize = tablesOf(join(shard, 'state')).sort((a, b) => statSync(b).size - statSync(a).size);
+  wreckTable(must(bySize[0], 'the state has tables'));
+}
+
+async function numbersIn(location: string): Promise<Set<number>> {
+  const db = await open(location, { readOnly: true });
+  const entries = await db.iterator().all();
+  await db.close();
+  const numbers = entries.map(([key]) => Number(key.slice(4)));
+  assert.ok(entries.every(([, value], at) => value === valueAt(numbers[at] ?? -1)));
+  return new Set(numbers);
+}
+
+/** Resolves with the numbers of the missing records. */
+async function assertBackups(db: Themis, root: string, earlier: string): Promise<number[]> {
+  const backup = join(root, 'backup');
+  await assert.rejects(db.backup(backup), { code: 'THEMIS_RANGE_DAMAGED' });
+  const ranges: LostKeyRange[] = [];
+  const onLost = (_: Buffer, range?: LostKeyRange) => ranges.push(must(range, 'no value is large'));
+  await assert.rejects(db.backup(earlier, { onLost }), { code: 'THEMIS_FOLDER_INVALID' });
+  assert.equal((await numbersIn(earlier)).size, records, 'the last copy stays');
+  ranges.length = 0;
+  await db.backup(backup, { onLost });
+  const { findings } = await restore(backup, join(root, 'restored'));
+  const found = await numbersIn(join(root, 'restored'));
+  const missing = Array.from({ length: records }, (_, at) => at).filter((at) => !found.has(at));
+  assert.ok(missing.length > 0 && missing.length < 20, `${missing.length} records are missing`);
+  for (const key of missing.map((at) => Buffer.from(keyAt(at)))) {
+    assert.ok(ranges.some(({ gte, lt }) => key.compare(gte) >= 0 && !(lt && key.compare(lt) >= 0)));
+  }
+  assert.match(`${findings}`, /^The backup lacks keys that its store had lost: from "key-/);
+  assert.ok(`${findings}`.includes(`from "${ranges[0]?.gte}" to "key-`));
+  assert.equal((await db.backup(backup, { onLost })).written, 0, 'the next night goes on');
+  return missing;
+}
+
+withAddon('a store that was damaged while it was closed', async () => {
+  const { root, location, earlier } = await soundStore({});
+  wreck(location);
+  const first = await open(location, small);
+  await assert.rejects(first.keys().all(), { code: 'THEMIS_RANGE_DAMAGED' });
+  await first.close();
+  const db = await open(location, small);
+  const missing = await assertBackups(db, root, earlier).finally(() => db.close());
+  for (const order of [[], ['--reverse']]) {
+    const { out, err } = await runCli(['export', '--dir', location, '--skip-lost', ...order], {
+      cwd: root,
+      env,
+    });
+    assert.match(err, /^lost, and left out: keys from "key-/m);
+    assert.ok(out.endsWith(`{"entries":${records - missing.length}}\n`));
+  }
+  const healed = await open(location, { ...small, recovery: 'accept-loss' });
+  await healed.backup(join(root, 'backup')).finally(() => healed.close());
+  assert.deepEqual((await restore(join(root, 'backup'), join(root, 'whole'))).findings, []);
+});
+
+withAddon('a store that finds the damage while it runs', async () => {
+  const { root, location, earlier } = await soundStore({});
+  const db = await open(location, small);
+  wreck(location);
+  await assertBackups(db, root, earlier).finally(() => db.close());
+});
+
+withAddon('the other shards keep their keys within the range, also for a command', async () => {
+  const { root, location, earlier } = await soundStore({ replicas: 1, shards: 2 });
+  wreck(join(location, 'node-1/shards/group-1'));
+  const db = await open(location, small);
+  try {
+    // The first read may end while the replica salvages its state.
+    while (
+      (await db
+        .keys()
+        .all()
+        .catch(({ code }) => code)) !== 'THEMIS_RANGE_DAMAGED'
+    );
+    const missing = await assertBackups(db, root, earlier);
+    const shardOf = (at: number) => storeOf(db).shardOf?.(Buffer.from(keyAt(at)));
+    assert.equal(new Set(missing.map(shardOf)).size, 1);
+    const command = ['backup', join(root, 'other'), '--dir', location];
+    assert.match((await runCli(command, { cwd: root, env })).err, /With --skip-lost, such ranges/);
+    assert.match(
+      (await runCli([...command, '--skip-lost'], { cwd: root, env })).err,
+      /^lost, and left out: keys/m,
+    );
+    assert.equal((await numbersIn(join(root, 'other'))).size, records - missing.length);
+  } finally {
+    await db.close();
+  }
+});
+
+test.run();
