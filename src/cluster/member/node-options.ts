@@ -111,6 +111,7 @@ const optionNames: readonly (keyof NodeOptions)[] = [
   'peers',
   'certificates',
   'zone',
+  'leadLast',
   'announce',
   'shards',
   'replicas',
@@ -122,7 +123,7 @@ const optionNames: readonly (keyof NodeOptions)[] = [
 /** Checks the types at runtime, for JavaScript callers. */
 function checkShape(options: NodeOptions): void {
   checkNames('options', options, optionNames);
-  const { certificates, engine = {}, zone } = options;
+  const { certificates, engine = {}, zone, leadLast = false } = options;
   checkNames('engine', engine, nodeOptionNames);
   validateOptions('node', engine);
   if (engine.recovery === 'unsafe-recover') {
@@ -136,6 +137,7 @@ function checkShape(options: NodeOptions): void {
     throw invalid(`${name} must be a function.`);
   }
   if (zone !== undefined && typeof zone !== 'string') throw invalid('zone must be a string.');
+  if (typeof leadLast !== 'boolean') throw invalid('leadLast must be a boolean.');
 }
 
 function checkNames(what: string, given: unknown, names: readonly string[]): void {

@@ -67,6 +67,8 @@ export interface NodeOptions extends FailoverOptions {
   readonly certificates: string | null;
   /** Replicas, and fragments of large values, are spread over zones. Default: `default`. */
   readonly zone?: string | undefined;
+  /** The node leads a shard only while no other can. For a distant node. Default false. */
+  readonly leadLast?: boolean | undefined;
   /** Lists the node in etcd while it serves: `etcd:host:port/prefix`, as clients write it. */
   readonly announce?: string | undefined;
   /** Number of shards when the cluster is created. Default 4. */

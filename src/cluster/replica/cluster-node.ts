@@ -90,6 +90,8 @@ export interface ClusterNodeDeps {
   readonly reserveBytes?: number | undefined;
   /** Absent: the disks of other nodes count as having room. */
   readonly disks?: PeerDisks | undefined;
+  /** Whether a node, this one or another, has the option `leadLast`. Default: none has. */
+  readonly leadsLast?: ((node: number) => boolean) | undefined;
   /** Present at a node with an archive. */
   readonly throttle?: WriteThrottle | undefined;
   /** Election timeouts for this network. Default: consensusTiming. */
@@ -368,6 +370,7 @@ export class ClusterNode {
       transport,
       timing,
       connectivity: { ...connectivityTiming, adaptive },
+      leadsLast: this.#options.leadsLast,
       fitness: fitnessBoundsFor(minMs),
       room: this.#createRoom(),
       keptBytesMax: keptBytesMaxOf(options),

@@ -38,6 +38,7 @@ export function canElect(
     hears: (node) => nodes.has(node),
     heardBy: (node) => (nodes.has(node) ? nodes : new Set()),
     isFit: (node) => nodes.has(node),
+    leadsLast: () => false,
     bootOf: () => 1,
     leaderless: 0,
     graceMs: 0,

@@ -148,7 +148,8 @@ export class MembershipReconciler {
 /** Transfers a group that this node leads to another voter; false when none accepts. */
 export async function handOver(leader: ReplicaNode, group: number): Promise<boolean> {
   const members = leader.replica(group)?.membership.members ?? [];
-  for (const { node, role } of members) {
+  const rankOf = (node: number): number => Number(leader.leadsLast(node));
+  for (const { node, role } of members.toSorted((a, b) => rankOf(a.node) - rankOf(b.node))) {
     if (role !== 'voter' || node === leader.self.node) continue;
     if (await leader.transfer(group, node)) return true;
   }

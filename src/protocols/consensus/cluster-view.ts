@@ -13,6 +13,8 @@ export interface ClusterView {
   heardBy(node: number): ReadonlySet<number>;
   /** Whether that node reported that it may lead. */
   isFit(node: number): boolean;
+  /** Whether that node should lead only while no other can. A preference, outside `version`. */
+  leadsLast(node: number): boolean;
   /** Changes with each start of that node, also as another incarnation; 0 while unknown. */
   bootOf(node: number): number;
   /** Groups of this node that have no leader now. */

@@ -45,6 +45,8 @@ export interface ConnectivityOptions {
   /** Higher at every start of this node. */
   readonly boot: number;
   readonly timing?: ConnectivityTiming | undefined;
+  /** Default: no node does. */
+  readonly leadsLast?: ClusterView['leadsLast'] | undefined;
 }
 
 interface PeerState {
@@ -91,10 +93,12 @@ export class Connectivity implements ClusterView {
   #wasWorking = false;
   #lastMs = Number.NEGATIVE_INFINITY;
   #busyUntilMs = Number.NEGATIVE_INFINITY;
+  readonly leadsLast: ClusterView['leadsLast'];
   leaderless = 0;
   graceMs = 0;
 
-  constructor({ self, boot, timing = connectivityTiming }: ConnectivityOptions) {
+  constructor({ self, boot, timing = connectivityTiming, leadsLast }: ConnectivityOptions) {
+    this.leadsLast = leadsLast ?? (() => false);
     this.#self = self;
     this.#boot = boot;
     this.#timing = timing;

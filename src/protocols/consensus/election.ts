@@ -7,7 +7,14 @@ import { limits } from '../../runtime/config/index.js';
 import type { RandomStream } from '../../runtime/io/index.js';
 import { nodeOf } from './ballot.js';
 import type { ClusterView } from './cluster-view.js';
-import { isVoter, type MemberName, type Membership, memberOf, quorumOf } from './membership.js';
+import {
+  isVoter,
+  type MemberName,
+  type Membership,
+  memberOf,
+  quorumOf,
+  votersOf,
+} from './membership.js';
 
 /** Times of one group, in milliseconds. A wait for other nodes grows by `ClusterView.graceMs`. */
 export interface ConsensusTiming {
@@ -82,6 +89,30 @@ export function hasQuorum(view: ClusterView, membership: Membership, self: numbe
 
 export function mayLead(view: ClusterView, membership: Membership, self: MemberName): boolean {
   return isVoter(membership, self) && view.fit && hasQuorum(view, membership, self.node);
+}
+
+/** The other voters that could take over: without those that lead last, unless no other is left. */
+export function successorsOf(view: ClusterView, membership: Membership, self: number): number[] {
+  const able = votersOf(membership)
+    .map(({ node }) => node)
+    .filter((node) => node !== self && view.hears(node) && view.isFit(node));
+  const preferred = able.filter((node) => !view.leadsLast(node));
+  return preferred.length > 0 ? preferred : able;
+}
+
+/**
+ * The extra delay of a node that leads last, in milliseconds: the time for one election by another
+ * voter. It is finite, since that voter may seem fit and yet be unable to lead.
+ */
+export function deferenceMs(
+  timing: ConsensusTiming,
+  view: ClusterView,
+  membership: Membership,
+  self: number,
+): number {
+  if (!view.leadsLast(self)) return 0;
+  const hasRival = successorsOf(view, membership, self).some((node) => !view.leadsLast(node));
+  return hasRival ? timing.electionMaxMs + timing.phaseOneMs + view.graceMs : 0;
 }
 
 /** A follower's record of its leader. */

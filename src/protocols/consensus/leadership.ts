@@ -7,7 +7,7 @@
 import { assert } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { type Ballot, nodeOf } from './ballot.js';
-import { areConnected, hasQuorum, type LeaderLoss } from './election.js';
+import { areConnected, hasQuorum, type LeaderLoss, successorsOf } from './election.js';
 import {
   blockOf,
   type EntryBlock,
@@ -20,7 +20,7 @@ import { FollowerProgress } from './follower-progress.js';
 import type { MembershipChange } from './group-event.js';
 import type { GroupState } from './group-state.js';
 import type { PromisedLog } from './log-choice.js';
-import { isVoter, type MemberName, memberOf, quorumOf, reachedBy, votersOf } from './membership.js';
+import { isVoter, type MemberName, memberOf, quorumOf, reachedBy } from './membership.js';
 import { type ChangeResult, changeOf } from './membership-change.js';
 import { encodeMembership } from './membership-codec.js';
 import type { GroupMessage } from './message.js';
@@ -406,10 +406,9 @@ export class Leadership {
   leave(cause: 'unfit' | 'state'): void {
     const { view, membership, self, group } = this.#state;
     let best: FollowerProgress | null = null;
-    for (const { node } of votersOf(membership)) {
+    for (const node of successorsOf(view, membership, self.node)) {
       const progress = this.#progress.get(node);
-      if (node === self.node || progress === undefined) continue;
-      if (!view.hears(node) || !view.isFit(node)) continue;
+      if (progress === undefined) continue;
       if (best === null || progress.matchIndex > best.matchIndex) best = progress;
     }
     this.#overBecause ??= cause;

@@ -7,14 +7,21 @@ import { assert, unreachable } from '../../runtime/base/index.js';
 import { Acceptor } from './acceptor.js';
 import type { Ballot } from './ballot.js';
 import { Candidacy } from './candidacy.js';
-import { electionDelay, type LeaderLoss, mayLead, whyLost } from './election.js';
+import {
+  deferenceMs,
+  electionDelay,
+  type LeaderLoss,
+  mayLead,
+  successorsOf,
+  whyLost,
+} from './election.js';
 import type { EntryBlock, EntryName } from './entry-block.js';
 import type { GroupEffect, GroupRole } from './group-effect.js';
 import type { GroupEvent, RecoveredGroup } from './group-event.js';
 import type { GroupReplica } from './group-replica.js';
 import { type GroupDeps, GroupState } from './group-state.js';
 import { Leadership } from './leadership.js';
-import { isVoter, type MemberName, type Membership, quorumOf, votersOf } from './membership.js';
+import { isVoter, type MemberName, type Membership, quorumOf } from './membership.js';
 import type { GroupMessage } from './message.js';
 
 const never = Number.POSITIVE_INFINITY;
@@ -320,10 +327,11 @@ export class PaxosGroup implements GroupReplica {
   }
 
   #waitForElection(longerMs: number): void {
-    const { nowMs, timing, random, view, backoff } = this.#state;
+    const { nowMs, timing, random, view, backoff, membership, self } = this.#state;
     const { leaderless } = view;
     const delayMs = electionDelay(timing, random, { leaderless, backoff });
-    this.#electionAtMs = nowMs + longerMs + delayMs;
+    const lastMs = deferenceMs(timing, view, membership, self.node) * backoff;
+    this.#electionAtMs = nowMs + longerMs + delayMs + lastMs;
   }
 
   /**
@@ -355,11 +363,9 @@ export class PaxosGroup implements GroupReplica {
    */
   #askAnother(): void {
     const { group, view, membership, self, promised: ballot, random } = this.#state;
-    const able = votersOf(membership).filter(({ node }) => {
-      return node !== self.node && view.hears(node) && view.isFit(node);
-    });
+    const able = successorsOf(view, membership, self.node);
     const asked = able[random.below(Math.max(1, able.length))];
-    if (asked !== undefined) this.#state.send(asked.node, { group, ballot, type: 'transfer' });
+    if (asked !== undefined) this.#state.send(asked, { group, ballot, type: 'transfer' });
   }
 
   /** Acts on the outcome of a finished candidacy. */

@@ -27,6 +27,7 @@ export interface PaxosNodeDeps {
   /** Higher at every start of this node. */
   readonly boot: number;
   readonly timing?: ConnectivityTiming | undefined;
+  readonly leadsLast?: ClusterView['leadsLast'] | undefined;
   /** Counts the steps of the groups. */
   readonly observer?: GroupObserver | undefined;
 }
@@ -66,10 +67,10 @@ export class PaxosNode<Replica extends GroupReplica = GroupReplica> {
   /** Messages of this step, by receiver. */
   #outgoing = new Map<number, Envelope[]>();
 
-  constructor({ self, boot, timing, observer }: PaxosNodeDeps) {
+  constructor({ self, boot, timing, leadsLast, observer }: PaxosNodeDeps) {
     this.#self = self;
     this.#observer = observer ?? null;
-    this.#connectivity = new Connectivity({ self: self.node, boot, timing });
+    this.#connectivity = new Connectivity({ self: self.node, boot, timing, leadsLast });
   }
 
   get view(): ClusterView {

@@ -110,6 +110,8 @@ export interface LoadReport {
   readonly isBusy: boolean;
   /** The state of one of its replicas is being restored, so that replica cannot lead. */
   readonly isRestoring: boolean;
+  /** The node should lead only while no other can. */
+  readonly leadsLast?: boolean;
 }
 
 export interface Introduction {

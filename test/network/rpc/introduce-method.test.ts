@@ -30,6 +30,15 @@ test('the generated code reads what it writes, and the other way round', () => {
   assert.equal(decode(encode(stranger).finish()), stranger);
 });
 
+test('a node that leads last arrives as such, and as restoring for earlier releases', () => {
+  for (const isRestoring of [false, true]) {
+    const load = { percent: 1, isBusy: false, isRestoring, leadsLast: true };
+    const bytes = encode({ ...introductionOf(1), load }).finish();
+    assert.equal(decode(bytes).load, load);
+    assert.is(IntroduceRequest.decode(bytes).introduction?.load?.isRestoring, true);
+  }
+});
+
 test('the replicas and the feature level arrive', () => {
   const first = introductionOf(1);
   const plan = { peers: ['a:1'], shards: null, replicas: 5 };

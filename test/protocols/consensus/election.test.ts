@@ -38,6 +38,7 @@ function viewOf(
       return new Set(carries(node, 1) ? nodes.filter((other) => carries(other, node)) : []);
     },
     isFit: (node) => node !== change.unfit,
+    leadsLast: () => false,
     bootOf: () => change.boot ?? 7,
   };
 }

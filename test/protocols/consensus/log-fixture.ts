@@ -31,6 +31,7 @@ export const calmView: ClusterView = {
   hears: () => true,
   heardBy: () => new Set([1, 2, 3, 4, 5]),
   isFit: () => true,
+  leadsLast: () => false,
   bootOf: () => 1,
 };
 

@@ -58,6 +58,10 @@ export class ScriptedView implements ClusterView {
     return this.#heard.get(node) ?? new Set();
   }
 
+  leadsLast(): boolean {
+    return false;
+  }
+
   isFit(node: number): boolean {
     return this.#facts.isFit(node);
   }

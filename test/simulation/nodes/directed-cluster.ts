@@ -27,7 +27,7 @@ interface Chosen extends Partial<MachineDeps> {
   /** Busy nodes spread their leaders. */
   readonly layout?: Partial<
     Pick<MachineDeps['swarm'], 'shards' | 'areBusy' | 'segmentBytes' | 'ringBytes'> &
-      Pick<MachineDeps['swarm'], 'nodes' | 'zones' | 'nodeLostMs'>
+      Pick<MachineDeps['swarm'], 'nodes' | 'zones' | 'nodeLostMs' | 'leadingLast'>
   >;
 }
 

@@ -24,6 +24,7 @@ import { NodesFaults } from './nodes-faults.js';
 import { NodesOperator } from './nodes-operator.js';
 import {
   fiveSwarmOf,
+  leadingLastOf,
   type NodesSwarm,
   nodesSwarmOf,
   readsSwarmOf,
@@ -79,7 +80,8 @@ export class NodesSimulation {
     const run = new SimulationRun(options);
     this.#run = run;
     const { seed, random, scheduler, trace, plan, note, fail } = run;
-    const swarm = (swarms[options.profile] ?? nodesSwarmOf)(random.stream('swarm'));
+    const drawn = (swarms[options.profile] ?? nodesSwarmOf)(random.stream('swarm'));
+    const swarm = { ...drawn, leadingLast: leadingLastOf(random.stream('leading last'), drawn) };
     this.#swarm = swarm;
     this.#keys = Array.from({ length: swarm.keys }, (_, i) => `k${i}`);
     this.#recorder = new HistoryRecorder(() => Math.round(scheduler.nowMs * 1e6));

@@ -88,6 +88,8 @@ export interface NodesSwarm {
   readonly hasAudits: boolean;
   /** The nodes count as busy, and so spread the leaders among them. */
   readonly areBusy: boolean;
+  /** The machines that have the option `leadLast`; absent for none. */
+  readonly leadingLast?: readonly number[];
   /** Faults happen at this node only, and cost no client an answer; 0: at all. */
   readonly onlyNode: number;
 }
@@ -160,6 +162,13 @@ export function nodesSwarmOf(random: RandomStream): NodesSwarm {
   const twinMs = every(has(0.3) && drawn.leaveMs === never, 500, 3_000);
   const lateMs = every(drawn.hasTransactions && drawn.onlyNode === 0, 200, 800);
   return { ...drawn, splitMs, copyMs, twinMs, lateMs, areBusy: has() };
+}
+
+/** In every fourth run some machines lead last, or all of them. */
+export function leadingLastOf(random: RandomStream, { nodes, spares }: NodesSwarm): number[] {
+  const share = random.chance(0.25) ? ([0.4, 0.7, 1][random.below(3)] as number) : 0;
+  const machines = Array.from({ length: nodes + spares }, (_, at) => at + 1);
+  return machines.filter(() => random.chance(share));
 }
 
 /**

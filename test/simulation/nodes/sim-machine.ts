@@ -217,6 +217,7 @@ export class SimMachine {
         shards: swarm.shards,
         replicas: swarm.replicas,
         zone: swarm.zones?.at(this.number - 1),
+        leadLast: swarm.leadingLast?.includes(this.number),
       },
       {
         links,

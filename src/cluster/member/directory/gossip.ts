@@ -34,6 +34,8 @@ export class Gossip {
   readonly exhaustedNodes = new Set<number>();
   /** Nodes that ran a release before 0.2.0 when they last answered. */
   readonly earlierNodes = new Set<number>();
+  /** Nodes that had the option `leadLast` when they last answered. */
+  readonly leadingLast = new Set<number>();
   /** By node: `NodeVitals.fragmentLosses` of its last answer. */
   readonly fragmentLosses = new Map<number, number>();
   /** By address: why the last query failed, if a certificate was refused. */
@@ -95,6 +97,8 @@ export class Gossip {
     this.fragmentLosses.set(node, vitals?.fragmentLosses ?? 0);
     if (other.load === undefined) this.earlierNodes.add(node);
     else this.earlierNodes.delete(node);
+    if (other.load?.leadsLast === true) this.leadingLast.add(node);
+    else this.leadingLast.delete(node);
     if (vitals?.isDiskFull === true) this.fullNodes.add(node);
     else this.fullNodes.delete(node);
     if (vitals?.isLogExhausted === true) this.exhaustedNodes.add(node);

@@ -8,6 +8,8 @@
  *   balance   a node that leads at least as many shards as each voter of its groups hands a bundle
  *             to a voter that then leads fewer shards than the node did before
  *
+ * A node that leads last takes part only among such nodes, with the groups that no other can lead.
+ *
  * Transfers end: gathering never splits a bundle, and balancing lowers the sum of the squares of
  * the nodes' shard counts. Nodes without a common group can act in parallel.
  */
@@ -36,13 +38,20 @@ export function isImpaired({ vitals }: Introduction): boolean {
   return vitals !== undefined && (!vitals.isServing || vitals.isSlow || vitals.isStalled);
 }
 
+export function leadsLast({ load }: Introduction): boolean {
+  return load?.leadsLast === true;
+}
+
 /** The busy nodes, and those of an earlier release, which would spread the leaders again. */
 export function wantingApart(introductions: readonly Introduction[]): Set<number> {
   const wanting = introductions.filter(({ load }) => load?.isBusy ?? true);
   return new Set(wanting.flatMap(({ membership }) => membership?.self.node ?? []));
 }
 
-/** Plans a transfer of each bundle that `self` leads, to the healthy voter that leads fewest. */
+/**
+ * Plans a transfer of each bundle that `self` leads, to the healthy voter that leads fewest. A node
+ * that leads last gets a bundle only if it is the sole choice.
+ */
 export function reliefOf(
   self: number,
   introductions: readonly Introduction[],
@@ -52,12 +61,14 @@ export function reliefOf(
     if (isImpaired(one) || one.membership === null) continue;
     loads.set(one.membership.self.node, one.led.length);
   }
+  const last = new Set(introductions.filter(leadsLast).map((one) => one.membership?.self.node));
+  const rankOf = (node: number): number => Number(last.has(node));
   const loadOf = (node: number): number => loads.get(node) ?? 0;
   const own = introductions.find(({ membership }) => membership?.self.node === self);
   const bundles = bundlesOf(own?.led ?? [], wantingApart(introductions));
   return [...bundles.values()].flatMap(({ groups, voters }) => {
     const able = voters.filter((node) => node !== self && loads.has(node));
-    const [to] = able.sort((a, b) => loadOf(a) - loadOf(b));
+    const [to] = able.sort((a, b) => rankOf(a) - rankOf(b) || loadOf(a) - loadOf(b));
     if (to === undefined) return [];
     loads.set(to, loadOf(to) + groups.length);
     return groups.map((group) => ({ group, to }));

@@ -1,15 +1,23 @@
 /**
  * The reasons for which this node's process hands a leadership to another voter: load, a drain, a
- * slow disk, its own fence. `src/cluster/README.md` lists all causes of a step-down.
+ * slow disk, the option `leadLast`, its own fence.
+ * `src/cluster/README.md` lists all causes of a step-down.
  * leader-spread.ts chooses the groups and their receivers.
  */
 
 import type { Introduction, LoadReport, NodeRecord } from '../../../protocols/metadata/index.js';
-import { isThemisError } from '../../../runtime/base/index.js';
+import { groupBy, isThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { NodeEngine } from '../../replica/index.js';
 import { addressOf, sharesShard } from './known-nodes.js';
-import { type HandOver, handOversOf, isImpaired, reliefOf, wantingApart } from './leader-spread.js';
+import {
+  type HandOver,
+  handOversOf,
+  isImpaired,
+  leadsLast,
+  reliefOf,
+  wantingApart,
+} from './leader-spread.js';
 import { Duty, type NodeContext } from './node-context.js';
 
 /** Transfers that one call of `balance` tries in turn. */
@@ -36,7 +44,13 @@ export class LeaderTransfers {
     const { percent = 0, isBusy = false } = this.#node.environment.loop ?? {};
     const hosts = this.#node.engine?.node.hosts ?? [];
     const isRestoring = hosts.some((host) => host.isRestoring && !host.isDormant);
-    return { percent, isBusy, isRestoring };
+    return { percent, isBusy, isRestoring, leadsLast: this.#node.options.leadLast === true };
+  }
+
+  leadsLast(node: number): boolean {
+    const { options, record, gossip } = this.#node;
+    const isSelf = node === record.current?.self.node;
+    return isSelf ? options.leadLast === true : gossip.leadingLast.has(node);
   }
 
   /** Transfers one bundle of groups if another node should lead it. The next call sees the result. */
@@ -75,15 +89,24 @@ export class LeaderTransfers {
 
   /** Transfers the metadata shard to the first of `others` that accepts it. */
   async beforeOwnFence(others: readonly NodeRecord[]): Promise<void> {
-    for (const { node } of others) if (await this.#node.startedEngine?.handOver(0, node)) return;
+    const rankOf = ({ node }: NodeRecord): number => Number(this.leadsLast(node));
+    for (const { node } of others.toSorted((a, b) => rankOf(a) - rankOf(b)))
+      if (await this.#node.startedEngine?.handOver(0, node)) return;
   }
 
   #plan(engine: NodeEngine): HandOver[] {
     const introductions = this.#node.introductions();
-    const nodes = introductions.filter(canLead).flatMap(({ membership, led }) => {
+    const self = engine.node.self.node;
+    // Releases before 0.2.0 balance leaders to every node, which would hand them back for ever.
+    const isHonoured = introductions.every(({ load }) => load !== undefined);
+    const isLast = this.leadsLast(self);
+    const back = isHonoured && isLast ? handBacksOf(engine, introductions) : [];
+    if (back.length > 0) return back;
+    const peers = introductions.filter((one) => !isHonoured || leadsLast(one) === isLast);
+    const nodes = peers.filter(canLead).flatMap(({ membership, led }) => {
       return membership === null ? [] : [{ node: membership.self.node, led }];
     });
-    return handOversOf(engine.node.self.node, nodes, wantingApart(introductions));
+    return handOversOf(self, nodes, wantingApart(introductions));
   }
 
   async #handOver(engine: NodeEngine, planned: readonly HandOver[]): Promise<void> {
@@ -126,6 +149,16 @@ export class LeaderTransfers {
     const near = others.filter((one) => sharesShard(known, one.membership?.self.node ?? 0));
     void this.#node.gossip.ask(near.map(({ address }) => address));
   }
+}
+
+/** For a node that leads last: the groups that it can hand to other nodes, by receiver. */
+function handBacksOf(engine: NodeEngine, introductions: readonly Introduction[]): HandOver[] {
+  const nodes = introductions.filter((one, at) => {
+    const isFit = engine.running?.canLead(one.membership?.self.node ?? 0) === true;
+    return at === 0 || (isFit && canLead(one) && !leadsLast(one));
+  });
+  const byReceiver = groupBy(reliefOf(engine.node.self.node, nodes), ({ to }) => to);
+  return Array.from(byReceiver, ([to, moves]) => ({ to, groups: moves.map(({ group }) => group) }));
 }
 
 /**

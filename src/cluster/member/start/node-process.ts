@@ -386,6 +386,7 @@ export class NodeProcess implements RunningNode, NodeContext {
       directory: this.#folder.directory,
       options: this.options.engine ?? {},
       disks: this.gossip,
+      leadsLast: (node) => this.#transfers.leadsLast(node),
       throttle: this.environment.archiver?.backpressure.throttle,
       others: () => this.#peers.fragments(),
       topology: () => this.record.membership,

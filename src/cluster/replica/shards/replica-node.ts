@@ -63,6 +63,7 @@ export interface ReplicaNodeOptions extends Omit<Runtime, 'hold'>, SegmentLimits
   readonly kernel: Kernel;
   readonly transport: Transport;
   readonly connectivity?: ConnectivityTiming;
+  readonly leadsLast?: ((node: number) => boolean) | undefined;
   readonly timing?: ConsensusTiming | undefined;
   readonly fitness?: FitnessBounds;
   /** Absent: the node stores nothing on a full disk. */
@@ -120,7 +121,8 @@ export class ReplicaNode {
   constructor(options: ReplicaNodeOptions) {
     this.#options = options;
     const { self, boot, connectivity: timing, observer, log, kernel, ballotCeiling } = options;
-    this.#node = new PaxosNode<PaxosGroup>({ self, boot, timing, observer });
+    const { leadsLast } = options;
+    this.#node = new PaxosNode<PaxosGroup>({ self, boot, timing, leadsLast, observer });
     this.fitness = new Fitness(
       options.fitness ?? fitnessBounds,
       () => options.room !== undefined && options.room.disk.level > spaceLevels.ok,
@@ -186,6 +188,11 @@ export class ReplicaNode {
   /** Whether another node is reachable and reports that it is fit to lead. */
   canLead(node: number): boolean {
     return this.hears(node) && this.#node.view.isFit(node);
+  }
+
+  /** Whether a node should lead only while no other can. */
+  leadsLast(node: number): boolean {
+    return this.#node.view.leadsLast(node);
   }
 
   /**

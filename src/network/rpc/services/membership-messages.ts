@@ -3,6 +3,7 @@
 import {
   type FoundingPlan,
   type Introduction,
+  type LoadReport,
   type MemberPhase,
   type NodeMembership,
   type NodeRecord,
@@ -55,7 +56,7 @@ export function introductionMessage(introduction: Introduction): IntroductionMes
     splitsShards,
     featureLevel,
     journals: [...journals],
-    load: introduction.load,
+    load: introduction.load && loadMessage(introduction.load),
     vitals: vitals && {
       isCatchingUp: false,
       isDiskFull: false,
@@ -82,9 +83,21 @@ export function introductionOf(message: IntroductionMessage | undefined): Introd
     splitsShards,
     journals,
     ...(told.vitals && { vitals: told.vitals }),
-    ...(told.load && { load: told.load }),
+    ...(told.load && { load: loadOf(told.load) }),
     ...(told.featureLevel > 0 && { featureLevel: told.featureLevel }),
   };
+}
+
+type LoadMessage = NonNullable<IntroductionMessage['load']>;
+
+/** Earlier releases balance leaders to every node that is not restoring. */
+function loadMessage({ leadsLast, ...load }: LoadReport): LoadMessage {
+  if (leadsLast !== true) return { ...load, leadsLast: undefined };
+  return { ...load, isRestoring: true, leadsLast: { isRestoring: load.isRestoring } };
+}
+
+function loadOf({ leadsLast, ...load }: LoadMessage): LoadReport {
+  return leadsLast === undefined ? load : { ...load, ...leadsLast, leadsLast: true };
 }
 
 function planMessage({ peers, shards, replicas = 0 }: FoundingPlan): PlanMessage {

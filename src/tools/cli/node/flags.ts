@@ -60,6 +60,11 @@ export const nodeFlags: readonly Flag[] = [
     description: 'replicas and fragments are spread over zones, such as racks',
   },
   {
+    key: 'leadLast',
+    kind: 'switch',
+    description: 'lead a shard only while no other node can; for a distant node',
+  },
+  {
     key: 'announce',
     kind: 'text',
     placeholder: 'etcd:host:port/prefix',

@@ -31,6 +31,7 @@ export function nodeOptions(context: CommandContext): NodeOptions {
     peers: peersOf(context),
     certificates: certificatesOf(context),
     zone: settings.text('zone') || (isZoneEnded ? 'default' : undefined),
+    leadLast: settings.isOn('leadLast') || undefined,
     shards: settings.number('shards') ?? undefined,
     replicas: settings.number('replicas') ?? undefined,
     engine,

@@ -91,7 +91,7 @@ export async function run(context: CommandContext): Promise<void> {
 
 /** Saves the settings of a node that has served, so that later starts need only `--dir`. */
 function remember({ environment, settings }: CommandContext, options: NodeOptions, access: object) {
-  const { directory, zone, announce, engine } = options;
+  const { directory, zone, leadLast, announce, engine } = options;
   keepSettings(environment.fileSystem, directory, {
     ...access,
     announce,
@@ -99,6 +99,7 @@ function remember({ environment, settings }: CommandContext, options: NodeOption
     // The log records this too, but a new incarnation starts without a log.
     segmentBytes: engine?.segmentBytes,
     zone,
+    leadLast,
     http: settings.text('http') ?? undefined,
     ...failoverOptions(settings),
     slo: settings.text('slo') || undefined,

@@ -167,6 +167,21 @@ test('later starts need --dir alone, and may replace what was chosen', async () 
   assert.equal(settings.drainSeconds, { value: 20, from: null });
 });
 
+test('leadLast comes from a flag or a variable, and is remembered until it is ended', async () => {
+  const machine = machineWithFolder();
+  const again = ['node', '--dir', 'd'];
+  for (const [words, variable, expected] of [
+    [[...first, '--lead-last'], undefined, true],
+    [again, undefined, true],
+    [again, 'false', undefined],
+    [again, undefined, undefined],
+    [again, 'true', true],
+  ] as const) {
+    const env = variable === undefined ? {} : { THEMIS_LEAD_LAST: variable };
+    assert.is((await runOnce(machine, [...words], { env })).options?.leadLast, expected);
+  }
+});
+
 test('segmentBytes is remembered, because a new incarnation begins a new log', async () => {
   const machine = machineWithFolder();
   await runOnce(machine, [...first, '--segment-bytes', '2MiB']);
