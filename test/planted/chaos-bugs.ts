@@ -369,6 +369,71 @@ const windows: readonly ChaosBug[] = [
   },
 ];
 
+/** A commit leaves out a shard that the transaction only read, if the condition holds. */
+function withoutReadShard(condition: string): Edit {
+  const find = '!isEmpty && !written.has(number)';
+  return {
+    file: 'src/cluster/router/versioned-attempt.js',
+    find,
+    replace: `${find} && !(${condition})`,
+  };
+}
+
+const hasReadFence = `this.#readSets.get(number).keys.some((key) => key.includes('lease/f{'))`;
+
+const readShards: readonly ChaosBug[] = [
+  {
+    name: 'chaos: a commit does not validate a shard that it only read',
+    ...withoutReadShard('true'),
+    words: 'no-faults',
+    checks: ['skew'],
+  },
+  ...['two-phase', 'three-phase'].map((protocol) => ({
+    name: `chaos: ${protocol} commit leaves out the shard of a lease`,
+    ...withoutReadShard(`protocol.name === '${protocol}' && ${hasReadFence}`),
+    words: 'no-faults',
+    checks: ['leases'],
+  })),
+  {
+    name: 'chaos: percolator does not write the fence of a lease back',
+    file: 'src/api/database/run-transaction.js',
+    find: 'operations.push(...(writes?.fences ?? []).map(fenceWrite));',
+    replace: ';',
+    words: 'no-faults',
+    checks: ['leases'],
+  },
+];
+
+const scans: readonly ChaosBug[] = [
+  {
+    name: 'chaos: a scan overlooks a delete that the tables still lack',
+    file: 'src/storage/state/read/pending-overlay.js',
+    find: 'entries.delete(toStoredKey(key));',
+    replace: '',
+    words: 'no-faults',
+    checks: ['scans'],
+  },
+];
+
+const pages: readonly ChaosBug[] = [
+  {
+    name: 'chaos: the cursor of a page without a snapshot skips a record',
+    file: 'src/modules/collection/queried-page.js',
+    find: 'this.last = this.#keyAtLimit;',
+    replace: 'this.last = answer.key(entry);',
+    words: 'no-faults',
+    checks: ['pages'],
+  },
+  {
+    name: 'chaos: a page joins an index entry with another version of its record',
+    file: 'src/storage/state/read/joined-entries.js',
+    find: 'pointer[at] !== record[stampAt + at]',
+    replace: 'false',
+    words: 'no-faults',
+    checks: ['pages'],
+  },
+];
+
 /** By the page of the docs whose promise each one breaks. */
 export const chaosBugs: readonly ChaosBug[] = [
   ...durability,
@@ -381,6 +446,9 @@ export const chaosBugs: readonly ChaosBug[] = [
   ...collections,
   ...queue,
   ...windows,
+  ...readShards,
+  ...scans,
+  ...pages,
 ];
 
 /** A seed does not repeat the timing of a run, so a bug gets several. */

@@ -101,7 +101,7 @@ async function settle(
 ): Promise<ChaosCheck> {
   site.deps.note('the time is over; end your faults');
   try {
-    await clients.rest();
+    await clients.finish();
     await site.retried('every shard answers', () => keys.iterator({ limit: 1 }).all());
     return checkOf('scenario', []);
   } catch (error) {

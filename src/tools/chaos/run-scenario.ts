@@ -125,7 +125,7 @@ function evidenceOfFaults({ aim, probes = [] }: ChaosScenario, deps: StageDeps):
 
 async function settle({ site, cluster, clients, place, violations }: StageDeps): Promise<void> {
   cluster.links.heal();
-  await clients.rest();
+  await clients.finish();
   const isIdle = async () => (await place.db.transactions.list()).length === 0;
   await site.until('every transaction has ended', isIdle);
   const prefixes = prefixesOfRun(place.name);

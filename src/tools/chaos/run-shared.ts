@@ -48,7 +48,7 @@ export async function runShared(
       do await nextRound();
       while (machineMs() < startMs + 1000 * seconds && !isViolated());
       await prolong(site, { evidence, isViolated, nextRound }, 1000 * settings.extraSeconds);
-      await clients.rest();
+      await clients.finish();
     });
     const endMs = machineMs();
     site.endsAtCrash = false;

@@ -73,6 +73,14 @@ export class Clients {
     await Promise.all(running.map((host) => this.#order(host, 'rest', 'resting')));
   }
 
+  /** Ends the calls of the run. The workload `scans` makes its last ones while the store is idle. */
+  async finish(): Promise<void> {
+    await this.rest();
+    const host = clientHosts.find((one) => this.#lives.get(one)?.child.isRunning);
+    if (host === undefined || !this.#job.workloads.includes('scans')) return;
+    await this.aim(host, 'lone-scans').finally(() => this.cease(host));
+  }
+
   /** Resolves as soon as the client's calls are ready for the fault. They go on until `cease`. */
   aim(host: string, name: AimName): Promise<void> {
     const { workload } = allAims[name];

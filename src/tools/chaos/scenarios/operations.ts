@@ -164,6 +164,9 @@ export const operationScenarios: readonly ChaosScenario[] = [
       'shapes',
       'collections',
       'queue',
+      'skew',
+      'scans',
+      'pages',
     ],
   },
   {

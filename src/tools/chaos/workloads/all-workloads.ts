@@ -10,12 +10,15 @@ import type { KeyRecorder } from './key-recorder.js';
 import { holdBeforeCommit, leases } from './leases.js';
 import { bank, lists, watch } from './lists-and-bank.js';
 import { overwrites } from './overwrites.js';
+import { pages } from './pages.js';
 import { queue, queuePrefix } from './queue.js';
 import { recordedKeys } from './recorded-keys.js';
 import { everyRead, everyWrite } from './register-calls.js';
 import { keepCalling, registers, writeRegisters } from './registers.js';
 import { sagas } from './sagas.js';
+import { scanAlone, scans } from './scans.js';
 import { fireVolley, shapes } from './shapes.js';
+import { skew } from './skew.js';
 import { snapshots } from './snapshots.js';
 import type { AimedCalls, Workload, WorkloadContext } from './workload.js';
 import type { WorkloadName } from './workload-names.js';
@@ -36,6 +39,9 @@ export const allWorkloads: Readonly<Record<WorkloadName, Workload<unknown>>> = {
   shapes,
   collections,
   queue,
+  skew,
+  scans,
+  pages,
 };
 
 /** The calls at which a fault aims, and the workload that judges them. */
@@ -47,6 +53,7 @@ export const allAims = {
   'every-read': { workload: 'registers', calls: keepCalling(everyRead) },
   'every-write': { workload: 'registers', calls: keepCalling(everyWrite) },
   writes: { workload: 'registers', calls: writeRegisters },
+  'lone-scans': { workload: 'scans', calls: scanAlone },
   // Ends during a stop of its holder.
   'short-lease': { workload: 'leases', calls: holdBeforeCommit(2_000) },
   // Outlasts an election without a renewal.

@@ -97,7 +97,7 @@ export const collections: Workload<CollectionEntry> = {
   },
 };
 
-/** The prefixes of all keys of the run's collection. */
+/** The prefixes of all keys of the run's collections. */
 export function collectionPrefixes(name: string): string[] {
   return [`!$${name}`, `!$!${name}`];
 }

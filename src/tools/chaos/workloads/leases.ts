@@ -3,9 +3,20 @@
  * increase, that no two signals are live at once, and that no holder writes after the next holder.
  */
 import type { Fence, Lease } from '../../../protocols/leases/index.js';
+import { commitProtocols, type ProtocolName } from '../../../protocols/transaction/index.js';
+import { Deferred } from '../../../runtime/base/index.js';
 import { machineMs } from '../../../runtime/io/index.js';
+import { rangeOf } from '../../checker/index.js';
 import { drawBetween, drawFillers, drawnBytesMax, drawValue } from './draws.js';
-import { type AimedCalls, timed, type Workload, type WorkloadLane } from './workload.js';
+import { firstShardOf, firstShards, keyInShard } from './first-shards.js';
+import { shuffled } from './reads.js';
+import {
+  type AimedCalls,
+  type TimedCall,
+  timed,
+  type Workload,
+  type WorkloadLane,
+} from './workload.js';
 
 export type LeaseEntry = { readonly token: number } & (
   | { readonly kind: 'granted'; readonly askedMs: number; readonly atMs: number }
@@ -28,6 +39,9 @@ const holdPauseMs = 100;
 /** Longer than a fault on a slow host. */
 const holdMsMax = 60_000;
 const [lastHolder, key] = ['lease/last', 'lease/late'];
+/** Only late transactions write these keys, so none may ever exist. */
+const stalePrefix = 'lease/stale/';
+const protocols = Object.values(commitProtocols).map(({ name }) => name);
 
 const lateCalls: Record<string, (lane: WorkloadLane<never>, lease: Fence) => Promise<unknown>> = {
   put: ({ keys, random }, lease) => keys.put(key, drawValue(random, drawnBytesMax), { lease }),
@@ -45,7 +59,7 @@ export const leases: Workload<LeaseEntry> = {
   needs: [
     { what: 'grants', needed: 10, counts: ({ kind }) => kind === 'granted' },
     { what: 'transactions under the lease', needed: 10, counts: ({ kind }) => kind === 'wrote' },
-    ...Object.keys(lateCalls).map((call) => ({
+    ...[...Object.keys(lateCalls), ...protocols.map(lateTransactionBy)].map((call) => ({
       what: `fenced calls of ${call}`,
       needed: 2,
       counts: (entry: LeaseEntry) => entry.kind === 'fenced' && entry.call === call,
@@ -58,7 +72,14 @@ export const leases: Workload<LeaseEntry> = {
     await writeAfterRelease(lane, lease);
   },
   findEarly: findLeaseViolations,
-  judge: async (entries) => findLeaseViolations(entries),
+  /** The stored keys also show the late transactions of unknown outcome. */
+  async judge(entries, { keys }) {
+    const stale = await keys.iterator(rangeOf(stalePrefix)).all();
+    const late = stale.map(([key, call]): LeaseEntry => {
+      return { kind: 'late', token: Number.parseInt(key.slice(stalePrefix.length), 10), call };
+    });
+    return [...new Set(findLeaseViolations([...entries, ...late]))];
+  },
 };
 
 /**
@@ -127,17 +148,72 @@ async function replaceHolder(lane: WorkloadLane<LeaseEntry>, lease: Lease): Prom
 }
 
 async function writeAfterRelease(lane: WorkloadLane<LeaseEntry>, lease: Lease): Promise<void> {
-  const { token } = lease;
+  const released = new Deferred<boolean>();
+  const open = protocols.map((protocol) => {
+    return openLateTransaction({ ...lane, protocol }, lease, released.promise);
+  });
+  await Promise.all(open.map(({ checked }) => checked));
   // Releasing a lease that is already lost does not wait for the storage.
   const isLost = lease.signal.aborted;
   const release = await timed(lane, () => lease.release());
-  if (isLost || release.kind !== 'done') return;
-  const writes = Object.entries(lateCalls).map(async ([call, write]) => {
-    const late = await timed(lane, () => write(lane, fenceOf(lease)));
-    if (late.kind === 'done') lane.record({ kind: 'late', token, call });
-    else if (late.code === 'THEMIS_FENCED') lane.record({ kind: 'fenced', token, call });
+  const isReleased = !isLost && release.kind === 'done';
+  released.resolve(isReleased);
+  const writes = Object.entries(isReleased ? lateCalls : {}).map(async ([call, write]) => {
+    recordLate(lane, lease, call, await timed(lane, () => write(lane, fenceOf(lease))));
   });
-  await Promise.all(writes);
+  await Promise.all([...writes, ...open.map(({ ended }) => ended)]);
+}
+
+/**
+ * Begins a transaction whose token is checked before the release, and which writes after it. None
+ * of its keys lies in the shard of the lease, so only its commit protocol can bring that shard to
+ * refuse it. It writes nothing if `released` resolves with false.
+ */
+function openLateTransaction(
+  lane: WorkloadLane<LeaseEntry>,
+  lease: Lease,
+  released: Promise<boolean>,
+) {
+  const { keys, name, protocol, random } = lane;
+  const call = lateTransactionBy(protocol);
+  const others = firstShards.filter((shard) => shard !== firstShardOf(name));
+  // With fewer than three shards, three-phase commit falls back to two phases.
+  const shardsMin = protocol === 'three-phase' ? 2 : 1;
+  const written = shuffled(others, random)
+    .slice(0, drawBetween(random, shardsMin, others.length))
+    .map((shard) => keyInShard(name, `${stalePrefix}${lease.token}/${protocol}/`, shard));
+  const checked = new Deferred<void>();
+  let hasWritten = false;
+  const ended = timed(lane, () =>
+    keys.transaction(
+      async (tx) => {
+        // Under snapshot isolation, a first call to a shard at the commit would validate the fence.
+        await tx.getMany(written);
+        checked.resolve();
+        if (!(await released)) return;
+        for (const key of written) await tx.put(key, call);
+        hasWritten = true;
+      },
+      { lease: fenceOf(lease), protocol },
+    ),
+  ).then((late) => {
+    if (hasWritten) recordLate(lane, lease, call, late);
+  });
+  return { checked: Promise.race([checked.promise, ended]), ended };
+}
+
+function lateTransactionBy(protocol: ProtocolName): string {
+  return `a ${protocol} transaction`;
+}
+
+function recordLate(
+  { record }: WorkloadLane<LeaseEntry>,
+  { token }: Lease,
+  call: string,
+  late: TimedCall<unknown>,
+): void {
+  if (late.kind === 'done') record({ kind: 'late', token, call });
+  else if (late.code === 'THEMIS_FENCED') record({ kind: 'fenced', token, call });
 }
 
 export function findLeaseViolations(entries: readonly LeaseEntry[]): string[] {

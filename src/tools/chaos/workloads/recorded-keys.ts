@@ -66,7 +66,7 @@ function plainWrites(target: PlainWriter, write: RecordingCall): PlainWriter {
 }
 
 /** The other methods stay those of the target, which has private fields. */
-function withMethods<T extends object>(target: T, methods: object): T {
+export function withMethods<T extends object>(target: T, methods: object): T {
   return new Proxy(target, {
     get(_, name) {
       const member = Reflect.get(Object.hasOwn(methods, name) ? methods : target, name);

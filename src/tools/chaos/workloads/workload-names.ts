@@ -14,6 +14,9 @@ export const workloadNames = [
   'shapes',
   'collections',
   'queue',
+  'skew',
+  'scans',
+  'pages',
 ] as const;
 
 export type WorkloadName = (typeof workloadNames)[number];

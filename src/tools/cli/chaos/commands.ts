@@ -37,13 +37,13 @@ const runFlags: readonly Flag[] = [
     placeholder: 'names',
     description:
       'only these, beside writes: registers, lists, bank, watch, sagas, leases, commits, ' +
-      'expiry, snapshots, overwrites, shapes, collections, queue',
+      'expiry, snapshots, overwrites, shapes, collections, queue, skew, scans, pages',
   },
   {
     key: 'protocol',
     kind: 'choice',
     choices: ['two-phase', 'three-phase', 'percolator'],
-    description: 'how transactions commit (default: by the seed)',
+    description: 'how transactions commit (default: by the seed); skew and leases also use others',
   },
   {
     key: 'page',

@@ -1,0 +1,118 @@
+/**
+ * Clients move records within an index, and page through that index without a snapshot. Each page
+ * must show one point in time between its call and its answer, and begin at its cursor.
+ */
+import { typed } from '../../../modules/collection/index.js';
+import { must } from '../../../runtime/base/index.js';
+import { machineMs } from '../../../runtime/io/index.js';
+import { drawBetween } from './draws.js';
+import { KeyRecorder } from './key-recorder.js';
+import {
+  allRanks,
+  findMalformedPages,
+  findWrongPages,
+  groupCount,
+  type PageEntry,
+  type RankedItem,
+  rankChanges,
+  ranksOfGroup,
+} from './page-history.js';
+import { shuffled } from './reads.js';
+import { timed, type Workload, type WorkloadContext, type WorkloadLane } from './workload.js';
+
+type RankedItems = Awaited<ReturnType<typeof openRanked>>;
+
+/** Records are replaced periodically, which bounds the history of each rank. */
+const generationsOfPeriod = 15;
+const recordsOfGroup = 4;
+const [limitMin, limitMax] = [2, 8];
+
+/** Each set of options takes another path: a join, a scan and a read, a snapshot of its own. */
+const pageOptions = {
+  'a page': () => ({}),
+  'a page with a signal': () => ({ signal: new AbortController().signal }),
+  'a page with a filter': () => ({ filter: () => true }),
+};
+/** A join gives up beside a write, and leaves the page to a scan. So it gets two turns. */
+const turns = ['a page', 'a page with a signal', 'a page', 'a page with a filter'] as const;
+
+export const pages: Workload<PageEntry> = {
+  lanes: 1,
+  pauseMsMax: 300,
+  needs: [
+    { what: 'moves of records', needed: 8, counts: ({ kind }) => kind === 'done' },
+    ...Object.keys(pageOptions).map((call) => ({
+      what: `cursors given to ${call}`,
+      needed: 2,
+      counts: (one: PageEntry) => one.kind === 'page' && one.call === call && one.after !== null,
+    })),
+  ],
+  open(lane) {
+    const history = new KeyRecorder(`${lane.number}`, lane.record);
+    let items: RankedItems | null = null;
+    let count = 0;
+    return async () => {
+      if (items === null) {
+        const opened = await timed(lane, () => openRanked(lane));
+        if (opened.kind !== 'done') return;
+        items = opened.value;
+      }
+      const period = Math.floor(lane.generation() / generationsOfPeriod);
+      const step = { lane, items, history, period, count: count++ };
+      const move = timed(lane, () => moveGroup(step));
+      // The pages either race with the write, or follow its acknowledgement.
+      if (lane.random.chance(0.5)) await move;
+      await Promise.all([move, timed(lane, () => readPages(step))]);
+    };
+  },
+  findEarly: findMalformedPages,
+  judge: async (entries) => findWrongPages(entries),
+};
+
+interface PagingStep {
+  readonly lane: WorkloadLane<PageEntry>;
+  readonly items: RankedItems;
+  readonly history: KeyRecorder;
+  readonly period: number;
+  /** The lane's earlier steps. */
+  readonly count: number;
+}
+
+/** The name begins with that of the run's other collection, so `collectionPrefixes` covers it. */
+function openRanked({ db, name }: WorkloadContext) {
+  return db.collection(`${name}-pages`, {
+    schema: typed<RankedItem>(),
+    key: ['period', 'id'],
+    indexes: { byRank: ['period', 'rank'] },
+  });
+}
+
+/** Gives all records of the client's group new ranks, in one write. */
+function moveGroup({ lane, items, history, period, count }: PagingStep): Promise<unknown> {
+  const group = lane.seat % groupCount;
+  const stamp = `${lane.number}.${count}`;
+  const records = shuffled(ranksOfGroup(group), lane.random)
+    .slice(0, recordsOfGroup)
+    .map((rank, at) => ({ period, id: group * recordsOfGroup + at, rank, stamp }));
+  return history.write(rankChanges(period, group, records), () => items.putMany(records));
+}
+
+async function readPages({ lane, items, period, count }: PagingStep): Promise<void> {
+  const { random, seat } = lane;
+  const call = must(turns[(seat + count) % turns.length], 'it is an index');
+  const reverse = random.chance(0.5);
+  const limit = drawBetween(random, limitMin, limitMax);
+  let after: RankedItem | null = null;
+  let cursor: string | undefined;
+  // The bound ends the loop if a wrong cursor leads in a circle.
+  for (let left = allRanks.length; left > 0; left--) {
+    const query = { prefix: [period] as const, reverse, limit, cursor, ...pageOptions[call]() };
+    const startMs = machineMs();
+    const page = await items.by('byRank').page(query);
+    const answer = { endMs: machineMs(), records: page.records, hasCursor: Boolean(page.cursor) };
+    lane.record({ kind: 'page', call, startMs, period, reverse, limit, after, ...answer });
+    after = page.records.at(-1) ?? null;
+    cursor = page.cursor;
+    if (cursor === undefined || after === null) return;
+  }
+}
