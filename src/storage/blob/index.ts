@@ -70,6 +70,7 @@ export { abortedStream } from './stream-limiter.js';
 export {
   deviceBytes,
   fragmentLength,
+  fragmentStride,
   type StripeRange,
   slotBytes,
   storedBytes,

@@ -115,6 +115,11 @@ export function fragmentLength({ data }: Code, stripeBytes: number): number {
   return alignUp(Math.ceil(stripeBytes / data), fragmentStep);
 }
 
+/** The bytes that each sealed fragment of a stripe takes in a slot, and on a device. */
+export function fragmentStride(layout: BlobLayout, stripe: number): number {
+  return strideOf(fragmentLength(layout, stripeLength(layout, stripe)));
+}
+
 /** From the start of one fragment in the slab to the next: its bytes on a device. */
 export function strideOf(fragmentBytes: number): number {
   return limits.blockBytes + alignUp(fragmentBytes, limits.blockBytes);

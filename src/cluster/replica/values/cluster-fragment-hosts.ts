@@ -10,6 +10,7 @@ import {
   digestOf,
   type FragmentCopy,
   type FragmentHosts,
+  fragmentStride,
   type LocatedValue,
   type Manifest,
   type PlaceZones,
@@ -21,7 +22,7 @@ import type { FragmentNode, RepairFence } from '../../../store/contract/index.js
 import { WithExtraCopies } from './extra-copies.js';
 import type { FragmentSearch } from './fragment-search.js';
 import { sendFragment } from './nodes-as-devices.js';
-import { fragmentStride, type GatheringDeps, gather, type Holder } from './stripe-gathering.js';
+import { type GatheringDeps, gather, type Holder } from './stripe-gathering.js';
 
 export interface ClusterFragmentHostsDeps extends GatheringDeps {
   readonly kernel: Kernel;

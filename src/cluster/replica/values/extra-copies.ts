@@ -6,15 +6,15 @@
  */
 
 import type { WorkMeter } from '../../../runtime/background/index.js';
-import type {
-  FragmentCopy,
-  LocatedValue,
-  Manifest,
-  PlaceZones,
-  SharedSlab,
+import {
+  type FragmentCopy,
+  fragmentStride,
+  type LocatedValue,
+  type Manifest,
+  type PlaceZones,
+  type SharedSlab,
 } from '../../../storage/blob/index.js';
 import type { FragmentName } from '../../../storage/device/index.js';
-import { fragmentStride } from './stripe-gathering.js';
 
 export class WithExtraCopies implements LocatedValue {
   /** Valid for the layout only: the digests are those of the stored value. */

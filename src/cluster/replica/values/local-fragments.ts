@@ -11,6 +11,7 @@ import {
   type BlobExtent,
   decodeManifest,
   digestOf,
+  fragmentStride,
   isSamePlace,
   type RepairMetrics,
   SharedSlab,
@@ -32,7 +33,6 @@ import type {
 } from '../../../store/contract/index.js';
 import type { Backend } from '../../../store/core/index.js';
 import { RecentValues } from './recent-values.js';
-import { fragmentStride } from './stripe-gathering.js';
 
 export interface LocalFragmentsDeps {
   readonly backend: Backend;

@@ -6,10 +6,9 @@ import { isThemisError, must, ThemisError } from '../../../runtime/base/index.js
 import {
   type BlobCompute,
   digestOf,
-  fragmentLength,
+  fragmentStride,
   type Manifest,
   type SharedSlab,
-  strideOf,
   stripeLength,
 } from '../../../storage/blob/index.js';
 import type { FragmentNode } from '../../../store/contract/index.js';
@@ -32,11 +31,6 @@ export interface StripeBuffer {
   readonly holders: readonly Holder[];
   /** The offset of a slab slot that holds the whole stripe. */
   readonly offset: number;
-}
-
-/** The bytes that each sealed fragment of a stripe takes in a slot. */
-export function fragmentStride(manifest: Manifest, stripe: number): number {
-  return strideOf(fragmentLength(manifest, stripeLength(manifest, stripe)));
 }
 
 /** Puts the wanted fragments at their places in the slot. Throws THEMIS_BLOB_LOST. */
