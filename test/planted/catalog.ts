@@ -15,6 +15,7 @@ import { nodeBugs } from './node-bugs.js';
 import { orderBugs } from './order-bugs.js';
 import { outcomeBugs } from './outcome-bugs.js';
 import { percolatorBugs } from './percolator-bugs.js';
+import { placementBugs } from './placement-bugs.js';
 import { queueBugs } from './queue-bugs.js';
 import { sagaBugs } from './saga-bugs.js';
 import { valueBugs } from './value-bugs.js';
@@ -33,6 +34,7 @@ export const testedBugs = [
   ...votingBugs,
   ...fiveBugs,
   ...erasureBugs,
+  ...placementBugs,
   ...expiryBugs,
   ...collectionBugs,
   ...queueBugs,

@@ -42,6 +42,7 @@ export class RemoteFragments implements FragmentNode {
   readonly verify = callOf(this.#call, methods.verifyFragments);
   readonly remove = callOf(this.#call, methods.removeFragments);
   readonly hasSnapshot = callOf(this.#call, methods.hasSnapshot);
+  readonly space = callOf(this.#call, methods.fragmentSpace);
   readonly drop = callOf(this.#call, methods.dropFragment);
 
   constructor(deps: RemoteFragmentsDeps) {

@@ -43,6 +43,7 @@ export function fragmentHandlers(fragments: () => ServedFragments): Handlers {
     verifyFragments: (first, end, manifest) => fragments().verify(first, end, manifest),
     removeFragments: (blobs) => fragments().remove(blobs),
     dropFragment: (name, fence) => fragments().drop(name, fence),
+    fragmentSpace: () => fragments().space(),
     hasSnapshot: (group) => fragments().hasSnapshot(group),
   });
 }

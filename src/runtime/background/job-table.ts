@@ -37,6 +37,7 @@ const policies = {
   snapshot: { priority: 'needed', passMs: minuteMs, waitsOnce: true },
   history: { priority: 'needed', passMs: minuteMs },
   tombstones: { priority: 'needed', passMs: hourMs, isSerial: true, waitsOnce: true },
+  balance: { priority: 'needed', passMs: limits.scrubPassMs },
   tables: { priority: 'routine', passMs: minuteMs, isSerial: true, waitsOnce: true },
   spare: { priority: 'routine', passMs: minuteMs },
   comparison: { priority: 'routine', passMs: limits.comparisonIntervalMs },

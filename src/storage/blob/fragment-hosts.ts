@@ -23,14 +23,20 @@ export interface FragmentCopy {
 export interface CatalogValue {
   readonly manifest: Manifest;
   readonly encoded: Uint8Array;
+  readonly key: Uint8Array;
 }
 
+/** The rules by which the nodes of a cluster share the fragments of a value. */
 export interface PlaceZones {
   readonly zoneOf: ZoneOf;
   /** Places that refused a fragment: a copy in a crowded zone is better than none. */
   readonly refusing: ReadonlySet<number>;
-  /** Whether the fragments of a whole stripe may move to emptier zones now. */
+  /** Whether the fragments of a whole stripe may move to emptier zones or places now. */
   readonly canMove: boolean;
+  /** Another shard owns the value's key and may be moving a fragment, so every sound copy stays. */
+  readonly isForeign?: boolean;
+  /** Whether a fragment of this size should move, because `from` is much fuller than `to`. */
+  evens?(from: number, to: number, bytes: number): boolean;
 }
 
 /** The fragments of one value. Methods receive only copies that this object returned. */

@@ -1,11 +1,12 @@
 /** Sums up where a survey finds the fragments of a shard's values on the nodes of a cluster. */
 import { criticalZones } from '../../runtime/base/index.js';
 import type { LocatedValue } from './fragment-hosts.js';
-import { stripeCount } from './stripe-layout.js';
+import { fragmentStride, stripeCount } from './stripe-layout.js';
 
 export class PlacementTally {
   /** By zone: the values of which it holds more fragments than a stripe can lose. */
   readonly valuesByCriticalZone = new Map<string, number>();
+  readonly bytesByPlace = new Map<number, number>();
 
   add(value: Pick<LocatedValue, 'manifest' | 'copies' | 'zones'>): void {
     const { manifest, zones } = value;
@@ -13,10 +14,15 @@ export class PlacementTally {
     const { blob, data, parity } = manifest;
     const critical = new Set<string>();
     for (let stripe = 0; stripe < stripeCount(manifest); stripe++) {
-      const fragments = Array.from({ length: data + parity }, (_, number) => {
-        return value.copies({ blob, stripe, number }).map(({ place }) => place);
-      });
-      const parts = fragments.map((places) => places.flatMap((one) => zones.zoneOf(one) ?? []));
+      const bytes = fragmentStride(manifest, stripe);
+      const parts: string[][] = [];
+      for (let number = 0; number < data + parity; number++) {
+        const copies = value.copies({ blob, stripe, number });
+        for (const { place } of copies) increase(this.bytesByPlace, place, bytes);
+        parts.push(
+          copies.map(({ place }) => zones.zoneOf(place)).filter((one) => one !== undefined),
+        );
+      }
       for (const zone of criticalZones(parts, parity)) critical.add(zone);
     }
     for (const zone of critical) increase(this.valuesByCriticalZone, zone, 1);

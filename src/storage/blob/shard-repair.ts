@@ -22,7 +22,7 @@ import type { Kernel } from '../../runtime/kernel/index.js';
 import type { BlobEntry } from '../state/index.js';
 import { repairStripes } from './blob-repair.js';
 import { CatalogLookup, catalogPages } from './catalog-lookup.js';
-import type { CatalogValue, FragmentHosts, ValueCode } from './fragment-hosts.js';
+import type { CatalogValue, FragmentHosts, LocatedValue, ValueCode } from './fragment-hosts.js';
 import { namingKey } from './lost-value.js';
 import { decodeManifest, type Manifest } from './manifest.js';
 import { PlacementTally } from './placement-tally.js';
@@ -33,7 +33,7 @@ import { RepairQueue } from './repair-queue.js';
 import { type BlobRange, isInRange, type RepairOutcomes, RepairWatch } from './repair-watch.js';
 import { healthReport, type ShardHealthReport } from './shard-health-report.js';
 import { deviceBytes } from './stripe-layout.js';
-import { planValue } from './stripe-plan.js';
+import { planValue, type StripePlan } from './stripe-plan.js';
 import { asThemisError } from './task-error.js';
 
 export interface ShardRepairDeps extends Timing {
@@ -92,6 +92,8 @@ export class ShardRepair {
   #surveyPass: BackgroundPass | null = null;
   /** Lasts for as long as any value is being repaired. */
   #repairPass: BackgroundPass | null = null;
+  /** Lasts for one value, so that no deadline makes it stop yielding to calls. */
+  #balancePass: BackgroundPass | null = null;
   #isSurveyWanted = false;
   #counts: SurveyCounts | null = null;
   /**
@@ -133,6 +135,7 @@ export class ShardRepair {
     this.#surveyPass?.end();
     this.#repairPass?.end();
     this.#repairPass = null;
+    this.#balancePass?.end();
     for (const watch of this.#watches) watch.abort();
     await Promise.allSettled([...this.#running.values(), this.#surveying]);
   }
@@ -264,9 +267,9 @@ export class ShardRepair {
 
   /** Skips damaged manifests, and records their error. */
   decode(entries: readonly BlobEntry[]): CatalogValue[] {
-    return entries.flatMap(({ manifest: encoded }) => {
+    return entries.flatMap(({ manifest: encoded, key }) => {
       try {
-        return { manifest: decodeManifest(this.#deps.kernel, encoded), encoded };
+        return { manifest: decodeManifest(this.#deps.kernel, encoded), encoded, key };
       } catch (error) {
         this.note(asThemisError(error, 'reading a manifest'));
         return [];
@@ -455,7 +458,7 @@ export class ShardRepair {
     if (entry === null) return listener.deleted?.(blob);
     if (places.blocker !== null) throw places.blocker;
     const manifest = decodeManifest(kernel, entry.manifest);
-    const [value] = await places.locate([{ manifest, encoded: entry.manifest }]);
+    const [value] = await places.locate([{ manifest, encoded: entry.manifest, key: entry.key }]);
     const plans = value === undefined ? [] : planValue(value);
     if (value === undefined || plans[0] === undefined) return;
     const isIncomplete = this.#record(entry, value.manifest, plans[0].spare);
@@ -463,7 +466,8 @@ export class ShardRepair {
       metrics.fragmentsRebuilt.inc();
       for (const watch of this.#watches) watch.rebuilt(blob);
     };
-    const stripes = plans.map(({ stripe }) => stripe);
+    const stripes = plans.flatMap(({ stripe, isBalancing }) => (isBalancing ? [] : stripe));
+    if (stripes.length === 0) return this.#balance(value, plans);
     try {
       await repairStripes({ places, step: this.#step, rebuilt }, value, stripes);
     } catch (error) {
@@ -476,6 +480,20 @@ export class ShardRepair {
     metrics.successes.inc();
     metrics.durationSeconds.observe((this.#now - beganMs) / 1000);
     this.#events.repaired();
+  }
+
+  /** Ends when a place changes: other values may need repair, and a survey finds this one again. */
+  async #balance(value: LocatedValue, plans: readonly StripePlan[]): Promise<void> {
+    const { places, background } = this.#deps;
+    const changes = this.#placeChanges;
+    const pass = background.begin('balance');
+    const step = <T>(work: (meter: WorkMeter) => Promise<T>): Promise<T> => pass.step(work);
+    this.#balancePass = pass;
+    for (const { stripe } of plans) {
+      if (changes !== this.#placeChanges) return;
+      this.beforeStripe();
+      await repairStripes({ places, step, rebuilt: () => undefined }, value, [stripe]);
+    }
   }
 
   #forgetIfDeleted(blob: number): void {

@@ -5,11 +5,14 @@
  *
  * A whole stripe moves fragments to zones that have at least two fewer. Each move lowers the sum of
  * the squares of its fragments per zone, so moves end, and they end at the most even spread.
+ *
+ * A stripe with that spread moves a fragment to a much emptier place, if the spread stays as even.
  */
 
+import { must } from '../../runtime/base/index.js';
 import type { FragmentCopy, LocatedValue, PlaceZones } from './fragment-hosts.js';
 import { crowdOf, leastCrowded, oneZone } from './fragment-placement.js';
-import { stripeCount } from './stripe-layout.js';
+import { fragmentStride, stripeCount } from './stripe-layout.js';
 
 export interface FragmentPlan {
   readonly number: number;
@@ -17,7 +20,7 @@ export interface FragmentPlan {
   readonly kept: FragmentCopy | null;
   /** Deleted after the kept or the rebuilt copy is verified. */
   readonly surplus: readonly FragmentCopy[];
-  /** The new place of a sound fragment that leaves a crowded zone. */
+  /** The new place of a sound fragment that leaves a crowded zone or a full place. */
   readonly movesTo?: number;
 }
 
@@ -26,6 +29,8 @@ export interface StripePlan {
   /** Fragments that the stripe can still lose; negative if it is lost. */
   readonly spare: number;
   readonly fragments: readonly FragmentPlan[];
+  /** The plan only evens out the space of the places, and adds no redundancy. */
+  readonly isBalancing?: true;
 }
 
 type ValueCopies = Pick<LocatedValue, 'manifest' | 'copies' | 'targets' | 'zones'>;
@@ -62,22 +67,28 @@ export function planStripe(value: ValueCopies, stripe: number): StripePlan {
     const counting = kept ?? usable('leaving');
     if (counting !== undefined) counted.add(counting.place);
     // An offline copy stays, since its device may return. Without a kept copy, all are surplus.
-    const surplus = copies.filter(
-      (copy) => kept === null || (copy !== kept && copy.state !== 'offline'),
-    );
+    const stays = ({ state }: FragmentCopy): boolean => {
+      return state === 'offline' || (state === 'sound' && zones.isForeign === true);
+    };
+    const surplus = copies.filter((copy) => kept === null || (copy !== kept && !stays(copy)));
     return { number, kept, surplus };
   });
   fragments.sort((a, b) => a.number - b.number);
   const plan = { stripe, spare: counted.size - data, fragments };
   if (!zones.canMove || fragments.some(needsWork)) return plan;
-  return { ...plan, fragments: withMoves(fragments, value.targets(), zones, blob + stripe) };
+  const targets = value.targets();
+  const spread = withMoves(fragments, targets, zones, blob + stripe);
+  if (spread.some(needsWork)) return { ...plan, fragments: spread };
+  const move = balancingMove(fragments, targets, zones, fragmentStride(value.manifest, stripe));
+  if (move === null) return plan;
+  return { ...plan, fragments: fragments.with(move.number, move), isBalancing: true };
 }
 
 function needsWork({ kept, surplus }: FragmentPlan): boolean {
   return kept === null || surplus.length > 0;
 }
 
-/** `turn` rotates the tie-break, so that moves spread evenly over the nodes of a zone. */
+/** `turn` rotates the source, so that the nodes of a crowded zone give equally often. */
 function withMoves(
   whole: readonly FragmentPlan[],
   targets: readonly number[],
@@ -91,7 +102,7 @@ function withMoves(
     const crowd = crowdOf(held, zones.zoneOf);
     const most = Math.max(...[...held].map(crowd));
     const better = free.filter((place) => crowd(place) < most - 1);
-    const movesTo = bestTarget(rotated(better, turn), held, zones);
+    const movesTo = bestTarget(better, held, zones);
     if (movesTo === undefined) return fragments;
     const crowded = fragments.filter(({ kept }) => kept !== null && crowd(kept.place) === most);
     const [moving] = rotated(crowded, turn);
@@ -102,6 +113,30 @@ function withMoves(
     held.add(movesTo);
     free = free.filter((place) => place !== movesTo);
   }
+}
+
+/** Prefers the fullest source and the emptiest target; `targets` begins with the emptiest. */
+function balancingMove(
+  whole: readonly FragmentPlan[],
+  targets: readonly number[],
+  zones: PlaceZones,
+  bytes: number,
+): FragmentPlan | null {
+  const { zoneOf } = zones;
+  const places = whole.map(({ kept }) => must(kept, 'the stripe is whole').place);
+  const free = targets.filter((place) => !places.includes(place));
+  const crowd = crowdOf(places, zoneOf);
+  for (const from of targets.toReversed()) {
+    const number = places.indexOf(from);
+    const kept = whole[number]?.kept;
+    if (!kept) continue;
+    const movesTo = free.find((to) => {
+      const keepsSpread = zoneOf(to) === zoneOf(from) || crowd(to) < crowd(from);
+      return keepsSpread && zones.evens?.(from, to, bytes) === true;
+    });
+    if (movesTo !== undefined) return { number, kept: null, surplus: [kept], movesTo };
+  }
+  return null;
 }
 
 function rotated<T>(items: readonly T[], turn: number): T[] {

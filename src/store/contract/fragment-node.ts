@@ -28,6 +28,13 @@ export interface RepairFence {
   readonly ballot: number;
 }
 
+export interface FragmentSpace {
+  /** Bytes of the node's fragments. */
+  readonly usedBytes: number;
+  /** Those, plus the free bytes of its drive and those that compaction can free. Above 0. */
+  readonly capacityBytes: number;
+}
+
 export interface FragmentNode {
   readonly node: number;
   /**
@@ -53,6 +60,8 @@ export interface FragmentNode {
   remove(blobs: readonly BlobExtent[]): Promise<void>;
   /** Whether the node's replica of a shard still holds a snapshot from its time as the leader. */
   hasSnapshot(group: number): Promise<boolean>;
+  /** Null if the node can store no fragments. Releases up to 0.4.0 refuse the call. */
+  space(): Promise<FragmentSpace | null>;
   /** Deletes a fragment of which there is another copy. */
   drop(name: FragmentName, fence: RepairFence): Promise<void>;
 }

@@ -259,6 +259,7 @@ function engine(recorder: Recorder): never {
     find: gives([Uint8Array.of(1, 0)]),
     verify: gives(4_096),
     hasSnapshot: gives(true),
+    space: gives({ usedBytes: 1, capacityBytes: 200 }),
     drop: gives(),
     remove: gives(),
   };

@@ -227,6 +227,7 @@ const nodeSteps: Steps = {
   'find fragments': () => Promise.all([fragments.find(keys), fragments.find(keys, fence)]),
   'verify fragments': () => fragments.verify(1, 200, b('manifest')),
   'has a snapshot': () => fragments.hasSnapshot(130),
+  'space for fragments': () => fragments.space(),
   'drop a fragment': () => fragments.drop(fragment, fence),
   'remove fragments': () => fragments.remove([{ blob: 200, stripes: 2, width: 6 }]),
   report: () => node.report(),

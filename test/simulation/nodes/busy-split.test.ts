@@ -6,23 +6,16 @@ import assert from 'node:assert/strict';
 import { test } from 'uvu';
 import { ShardReplica } from '../../../src/cluster/replica/shards/shard-replica.js';
 import { ShardTerritory } from '../../../src/cluster/replica/shards/shard-territory.js';
-import { MetadataClient, RpcClient } from '../../../src/network/rpc/index.js';
 import type { WorkMeter } from '../../../src/runtime/background/index.js';
 import { BackgroundPass } from '../../../src/runtime/background/pass.js';
 import { Deferred, KiB, must, ThemisError } from '../../../src/runtime/base/index.js';
-import { SimClock } from '../sim-clock.js';
 import { DirectedCluster } from './directed-cluster.js';
-import { SimLife } from './sim-life.js';
 
 const keys = Array.from({ length: 6_000 }, (_, at) => `key ${10_000 + at}`);
 const layout = { shards: 1 };
 
 function split(cluster: DirectedCluster): void {
-  const life = new SimLife('operator', new SimClock(cluster.run.scheduler, 1, 0));
-  const dial = cluster.land.dialOf(life);
-  const rpc = new RpcClient({ certificates: null, timers: life.timers, dial });
-  const metadata = new MetadataClient(rpc.channel(cluster.leaderOf(0).address));
-  cluster.wait(metadata.change({ kind: 'split', shard: 1 }));
+  cluster.wait(cluster.change({ kind: 'split', shard: 1 }));
 }
 
 function keepBusy(cluster: DirectedCluster): () => number {

@@ -1,16 +1,20 @@
 /** Healthy nodes, three by default, and one client in virtual time, for tests that choose their own faults. */
 
 import type { Themis } from '../../../src/index.js';
+import { MetadataClient, RpcClient } from '../../../src/network/rpc/index.js';
+import type { ClusterChange } from '../../../src/protocols/metadata/index.js';
 import { KiB, must } from '../../../src/runtime/base/index.js';
 import { loadKernel } from '../../../src/runtime/kernel/index.js';
 import { seedOffset } from '../../fixtures/test-seed.js';
 import { withoutMachine } from '../determinism-guard.js';
+import { SimClock } from '../sim-clock.js';
 import { atTask } from '../simulation.js';
 import { SimulationRun } from '../simulation-run.js';
 import { publicStoreOf } from './isolation-user.js';
 import { nodesSwarmOf } from './nodes-swarm.js';
 import { SimClientProcess } from './sim-client-process.js';
 import { SimLand } from './sim-land.js';
+import { SimLife } from './sim-life.js';
 import { type MachineDeps, SimMachine } from './sim-machine.js';
 import { whyNotVoters } from './whole-nodes.js';
 
@@ -113,6 +117,14 @@ export class DirectedCluster {
       node?.status().groups.some(({ group, role }) => group === shard && role === 'leader');
     this.run.until(livenessMs, 'an election', () => (this.machines.some(leads) ? null : 'none'));
     return must(this.machines.find(leads), 'a node leads');
+  }
+
+  /** Asks the leader of the metadata shard, as an operator does. */
+  change(change: ClusterChange): Promise<void> {
+    const life = new SimLife('operator', new SimClock(this.run.scheduler, 1, 0));
+    const dial = this.land.dialOf(life);
+    const rpc = new RpcClient({ certificates: null, timers: life.timers, dial });
+    return new MetadataClient(rpc.channel(this.leaderOf(0).address)).change(change);
   }
 
   /** Stops a process, as SIGSTOP does. */

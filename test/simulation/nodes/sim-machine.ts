@@ -174,6 +174,11 @@ export class SimMachine {
     return this.#engine?.node.copies ?? [];
   }
 
+  /** A node has them before it is ready. */
+  get fragments() {
+    return this.node instanceof NodeProcess ? this.node.engine?.largeValues.fragments : undefined;
+  }
+
   replicaOf(group: number) {
     return this.#engine?.node.replicaNode?.replica(group);
   }

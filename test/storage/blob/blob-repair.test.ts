@@ -142,7 +142,7 @@ function played(plan: Plan) {
     },
   };
   const run = async () => {
-    const [value] = await places.locate([{ manifest, encoded: new Uint8Array(0) }]);
+    const [value] = await places.locate([{ manifest, encoded: Buffer.of(), key: Buffer.of() }]);
     return repairStripes(deps, must(value, 'it is located'), [0]).then(() => 'ok', codeOf);
   };
   return { run, heard, damaged, stored, places, slab, pace };

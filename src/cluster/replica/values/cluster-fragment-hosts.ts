@@ -20,6 +20,7 @@ import {
 import type { FragmentName } from '../../../storage/device/index.js';
 import type { FragmentNode, RepairFence } from '../../../store/contract/index.js';
 import { WithExtraCopies } from './extra-copies.js';
+import { FragmentBalance } from './fragment-balance.js';
 import type { FragmentSearch } from './fragment-search.js';
 import { sendFragment } from './nodes-as-devices.js';
 import { type GatheringDeps, gather, type Holder } from './stripe-gathering.js';
@@ -31,6 +32,8 @@ export interface ClusterFragmentHostsDeps extends GatheringDeps {
   readonly zones: () => ReadonlyMap<number, string>;
   readonly search: FragmentSearch;
   readonly fence: RepairFence;
+  /** Whether the shard owns a key. During a split, two shards name the same values. */
+  readonly owns: (key: Uint8Array) => boolean;
   readonly isReadOnly: boolean;
   /** Nodes that a value should be able to lose; 0 where the cluster's redundancy is NONE. */
   readonly parityWanted: () => number;
@@ -42,9 +45,12 @@ export class ClusterFragmentHosts implements FragmentHosts {
   readonly valuesAtOnce = 1;
   readonly stripesAtOnce = 1;
   readonly isSlabShared = true;
+  readonly balance = new FragmentBalance();
   readonly #deps: ClusterFragmentHostsDeps;
   /** Nodes whose device refused the last fragment; the next attempt prefers others. */
   readonly #refusing = new Set<number>();
+  /** Copies whose deletion got no answer, by `copyKey`. The request may still arrive. */
+  readonly #doubtful = new Set<string>();
 
   constructor(deps: ClusterFragmentHostsDeps) {
     this.#deps = deps;
@@ -100,29 +106,41 @@ export class ClusterFragmentHosts implements FragmentHosts {
     const nodes = this.#deps.nodes().map(({ node, isLeaving }) => {
       return [node, isLeaving, zones.get(node), this.#refusing.has(node)];
     });
-    return `${nodes} ${this.lossMarks} ${this.#deps.parityWanted()}`;
+    return `${nodes} ${this.lossMarks} ${this.#deps.parityWanted()} ${this.balance.underfilled}`;
   }
 
   /** Throws THEMIS_UNAVAILABLE when a reachable node does not answer, or refuses the fence. */
   async locate(values: readonly CatalogValue[]): Promise<LocatedValue[]> {
-    const { nodes, search, fence } = this.#deps;
+    const { nodes, search, fence, owns } = this.#deps;
     const asked = nodes().filter(({ isReachable }) => isReachable);
     const manifests = values.map(({ encoded }) => encoded);
-    const holders = await search.ask(manifests, { nodes: asked, fence });
+    const [holders, spaces] = await Promise.all([
+      search.ask(manifests, { nodes: asked, fence }),
+      search.spaces(asked.filter(({ isLeaving }) => !isLeaving)),
+    ]);
+    this.balance.measured(spaces);
     const silent = asked.find((node) => !holders[0]?.some((holder) => holder.node === node));
     if (silent !== undefined) {
       const message = `Node ${silent.node} did not say which fragments it has.`;
       throw new ThemisError('THEMIS_UNAVAILABLE', message);
     }
     const known = this.#deps.zones();
-    const zones = {
-      zoneOf: (node: number) => known.get(node),
-      refusing: this.#refusing,
-      canMove: this.blocker === null && new Set(known.values()).size > 1,
-    };
-    return values.map(({ manifest }, at) => {
+    const { balance } = this;
+    const isUnblocked = this.blocker === null;
+    const term = { ...this.#deps, balance, doubtful: this.#doubtful };
+    return values.map(({ manifest, key }, at) => {
+      const zones: NodeZones = {
+        zoneOf: (node) => known.get(node),
+        refusing: this.#refusing,
+        // A split may take the key away between two stripes.
+        get canMove() {
+          return isUnblocked && owns(key);
+        },
+        isForeign: !owns(key),
+        evens: (from, to, bytes) => balance.evens(from, to, bytes),
+      };
       const own = must(holders[at], 'holders of each value');
-      const stored = new ValueOnNodes(this.#deps, manifest, own, zones);
+      const stored = new ValueOnNodes(term, manifest, own, zones);
       const parity = this.parityOf(manifest);
       return parity > manifest.parity ? new WithExtraCopies(stored, parity, this.slab) : stored;
     });
@@ -140,14 +158,19 @@ interface NodeZones extends PlaceZones {
   readonly refusing: Set<number>;
 }
 
+interface ValueOnNodesDeps extends ClusterFragmentHostsDeps {
+  readonly balance: FragmentBalance;
+  readonly doubtful: Set<string>;
+}
+
 class ValueOnNodes implements LocatedValue {
   readonly manifest: Manifest;
   readonly zones: NodeZones;
-  readonly #deps: ClusterFragmentHostsDeps;
+  readonly #deps: ValueOnNodesDeps;
   readonly #holders: readonly Holder[];
 
   constructor(
-    deps: ClusterFragmentHostsDeps,
+    deps: ValueOnNodesDeps,
     manifest: Manifest,
     holders: readonly Holder[],
     zones: NodeZones,
@@ -158,15 +181,23 @@ class ValueOnNodes implements LocatedValue {
     this.#holders = holders;
   }
 
-  copies({ stripe, number }: FragmentName): FragmentCopy[] {
-    const at = stripe * (this.manifest.data + this.manifest.parity) + number;
-    return this.#holders
+  /** Prefers the emptier node, so that an interrupted move is finished and not undone. */
+  copies(name: FragmentName): FragmentCopy[] {
+    const { balance, doubtful } = this.#deps;
+    const at = name.stripe * (this.manifest.data + this.manifest.parity) + name.number;
+    const copies = this.#holders
       .filter(({ found }) => found[at] === 1)
-      .map(({ node }) => ({ place: node.node, state: node.isLeaving ? 'leaving' : 'sound' }));
+      .map(({ node }): FragmentCopy => {
+        return { place: node.node, state: node.isLeaving ? 'leaving' : 'sound' };
+      });
+    if (copies.length < 2) return copies;
+    const doubt = ({ place }: FragmentCopy): number => Number(doubtful.has(copyKey(name, place)));
+    return copies.sort((a, b) => doubt(a) - doubt(b) || balance.compare(a.place, b.place));
   }
 
   targets(): number[] {
-    return this.#holders.filter(({ node }) => !node.isLeaving).map(({ node }) => node.node);
+    const staying = this.#holders.filter(({ node }) => !node.isLeaving);
+    return this.#deps.balance.emptiestFirst(staying.map(({ node }) => node.node));
   }
 
   rebuild(stripe: number, wanted: readonly number[], offset: number): Promise<void> {
@@ -183,6 +214,7 @@ class ValueOnNodes implements LocatedValue {
       throw error;
     }
     this.zones.refusing.delete(place);
+    this.#deps.balance.changed(place, bytes);
     return { place, state: 'sound' } as const;
   }
 
@@ -198,12 +230,20 @@ class ValueOnNodes implements LocatedValue {
     });
   }
 
-  drop(name: FragmentName, { place }: FragmentCopy): Promise<void> {
-    return this.#node(place).drop(name, this.#deps.fence);
+  async drop(name: FragmentName, { place }: FragmentCopy): Promise<void> {
+    const { fence, balance, doubtful } = this.#deps;
+    doubtful.add(copyKey(name, place));
+    await this.#node(place).drop(name, fence);
+    doubtful.delete(copyKey(name, place));
+    balance.changed(place, -fragmentStride(this.manifest, name.stripe));
   }
 
   #node(place: number): FragmentNode {
     const holder = this.#holders.find(({ node }) => node.node === place);
     return must(holder, 'places are nodes that answered').node;
   }
+}
+
+function copyKey({ blob, stripe, number }: FragmentName, place: number): string {
+  return `${blob} ${stripe} ${number} ${place}`;
 }

@@ -256,13 +256,13 @@ export class ClusterValues implements ValueService {
     }
   }
 
-  places(fence: RepairFence): ClusterFragmentHosts {
+  places(fence: RepairFence, owns: (key: Uint8Array) => boolean): ClusterFragmentHosts {
     const { backend, nodes, zones, replicas, options } = this.#deps;
     const { kernel } = backend.kernel;
     const own = { kernel, nodes, zones, search: this.#search, fence, isReadOnly: options.readOnly };
     const wantsParity = options.redundancy?.mode !== 'NONE';
     const parityWanted = () => (wantsParity ? leastParity(nodes().length, replicas()) : 0);
-    return new ClusterFragmentHosts({ ...this.#gathering, ...own, parityWanted });
+    return new ClusterFragmentHosts({ ...this.#gathering, ...own, owns, parityWanted });
   }
 
   /** See FragmentSearch. */

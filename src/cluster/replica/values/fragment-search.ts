@@ -3,7 +3,7 @@ import { isThemisError, must, ThemisError } from '../../../runtime/base/index.js
 import { limits } from '../../../runtime/config/index.js';
 import { type Timers, within } from '../../../runtime/io/index.js';
 import { type Manifest, stripeCount } from '../../../storage/blob/index.js';
-import type { FragmentNode, RepairFence } from '../../../store/contract/index.js';
+import type { FragmentNode, FragmentSpace, RepairFence } from '../../../store/contract/index.js';
 import type { Holder } from './stripe-gathering.js';
 
 interface SearchOptions {
@@ -37,6 +37,17 @@ export class FragmentSearch {
         return { node, found: must(found[at], 'an answer for each manifest') };
       });
     });
+  }
+
+  /** By node; omits a node that fails, has an earlier release, or can store no fragments. */
+  async spaces(nodes: readonly FragmentNode[]): Promise<Map<number, FragmentSpace>> {
+    const answers = await Promise.allSettled(nodes.map((node) => this.#withTimeout(node.space())));
+    return new Map(
+      nodes.flatMap(({ node }, at) => {
+        const answer = answers[at];
+        return answer?.status === 'fulfilled' && answer.value ? [[node, answer.value]] : [];
+      }),
+    );
   }
 
   /**

@@ -27,6 +27,7 @@ import {
 import type { Identity } from '../../../storage/wal/index.js';
 import type {
   FragmentNode,
+  FragmentSpace,
   RepairFence,
   SealedBytes,
   SealedRoom,
@@ -247,6 +248,19 @@ export class LocalFragments implements FragmentNode {
 
   async hasSnapshot(group: number): Promise<boolean> {
     return this.#deps.hasSnapshot(group);
+  }
+
+  async space(): Promise<FragmentSpace | null> {
+    const { backend, directory } = this.#deps;
+    const devices = (await this.openIfUsed())?.devices;
+    let usedBytes = 0;
+    let capacityBytes = devices === undefined ? backend.fileSystem.space(directory).freeBytes : 0;
+    for (const { role, state, isFull, liveBytes, deadBytes, freeBytes } of devices ?? []) {
+      if (role !== 'active' || state === 'failed') continue;
+      usedBytes += liveBytes;
+      capacityBytes += liveBytes + deadBytes + (isFull ? 0 : freeBytes);
+    }
+    return capacityBytes > 0 ? { usedBytes, capacityBytes } : null;
   }
 
   async drop(name: FragmentName, fence: RepairFence): Promise<void> {

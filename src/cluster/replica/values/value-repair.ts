@@ -40,6 +40,8 @@ export interface ValueRepairDeps extends Timing {
   readonly kernel: Kernel;
   /** The current leadership; ballot 0 while another replica leads. */
   readonly fence: () => RepairFence;
+  /** See ShardTerritory. */
+  readonly owns: (key: Uint8Array) => boolean;
   readonly metrics: RepairMetrics;
   readonly events: EventRecorder;
 }
@@ -90,7 +92,7 @@ export class ValueRepair {
     if (this.#term !== null) return;
     const { values, timers } = this.#deps;
     const fence = this.#deps.fence();
-    const places = values.places(fence);
+    const places = values.places(fence, this.#deps.owns);
     const repair: ShardRepair = new ShardRepair({
       ...this.#deps,
       shardId: `${fence.group}`,
@@ -101,8 +103,11 @@ export class ValueRepair {
       listener: {
         surveying: () => {
           const { reachable } = places;
+          const surveyed = places.balance.surveying();
           return () => {
-            if (repair.counts !== null) term.surveyed = reachable;
+            if (repair.counts === null) return;
+            term.surveyed = reachable;
+            surveyed(repair.counts.placement.bytesByPlace);
           };
         },
         failed: (error) => {

@@ -33,6 +33,7 @@ import type {
   ArchiveProgress,
   ComparisonRequest,
   ErasureAnswer,
+  FragmentSpace,
   NodeReport,
   ReadPoint,
   RepairStepReport,
@@ -302,6 +303,7 @@ export const methods = {
   verifyFragments: row(90, 'node', [varint, varint, lastBytes], aNumber),
   removeFragments: row(65, 'node', [c.removedBlobs], done),
   dropFragment: row(66, 'node', [c.fragmentName, c.repairFence], done),
+  fragmentSpace: row(85, 'node', [], jsonAnswer<FragmentSpace | null>(), { since: 6 }),
   hasSnapshot: row(68, 'node', [shard], answerOf(flag)),
 
   // Moves of slots: see SlotMoves.

@@ -19,10 +19,10 @@ import type { FragmentNode } from '../../../../src/store/contract/index.js';
 import { ManualClock, memoryTimers } from '../../../doubles/index.js';
 import { listBlobs } from '../../../storage/blob/catalog-twin.js';
 
-const encoded = must(listBlobs([1], 0, 1)[0], 'one value of 1+1').manifest;
+const { manifest: encoded, key } = must(listBlobs([1], 0, 1)[0], 'one value of 1+1');
 
 /** Node 1 has fragment 1, and nodes 2 and 3 have fragment 0. `second` overrides node 2. */
-function clusterWith(second: Partial<FragmentNode> = {}, parity = 1) {
+function clusterWith(second: Partial<FragmentNode> = {}, parity = 1, isOwned = true) {
   const calls: string[] = [];
   const nodes = [1, 2, 3].map((node) => {
     const own: Partial<FragmentNode> = {
@@ -33,6 +33,7 @@ function clusterWith(second: Partial<FragmentNode> = {}, parity = 1) {
         assert.is(fence?.ballot, 7);
         return [node === 1 ? Uint8Array.of(0, 1) : Uint8Array.of(1, 0)];
       },
+      space: async () => ({ usedBytes: 10 * node, capacityBytes: 100 }),
       read: async ({ number }) => calls.push(`read ${number} at ${node}`) > 0,
       drop: async ({ number }, { ballot }) => {
         calls.push(`drop ${number} at ${node} under ${ballot}`);
@@ -42,6 +43,7 @@ function clusterWith(second: Partial<FragmentNode> = {}, parity = 1) {
   });
   const places = new ClusterFragmentHosts({
     isReadOnly: false,
+    owns: () => isOwned,
     parityWanted: () => parity,
     slab: new SharedSlab(seededRandom(1).stream('slab'), 16 * limits.blockBytes),
     compute: {} as BlobCompute,
@@ -52,19 +54,35 @@ function clusterWith(second: Partial<FragmentNode> = {}, parity = 1) {
     search: new FragmentSearch(() => nodes, memoryTimers(new ManualClock())),
     fence: { group: 1, ballot: 7 },
   });
+  const locate = () => places.locate([{ manifest: decodeManifest(kernel, encoded), encoded, key }]);
   const repair = async (): Promise<void> => {
-    const [value] = await places.locate([{ manifest: decodeManifest(kernel, encoded), encoded }]);
+    const [value] = await locate();
     const step = <T>(work: (meter: WorkMeter) => Promise<T>) => work(unmetered);
     const deps = { places, step, rebuilt: () => undefined };
     await repairStripes(deps, must(value, 'it is located'), [0]);
   };
-  return { places, calls, run: () => repair().then(() => 'ok', codeOf) };
+  return { places, calls, locate, run: () => repair().then(() => 'ok', codeOf) };
 }
 
 const away = () => Promise.reject(new ThemisError('THEMIS_UNAVAILABLE', 'away'));
 
+const ofEarlierRelease = () => Promise.reject(new ThemisError('THEMIS_CALL_UNKNOWN', 'unknown'));
+const fuller = async () => ({ usedBytes: 90, capacityBytes: 100 });
+
 const table: readonly (readonly [string, Partial<FragmentNode>, string, readonly string[]])[] = [
   ['the kept copy is read first', {}, 'ok', ['read 0 at 2', 'drop 0 at 3 under 7']],
+  [
+    'the emptier node keeps its copy',
+    { space: fuller },
+    'ok',
+    ['read 0 at 3', 'drop 0 at 2 under 7'],
+  ],
+  [
+    'a node need not report its space',
+    { space: ofEarlierRelease },
+    'ok',
+    ['read 0 at 3', 'drop 0 at 2 under 7'],
+  ],
   [
     'a leaving node loses its copy',
     { isLeaving: true },
@@ -87,6 +105,20 @@ for (const [name, second, outcome, expected] of table) {
     assert.equal([await run(), calls], [outcome, expected]);
   });
 }
+
+test('a copy whose deletion got no answer is never the one that stays', async () => {
+  let usedBytes = 90;
+  const space = async () => ({ usedBytes, capacityBytes: 100 });
+  const { run, calls } = clusterWith({ space, drop: away });
+  assert.is(await run(), 'THEMIS_UNAVAILABLE');
+  usedBytes = 0;
+  assert.equal([await run(), calls], ['THEMIS_UNAVAILABLE', ['read 0 at 3', 'read 0 at 3']]);
+});
+
+test('a shard that does not own the key neither moves nor deletes a sound copy', async () => {
+  const { run, calls, locate } = clusterWith({}, 1, false);
+  assert.equal([await run(), calls, (await locate())[0]?.zones?.canMove], ['ok', [], false]);
+});
 
 test('with five replicas, the second copy of a fragment stays as a third fragment', async () => {
   const { run, calls, places } = clusterWith({}, 2);

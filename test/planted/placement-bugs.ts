@@ -1,0 +1,70 @@
+/** Bugs in the judgement of zones, and in the moves that even out the fragments of nodes. */
+import type { PlantedBug } from './run-planted.js';
+
+const plan = 'src/storage/blob/stripe-plan.js';
+const balance = 'src/cluster/replica/values/fragment-balance.js';
+const hosts = 'src/cluster/replica/values/cluster-fragment-hosts.js';
+const simulated = 'test/simulation/nodes/balance.test.js';
+const hostsTest = 'test/cluster/replica/values/cluster-fragment-hosts.test.js';
+
+export const placementBugs: readonly PlantedBug[] = [
+  {
+    name: 'placement: a zone with half of the voters is not critical',
+    file: 'src/store/health/zone-health.js',
+    find: 'voters.length - majorityOf(health)',
+    replace: 'voters.length / 2',
+    test: 'test/store/health/zone-health.test.js',
+    expects: 'health names the shards that stop',
+  },
+  {
+    name: 'placement: a move deletes the old copy before the new one is durable',
+    file: 'src/storage/blob/blob-repair.js',
+    find: 'const appends = new Map();',
+    replace: `const appends = new Map();
+      for (const { number, surplus: [old], movesTo } of plan.fragments) {
+        if (movesTo !== undefined) await value.drop({ blob: manifest.blob, stripe, number }, old);
+      }`,
+    test: simulated,
+    expects: 'when the target loses power',
+  },
+  {
+    name: 'placement: both copies of an interrupted move are deleted',
+    file: plan,
+    find: '(copy !== kept && !stays(copy))',
+    replace: '(copies.length > 1 && !stays(copy))',
+    test: simulated,
+    expects: 'when the source loses power',
+  },
+  {
+    name: 'placement: a fragment moves into the zone of its copy',
+    file: plan,
+    find: 'return keepsSpread &&',
+    replace: 'return true &&',
+    test: simulated,
+    expects: 'when the leader loses power',
+  },
+  {
+    name: 'placement: leaders move by the bytes of all shards alone, and overshoot for ever',
+    file: balance,
+    find: 'isFuller(own.get(from), own.get(to))',
+    replace: 'true',
+    test: 'test/cluster/replica/values/fragment-balance.test.js',
+    expects: 'moves end',
+  },
+  {
+    name: 'placement: a rebuild ignores the free space of its targets',
+    file: hosts,
+    find: 'this.#deps.balance.emptiestFirst(staying',
+    replace: '(staying',
+    test: simulated,
+    expects: 'a replaced node gets its share',
+  },
+  {
+    name: 'placement: a shard deletes a copy of a value whose key another shard owns',
+    file: hosts,
+    find: 'isForeign: !owns(key)',
+    replace: 'isForeign: false',
+    test: hostsTest,
+    expects: 'a shard that does not own the key',
+  },
+];
