@@ -17,6 +17,14 @@ export const placementBugs: readonly PlantedBug[] = [
     expects: 'health names the shards that stop',
   },
   {
+    name: 'placement: the new shard of a split does not survey the values that it has taken',
+    file: 'src/cluster/replica/values/value-repair.js',
+    find: 'this.#deps.ownership()',
+    replace: "''",
+    test: 'test/simulation/nodes/zones.test.js',
+    expects: 'after a slow split',
+  },
+  {
     name: 'placement: a move deletes the old copy before the new one is durable',
     file: 'src/storage/blob/blob-repair.js',
     find: 'const appends = new Map();',

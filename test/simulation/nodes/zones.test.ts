@@ -5,11 +5,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'uvu';
 import type { NodeProcess } from '../../../src/cluster/member/start/node-process.js';
-import { MiB, must } from '../../../src/runtime/base/index.js';
+import { ShardTerritory } from '../../../src/cluster/replica/shards/shard-territory.js';
+import { Deferred, MiB, must } from '../../../src/runtime/base/index.js';
+import { limits } from '../../../src/runtime/config/index.js';
 import type { Health } from '../../../src/store/contract/index.js';
 import { DirectedCluster } from './directed-cluster.js';
 
-const keys = ['one', 'two', 'three'];
+/** A split of shard 1 moves all of them. */
+const keys = ['film0', 'film1', 'film2'];
 const filmOf = (key: string) => Buffer.alloc(MiB + 1, key);
 const asBytes = { valueEncoding: 'buffer' } as const;
 
@@ -74,6 +77,28 @@ test('large values that the zones cannot spread keep a zone critical, until a no
     cluster.addMachine();
     healthWhen(cluster, (health) => health.verdict === 'healthy' && health.nodes.length === 8);
     assertSurvives(cluster, [1, 2, 3, 4, 5]);
+  }));
+
+test('after a slow split, the new shard reports the values that it has taken', () =>
+  inZones('aab', 3, (cluster) => {
+    const { entries } = ShardTerritory.prototype;
+    const gate = new Deferred();
+    ShardTerritory.prototype.entries = async function (...given) {
+      await gate.promise;
+      return entries.apply(this, given);
+    };
+    try {
+      cluster.wait(cluster.change({ kind: 'split', shard: 1 }));
+      cluster.leaderOf(2);
+      // Its first survey finds nothing.
+      cluster.pass(3 * limits.valuePollMs);
+      gate.resolve();
+    } finally {
+      ShardTerritory.prototype.entries = entries;
+    }
+    const beganMs = cluster.nowMs;
+    healthWhen(cluster, ({ shards }) => (shards[1]?.documentsScanned ?? 0) > 0);
+    assert.ok(cluster.nowMs - beganMs < limits.surveyIntervalMs / 10, 'it does not wait its turn');
   }));
 
 test.run();

@@ -556,6 +556,7 @@ export class ShardReplica implements StoreReplica {
       events: backend.events,
       metrics: metrics.repair,
       isWhole: () => this.territory.isWhole,
+      ownership: () => this.territory.ownership,
       owns: (key) => this.territory.owns(key),
     });
   }

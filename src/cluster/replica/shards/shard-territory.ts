@@ -72,6 +72,11 @@ export class ShardTerritory {
     return !territory.hides(this.#slotOf(key), Number.MAX_SAFE_INTEGER);
   }
 
+  /** Changes whenever `owns` gives other answers. */
+  get ownership(): string {
+    return `${this.generation} ${this.isWhole || this.#isInSlotMap}`;
+  }
+
   /** See Territory. */
   get origin(): number | null {
     return this.#current.origin;

@@ -42,6 +42,7 @@ export interface ValueRepairDeps extends Timing {
   readonly fence: () => RepairFence;
   /** See ShardTerritory. */
   readonly owns: (key: Uint8Array) => boolean;
+  readonly ownership: () => string;
   readonly metrics: RepairMetrics;
   readonly events: EventRecorder;
 }
@@ -50,7 +51,7 @@ interface RepairTerm {
   readonly repair: ShardRepair;
   readonly places: ClusterFragmentHosts;
   readonly timer: TimerHandle;
-  /** `places.membership` at the last poll; null makes the next poll retry. */
+  /** The nodes and the shard's slots at the last poll; null makes the next poll retry. */
   membership: string | null;
   /** Nodes that the last complete survey asked. */
   surveyed: readonly number[];
@@ -115,7 +116,7 @@ export class ValueRepair {
         },
       },
     });
-    const timer = timers.every(limits.valuePollMs, () => poll(term));
+    const timer = timers.every(limits.valuePollMs, () => poll(term, this.#deps.ownership()));
     const term: RepairTerm = { repair, places, timer, membership: null, surveyed: [] };
     this.#term = term;
   }
@@ -174,9 +175,10 @@ export class ValueRepair {
   }
 }
 
-function poll(term: RepairTerm): void {
+/** A split brings values that no survey of this shard has seen. */
+function poll(term: RepairTerm, ownership: string): void {
   const { repair, places } = term;
-  const { membership } = places;
+  const membership = `${places.membership} ${ownership}`;
   if (membership === term.membership) return;
   term.membership = membership;
   repair.placesChanged();
