@@ -123,6 +123,8 @@ export interface OpenedNode {
   /** Opens the host of an additional group. */
   readonly openHost: (group: number) => Promise<ReplicaHost>;
   readonly recovered: Map<number, RecoveredGroup>;
+  /** The groups whose state no file of the node had. */
+  readonly lostStates: ReadonlySet<number>;
   readonly openMs: number;
   /** Where the logs ended when the node was closed, or null. */
   readonly ends: readonly LogEnd[] | null;
@@ -253,6 +255,11 @@ export class ClusterNode {
    */
   recovered(group: number): RecoveredGroup | null {
     return this.#recovered.get(group) ?? null;
+  }
+
+  /** Whether the open found no file with the group's state. */
+  hasLostState(group: number): boolean {
+    return this.#opened.lostStates.has(group);
   }
 
   /** An upper bound on the entries of the group that this node has ever accepted. */

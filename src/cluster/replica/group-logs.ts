@@ -128,9 +128,12 @@ function furthest(logs: OpenedLogs, group: number): NodeLog | null {
   const { kernel } = logs.backend.kernel;
   const journals = journalsOf(logs, group);
   const all = journals.map(({ recovered }) => recovered);
+  // A sole voter without a state could not lead, and so not get the state of a learner.
+  const withState = journals.filter(({ node }) => !node.hasLostState(group));
+  const candidates = withState.length > 0 ? withState : journals;
   return bestLog([
-    ...journals.map(({ node, recovered }) => ({ node, ...repairedLog(recovered, all) })),
-    ...journals.map(({ node, recovered }) => {
+    ...candidates.map(({ node, recovered }) => ({ node, ...repairedLog(recovered, all) })),
+    ...candidates.map(({ node, recovered }) => {
       const applied = must(node.hosts[group], 'a node has every group').openedEnd;
       return { node, ...logAfterState(recovered, applied, kernel) };
     }),

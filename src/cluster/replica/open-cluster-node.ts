@@ -7,11 +7,12 @@ import {
   replicasWantedIn,
 } from '../../protocols/metadata/index.js';
 import { RateLimit } from '../../runtime/background/index.js';
-import { copyRepair, inLanes, ThemisError, Undo } from '../../runtime/base/index.js';
+import { copyRepair, inLanes, isThemisError, ThemisError, Undo } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { makeSyncedFolder } from '../../runtime/io/index.js';
 import { outcomeOf } from '../../runtime/pool/index.js';
 import { MetricsArena } from '../../runtime/telemetry/index.js';
+import { floorOf, versionFloorKey } from '../../storage/state/index.js';
 import {
   type Identity,
   isShortOfSpace,
@@ -30,6 +31,7 @@ import {
   type LogReport,
   openFolder,
   reviveGroup,
+  stateDirectory,
   stateRepairs,
 } from '../../store/core/index.js';
 import { unpackPage } from '../../store/watch/index.js';
@@ -102,19 +104,25 @@ async function openNode(options: ClusterNodeOptions, undo: Undo): Promise<Cluste
     memory: new NodeMemory(backend.memory),
     auditRate: auditRateOf(options),
     copyRate: copyRateOf(backend),
+    floorRecord: () => floorRecordIn(hosts),
   };
   log.limitMemory(backend.memory.logRingBytes, backend.discard);
+  const lost = new Map<number, ThemisError>();
   const openHost = async (group: number): Promise<ReplicaHost> => {
     const setting = settingOf(options, identity, group);
-    const whole = await reachJournal(
-      backend,
-      setting,
-      prepared[group] ?? null,
-      recovered.get(group),
+    const found = prepared[group] ?? null;
+    const whole = await reachJournal(backend, setting, found, recovered.get(group)).catch(
+      (error) => {
+        if (!isThemisError(error, 'THEMIS_SNAPSHOT_CORRUPT')) throw error;
+        lost.set(group, error);
+        return found;
+      },
     );
     return createHost(options, shared, { setting, prepared: whole }, group, { log, report });
   };
   for (const group of prepared.keys()) hosts.push(await openHost(group));
+  refuseIfUseless(prepared, lost);
+  for (const group of lost.keys()) recordLostState(options, group, recovered.get(group));
   const lastStart = { clusterId, ...storedStart(options.membership) };
   const ends = readLogEnds(portsOf(backend), directory, lastStart);
   return new ClusterNode(options, {
@@ -125,6 +133,7 @@ async function openNode(options: ClusterNodeOptions, undo: Undo): Promise<Cluste
     hosts,
     openHost,
     recovered,
+    lostStates: new Set(lost.keys()),
     ends,
     openMs: backend.clock.monotonicMs() - beganMs,
   });
@@ -137,7 +146,39 @@ function openIdentity({ backend, directory, clusterId }: ClusterNodeOptions): Id
   return { clusterId: found, nodeId };
 }
 
-/** Replaces a state that ends before its journal begins, and records the repairs of this start. */
+/**
+ * A host restores a `lost` state while the other shards serve. The node does not open without its
+ * metadata, or without any other shard: it then rejoins empty, or its files must be put back.
+ */
+function refuseIfUseless(
+  prepared: readonly (PreparedReplica | null)[],
+  lost: ReadonlyMap<number, ThemisError>,
+): void {
+  const hasShard = prepared.some((one, group) => group > 0 && one !== null && !lost.has(group));
+  const refusal = hasShard ? lost.get(0) : lost.values().next().value;
+  if (refusal !== undefined) throw refusal;
+}
+
+/** A lone replica has no repair to record: it reports its lost keys. */
+function recordLostState(node: ClusterNodeOptions, group: number, journal?: RecoveredGroup): void {
+  if (journal?.membership.members.length === 1) return;
+  const path = stateDirectory(shardFolder(node.directory, group));
+  const what = 'no file of this node has its data, so it is taken from the other replicas';
+  node.backend.events.repaired({ kind: 'state', path, what });
+}
+
+/** See RestoreSourcesDeps. A replica may lag, so the highest floor counts. */
+async function floorRecordIn([, ...shards]: readonly ReplicaHost[]) {
+  const whole = shards.flatMap((host) => (host.isRestoring ? [] : (host.replica ?? [])));
+  if (whole.length === 0) return null;
+  const records = await Promise.all(whole.map(({ store }) => store.get(versionFloorKey)));
+  return records.sort((a, b) => floorOf(b) - floorOf(a))[0];
+}
+
+/**
+ * Replaces a state that ends before its journal begins, and records the repairs of this start.
+ * Throws THEMIS_SNAPSHOT_CORRUPT if no file of the node has that state.
+ */
 async function reachJournal(
   backend: Backend,
   setting: ComputeTarget,
@@ -180,7 +221,6 @@ function auditRateOf({ backend, options }: ClusterNodeOptions): RateLimit | null
   return new RateLimit(() => options.scrubBytesPerSecond);
 }
 
-/** Refuses before an empty state is created, so that the missing folder can still be put back. */
 function refuseMissingState({ directory }: ComputeTarget, journal?: RecoveredGroup): void {
   if (journal === undefined || journal.baseIndex === 0) return;
   const message =
@@ -316,7 +356,7 @@ function startLog(
 
 function createHost(
   node: ClusterNodeOptions,
-  shared: Pick<ReplicaHostOptions, 'values' | 'memory' | 'auditRate' | 'copyRate'>,
+  shared: Pick<ReplicaHostOptions, 'values' | 'memory' | 'auditRate' | 'copyRate' | 'floorRecord'>,
   { setting, prepared }: { setting: ComputeTarget; prepared: PreparedReplica | null },
   group: number,
   { log, report }: Pick<OpenedNode, 'log' | 'report'>,

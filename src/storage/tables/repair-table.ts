@@ -16,6 +16,7 @@
  *   rebuild  build a state beside the old one, and replace that only by a verified result
  *   fetch    take the lost ranges from a peer
  *   await    apply the log, but do not lead: a peer may soon have the ranges
+ *   limp     read the blocks that are sound, but announce no loss: a peer may still have the ranges
  *   salvage  no source has everything: keep all files, and read the blocks that are sound
  */
 import { assert } from '../../runtime/base/index.js';
@@ -41,7 +42,7 @@ export interface RepairInputs extends Readonly<Record<StorePart, FileCondition>>
 }
 
 export interface RepairPlan {
-  readonly action: 'serve' | 'protect' | 'rebuild' | 'fetch' | 'await' | 'salvage';
+  readonly action: 'serve' | 'protect' | 'rebuild' | 'fetch' | 'await' | 'limp' | 'salvage';
   readonly verdict: 'healthy' | 'degraded' | 'failed';
   /** Whether a snapshot or its parity may be replaced or dropped, and the log truncated. */
   readonly mayTrim: boolean;
@@ -73,7 +74,8 @@ const harmed = ['damaged', 'unreadable'] as const;
 const unsound = ['damaged', 'missing', 'unreadable'] as const;
 const anyPeer = peerConditions;
 const busy = ['busy'] as const;
-const noHelp = ['unreachable', 'damaged', 'none'] as const;
+const away = ['unreachable'] as const;
+const noHelp = ['damaged', 'none'] as const;
 
 // biome-ignore format: a table
 export const repairRows: readonly RepairRow[] = [
@@ -90,6 +92,9 @@ export const repairRows: readonly RepairRow[] = [
   [unsound,  harmed,  unsound, sound,   busy,    'await'],
   [unsound,  missing, all,     sound,   busy,    'await'],
   [unsound,  all,     all,     unsound, busy,    'await'],
+  [unsound,  harmed,  unsound, sound,   away,    'limp'],
+  [unsound,  missing, all,     sound,   away,    'limp'],
+  [unsound,  all,     all,     unsound, away,    'limp'],
   [unsound,  harmed,  unsound, sound,   noHelp,  'salvage'],
   [unsound,  missing, all,     sound,   noHelp,  'salvage'],
   [unsound,  all,     all,     unsound, noHelp,  'salvage'],
@@ -101,6 +106,7 @@ const verdicts = {
   rebuild: 'degraded',
   fetch: 'degraded',
   await: 'degraded',
+  limp: 'failed',
   salvage: 'failed',
 } as const;
 
@@ -121,7 +127,7 @@ export function decideRepair(inputs: RepairInputs): RepairPlan {
   const row = repairRows.find((candidate) => matchesRepairRow(candidate, inputs));
   assert(row !== undefined, 'the repair table has a row for every input');
   const [, , , , , action] = row;
-  const mayReturn = Object.values(inputs).includes('unreadable') || inputs.peers === 'unreachable';
+  const mayReturn = Object.values(inputs).includes('unreadable');
   return {
     action,
     verdict: verdicts[action],

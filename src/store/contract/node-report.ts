@@ -89,7 +89,9 @@ export interface ReplicaReport extends Omit<ReplicaStatus, 'node' | 'lag'> {
   readonly hasLeftLeader?: boolean;
   /** The replica votes, but its state lacks keys or entries, so it cannot stand in for another. */
   readonly isRestoring?: boolean;
-  /** Its state has ranges in doubt that no other replica can give. */
+  /** Present while its state is not whole. Absent up to 0.4.0. */
+  readonly restore?: RestoreStep | undefined;
+  /** Its state has ranges in doubt that every other voter lacks, too. */
   readonly hasLostKeys?: boolean;
   /** The replica leads and serves calls; only then does it report its shard's large values. */
   readonly isServing?: boolean;
@@ -98,6 +100,14 @@ export interface ReplicaReport extends Omit<ReplicaStatus, 'node' | 'lag'> {
   /** The replica drops its leader's entries until its state is restored. */
   readonly dropsEntries?: boolean;
 }
+
+/** The step at which a replica restores its state. */
+export type RestoreStep =
+  /** It builds a state from its own files, needs a copy from the leader, or applies its log. */
+  | { readonly step: 'rebuilding' | 'copying' | 'replaying' }
+  /** It has ranges in doubt. `peers` may have them, and cannot give them yet. */
+  | { readonly step: 'asking'; readonly peers: readonly number[] }
+  | { readonly step: 'fetching'; readonly bytes: number };
 
 /** A member to which the reporting node sends a shard's state (`bytes`), or log from its disk. */
 export interface CopyReport {

@@ -8,6 +8,7 @@ import type {
   CopyReport,
   GroupHealth,
   NodeHealth,
+  ReplicaReport,
   ReportedNode,
 } from '../contract/index.js';
 import { countText, groupName, groupsName, named, plural } from './words.js';
@@ -74,6 +75,17 @@ function copies(health: GroupHealth, { cluster, nodes }: JudgedCluster): Activit
     // A new leader offers its own copy while its predecessor finishes the first.
     const [copy] = sent.filter((one) => one.node === node).sort((a, b) => b.done - a.done);
     if (isGone || (!isNew && problem !== 'behind' && copy?.unit !== 'bytes')) return [];
+    const report = cluster.nodes.find((one) => one.node === node)?.report;
+    const replica = report?.groups.find(({ group }) => group === shard);
+    const hasEntriesLeft =
+      applied < committed && (replica?.restore?.step ?? 'replaying') === 'replaying';
+    if (replica?.isRestoring === true && copy?.unit !== 'bytes' && !hasEntriesLeft) {
+      return restoring(
+        { kind: isNew ? 'move' : 'catch-up', node, shard },
+        replica,
+        obstacleAt(own),
+      );
+    }
     const subject = `Node ${node} ${isNew ? 'copies' : 'catches up in'} ${groupName(shard)}`;
     const leaderless = isReadable ? null : `a leader of ${groupName(shard)}`;
     // The cluster moves one replica at a time, so a silent receiver holds up all other moves.
@@ -93,6 +105,27 @@ function copies(health: GroupHealth, { cluster, nodes }: JudgedCluster): Activit
       copy && phaseOf(copy),
     );
   });
+}
+
+/** A replica that restores its state may have the whole log, so its entries show no progress. */
+function restoring(
+  facts: { readonly kind: Activity['kind']; readonly node: number; readonly shard: number },
+  { restore, hasLostKeys }: ReplicaReport,
+  obstacle: string | null,
+): Activity[] {
+  // No work is left, and the verdict names the loss.
+  if (hasLostKeys === true) return [];
+  const subject = `Node ${facts.node} restores its state of ${groupName(facts.shard)}`;
+  const uncounted = { ...facts, done: 0, total: null, unit: 'bytes', waitsFor: obstacle } as const;
+  if (restore?.step === 'fetching') {
+    return [activity(subject, { ...uncounted, done: restore.bytes }, ' of damaged ranges fetched')];
+  }
+  const peers = restore?.step === 'asking' ? restore.peers : [];
+  const giver = peers.length > 0 ? `${named('node', peers)} to give the damaged ranges` : null;
+  const waitsFor = obstacle ?? (restore?.step === 'copying' ? 'a copy from the leader' : giver);
+  const how = restore?.step === 'rebuilding' ? ' from its own files' : '';
+  const waiting = waitsFor === null ? '' : `; waits for ${waitsFor}`;
+  return [{ ...uncounted, waitsFor, sentence: `${subject}${how}${waiting}.` }];
 }
 
 function phaseOf({ unit, done, total, attempt, secondsLeft, stalledSeconds }: CopyReport): string {

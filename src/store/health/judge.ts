@@ -27,7 +27,7 @@ import { legacyFinding } from './legacy.js';
 import { withNewestDirectory } from './newest-directory.js';
 import { judgeNodes, silenceOf } from './node-health.js';
 import { lackOfNodes, replicaCaveats } from './replica-count.js';
-import { capitalized, groupsName, plural } from './words.js';
+import { capitalized, groupsName, named, plural } from './words.js';
 import { judgeZones, zoneCaveats, zoneFinding } from './zone-health.js';
 
 /** The values of the gauge themis_health_verdict. */
@@ -77,7 +77,7 @@ function judgeCluster(cluster: ClusterReport): Health {
   const having = (...conditions: NodeHealth['condition'][]) =>
     nodes.filter(({ condition }) => conditions.includes(condition));
   const numbers = having('silent').map(({ node }) => node);
-  const outages = [...outagesOf(used), ...lostKeys(cluster)];
+  const outages = [...outagesOf(used), ...lostKeys(cluster), ...awaitedKeys(cluster)];
   const reported = cluster.nodes.flatMap(
     ({ report: one }) => one?.problems ?? one?.findings.map(legacyFinding) ?? [],
   );
@@ -172,6 +172,16 @@ function lostKeys({ nodes }: ClusterReport): string[] {
   const numbers = [...new Set(leaders.map(({ group }) => group))].sort((a, b) => a - b);
   if (numbers.length === 0) return [];
   return [`No replica can give some damaged keys of ${groupsName(numbers)}. ${keysInEvents}`];
+}
+
+/** Keys that a leader cannot read, although a repair may still give them back. */
+function awaitedKeys({ nodes }: ClusterReport): string[] {
+  const replicas = nodes.flatMap(({ report }) => report?.groups ?? []);
+  return replicas.flatMap(({ group, role, restore }) => {
+    if (role !== 'leader' || restore?.step !== 'asking' || restore.peers.length === 0) return [];
+    const keys = `Some damaged keys of ${groupsName([group])} cannot be read yet`;
+    return `${keys}: their repair waits for ${named('node', restore.peers)}.`;
+  });
 }
 
 /** Groups whose replicas are still being created, as while nodes join. */

@@ -211,7 +211,7 @@ test('a rebase writes the base and what is behind it, unless incomplete or too l
 });
 
 for (const kept of [[blocks[2]], []]) {
-  test(`the journal keeps entries that a replay has dropped, with ${kept.length} blocks left`, () => {
+  test(`the journal keeps what a replay has dropped, with ${kept.length} blocks left`, () => {
     const { index, ballot, chain } = kept[0]?.previous ?? blocks[2].last;
     const raised = { baseIndex: index, baseBallot: ballot, baseChain: chain, commitIndex: 6 };
     const storedBase = blocks[0].last;

@@ -1,4 +1,4 @@
-/** Seeds of the profile `restarts`: many shards share a log, and each keeps what a rebuild needs. */
+/** Seeds of the profile `restarts`: the shared log keeps what the rebuild of each shard needs. */
 import { test } from 'uvu';
 import { testSeeds } from '../seed-tests.js';
 

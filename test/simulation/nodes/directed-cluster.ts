@@ -31,7 +31,10 @@ interface Chosen extends Partial<MachineDeps> {
   /** Busy nodes spread their leaders. */
   readonly layout?: Partial<
     Pick<MachineDeps['swarm'], 'shards' | 'areBusy' | 'segmentBytes' | 'ringBytes'> &
-      Pick<MachineDeps['swarm'], 'nodes' | 'zones' | 'nodeLostMs' | 'leadingLast'>
+      Pick<
+        MachineDeps['swarm'],
+        'nodes' | 'zones' | 'nodeLostMs' | 'leadingLast' | 'snapshotLogBytes'
+      >
   >;
 }
 

@@ -4,7 +4,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'uvu';
-import { codeOf, must, ThemisError } from '../../../src/runtime/base/index.js';
+import { codeOf, MiB, messageOf, must, ThemisError } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import type { RandomStream } from '../../../src/runtime/io/index.js';
 import { location } from '../engine/engine-disk.js';
@@ -77,6 +77,25 @@ class DamagedShard {
     return numbers.filter((number) => codes[number] !== undefined);
   }
 
+  /** Health and the error of the key 50 name the awaited nodes, and nothing announces a loss. */
+  assertNoLoss(awaited: readonly SimMachine[]): void {
+    const { cluster } = this;
+    const { findings, verdict } = cluster.wait(cluster.db.health());
+    const [outage = ''] = findings.filter((one) => /cannot be read yet/.test(one));
+    const named = outage.replace(/.*waits for/, '').match(/\d/g);
+    const nodes = awaited.map(({ node }) => node?.status().node);
+    assert.deepEqual([verdict, named?.length], ['failed', awaited.length], `${findings}`);
+    for (const node of nodes) assert.ok(node === undefined || named?.includes(`${node}`));
+    const refusal = cluster.wait(cluster.db.get(keyAt(50)).catch(messageOf));
+    assert.match(`${refusal}`, /repair waits for other replicas/);
+    assert.doesNotMatch(`${findings} ${refusal}`, /accept-loss|No replica can give|lost keys/);
+    assert.ok(!this.events.includes('ranges lost'));
+  }
+
+  get events(): string[] {
+    return this.cluster.machines.flatMap(({ events }) => events.map(({ event }) => event));
+  }
+
   assertWhole(): void {
     const { cluster } = this;
     cluster.pass(2 * limits.rangePatienceMs);
@@ -95,9 +114,10 @@ function withShard(
   seed: number,
   script: (shard: DamagedShard) => void,
   engine = {},
+  layout = {},
 ): Promise<void> {
   const run = (cluster: DirectedCluster) => script(new DamagedShard(cluster));
-  return DirectedCluster.with(4 * seed + 1, run, engine, { layout: { shards: 1 } });
+  return DirectedCluster.with(4 * seed + 1, run, engine, { layout: { shards: 1, ...layout } });
 }
 
 const seeds = Number(process.argv[2]) || 6;
@@ -139,10 +159,75 @@ test('a range fails while its only copy is down, and returns with it', () =>
     cluster.wait(cluster.db.put('other', 'meets the damage'));
     cluster.pass(3 * limits.rangePatienceMs);
     assert.deepEqual(shard.unreadable, [50, 51, 52]);
+    shard.assertNoLoss([absent]);
     cluster.wait(cluster.db.put('other', 'is written meanwhile'));
     absent.start();
     shard.assertWhole();
   }));
+
+test('no loss is announced while the peers restore themselves, and health shows each step', () =>
+  withShard(0, (shard) => {
+    const { cluster } = shard;
+    const [damaged, ...peers] = cluster.machines as [SimMachine, SimMachine, SimMachine];
+    const noMemory = new ThemisError('THEMIS_RESOURCES_EXHAUSTED', 'as simulated');
+    for (const { disk } of peers) disk.failState(`${folder}/state`, noMemory, false);
+    shard.lose(damaged, 50, 52);
+    cluster.wait(cluster.db.put('other', 'meets the damage'));
+    cluster.pass(3 * limits.rangePatienceMs);
+    shard.assertNoLoss(peers);
+    const { activities } = cluster.wait(cluster.db.health());
+    assert.deepEqual(
+      activities.map(({ sentence, total }) => [sentence.replace(/\d/, 'N'), total]),
+      peers.map(() => ['Node N restores its state of shard 1 from its own files.', null]),
+    );
+    for (const { disk } of peers) disk.mend();
+    shard.assertWhole();
+  }));
+
+for (const count of [1, 3]) {
+  const source = count === 1 ? 'from a peer' : 'from its log, if no peer has it';
+  test(`a replica that still has its whole log takes a damaged range ${source}`, () => {
+    const script = (shard: DamagedShard): void => {
+      const { cluster } = shard;
+      for (const machine of cluster.machines.slice(0, count)) shard.lose(machine, 50, 52);
+      cluster.wait(cluster.db.put('other', 'meets the damage'));
+      shard.assertWhole();
+      const repairs = shard.events.filter((event) => /^ranges|^copy/.test(event));
+      // The first to replay its log gives the range to the others.
+      const fetches = count === 1 ? 1 : Math.min(repairs.length, count - 1);
+      assert.deepEqual(repairs, Array(fetches).fill('ranges fetched'));
+    };
+    return withShard(0, script, {}, { snapshotLogBytes: 64 * MiB });
+  });
+}
+
+test('a shard that every node has lost after a split keeps its slots', () => {
+  const script = (shard: DamagedShard): void => {
+    const { cluster } = shard;
+    cluster.wait(cluster.change({ kind: 'split', shard: 1 }));
+    cluster.pass(5_000);
+    // Each shard gets some of these keys, and takes snapshots.
+    const fillers = Array.from({ length: 16 }, (_, at) => `${at} fills`);
+    for (const key of Array(12).fill(fillers).flat()) {
+      cluster.wait(cluster.db.put(key, 'x'.repeat(40_000)));
+    }
+    cluster.pass(1_000);
+    assert.equal(cluster.wait(cluster.db.health()).groups.length, 3);
+    for (const machine of cluster.machines) {
+      machine.end('killed');
+      machine.healing.suffered('state');
+      machine.disk.remove(folder);
+    }
+    for (const machine of cluster.machines) machine.start();
+    cluster.run.until(60_000, 'all have everything', () => whyNotWhole(cluster.machines));
+    const all = Array.from({ length: keys }, (_, number) => keyAt(number));
+    const kept = cluster.wait(cluster.db.hasMany(all)).filter(Boolean).length;
+    assert.ok(kept > keys / 4 && kept < keys, `the other shard has ${kept} of the keys`);
+    cluster.wait(cluster.db.batch(all.map((key) => ({ type: 'put', key, value: 'anew' }))));
+    assert.deepEqual(cluster.wait(cluster.db.keys({ gt: 'key', lt: 'l' }).all()), all);
+  };
+  return withShard(0, script, { recovery: 'accept-loss' });
+});
 
 test('accept-loss does not wait for a replica that the log no longer continues', () => {
   const script = (shard: DamagedShard): void => {

@@ -53,6 +53,8 @@ test('the invariants hold for every combination', () => {
     const hasPeer = peers === 'sound' || peers === 'busy';
     holds((needsPeer && !hasPeer) === (verdict === 'failed'), 'health reports a loss');
     holds((needsPeer && peers === 'sound') === (action === 'fetch'), 'local sources come first');
+    const mayBeEnded = peers !== 'damaged' && peers !== 'none';
+    holds(action !== 'salvage' || !mayBeEnded, 'a loss is announced when no peer can end it');
     holds(!mayDiscard || peers === 'damaged' || peers === 'none', 'no peer has a discarded key');
   }
 });

@@ -5,7 +5,7 @@ import type { NodeEngine } from '../../replica/index.js';
 
 type WriteSigns = Pick<
   NodeReport['groups'][number],
-  'isStalled' | 'dropsEntries' | 'isRestoring' | 'hasLostKeys'
+  'isStalled' | 'dropsEntries' | 'isRestoring' | 'hasLostKeys' | 'restore'
 >;
 
 export class ReplicaWatch {
@@ -35,7 +35,9 @@ export class ReplicaWatch {
       const dropsEntries = host.isRestoring && host.isBusy;
       const isRestoring = host.isRestoring && !host.isServing;
       const signs = { isStalled, dropsEntries, isRestoring, hasLostKeys: host.hasLostKeys };
-      if (Object.values(signs).includes(true)) this.#signs.set(group, signs);
+      const { restore } = host;
+      if (restore !== undefined) this.#signs.set(group, { ...signs, restore });
+      else if (Object.values(signs).includes(true)) this.#signs.set(group, signs);
     }
   }
 }

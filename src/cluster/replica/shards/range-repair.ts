@@ -8,7 +8,8 @@
  *   4  The state opens again, and is exact once it has applied the log up to the pages' index.
  *
  * No step needs a leader, so replicas that are all damaged repair each other. A state with ranges
- * in doubt leads only while no peer can give them; it then serves all other keys.
+ * in doubt leads only while no peer can give them; it then serves all other keys. It reports them
+ * as lost only once every voter has answered that it lacks them, and its own log does, too.
  */
 import { votersOf } from '../../../protocols/consensus/index.js';
 import { compareKeys, probe } from '../../../runtime/base/index.js';
@@ -29,6 +30,7 @@ import { groupName } from '../../../store/health/index.js';
 import type { LaggingMembers } from './lagging-members.js';
 import type { RangeExchange } from './range-exchange.js';
 import type { RangeAnswer } from './range-messages.js';
+import type { RestoreSources } from './restore-sources.js';
 import type { HostedDeps, ShardReplica } from './shard-replica.js';
 import { lostKeys } from './state-failure.js';
 
@@ -36,12 +38,13 @@ export interface RangeRepairDeps extends Pick<HostedDeps, 'backend' | 'setting' 
   readonly replica: ShardReplica;
   readonly exchange: RangeExchange;
   readonly lagging: Pick<LaggingMembers, 'nameAt'>;
+  readonly sources: Pick<RestoreSources, 'turnToLog'>;
   /** Whether to discard the ranges that no peer has. */
   readonly acceptsLoss: boolean;
   /** False while a peer may be of a release that would drop the whole packet of a query. */
   readonly mayAsk: () => boolean;
   /** Called after each survey that leaves the state open. */
-  readonly surveyed: () => void;
+  readonly surveyed: (mayLead: boolean) => void;
   /** Called with the end of each page that has arrived. */
   readonly fetched: (to: Uint8Array) => void;
   /** Closes the state, runs `work`, and opens the state again. */
@@ -60,12 +63,16 @@ const conditionsByRank = ['sound', 'busy', 'unreachable', 'damaged'] as const;
 
 /** Lives as long as one open state. Invariant: one survey runs or waits at a time. */
 export class RangeRepair {
+  fetchedBytes = 0;
+  /** The voters that may have the ranges, and could not give them at the last survey. */
+  awaitedPeers: readonly number[] = [];
   readonly #deps: RangeRepairDeps;
   readonly #beganMs: number;
   #timer: TimerHandle | null;
   /** The applied index at the previous survey. A peer below it lags too far to give a page. */
   #surveyedIndex: number;
-  #isLossReported = false;
+  /** The action of the repair table that the last event has reported. */
+  #reported: 'limp' | 'salvage' | null = null;
 
   constructor(deps: RangeRepairDeps) {
     this.#deps = deps;
@@ -102,7 +109,12 @@ export class RangeRepair {
     if (this.#timer === null || peers === null) return;
     const { conditions } = replica.checkpoint;
     const best = conditionsByRank.find((one) => peers.some(({ condition }) => condition === one));
+    const isUnaided = best !== 'sound' && best !== 'busy';
+    if (isUnaided && this.#reported === null && (await this.#turnsToLog())) return;
     conditions.peersAre(best ?? 'none');
+    this.awaitedPeers = peers.flatMap(({ node, condition }) =>
+      condition === 'busy' || condition === 'unreachable' ? node : [],
+    );
     const { action, mayDiscard } = conditions.plan;
     const isGiving = backend.clock.monotonicMs() - exchange.gaveAtMs < limits.rangeRetryMs;
     // One replica discards, and the others take its result, so that all keep the same records.
@@ -110,9 +122,20 @@ export class RangeRepair {
     if (action === 'fetch' && !isGiving) whileClosed(() => this.#fetch(peers));
     else if (mayDiscard && acceptsLoss && isFirst) whileClosed(() => this.#discard());
     else {
-      if (action === 'salvage') this.#reportLoss();
-      surveyed();
+      const mayLead = action === 'limp' || action === 'salvage';
+      if (mayLead) this.#report(action);
+      surveyed(mayLead);
     }
+  }
+
+  /** Also true if the state has closed meanwhile. */
+  async #turnsToLog(): Promise<boolean> {
+    const { replica, sources } = this.#deps;
+    const group = replica.node.runningReplica(replica.group);
+    if (group === undefined) return true;
+    if (!(await sources.turnToLog(group))) return this.#timer === null;
+    replica.stateFailed(lostKeys());
+    return true;
   }
 
   /** Null once the node has stopped, and if the state must give way to a whole copy. */
@@ -178,6 +201,7 @@ export class RangeRepair {
       const pageBytes = bytesOfRecords(page.changed.flatMap(({ records }) => records));
       metrics.rangeRepairBytes.add(pageBytes);
       bytes += pageBytes;
+      this.fetchedBytes += pageBytes;
       // Adjacent pages are joined, since the rest of a copy may have thousands.
       const last = taken.at(-1);
       const joined = last && compareKeys(last.to, page.from) === 0 ? taken.pop() : undefined;
@@ -214,10 +238,13 @@ export class RangeRepair {
     await backend.compute('discard-ranges', setting);
   }
 
-  #reportLoss(): void {
-    if (this.#isLossReported) return;
-    this.#isLossReported = true;
-    this.#record('error', 'ranges lost', `finds no replica that can give the ${this.#rangesText}.`);
+  #report(action: 'limp' | 'salvage'): void {
+    if (this.#reported === action) return;
+    this.#reported = action;
+    const keys = this.#rangesText;
+    if (action === 'salvage') {
+      this.#record('error', 'ranges lost', `finds no replica that can give the ${keys}.`);
+    } else this.#record('warn', 'ranges awaited', `waits for a replica that has the ${keys}.`);
   }
 
   get #rangesText(): string {

@@ -5,11 +5,7 @@
  * Where the group has no replica, the host is *dormant*: it has the journal and its promises, and
  * no open state. The first entries or snapshot from a leader open one.
  *
- * The replica keeps voting while a failed state is restored, from the first source that has it:
- *
- *   1  a local snapshot and the log
- *   2  the sound blocks of the local files, and ranges from peers (range-repair.ts)
- *   3  a whole copy from the leader
+ * The replica keeps voting while a failed state is restored (restore-sources.ts).
  */
 
 import {
@@ -40,7 +36,7 @@ import {
 import { limits } from '../../../runtime/config/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
 import { isStateBroken, stateDamage } from '../../../storage/tables/index.js';
-import type { CopyReport } from '../../../store/contract/index.js';
+import type { CopyReport, RestoreStep } from '../../../store/contract/index.js';
 import {
   type Backend,
   firstRecord,
@@ -52,27 +48,28 @@ import type { ClusterValues } from '../values/cluster-values.js';
 import { AsideExpiry } from './aside-expiry.js';
 import type { GroupListener } from './hosted-replica.js';
 import { LaggingMembers, type LogOnDisk } from './lagging-members.js';
-import { earliestStart, LogFeed } from './log-feed.js';
+import { LogFeed } from './log-feed.js';
 import { stoppedError } from './open-errors.js';
 import type { RangeDigests } from './range-digests.js';
 import { RangeExchange } from './range-exchange.js';
 import { RangeRepair } from './range-repair.js';
 import type { ReplicaNode } from './replica-node.js';
 import {
-  lacksTable,
   openReplicaState,
   type PreparedReplica,
   prepareOrSalvage,
   prepareReplicaState,
 } from './replica-state.js';
-import { afterClose, type RestorePhase, settled } from './restore-phase.js';
+import { afterClose, type RestorePhase, reportOf, settled } from './restore-phase.js';
+import { RestoreSources, type RestoreSourcesDeps } from './restore-sources.js';
 import { type HostedDeps, ShardReplica } from './shard-replica.js';
 import { type InstalledSnapshot, SnapshotReceiver } from './snapshot-receiver.js';
 import { SnapshotSender, type SnapshotSenderOptions } from './snapshot-sender.js';
-import { lostKeys, StateFailure } from './state-failure.js';
+import { endsBeforeLog, lostKeys, StateFailure } from './state-failure.js';
 
 export interface ReplicaHostOptions
   extends HostedDeps,
+    Pick<RestoreSourcesDeps, 'floorRecord'>,
     Pick<SnapshotSenderOptions, 'copyRate' | 'copiesTables'> {
   /** False while a node runs a release that cannot give a range of its state. */
   readonly peersGiveRanges: () => boolean;
@@ -102,6 +99,7 @@ export class ReplicaHost implements GroupListener {
   readonly #receiver: SnapshotReceiver;
   readonly lagging: LaggingMembers;
   readonly #exchange: RangeExchange;
+  readonly #sources: RestoreSources;
   readonly #aside: AsideExpiry;
   #phase: RestorePhase = settled;
   /** No state has been without ranges in doubt since the node started. */
@@ -157,6 +155,8 @@ export class ReplicaHost implements GroupListener {
         this.#failure.isActive || this.#phase.kind === 'feeding' ? null : this.#replica,
       awaitsCopy: () => this.#failure.awaitsCopy,
     });
+    const sources = { ...deps, lagging: this.lagging, exchange: this.#exchange };
+    this.#sources = new RestoreSources({ ...sources, closedIndex: () => this.#closedIndex });
     this.#receiver = new SnapshotReceiver({
       ...deps,
       failed,
@@ -195,9 +195,14 @@ export class ReplicaHost implements GroupListener {
     return this.isRestoring ? null : this.#replica;
   }
 
-  /** Whether the state has ranges in doubt that no peer can give. */
   get hasLostKeys(): boolean {
-    return this.#replica?.checkpoint.conditions.plan.action === 'salvage';
+    return this.#replica?.hasLostKeys === true;
+  }
+
+  /** Undefined while the state is whole, and while it only lacks space. */
+  get restore(): RestoreStep | undefined {
+    if (!this.isRestoring || this.isDormant || this.#failure.lacksSpace) return undefined;
+    return reportOf(this.#phase, this.#failure, this.#replica !== null);
   }
 
   get isDormant(): boolean {
@@ -293,11 +298,10 @@ export class ReplicaHost implements GroupListener {
     if (isEmpty && !memberOf(recovered.membership, node.self.node)) this.#dormancy = 'dormant';
     await this.#changes.take(async () => {
       if (this.#isClosed || this.isDormant) return;
-      const prepared = this.#prepared ?? (await this.#prepare(recovered.baseIndex));
-      if (lacksTable(this.backend, prepared, recovered.baseIndex)) {
-        this.#failure.restoreFailed(new ThemisError('THEMIS_STATE_CORRUPT', 'It lacks a table.'));
-        return;
+      if (this.openedEnd.index < recovered.baseIndex) {
+        return this.#failure.restoreFailed(endsBeforeLog());
       }
+      const prepared = this.#prepared ?? (await this.#prepare(recovered.baseIndex));
       this.#replica = await this.#open(prepared, journalBaseOf(recovered));
     });
     const requireRunning = (): void => {
@@ -466,8 +470,10 @@ export class ReplicaHost implements GroupListener {
   ): Promise<ShardReplica> {
     const { backend, group, ringBytes } = this.#options;
     let opened: ShardReplica | undefined;
-    const listener = stateListenerOf(() => opened?.store);
-    const state = await openReplicaState(backend, prepared, group, ringBytes, listener);
+    const state = await openReplicaState(backend, prepared, group, ringBytes, {
+      ...stateListenerOf(() => opened?.store),
+      hasLostKeys: () => opened?.hasLostKeys === true,
+    });
     opened = new ShardReplica({
       ...this.#options,
       node: this.node,
@@ -631,31 +637,18 @@ export class ReplicaHost implements GroupListener {
     // A salvage reads every table, so it is not repeated while the copy is on its way.
     const isAlone = group.membership.members.length === 1;
     const maySalvage = isAlone || (this.#options.peersGiveRanges() && !this.#receiver.isReceiving);
-    const prepared = await this.#prepare(await this.#logStart(group), { maySalvage });
-    await this.#serve(await this.#open(prepared));
-  }
-
-  /** The index from which the log continues the local sources of a state. */
-  async #logStart(group: PaxosGroup): Promise<number> {
-    const { backend, setting } = this.#options;
-    if (group.firstIndex === 1) return 0;
-    const snapshots = await backend.compute('snapshot-indexes', setting);
-    const indexes = [0, group.journalBase, this.#closedIndex, ...snapshots];
-    return earliestStart(this.lagging, group, indexes);
+    const prepare = (logStart: number) => this.#prepare(logStart, { maySalvage });
+    await this.#serve(await this.#open(await this.#sources.restore(group, maySalvage, prepare)));
   }
 
   /** At a start, the local files get another try: the error of a device may have passed. */
   #resumeRepair(replica: ShardReplica): void {
-    const { backend, setting } = this.#options;
     this.node.stateUsable(this.group, false);
     const resume = async (): Promise<void> => {
       const group = this.#paxos;
       if (group === undefined || replica !== this.#replica) return;
-      const logStart = await this.#logStart(group);
-      const sources = { ...setting, logStart };
-      if (logStart === 0 || (await backend.compute('has-sound-snapshot', sources))) {
-        replica.stateFailed(lostKeys());
-      } else this.#caughtUp(replica);
+      if (await this.#sources.hasSoundSnapshot(group)) replica.stateFailed(lostKeys());
+      else this.#caughtUp(replica);
     };
     this.#change(resume).catch(harmless('a restore follows'));
   }
@@ -674,10 +667,11 @@ export class ReplicaHost implements GroupListener {
         replica,
         exchange: this.#exchange,
         lagging: this.lagging,
+        sources: this.#sources,
         acceptsLoss: acceptsLoss && this.#hasOldDoubts && this.#receiver.continued === null,
         mayAsk: peersGiveRanges,
-        surveyed: () => {
-          if (!this.#failure.isActive) this.node.stateUsable(this.group, this.hasLostKeys);
+        surveyed: (mayLead) => {
+          if (!this.#failure.isActive) this.node.stateUsable(this.group, mayLead);
         },
         whileClosed: (work) => this.#whileClosed(replica, work),
         fetched: (to) => this.#receiver.continued?.fetched(to),

@@ -10,6 +10,7 @@ import {
   guardedStore,
   LiveSnapshots,
   rangeInDoubt,
+  rangeLost,
   readDoubts,
   StateControl,
   type StateDoubts,
@@ -86,7 +87,7 @@ export async function openReplicaState(
   { setting, prepared }: PreparedReplica,
   group: number,
   ringBytes: number,
-  listener: StateListener,
+  listener: StateListener & { readonly hasLostKeys: () => boolean },
 ): Promise<ReplicaState> {
   const statePath = stateDirectory(setting.directory);
   const handle = await backend.openReadHandle(statePath);
@@ -109,7 +110,9 @@ export async function openReplicaState(
     await handle.close();
   };
   const damaged = doubts.ranges.map(asDamaged);
-  const store = damaged.length === 0 ? handle : guardedStore(handle, damaged, rangeInDoubt);
+  const refusal: typeof rangeLost = (ranges) =>
+    listener.hasLostKeys() ? rangeLost(ranges) : rangeInDoubt(ranges);
+  const store = damaged.length === 0 ? handle : guardedStore(handle, damaged, refusal);
   const openedIndex = meta.appliedIndex;
   return {
     setting,

@@ -7,7 +7,9 @@
  *
  * A failure (state-failure.ts) can interrupt each phase, and does not end it.
  */
+import type { RestoreStep } from '../../../store/contract/index.js';
 import type { RangeRepair } from './range-repair.js';
+import type { StateFailure } from './state-failure.js';
 
 export type RestorePhase =
   | { readonly kind: 'settled' }
@@ -21,4 +23,16 @@ export function afterClose(phase: RestorePhase): RestorePhase {
   if (phase.kind !== 'repairing') return settled;
   phase.repair.close();
   return phase;
+}
+
+/** The step of a replica whose state is not whole. */
+export function reportOf(
+  phase: RestorePhase,
+  failure: Pick<StateFailure, 'isActive' | 'awaitsCopy'>,
+  isOpen: boolean,
+): RestoreStep {
+  if (failure.isActive) return { step: failure.awaitsCopy ? 'copying' : 'rebuilding' };
+  if (phase.kind !== 'repairing') return { step: isOpen ? 'replaying' : 'rebuilding' };
+  const { fetchedBytes: bytes, awaitedPeers: peers } = phase.repair;
+  return isOpen ? { step: 'asking', peers } : { step: 'fetching', bytes };
 }

@@ -190,7 +190,7 @@ export class ShardReplica implements StoreReplica {
   /** While the state counts as damaged, no snapshot is taken of it, and the log is kept. */
   #noteDoubts(): void {
     const { conditions } = this.checkpoint;
-    conditions.stateIs('damaged', 'the state has lost keys, and asks the other replicas for them.');
+    conditions.stateIs('damaged', 'the state has damaged keys, and asks the other replicas.');
     conditions.sourceIs('snapshot', 'missing');
     conditions.peersAre('busy');
   }
@@ -266,6 +266,11 @@ export class ShardReplica implements StoreReplica {
 
   get isWhole(): boolean {
     return this.appliedIndex >= this.#wholeFrom;
+  }
+
+  /** Whether the state has ranges in doubt that no repair can give back. */
+  get hasLostKeys(): boolean {
+    return this.checkpoint.conditions.plan.action === 'salvage';
   }
 
   /** The number of pinned versions, also at a follower. */

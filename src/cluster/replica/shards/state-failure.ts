@@ -143,7 +143,11 @@ export function entryTruncated(index: number): ThemisError {
   return new ThemisError('THEMIS_SNAPSHOT_CORRUPT', message);
 }
 
+export function endsBeforeLog(): ThemisError {
+  return new ThemisError('THEMIS_STATE_CORRUPT', 'It ends before its log begins.');
+}
+
 /** Ends a state with ranges in doubt, so that a whole one replaces it. */
 export function lostKeys(): ThemisError {
-  return new ThemisError('THEMIS_STATE_CORRUPT', 'The state has lost keys.');
+  return new ThemisError('THEMIS_STATE_CORRUPT', 'The state has damaged keys.');
 }

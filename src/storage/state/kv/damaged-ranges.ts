@@ -19,8 +19,8 @@ import {
 } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { DamagedKeyRange } from '../../tables/index.js';
-import { isReserved } from '../records/reserved-keys.js';
-import { toUserKey, userKeysEnd } from '../records/state-key.js';
+import { dataKeys, isReserved } from '../records/reserved-keys.js';
+import { toStoredKey, toUserKey, userKeysEnd } from '../records/state-key.js';
 import { recordVersion } from '../records/state-record.js';
 import type { KeyValueIterator, KeyValueStore } from './key-value-store.js';
 
@@ -33,6 +33,14 @@ export type HexRange = NonNullable<ErrorHints['ranges']>[number];
 
 export function holdsKey({ first, last }: DamagedKeyRange, stored: Uint8Array): boolean {
   return compareKeys(first, stored) <= 0 && compareKeys(stored, last) <= 0;
+}
+
+/** The ranges of a state that has lost every record up to `index` which a backup would include. */
+export function rangesOfAllData(index: number): DamagedKeyRange[] {
+  return dataKeys.map(([first, last]) => {
+    const doubt = { hidesOlder: false, newestVersion: index };
+    return { first: toStoredKey(first), last: toStoredKey(last), ...doubt };
+  });
 }
 
 /** False if the ranges hold only the state's own lists, which can be derived from its records. */
@@ -81,7 +89,10 @@ export function doubtAbout(
 
 /** Names the ranges by users' keys. */
 export function rangesText(ranges: readonly DamagedKeyRange[]): string {
-  const sorted = ranges.filter(hasKeys).sort((a, b) => compareKeys(a.first, b.first));
+  const sorted = ranges
+    .filter(hasKeys)
+    .sort((a, b) => compareKeys(a.first, b.first))
+    .filter(({ first }, at) => at === 0 || !isReserved(toUserKey(bufferOf(first))));
   const named = sorted.slice(0, namedMax).map(({ first, last }) => {
     return `from ${keyText(first)} to ${keyText(last)}`;
   });
@@ -140,12 +151,21 @@ export function rangeDamaged(ranges: readonly DamagedKeyRange[]): ThemisError {
   );
 }
 
-/** `rangeDamaged` for a replica. */
+/** `rangeDamaged` for a replica that a peer may still repair. */
 export function rangeInDoubt(ranges: readonly DamagedKeyRange[]): ThemisError {
   return new ThemisError(
     'THEMIS_RANGE_DAMAGED',
-    `The ${rangesText(ranges)} are damaged in one shard, and no other replica can give them now. ` +
-      'Start any node that is down, or check the disks and restart. Otherwise restore a backup, ' +
+    `The ${rangesText(ranges)} are damaged in one shard, whose repair waits for other replicas. ` +
+      'Start any node that is down, and try again; health() shows the progress.',
+  );
+}
+
+/** `rangeDamaged` for a replica whose peers lack the ranges too. */
+export function rangeLost(ranges: readonly DamagedKeyRange[]): ThemisError {
+  return new ThemisError(
+    'THEMIS_RANGE_DAMAGED',
+    `The ${rangesText(ranges)} are damaged in one shard, and no other replica has them. ` +
+      'Check the disks, put missing files back, and restart. Otherwise restore a backup, ' +
       "or start once with recovery: 'accept-loss', which discards them.",
     undefined,
     hintsOf(ranges),

@@ -82,6 +82,12 @@ export function belongsToData(key: Uint8Array): boolean {
   return !beginsWith(key, localKeysStart) && !staysWithShard(key);
 }
 
+/** Inclusive ranges with all keys that belong to the data, and no other key that is stored. */
+export const dataKeys: readonly (readonly [first: Uint8Array, last: Uint8Array])[] = [
+  [new Uint8Array(0), reservedKey('local')],
+  [reservedKey('local0'), reservedKey('t')],
+];
+
 /** Whether a record stays with its shard when slots move: slots, transactions, floor, history. */
 export function staysWithShard(key: Uint8Array): boolean {
   if (key[0] !== 0xff) return false;

@@ -11,7 +11,7 @@ import {
   type StoredRange,
   summarizeRange,
 } from '../../../storage/state/index.js';
-import { hasSoundSnapshot, salvageReplica } from './replica-salvage.js';
+import { hasSoundSnapshot, salvageReplica, startReplicaOver } from './replica-salvage.js';
 import {
   findSnapshots,
   readingState,
@@ -23,6 +23,7 @@ import { asideSnapshots } from './state-sources.js';
 
 export const replicaRepairTasks = {
   'salvage-replica': salvageReplica,
+  'start-replica-over': startReplicaOver,
   'has-sound-snapshot': hasSoundSnapshot,
   'expire-aside': expireAside,
 

@@ -9,6 +9,7 @@ import { isThemisError, probe } from '../../../runtime/base/index.js';
 import { bodyReader } from '../../../runtime/codec/index.js';
 import {
   asidePath,
+  buildState,
   DoubtedState,
   doubtsKey,
   examineState,
@@ -16,6 +17,8 @@ import {
   holdsKey,
   metaKey,
   rangePageCodec,
+  rangesOfAllData,
+  valueKinds,
   writeStateMeta,
 } from '../../../storage/state/index.js';
 import {
@@ -25,7 +28,7 @@ import {
   readLinked,
   repairTable,
 } from '../../../storage/tables/index.js';
-import { setSnapshotAside } from '../../../storage/wal/index.js';
+import { listSnapshots, setSnapshotAside } from '../../../storage/wal/index.js';
 import { readCorruptionMarker, removeCorruptionMarker } from './corruption-marker.js';
 import {
   linkedSnapshots,
@@ -60,8 +63,44 @@ export async function salvageReplica(sources: ReplicaSources, deps: StateReadDep
   }
 }
 
-/** Whether a snapshot has become sound again, as after an error of the device that has passed. */
+export interface ReplicaStart extends ReplicaSources {
+  /** The ballot of the entry `logStart`. */
+  readonly ballot: number;
+  /** The shard's own records, in the order of their keys. */
+  readonly records: readonly { readonly key: Uint8Array; readonly value: Uint8Array }[];
+}
+
+/** For a shard that no source has: an empty state with all keys in doubt. Keeps the old files. */
+export async function startReplicaOver(start: ReplicaStart, deps: StateReadDeps): Promise<void> {
+  const { directory, identity, logStart, ballot, records } = start;
+  const { stores, kernel } = deps;
+  const statePath = stateDirectory(directory);
+  const path = `${statePath}.salvage`;
+  // One version for all, so that replicas which start over at different entries stay equal.
+  const entries = () => records.map((one) => ({ ...one, version: 1, kind: valueKinds.inline }));
+  stores.remove(path);
+  try {
+    const folder = { ...deps, ...identity, path, logStart };
+    const { store } = await buildState({ index: logStart, ballot, entries }, folder);
+    await DoubtedState.read(store, kernel)
+      .then((state) => state.addLosses(rangesOfAllData(logStart)))
+      .finally(() => store.close());
+    // The state may be sound, and only too old for the log.
+    if (stores.exists(statePath) && !stores.exists(asidePath(statePath))) {
+      stores.rename(statePath, asidePath(statePath));
+    }
+    adopt(path, start, deps);
+  } finally {
+    stores.remove(path);
+  }
+}
+
+/** Whether a snapshot is sound again: it was put back, or an error of the device has passed. */
 export function hasSoundSnapshot(sources: ReplicaSources, deps: StateReadDeps): boolean {
+  const { directory, identity, logStart } = sources;
+  const check = { verify: 'full', identity } as const;
+  const copies = listSnapshots(deps.fileSystem, directory, deps.kernel, check).valid;
+  if (copies.some(({ manifest }) => manifest.index >= logStart)) return true;
   return continuedSnapshots(sources, deps).some(({ path, tables }) =>
     tables.every((table) => repairTable(path, table, deps) !== 'damaged'),
   );

@@ -123,6 +123,8 @@ interface NewState {
 }
 
 const advice = "Restore the folder from a backup, or open with recovery: 'accept-loss'.";
+/** A replica gets this far only where `accept-loss` cannot help. */
+const replicaAdvice = 'Put its files back, or restore a backup.';
 const noSnapshot: SourceSnapshot = { kind: 'copy', path: '', index: 0 };
 const emptyState: UnusableState = { kind: 'unusable', cause: 'empty', why: 'it has no records' };
 
@@ -535,7 +537,8 @@ class StateReplacement {
     // A replica asks a peer for a snapshot when it gets THEMIS_SNAPSHOT_CORRUPT.
     if (this.#start.alone === undefined || decideRepair(this.#found).mayDiscard) {
       const hints = this.#found.snapshot === 'unreadable' ? { errno: 'EIO' } : {};
-      throw refusal ?? noSource(this.#why, missing, hints);
+      const next = this.#start.identity.group === undefined ? advice : replicaAdvice;
+      throw refusal ?? noSource(this.#why, missing, hints, next);
     }
     throw new ThemisError(
       'THEMIS_IO',
@@ -546,8 +549,8 @@ class StateReplacement {
   }
 }
 
-function noSource(why: string, missing = '', hints?: ErrorHints): ThemisError {
+function noSource(why: string, missing = '', hints?: ErrorHints, next = advice): ThemisError {
   const what = 'no sound snapshot reaches up to the start of the log';
-  const message = `The state must be rebuilt (${why}), but ${what}.${missing} ${advice}`;
+  const message = `The state must be rebuilt (${why}), but ${what}.${missing} ${next}`;
   return new ThemisError('THEMIS_SNAPSHOT_CORRUPT', message, undefined, hints);
 }

@@ -99,7 +99,7 @@ export class AwayFiles {
     let { keys } = before;
     const store = await this.#world.open(disk, options).catch((error: unknown) => {
       assert.match(String(codeOf(error)), /^THEMIS_(LOG_UNKNOWN|UNAVAILABLE)$/, messageOf(error));
-      assert.match(messageOf(error), /\.wal (is|are) missing|no log files|group-1 is missing/);
+      assert.match(messageOf(error), /\.wal (is|are) missing|no log files/);
       assert.equal(
         logs().map((log, at) => log === untouched[at]),
         nodes.map(() => true),
@@ -107,7 +107,11 @@ export class AwayFiles {
       assert.ok(count > 1, 'a minority refuses no open');
       return null;
     });
-    if (store !== null) {
+    if (store?.cluster.hostsOf(1).some(({ hasLostKeys }) => hasLostKeys)) {
+      // One shard fails alone: see lost-shard.test.ts.
+      assert.equal([files, count], ['state and snapshots', 3]);
+      await store.close();
+    } else if (store !== null) {
       await expectKeys(store, keys);
       if (returned === 'after writes') keys = await write(store, keys, 4);
       if (returned === 'after truncation') keys = await truncate(store, keys);
