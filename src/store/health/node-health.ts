@@ -1,8 +1,10 @@
 /** Judges each node: its condition, and whether it may stop now. */
 
 import { isPresent } from '../../protocols/metadata/index.js';
+import { limits } from '../../runtime/config/index.js';
 import type { ShardHealthReport } from '../../storage/blob/index.js';
 import type {
+  ArchiveStatus,
   ClusterReport,
   GroupHealth,
   NodeHealth,
@@ -51,6 +53,7 @@ export function judgeNodes(
       whyNotStop:
         quorumAtRisk(node, stopping, quorums) ??
         startAtRisk(reported, cluster) ??
+        archiveAtRisk(report?.archive) ??
         (report?.isDeviceFailed === true
           ? null
           : (valuesAtRisk(valueNeeds[0]?.need, survey, parity) ??
@@ -146,6 +149,19 @@ function startAtRisk(own: ReportedNode, { nodes }: ClusterReport): string | null
   if (own.report === null || 2 * silent.length < present.length) return null;
   const absent = named('node', silent);
   return `It could not start again: that needs a majority of all nodes (${absent}: silent).`;
+}
+
+/**
+ * The writer has the unshipped restore points in memory, and a drain passes on only most of them.
+ * An archive that is fenced, or has no restore point yet, has none to lose.
+ */
+function archiveAtRisk(archive: ArchiveStatus | undefined): string | null {
+  if (archive === undefined || archive.archivedMs === null) return null;
+  const { state, lagMs } = archive;
+  if (state === 'standby' || state === 'fenced') return null;
+  if (state !== 'failing' && lagMs <= limits.archiveLagMsMax) return null;
+  const lag = `${Math.floor(lagMs / 1_000)} s`;
+  return `It writes the archive, which lags by ${lag}; a stop may leave a gap in its restore points.`;
 }
 
 interface ClusterSurvey extends Omit<SurveyedValues, 'wasAsked'> {

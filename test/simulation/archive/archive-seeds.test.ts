@@ -138,6 +138,47 @@ test('every loaded node limits its writes while the archive lags, and none in it
   return DirectedCluster.with(1, script, {}, { archiverFor });
 });
 
+test('the writer may not stop during an outage, and its drain leaves no gap', () => {
+  const { archiverFor, bucketOf } = simulatedArchive();
+  const script = (cluster: DirectedCluster): void => {
+    const operator = new SimLife('operator', new SimClock(cluster.run.scheduler, 1, 0));
+    const oracles = new ArchiveOracles(bucketOf(), operator, Number.POSITIVE_INFINITY);
+    const times: number[] = [];
+    const write = (seconds: number): void => {
+      for (let second = 0; second < seconds; second++) {
+        cluster.wait(cluster.db.put('n', `${times.length}`));
+        oracles.changed({ n: `${times.length}` });
+        cluster.pass(1_000);
+        times.push(Math.floor(oracles.nowMs));
+      }
+    };
+    cluster.pass(3_000);
+    bucketOf().awaySinceMs = cluster.nowMs;
+    write(12);
+    const writer = cluster.leaderOf(0);
+    const node = must(writer.node, 'it runs');
+    const { nodes } = cluster.wait(cluster.db.health());
+    const needed = nodes.filter(({ whyNotStop }) => whyNotStop !== null);
+    assert.deepEqual(
+      needed.map((one) => [one.node, /^It writes the archive/.test(`${one.whyNotStop}`)]),
+      [[node.status().node, true]],
+    );
+    cluster.wait(node.drain());
+    writer.end('killed');
+    writer.start();
+    write(8);
+    bucketOf().awaySinceMs = null;
+    cluster.pass(10_000);
+    const events = cluster.machines.flatMap((machine) => machine.events);
+    assert.ok(events.every(({ event }) => event !== 'archive gap'));
+    for (const atMs of times) {
+      assert.ok(cluster.wait(oracles.pointAt(atMs)) !== null);
+      cluster.wait(oracles.checkTime(atMs));
+    }
+  };
+  return DirectedCluster.with(1, script, {}, { archiverFor });
+});
+
 test('slow cuts leave no gap, and have the writes of their times', async () => {
   const { archiverFor, bucketOf } = simulatedArchive();
   const { prototype } = ReplicaService;

@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import { CatchUp } from '../../../src/cluster/member/observe/catch-up.js';
 import { whyCatchingUp, whyNotStoring } from '../../../src/cluster/member/observe/node-checks.js';
 import { sumOfReports } from '../../../src/storage/blob/index.js';
-import type { NodeReport, ReportedNode } from '../../../src/store/contract/index.js';
+import type { ArchiveStatus, NodeReport, ReportedNode } from '../../../src/store/contract/index.js';
 import { judge } from '../../../src/store/health/index.js';
 import { clusterText } from '../../../src/tools/cli/cluster/text.js';
 import { createTerminal } from '../../../src/tools/cli/text/terminal.js';
@@ -245,6 +245,51 @@ test('a second of five nodes may stop, unless the parity of a large value covers
     firsts.map((first) => mayStop(1, first)),
     [false, false],
   );
+});
+
+test('the writer of an archive may not stop while it has restore points to lose', () => {
+  const sound = { location: 'a', earliestMs: 1, archivedMs: 2, baseMs: 1, problem: null };
+  const cases: [Pick<ArchiveStatus, 'state' | 'lagMs'> & Partial<ArchiveStatus>, boolean][] = [
+    [{ state: 'shipping', lagMs: 1_000 }, true],
+    [{ state: 'shipping', lagMs: 20_000 }, false],
+    [{ state: 'failing', lagMs: 2_000 }, false],
+    [{ state: 'starting', lagMs: 20_000 }, false],
+    [{ state: 'failing', lagMs: 20_000, archivedMs: null }, true],
+    [{ state: 'standby', lagMs: 20_000 }, true],
+    [{ state: 'fenced', lagMs: 20_000 }, true],
+  ];
+  for (const [status, mayStop] of cases) {
+    const { nodes } = healthOf(3, { 1: { archive: { ...sound, ...status } } });
+    const found = nodes.map(({ whyNotStop }) => whyNotStop === null);
+    assert.equal(found, [mayStop, true, true], JSON.stringify(status));
+  }
+});
+
+test('a replica that has the whole log shows the step of its restore, and no entries', () => {
+  const subject = 'Node 3 restores its state of shard 1';
+  const cases: [Replica, string | undefined][] = [
+    [{ restore: { step: 'rebuilding' }, applied: 7 }, `${subject} from its own files.`],
+    [{ restore: { step: 'copying' } }, `${subject}; waits for a copy from the leader.`],
+    [
+      { restore: { step: 'asking', peers: [2] } },
+      `${subject}; waits for node 2 to give the damaged ranges.`,
+    ],
+    [
+      { restore: { step: 'fetching', bytes: 5_000 } },
+      `${subject}: 5,000 bytes of damaged ranges fetched.`,
+    ],
+    [
+      { restore: { step: 'replaying' }, applied: 7 },
+      'Node 3 catches up in shard 1: 7 of 500 entries.',
+    ],
+    // A node of 0.4.0 names no step.
+    [{}, `${subject}.`],
+    [{ restore: { step: 'asking', peers: [] }, hasLostKeys: true }, undefined],
+  ];
+  for (const [replica, sentence] of cases) {
+    const { activities } = healthOf(3, { 3: { replica: { isRestoring: true, ...replica } } });
+    assert.is(activities.find(({ shard }) => shard === 1)?.sentence, sentence);
+  }
 });
 
 test('a deposed leader that still names itself is outvoted', () => {

@@ -226,7 +226,7 @@ export class NodeProcess implements RunningNode, NodeContext {
     }
     if (this.#phase !== 'ready' && this.#phase !== 'draining') return;
     this.#setPhase('draining');
-    await this.environment.archiver?.flush();
+    await this.environment.archiver?.handOver();
     await Promise.all([this.#engine?.resign(), this.#failover.announce()]);
     this.environment.archiver?.backpressure.end();
     await this.#served.answered();

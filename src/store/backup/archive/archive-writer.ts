@@ -24,6 +24,7 @@ import {
 import { Shipper } from './shipper.js';
 import { type ArchivedStore, type CutVersions, type HeldCut, logsOf } from './store-cuts.js';
 import { gapsSince, type TimeSpan } from './timeline.js';
+import { WaitingCuts } from './waiting-cuts.js';
 import { OwnProgress } from './writer-progress.js';
 
 export interface ArchiveWriterDeps extends JobDeps {
@@ -92,6 +93,7 @@ export class ArchiveWriter {
   readonly #id = randomUUID();
   /** Of idle cuts only the last stays. */
   readonly #queue = new CutQueue();
+  readonly #waiting: WaitingCuts;
   #link: ArchiveLink | null = null;
   /** A job of the first or last round. Unless `close` waits for it, short processes finish none. */
   #overdueJob: Promise<void> | null | undefined;
@@ -127,6 +129,7 @@ export class ArchiveWriter {
     this.cuts = new RunningCuts({ store: deps.store, clock: deps.clock, taken });
     this.progress = new OwnProgress(deps.clock);
     this.#watch = new ChainWatch(deps.clock);
+    this.#waiting = new WaitingCuts(() => logsOf(deps.store), deps.clock);
     this.#cutMs = this.#changedMs = deps.clock.monotonicMs();
   }
 
@@ -181,6 +184,17 @@ export class ArchiveWriter {
     this.#queue.releaseSnapshots();
   }
 
+  /** Takes a last cut, and leaves all unshipped cuts to the next writer. */
+  async handOver(): Promise<void> {
+    await this.#inherit();
+    (await this.cuts.next()).release();
+    await this.#waiting.store(this.#queue.cuts);
+  }
+
+  async #inherit(): Promise<void> {
+    this.#queue.inherit(await this.#waiting.take(), this.#deps.clock.monotonicMs());
+  }
+
   /** Ships everything up to a cut, and returns its monotonic time. */
   async round(kind: RoundKind): Promise<number> {
     const beganMs = this.#deps.clock.monotonicMs();
@@ -189,6 +203,7 @@ export class ArchiveWriter {
       this.#link ??= await this.#attach();
       this.#reportSkipped();
       await this.#ship(this.#link, kind).finally(() => this.#reportSkipped());
+      await this.#waiting.shippedUpTo(this.head?.header.timeMs ?? 0);
       if (kind === 'close') await this.looking;
       this.#checkIfDue(this.#link, kind);
       if (kind === 'close') await this.#finishCheck(this.#link);
@@ -272,7 +287,7 @@ export class ArchiveWriter {
     const bases = await listBases(archive);
     this.histories ??= new StoreHistories(logs, kernel, archive.id, term);
     const { histories } = this;
-    await histories.load();
+    await Promise.all([histories.load(), this.#inherit()]);
     let head = await readHead(archive);
     const base = bases.at(-1);
     const isEndLost = base !== undefined && base.segment > (head?.number ?? 0);

@@ -261,13 +261,31 @@ export class Archiver implements RunningArchive {
     await this.#within(limits.archiveCloseMs, this.#shipLast('flush'));
   }
 
+  /** Before a node gives up its leadership: `flush`, and the next writer ships the rest. */
+  async handOver(): Promise<void> {
+    const calledMs = this.#deps.clock.monotonicMs();
+    await this.flush();
+    if (!this.#hasShipped(calledMs)) await this.#leaveCuts();
+  }
+
+  #hasShipped(calledMs: number): boolean {
+    return this.#state.name === 'shipping' && (this.#safeMs ?? -1) >= calledMs;
+  }
+
+  async #leaveCuts(): Promise<void> {
+    if (!ruleIn(this.#state).ships || this.#stop.signal.aborted) return;
+    const left = this.#writer?.handOver().catch(harmless('the next writer reports the gap'));
+    await this.#within(limits.archiveRecordMs, left ?? null);
+  }
+
   /** See RunningArchive. */
   async close(): Promise<ThemisError | null> {
     this.#timer?.cancel();
     this.backpressure.end();
     const calledMs = this.#deps.clock.monotonicMs();
     await this.#whileProgressing(this.#shipLast('close'));
-    const isShipped = this.#state.name === 'shipping' && (this.#safeMs ?? -1) >= calledMs;
+    const isShipped = this.#hasShipped(calledMs);
+    if (!isShipped) await this.#leaveCuts();
     const isIncomplete = !isShipped && this.#writer !== null && !this.#stop.signal.aborted;
     const lacks = `The store closes, and its archive ${this.#access.location} may lack writes`;
     const error = this.#unshipped(`${lacks}, so keep its folder.`);
@@ -392,7 +410,9 @@ export class Archiver implements RunningArchive {
 
   #tick(subject: ArchiveSubject): void {
     const term = subject.term();
-    if (this.#running === null && term !== (this.#writer?.term ?? null)) this.#lead(subject, term);
+    // The round of a standby may hang in an outage, while a new writer must take its cuts.
+    const mayChange = this.#running === null || this.#writer === null;
+    if (mayChange && term !== (this.#writer?.term ?? null)) this.#lead(subject, term);
     this.#recordLag(subject);
     this.#holdWrites();
     this.#slowWrites(subject);
@@ -420,6 +440,7 @@ export class Archiver implements RunningArchive {
       this.#running = null;
       // Ignore the result of a deposed leader: its write fails on the next leader's segment.
       if (this.#stop.signal.aborted || subject.term() !== (writer?.term ?? null)) return;
+      if (writer !== this.#writer) return;
       enter();
       this.#waitTicks = ruleIn(this.#state).ticks - 1;
       const mayGoOn = this.#state.error === undefined && kind !== 'close' && this.#flushes === 0;

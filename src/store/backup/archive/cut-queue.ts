@@ -23,6 +23,12 @@ export class CutQueue {
     this.#cuts = [...this.#cuts, cut];
   }
 
+  /** Puts the cuts of earlier writers first. It drops those of a clock that was ahead of `nowMs`. */
+  inherit(cuts: readonly CutVersions[], nowMs: number): void {
+    const firstMs = this.#cuts[0]?.takenMs ?? nowMs;
+    this.#cuts = [...cuts.filter(({ takenMs }) => takenMs <= firstMs), ...this.#cuts];
+  }
+
   keep(isKept: (cut: CutVersions, at: number) => boolean): void {
     this.#replace(this.#cuts.filter(isKept));
   }
@@ -65,7 +71,7 @@ function exceeds(cuts: readonly CutVersions[], bytesMax: number): boolean {
 }
 
 /** The fewest of these cuts that leave no new gap, with the first and the last. */
-function spaced(cuts: readonly CutVersions[]): CutVersions[] {
+export function spaced(cuts: readonly CutVersions[]): CutVersions[] {
   let keptMs = -Infinity;
   return cuts.filter(({ timeMs }, at) => {
     const nextMs = cuts[at + 1]?.timeMs ?? Infinity;

@@ -213,7 +213,8 @@ export class Shipper {
     assert(this.#large.size === 0, 'a moment has no large value left to ship');
     const { timeMs, takenMs, later } = cut;
     const line = this.line ?? { timeMs: timeMs - 1 };
-    const elapsedMs = takenMs - (this.#marked?.takenMs ?? -Infinity);
+    const isMeasured = this.#marked !== null && this.#marked.isInherited !== true;
+    const elapsedMs = isMeasured ? takenMs - (this.#marked?.takenMs ?? 0) : Infinity;
     const isFirst = beginsSpan(line, { timeMs, elapsedMs });
     if (isFirst) {
       if (this.#moments.length > 0) await this.flush();

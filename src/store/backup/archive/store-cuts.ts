@@ -48,6 +48,8 @@ export interface CutVersions {
   readonly later: readonly CommandOperation[];
   /** The store's version floor record, in base64. */
   readonly floor: string | null;
+  /** Another writer took it, so `takenMs` is derived from `timeMs`. */
+  readonly isInherited?: true;
 }
 
 /**
