@@ -50,7 +50,7 @@ export const copyBugs: readonly PlantedBug[] = [
     find: 'source.iterate({ ...part, skipsLost: true })',
     replace: 'null',
     test: 'test/store/backup/lost-ranges.test.js',
-    expects: 'the other shards keep their keys within the range, also for a command',
+    expects: 'the other shards keep their keys within the range',
   },
   {
     name: 'a write after a stall precedes the overdue cut',

@@ -12,10 +12,10 @@ import {
   type Themis,
   type ThemisOptions,
 } from '../../../src/index.js';
-import { KiB, MiB, must } from '../../../src/runtime/base/index.js';
+import { codeOf, KiB, MiB, must } from '../../../src/runtime/base/index.js';
 import { loadLevelCalls } from '../../../src/runtime/kernel/index.js';
 import { keyAt, load, valueAt } from '../../crash/large-state.js';
-import { tablesOf, wreckTable } from '../../fixtures/table-damage.js';
+import { changeFile, tablesOf, wreckTable } from '../../fixtures/table-damage.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 import { useRealTables, useTinyTables } from '../../fixtures/tiny-tables.js';
 import { runCli } from '../../tools/cli/spawn-cli.js';
@@ -47,7 +47,10 @@ function wreck(shard: string): void {
     if (name.endsWith('.parity')) rmSync(join(shard, name));
   }
   const bySize = tablesOf(join(shard, 'state')).sort((a, b) => statSync(b).size - statSync(a).size);
-  wreckTable(must(bySize[0], 'the state has tables'));
+  const table = must(bySize[0], 'the state has tables');
+  // A run of blocks, so that the range has several keys.
+  changeFile(table, (bytes) => bytes.fill(0x55, 100 * KiB, 120 * KiB));
+  wreckTable(table, (110 * KiB) / statSync(table).size);
 }
 
 async function numbersIn(location: string): Promise<Set<number>> {
@@ -57,6 +60,10 @@ async function numbersIn(location: string): Promise<Set<number>> {
   const numbers = entries.map(([key]) => Number(key.slice(4)));
   assert.ok(entries.every(([, value], at) => value === valueAt(numbers[at] ?? -1)));
   return new Set(numbers);
+}
+
+function missingOf(found: ReadonlySet<number>): number[] {
+  return Array.from({ length: records }, (_, at) => at).filter((at) => !found.has(at));
 }
 
 /** Resolves with the numbers of the missing records. */
@@ -70,9 +77,8 @@ async function assertBackups(db: Themis, root: string, earlier: string): Promise
   ranges.length = 0;
   await db.backup(backup, { onLost });
   const { findings } = await restore(backup, join(root, 'restored'));
-  const found = await numbersIn(join(root, 'restored'));
-  const missing = Array.from({ length: records }, (_, at) => at).filter((at) => !found.has(at));
-  assert.ok(missing.length > 0 && missing.length < 20, `${missing.length} records are missing`);
+  const missing = missingOf(await numbersIn(join(root, 'restored')));
+  assert.ok(missing.length > 0 && missing.length < 40, `${missing.length} records are missing`);
   for (const key of missing.map((at) => Buffer.from(keyAt(at)))) {
     assert.ok(ranges.some(({ gte, lt }) => key.compare(gte) >= 0 && !(lt && key.compare(lt) >= 0)));
   }
@@ -110,31 +116,44 @@ withAddon('a store that finds the damage while it runs', async () => {
   await assertBackups(db, root, earlier).finally(() => db.close());
 });
 
-withAddon('the other shards keep their keys within the range, also for a command', async () => {
+/** Runs `work` on a store in which one of two shards has lost a range. */
+async function withLostShard(work: (db: Themis, root: string, earlier: string) => Promise<void>) {
   const { root, location, earlier } = await soundStore({ replicas: 1, shards: 2 });
   wreck(join(location, 'node-1/shards/group-1'));
   const db = await open(location, small);
+  const scan = () => db.keys().all();
   try {
     // The first read may end while the replica salvages its state.
-    while (
-      (await db
-        .keys()
-        .all()
-        .catch(({ code }) => code)) !== 'THEMIS_RANGE_DAMAGED'
-    );
-    const missing = await assertBackups(db, root, earlier);
-    const shardOf = (at: number) => storeOf(db).shardOf?.(Buffer.from(keyAt(at)));
-    assert.equal(new Set(missing.map(shardOf)).size, 1);
-    const command = ['backup', join(root, 'other'), '--dir', location];
-    assert.match((await runCli(command, { cwd: root, env })).err, /With --skip-lost, such ranges/);
-    assert.match(
-      (await runCli([...command, '--skip-lost'], { cwd: root, env })).err,
-      /^lost, and left out: keys/m,
-    );
-    assert.equal((await numbersIn(join(root, 'other'))).size, records - missing.length);
+    for (let tries = 0; (await scan().catch(codeOf)) !== 'THEMIS_RANGE_DAMAGED'; tries++) {
+      assert.ok(tries < 100, 'the range is lost');
+    }
+    await work(db, root, earlier);
   } finally {
     await db.close();
   }
-});
+}
+
+function assertOneShard(db: Themis, missing: readonly number[]): void {
+  const shardOf = (at: number) => storeOf(db).shardOf?.(Buffer.from(keyAt(at)));
+  assert.deepEqual(new Set(missing.map(shardOf)), new Set([1]));
+  const span = Math.max(...missing) - Math.min(...missing) + 1;
+  assert.ok(span > missing.length, 'the range has keys of the other shard');
+}
+
+withAddon('the other shards keep their keys within the range', () =>
+  withLostShard(async (db, root, earlier) => {
+    assertOneShard(db, await assertBackups(db, root, earlier));
+  }),
+);
+
+withAddon('a command skips the range of a store that another process has open', () =>
+  withLostShard(async (db, root) => {
+    const command = ['backup', join(root, 'backup'), '--dir', db.location];
+    assert.match((await runCli(command, { cwd: root, env })).err, /With --skip-lost, such ranges/);
+    const { err } = await runCli([...command, '--skip-lost'], { cwd: root, env });
+    assert.match(err, /^lost, and left out: keys/m);
+    assertOneShard(db, missingOf(await numbersIn(join(root, 'backup'))));
+  }),
+);
 
 test.run();
