@@ -82,11 +82,18 @@ export async function healAct(scene: Scene, store: Themis) {
   let isHealing = true;
   let reads = 0;
   const keys = ledger.keys('bundle/');
+  // Hashing each read of 4 MiB would take the event loop from the repair that is being timed.
+  const checked = new Map<string, Uint8Array>();
   const reading = inLanes(readers, readers, async (lane) => {
     for (let i = lane; isHealing; i++) {
       throwIfAborted(context.signal);
       const key = must(keys[i % keys.length], 'the demo stored something');
-      ledger.check(key, await store.get<string, Uint8Array>(key, byteValues));
+      const value = await store.get<string, Uint8Array>(key, byteValues);
+      const known = checked.get(key);
+      if (value === undefined || known === undefined || Buffer.compare(value, known) !== 0) {
+        ledger.check(key, value);
+        checked.set(key, must(value, 'the ledger has the key'));
+      }
       reads++;
     }
   });
