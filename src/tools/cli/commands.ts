@@ -200,7 +200,7 @@ const demo = command('demo', async () => (await import('./demo/run.js')).run, {
     ...demoEngineFlags,
   ],
   examples: [
-    { line: 'themis demo', what: 'about a minute' },
+    { line: 'themis demo', what: 'under a minute' },
     { line: 'themis demo --nodes 3 --stay', what: 'a cluster to try, with mutual TLS' },
     { line: 'themis demo --seconds 10 --from ./src', what: 'shorter, with files of your own' },
     { line: 'themis demo --dir ./themis-demo', what: 'in a new folder that stays' },
