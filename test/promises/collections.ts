@@ -488,6 +488,21 @@ export const collections: Topic = {
     }
   },
 
+  'a drop deletes all keys of its collection, and no others': async ({ db, prefix }) => {
+    const neighbours = [`${prefix}#`, `${prefix}%`];
+    for (const name of [prefix, ...neighbours])
+      await (await openItems(db, name, itemIndexes)).put({ id: 1, owner: 'o', tags: ['t'] });
+    const items = await openItems(db, prefix, itemIndexes);
+    assert.equal([await db.dropCollection(prefix), await db.dropCollection(prefix)], [true, false]);
+    for (const start of [`!$${prefix}!`, `!$${prefix}$`])
+      assert.equal(await db.keys({ prefix: start }).all(), []);
+    await refused(changed, items.put({ id: 2, owner: 'o', tags: [] }));
+    await refused(changed, items.by('byOwner').count());
+    assert.is(await (await db.collection(prefix, { key: ['owner'] })).count(), 0);
+    for (const name of neighbours)
+      assert.is(await (await openItems(db, name, itemIndexes)).by('byTag').count(), 1);
+  },
+
   'indexes agree with their records after a kill': marked(
     { forms: lasting, isAlone: true },
     async (trial) => {

@@ -41,17 +41,21 @@ export interface StoredDefinition {
   readonly indexes: readonly StoredIndex[];
   /** Absent without migrations and computed fields. */
   readonly shape?: StoredShape | undefined;
+  /** Present while the collection is being dropped. Tells that drop from a later one. */
+  readonly dropId?: string | undefined;
 }
 
-const newestFormat = 2;
+const newestFormat = 3;
 const firstShape: StoredShape = { revision: 0, oldest: 0, migrated: 0, defaults: [], computed: [] };
 export const indexesMax = 64;
 
 /**
  * The oldest format that can describe a collection. 0.3.0 would compute wrong entries for paths and
  * nulls, and write old shapes; it reads the definition in every write, and refuses format 2.
+ * 0.4.0 would write into a collection that is being dropped, and refuses format 3.
  */
-function formatFor({ indexes, shape }: Omit<StoredDefinition, 'format'>): number {
+function formatFor({ indexes, shape, dropId }: Omit<StoredDefinition, 'format'>): number {
+  if (dropId !== undefined) return 3;
   if (shape !== undefined) return 2;
   return indexes.some(({ nulls, hasPaths }) => nulls !== undefined || hasPaths) ? 2 : 1;
 }
@@ -146,6 +150,10 @@ export function definitionIn(
   const last = lastRead.get(layout);
   if (last !== undefined && bytes.equals(last.value)) return last.definition;
   const definition = parsedDefinition(bytes);
+  if (definition.dropId !== undefined) {
+    const advice = `db.collection or "themis collection drop ${layout.name}" finishes that`;
+    throw definitionChanged(layout, `is being dropped; ${advice}`);
+  }
   const [stored, given] = [definition, layout].map(({ key }) => JSON.stringify(key));
   if (stored !== given) {
     const advice = 'for another key, copy the records into a collection of another name';
@@ -167,12 +175,22 @@ export function putDefinition(
   layout: CollectionLayout,
   given: Omit<StoredDefinition, 'format'>,
 ): Promise<void> {
-  const { key, indexes } = given;
+  const { key, indexes, dropId } = given;
   const { revision, computed } = shapeIn(given);
   const shape = revision > 0 || computed.length > 0 ? given.shape : undefined;
-  const format = formatFor({ key, indexes, shape });
-  const definition: StoredDefinition = { format, key, indexes, shape };
+  const format = formatFor({ key, indexes, shape, dropId });
+  const definition: StoredDefinition = { format, key, indexes, shape, dropId };
   return tx.put(layout.definitionKey, Buffer.from(JSON.stringify(definition)), asBuffers);
+}
+
+/** The passes that are running or were interrupted, as words. */
+export function unfinishedPasses(definition: StoredDefinition): string[] {
+  if (definition.dropId !== undefined) return ['drop of the collection'];
+  const { revision, migrated } = shapeIn(definition);
+  const ofIndexes = definition.indexes.flatMap(({ name, state }) =>
+    state === 'ready' ? [] : `${state === 'building' ? 'build' : 'drop'} of the index ${name}`,
+  );
+  return migrated < revision ? [`migration ${revision}`, ...ofIndexes] : ofIndexes;
 }
 
 /** The definitions of all collections of a store, by name. */

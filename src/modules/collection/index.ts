@@ -5,7 +5,7 @@
  */
 export { partType } from './bound-types.js';
 export { openCollection } from './collection.js';
-export { readDefinitions } from './definition.js';
+export { readDefinitions, unfinishedPasses } from './definition.js';
 export { collectionOf, isRecordKey, recordJson } from './inspect.js';
 export { Themis, typed } from './method.js';
 export type {

@@ -107,6 +107,15 @@ export class CollectionLayout {
     this.join = { prefix: this.records, pointerAt: stampBytes, stampAt: header.length };
   }
 
+  /** All keys but the definition: the records, and then entries and progress. */
+  get spans(): { readonly gte: Buffer; readonly lt: Buffer }[] {
+    const key = (last: string) => Buffer.from(`!$${this.name}${last}`);
+    return [
+      { gte: key('!'), lt: key('"') },
+      { gte: key('$'), lt: key('%') },
+    ];
+  }
+
   entries(index: string): Buffer {
     const prefix = this.#prefixes.get(index) ?? Buffer.from(`!$${this.name}$${index}!`);
     this.#prefixes.set(index, prefix);

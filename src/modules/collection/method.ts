@@ -1,5 +1,6 @@
-/** Adds `db.collection` to the class of databases. The rest of this folder loads at its first call. */
+/** Adds the calls for collections to the class of databases. The rest of this folder loads on demand. */
 import { Themis } from '../../api/database/index.js';
+import type { SignalOptions } from '../../api/level/index.js';
 import type {
   Collection,
   CollectionOptions,
@@ -53,6 +54,12 @@ declare module '../../api/database/themis.js' {
         WithoutComputed<Input, Computed>
       >
     >;
+
+    /**
+     * Deletes a collection with its records and indexes, and resolves with whether it existed. Its
+     * writes fail at once. After a crash, this call or `collection` finishes the drop.
+     */
+    dropCollection(name: string, options?: SignalOptions): Promise<boolean>;
   }
 }
 
@@ -60,10 +67,13 @@ async function collection(this: Themis, name: string, options: never): Promise<u
   return (await import('./collection.js')).openCollection(this, name, options);
 }
 
-Object.defineProperty(Themis.prototype, 'collection', {
-  value: collection,
-  writable: true,
-  configurable: true,
+async function dropCollection(this: Themis, name: string, options: never): Promise<boolean> {
+  return (await import('./drops.js')).dropCollection(this, name, options);
+}
+
+Object.defineProperties(Themis.prototype, {
+  collection: { value: collection, writable: true, configurable: true },
+  dropCollection: { value: dropCollection, writable: true, configurable: true },
 });
 
 export { Themis };

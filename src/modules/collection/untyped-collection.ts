@@ -267,6 +267,15 @@ export class UntypedCollection {
     );
   }
 
+  /** Resolves with whether the collection had the index. */
+  async dropIndex(name: string): Promise<boolean> {
+    checkName(name, 'an index');
+    const index = this.definition.indexes.find((one) => one.name === name);
+    if (index === undefined) return false;
+    await new IndexBuilds(this.#db, this.#layout, { signal: this.#signal }).drop(index);
+    return true;
+  }
+
   check(options: Omit<CheckOptions, 'signal'>): Promise<IndexCheck[]> {
     return checkCollection(this.#db, this.#layout, { ...options, signal: this.#signal });
   }

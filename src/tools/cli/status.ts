@@ -1,7 +1,9 @@
 /** themis status: the status of a store. */
 
 import type { Themis } from '../../api/database/index.js';
+import { readDefinitions, unfinishedPasses } from '../../modules/collection/index.js';
 import { harmless, isThemisError } from '../../runtime/base/index.js';
+import { within } from '../../runtime/io/index.js';
 import { type ShardHealthReport, sumOfReports } from '../../storage/blob/index.js';
 import type {
   GroupStatus,
@@ -23,7 +25,12 @@ interface StatusReport {
   readonly status: StoreStatus;
   readonly health: Health;
   readonly contents: StoreContents | null;
+  /** The migrations, builds and drops of collections; null if they could not be read. */
+  readonly unfinished: readonly { readonly collection: string; readonly pass: string }[] | null;
 }
+
+/** A shard without a leader must not hold up the status that reports it. */
+const definitionsWaitMs = 3_000;
 
 export async function run(context: CommandContext): Promise<Answer> {
   const [found, traffic] = await readStore(context, (store) => {
@@ -32,28 +39,37 @@ export async function run(context: CommandContext): Promise<Answer> {
       if (isThemisError(error)) return null;
       throw error;
     });
-    return Promise.all([reportOf(store), asked]);
+    return Promise.all([reportOf(context, store), asked]);
   });
-  const { status, health, contents } = found;
+  const { status, health, contents, unfinished } = found;
   const { terminal } = context;
   const isHealthy = health.verdict !== 'failed';
   const verdict = { isHealthy, headline: health.sentence, ...health };
   const calls = traffic === null ? '' : trafficText(traffic, terminal.columns);
   return {
-    value: { health: verdict, status, contents, traffic },
+    value: { health: verdict, status, contents, unfinished, traffic },
     text: `${headline(health, terminal)}\n\n${statusText(context, found)}${calls}`,
     exitCode: isHealthy ? exitCodes.ok : exitCodes.unhealthy,
   };
 }
 
-async function reportOf(store: Themis): Promise<StatusReport> {
+async function reportOf(context: CommandContext, store: Themis): Promise<StatusReport> {
   await surveyed(store);
   // Runs first, so that the health report includes any damage that counting finds.
   const contents = (await store.contents().catch(harmless('health reports the cause'))) ?? null;
-  return { status: await store.info(), health: await store.health(), contents };
+  const reading = unfinishedIn(store).catch(harmless('health reports the cause'));
+  const unfinished = (await within(context.environment.timers, definitionsWaitMs, reading)) ?? null;
+  return { status: await store.info(), health: await store.health(), contents, unfinished };
 }
 
-function statusText(context: CommandContext, { status, health, contents }: StatusReport): string {
+async function unfinishedIn(store: Themis): Promise<StatusReport['unfinished']> {
+  return [...(await readDefinitions(store))].flatMap(([collection, definition]) =>
+    unfinishedPasses(definition).map((pass) => ({ collection, pass })),
+  );
+}
+
+function statusText(context: CommandContext, report: StatusReport): string {
+  const { status, health, contents, unfinished } = report;
   const { style, columns } = context.terminal;
   const { location, committedIndex, snapshotIndex, groups } = status;
   const behind = committedIndex - status.appliedIndex;
@@ -73,6 +89,8 @@ function statusText(context: CommandContext, { status, health, contents }: Statu
   }
   const { devices, shards, caveats } = health;
   pairs.push(...activityPairs(health));
+  for (const { collection, pass } of unfinished ?? [])
+    pairs.push(['unfinished', `${collection}: ${pass}`]);
   const further = health.findings.filter((finding) => !health.causes.includes(finding));
   pairs.push(...further.map((finding): Pair => ['finding', finding]));
   pairs.push(...caveats.map((caveat): Pair => ['caveat', caveat]));

@@ -264,6 +264,36 @@ test('no command stores a record as migrated while a function has yet to reach s
   ]);
 });
 
+test('drop deletes an index, or the collection', async () => {
+  const machine = await withOrders();
+  await assertSteps(machine, [
+    ['drop orders --index byTown', 4, /no index byTown/],
+    ['drop orders --index=', 2],
+    ['drop orders byInvoice', 2],
+    ['drop orders --index byInvoice', 0, /dropped the index byInvoice of orders/],
+    ['put orders {"id":3,"invoice":"A"}', 0],
+    ['drop orders', 0, /dropped the collection orders/],
+    ['drop orders', 4, /no collection/],
+  ]);
+  assert.is((await run(machine, ['scan', '--prefix', '!$'])).out, '');
+});
+
+test('list and status show an unfinished drop, and a second drop finishes it', async () => {
+  const machine = await withOrders();
+  await machine.use(async (db) => {
+    const stop = new AbortController();
+    db.once('write', () => stop.abort());
+    await Promise.allSettled([db.dropCollection('orders', { signal: stop.signal })]);
+  });
+  assert.match((await run(machine, ['status'])).out, /unfinished +orders: drop of the collection/);
+  await assertSteps(machine, [
+    ['list', 0, /Unfinished in orders: drop of the collection/],
+    ['put orders {"id":3}', 1, /is being dropped/],
+    ['drop orders', 0],
+  ]);
+  assert.not.match((await run(machine, ['status'])).out, 'unfinished');
+});
+
 test('an import of raw entries copies a collection, and never changes one', async () => {
   const [machine, other] = [await withOrders(), new Machine()];
   const { out: lines } = await run(machine, ['export']);

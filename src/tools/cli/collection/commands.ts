@@ -118,7 +118,8 @@ const list = storeCommand('collection list', async () => (await import('./run.js
   summary: 'list collections and sublevels',
   about:
     'Shows each collection with its key and its indexes, and each sublevel that has keys. The ' +
-    'prefix selects its entries in themis scan.',
+    'prefix selects its entries in themis scan. It also names unfinished migrations, builds ' +
+    'and drops.',
   examples: [
     { line: 'themis collection list --dir ./data', what: 'for people' },
     { line: 'themis collection list --dir ./data -o json', what: 'for programs' },
@@ -136,6 +137,20 @@ const check = storeCommand('collection check', async () => (await import('./run.
   examples: [
     { line: 'themis collection check orders --dir ./data', what: 'exit code 3 for a wrong index' },
     { line: 'themis collection check orders --endpoints 10.0.0.1:7101', what: 'in a cluster' },
+  ],
+  exits: [exitCodes.notFound],
+});
+
+const drop = storeCommand('collection drop', async () => (await import('./run.js')).drop, {
+  summary: 'delete a collection with all its records, or one index',
+  about:
+    'Deletes a collection with its records, indexes and definition. With --index, it deletes ' +
+    'only that index. Repeat the command to finish a drop that was interrupted.',
+  arguments: [name],
+  flags: [{ ...indexFlag, description: 'drop only this index' }],
+  examples: [
+    { line: 'themis collection drop orders --index byInvoice --dir ./data', what: 'one index' },
+    { line: 'themis collection drop orders --dir ./data', what: 'with all records' },
   ],
   exits: [exitCodes.notFound],
 });
@@ -243,6 +258,7 @@ export const collectionCommands: readonly Command[] = [
   remove,
   scan,
   check,
+  drop,
   exportLines,
   importLines,
 ];

@@ -1,6 +1,7 @@
-/** themis collection list and check. */
+/** themis collection list, check and drop. */
 import type { Themis } from '../../../api/database/index.js';
-import { readDefinitions } from '../../../modules/collection/index.js';
+import { readDefinitions, unfinishedPasses } from '../../../modules/collection/index.js';
+import { ThemisError } from '../../../runtime/base/index.js';
 import type { Answer, CommandContext } from '../common/command.js';
 import { exitCodes } from '../common/exit-codes.js';
 import { printedKey } from '../common/key-argument.js';
@@ -12,8 +13,9 @@ const sublevelsMax = 10_000;
 
 export function list(context: CommandContext): Promise<Answer> {
   return readStore(context, async (store) => {
-    const collections = Array.from(await readDefinitions(store), ([name, { key, indexes }]) => {
-      return { name, prefix: `!$${name}!`, key, indexes };
+    const collections = Array.from(await readDefinitions(store), ([name, definition]) => {
+      const { key, indexes } = definition;
+      return { name, prefix: `!$${name}!`, key, indexes, unfinished: unfinishedPasses(definition) };
     });
     const isOfCollection = (name: string) =>
       name === '$' || collections.some((one) => `${name}$`.startsWith(`$${one.name}$`));
@@ -34,9 +36,13 @@ export function list(context: CommandContext): Promise<Answer> {
       ...sublevels.map(({ name, prefix }) => [name, 'sublevel', prefix, '', '']),
     ];
     const table = renderTable(['NAME', 'KIND', 'PREFIX', 'KEY', 'INDEXES'], rows);
+    const notes = collections.flatMap(({ name, unfinished }) =>
+      unfinished.map((pass) => `Unfinished in ${name}: ${pass}`),
+    );
+    const text = notes.length === 0 ? table : [table.trimEnd(), '', ...notes].join('\n');
     return {
       value: { collections, sublevels },
-      text: rows.length > 0 ? table : 'There is no collection or sublevel.',
+      text: rows.length > 0 ? text : 'There is no collection or sublevel.',
     };
   });
 }
@@ -56,6 +62,21 @@ async function sublevelNames(store: Themis): Promise<string[]> {
     keys.seek(Buffer.from(`!${name}"`));
   }
   return names;
+}
+
+export function drop(context: CommandContext): Promise<Answer> {
+  const index = context.settings.text('index');
+  return withStore(context, async (store) => {
+    const collection = await namedCollection(context, store);
+    const { name } = collection;
+    if (index === null) await store.dropCollection(name, { signal: context.signal });
+    else if (!(await collection.dropIndex(index))) {
+      const message = `${name} has no index ${index}; see themis collection list`;
+      throw new ThemisError('THEMIS_KEY_NOT_FOUND', message);
+    }
+    const text = `dropped the ${index === null ? 'collection' : `index ${index} of`} ${name}`;
+    return { value: { collection: name, index }, isLine: true, text };
+  });
 }
 
 export function check(context: CommandContext): Promise<Answer> {
