@@ -34,13 +34,32 @@ const forms = {
   replicas: { replicas: 3 },
 };
 
+/** Without the addon the lock is a record lock, which any close of its file would drop. */
+const locking = `
+  import { readFileSync, statSync } from 'node:fs';
+  import { open } from '${bundle}';
+
+  const db = await open('./data', { kernel: 'portable' });
+  const refused = await open('./data', { kernel: 'portable', readOnly: true }).catch(() => true);
+  const { ino } = statSync('./data/lock/LOCK');
+  console.log(refused, readFileSync('/proc/locks', 'latin1').includes(':' + ino + ' '));
+  await db.close();
+`;
+
 for (const [name, options] of Object.entries(forms)) {
-  test(`${name}: a store reopens with its values, and the program ends`, () => {
+  testProgram(`${name}: a store reopens, and the program ends`, program, 'read back', options);
+}
+if (process.platform === 'linux') {
+  testProgram('without the addon, a refused open leaves the lock', locking, 'true true');
+}
+
+function testProgram(name: string, text: string, printed: string, options = {}): void {
+  test(name, () => {
     if (!isMet(needs.deno)) {
       return console.log(`skip: ${name} under Deno: needs ${describeNeed(needs.deno)}`);
     }
     const cwd = temporaryFolder();
-    writeFileSync(join(cwd, 'program.mjs'), program);
+    writeFileSync(join(cwd, 'program.mjs'), text);
     // Without this file, Deno would not load CommonJS from node_modules in a thread.
     writeFileSync(join(cwd, 'package.json'), '{}');
     const env = {
@@ -51,7 +70,7 @@ for (const [name, options] of Object.entries(forms)) {
     };
     const words = ['run', '--allow-all', 'program.mjs', JSON.stringify(options)];
     const ran = spawnSync(deno, words, { cwd, env, encoding: 'utf8', timeout: 80_000 });
-    assert.equal([ran.stdout, ran.stderr, ran.status], ['read back\n', '', 0]);
+    assert.equal([ran.stdout, ran.stderr, ran.status], [`${printed}\n`, '', 0]);
   });
 }
 

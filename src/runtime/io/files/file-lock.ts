@@ -97,12 +97,13 @@ export function isLockedHere(path: string): boolean {
   const file = fs.statSync(path, { bigint: true, throwIfNoEntry: false });
   if (file === undefined || process.platform !== 'linux') return false;
   const hasLock = (name: string): boolean => {
-    const { dev, ino } = fs.fstatSync(Number(name), { bigint: true });
+    // By path: Deno's fstat refuses the descriptors that an addon has opened.
+    const { dev, ino } = fs.statSync(`/proc/self/fd/${name}`, { bigint: true });
     if (dev !== file.dev || ino !== file.ino) return false;
     // A descriptor that was inherited has no lock of this process.
     return /^lock:.*POSIX/m.test(fs.readFileSync(`/proc/self/fdinfo/${name}`, 'latin1'));
   };
   // Refused if it was closed since it was listed, as the descriptor of the listing always is.
   const names = fs.readdirSync('/proc/self/fd');
-  return names.some((name) => unlessRefused(() => hasLock(name), 'EBADF', 'ENOENT'));
+  return names.some((name) => unlessRefused(() => hasLock(name), 'ENOENT'));
 }
