@@ -8,13 +8,16 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string>
 
 #include "../system.h"
 #include "table_parity.h"
 
 #if defined(THEMIS_LINUX) && defined(__LP64__)
+#include <fcntl.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
 #include <sys/vfs.h>
@@ -50,8 +53,21 @@ class PageCache {
   bool read(uint64_t offset, size_t length, char* target) const {
     const auto all = static_cast<ssize_t>(length);
     if (way_ == Way::kNoWait) return read_without_waiting(offset, length, target) == all;
-    return way_ == Way::kMincore && is_resident(offset, length) &&
+    return way_ == Way::kMincore && is_mapping_current() && is_resident(offset, length) &&
            read_at(descriptor_, target, length, offset) == all;
+  }
+
+  // Not on the event loop. Maps the file anew if `read` has found it changed. That takes a new
+  // descriptor: overlayfs maps the copy that a descriptor was opened on.
+  void refresh(const std::string& name) const {
+    if (!is_stale_ || !is_stale_.exchange(false)) return;
+    const int64_t changed = changed_ns();
+    const int file = ::open(name.c_str(), O_RDONLY | O_CLOEXEC);
+    if (file < 0) return;
+    if (mmap(start_, bytes_, PROT_NONE, MAP_SHARED | MAP_FIXED, file, 0) != MAP_FAILED) {
+      mapped_ns_ = changed;
+    }
+    ::close(file);
   }
 
  private:
@@ -105,7 +121,23 @@ class PageCache {
     }
     start_ = static_cast<char*>(start);
     bytes_ = static_cast<size_t>(bytes);
+    mapped_ns_ = changed_ns();
     return true;
+  }
+
+  // The time of the file's last change, also of its links. Older C libraries have no fstat.
+  int64_t changed_ns() const {
+    struct stat file;
+    if (syscall(SYS_fstat, descriptor_, &file) != 0) return -1;
+    return int64_t{file.st_ctim.tv_sec} * 1'000'000'000 + file.st_ctim.tv_nsec;
+  }
+
+  // A link or a write makes overlayfs copy a file out of the container's image. Reads then go to
+  // the copy, while the mapping still shows the pages of the image.
+  bool is_mapping_current() const {
+    if (changed_ns() == mapped_ns_) return true;
+    is_stale_ = true;
+    return false;
   }
 
   bool is_resident(uint64_t offset, size_t length) const {
@@ -123,6 +155,8 @@ class PageCache {
   Way way_ = Way::kNone;
   char* start_ = nullptr;
   size_t bytes_ = 0;
+  mutable std::atomic<int64_t> mapped_ns_{0};
+  mutable std::atomic<bool> is_stale_{false};
 };
 
 }  // namespace themis::store
@@ -134,6 +168,7 @@ namespace themis::store {
 struct PageCache {
   explicit PageCache(int) {}
   bool read(uint64_t, size_t, char*) const { return false; }
+  void refresh(const std::string&) const {}
 };
 
 }  // namespace themis::store
