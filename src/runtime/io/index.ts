@@ -60,6 +60,7 @@ export {
   makeWithParents,
   parentOf,
 } from './files/make-folder.js';
+export { moveAside } from './files/move-aside.js';
 export { SpoolFile } from './files/spool-file.js';
 export { spaceOf, stateSpaceOf } from './files/state-space.js';
 export {

@@ -29,6 +29,11 @@ const advice = {
   THEMIS_IO: 'check the disk, then open again',
 } as const;
 
+const adviceBySystemCode: Readonly<Record<string, string>> = {
+  EACCES: 'check the owner and permissions of that path',
+  EXDEV: "the paths are on two drives, or in a container's image; move the folder to one volume",
+};
+
 export function isTransient(error: unknown): error is TransientFailure {
   return (
     isThemisError(error, 'THEMIS_DISK_FULL') || isThemisError(error, 'THEMIS_RESOURCES_EXHAUSTED')
@@ -44,7 +49,7 @@ export function systemFailure(what: string, error: unknown): unknown {
   }
   if (isThemisError(error) || code === undefined || code.startsWith('ERR_')) return error;
   const typed = transientCodes[code] ?? 'THEMIS_IO';
-  const next = code === 'EACCES' ? 'check the owner and permissions of that path' : advice[typed];
+  const next = adviceBySystemCode[code] ?? advice[typed];
   const message = `${what} failed (${messageOf(error)}); ${next}.`;
   return new ThemisError(typed, message, error);
 }

@@ -22,7 +22,13 @@
  * `.partial` until all of it is synced, and again before it is removed.
  */
 import { codeOf, ThemisError } from '../../runtime/base/index.js';
-import { type FileSystem, readWhole, withFile, writeSmallFile } from '../../runtime/io/index.js';
+import {
+  type FileSystem,
+  readWhole,
+  unlessRefused,
+  withFile,
+  writeSmallFile,
+} from '../../runtime/io/index.js';
 import { type BlockFormat, checkSeal, sealBlock } from '../../runtime/kernel/index.js';
 import { checkIdentity, type Identity, identityBytes } from '../wal/index.js';
 import { readVersion } from './leveldb-unused.js';
@@ -82,7 +88,10 @@ export function partialLinkedPath(directory: string): string {
 export function removeLinked(fileSystem: FileSystem, directory: string, path: string): void {
   const partial = partialLinkedPath(directory);
   fileSystem.removeTree(partial);
-  fileSystem.rename(path, partial);
+  // overlayfs renames no folder of a container's image. A crash then leaves a damaged snapshot.
+  if (unlessRefused(() => fileSystem.rename(path, partial), 'EXDEV') === null) {
+    fileSystem.removeTree(path);
+  }
   fileSystem.syncDirectory(`${directory}/snapshots`);
   fileSystem.removeTree(partial);
 }

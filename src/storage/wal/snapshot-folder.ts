@@ -10,7 +10,7 @@
  */
 import { codeOf, messageOf } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { type FileSystem, makeSyncedFolder, withFile } from '../../runtime/io/index.js';
+import { type FileSystem, makeSyncedFolder, moveAside, withFile } from '../../runtime/io/index.js';
 import type { Kernel } from '../../runtime/kernel/index.js';
 import type { Identity } from './identity.js';
 import { type SnapshotManifest, snapshotIndex, snapshotName } from './snapshot-file.js';
@@ -116,7 +116,7 @@ export function setSnapshotAside(fs: FileSystem, dir: string, path: string): str
   const name = path.slice(path.lastIndexOf('/') + 1);
   let target = `${aside}/${name}`;
   for (let i = 1; fs.stat(target) !== null; i++) target = `${aside}/${name}.${i}`;
-  fs.rename(path, target);
+  moveAside(fs, path, target);
   fs.syncDirectory(aside);
   fs.syncDirectory(folderOf(dir));
   return target;
