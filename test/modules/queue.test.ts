@@ -2,6 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { describeFailure } from '../../src/modules/queue/failure.js';
+import type { QueueJob } from '../../src/modules/queue/index.js';
 import { QueueWorld } from './queue-world.js';
 
 const claimMs = 6_000;
@@ -147,6 +148,77 @@ test('a retry goes to the end', async () => {
   });
   await world.pass(1_000);
   assert.is(order, 'abca');
+});
+
+/** Workers whose runs last `runMs`, and fail while `isDown`. */
+function flakyWorkers(world: QueueWorld, processes = 1, runMs = 1) {
+  const seen = { isDown: true, runs: [] as [string, number, unknown][], running: 0, most: 0 };
+  for (const _ of numbers(processes)) {
+    const handle = async ({ id, dueMs, data }: QueueJob<unknown>) => {
+      seen.runs.push([id, dueMs, data]);
+      seen.most = Math.max(seen.most, ++seen.running);
+      await world.sleep(runMs);
+      seen.running--;
+      if (seen.isDown) throw new Error('down');
+    };
+    void world.spawn({ attemptsMax: 1 }).work(handle, { concurrency: 4 });
+  }
+  return seen;
+}
+
+test('a retried job keeps its id, due time and data, however often its id has failed', async () => {
+  const world = new QueueWorld();
+  const { runs } = flakyWorkers(world);
+  for (const data of [1, 2]) {
+    await world.queue.add(data, { id: 'a'.repeat(1_000) });
+    await world.pass(100);
+  }
+  for (const _ of numbers(3)) {
+    assert.ok(await world.queue.retry(String(world.failed.at(-1)?.id)));
+    await world.pass(100);
+  }
+  assert.equal(runs.slice(2), [runs[1], runs[1], runs[1]]);
+  const retried = [];
+  for (const { id } of world.failed) retried.push(await world.queue.retry(id));
+  assert.equal([retried, world.failed.length], [[true, false], 1]);
+});
+
+for (const release of ['this release', '0.4.0']) {
+  test(`retried runs of a schedule that ${release} has listed are those runs`, async () => {
+    const world = new QueueWorld();
+    const seen = flakyWorkers(world, 2, 1_500);
+    const everyMs = 4_000;
+    await world.queue.schedule('report', { everyMs }, 'old');
+    while (world.failed.length < 3) await world.pass(100);
+    const failedRuns = [...seen.runs];
+    await world.queue.schedule('report', { everyMs }, 'new');
+    for (const isDown of [true, false]) {
+      Object.assign(seen, { isDown, runs: [] });
+      for (const { dueMs, scheduleId, ...entry } of world.failed) {
+        if (release === '0.4.0') await world.store.failed.put(entry.id, entry);
+        if (entry.data === 'old') assert.ok(await world.queue.retry(entry.id));
+      }
+      await world.pass(5 * everyMs);
+      const retried = seen.runs.filter(([, , data]) => data === 'old');
+      assert.equal(retried.sort(), failedRuns.sort());
+      assert.ok(seen.runs.length > retried.length + 1, 'the schedule goes on');
+    }
+    assert.is(seen.most, 1, 'runs of a schedule overlap');
+    await world.queue.remove('report');
+    await world.pass(everyMs);
+    assert.equal([...world.parts.states.keys()], []);
+  });
+}
+
+test('a single job of 0.4.0 keeps an id that looks like that of a run', async () => {
+  const world = new QueueWorld();
+  const id = 'report@2030-01-01T00:00:00.000Z';
+  const entry = { id, data: 1, attempts: 1, priority: 0, error: '', failedMs: 0, token: 't' };
+  await world.store.failed.put(id, entry);
+  const { runs } = flakyWorkers(world);
+  await world.queue.retry(id);
+  await world.pass(100);
+  assert.is(runs[0]?.[0], id);
 });
 
 for (const [mass, priority, delayMs] of [

@@ -34,4 +34,12 @@ export const queueBugs: readonly PlantedBug[] = [
     test: 'test/modules/queue.test.js',
     expects: 'only the jobs that kill their process fail',
   },
+  {
+    name: 'a retried run starts beside another run of its schedule',
+    file: 'src/modules/queue/job-ledger.js',
+    find: 'retryId === undefined ?',
+    replace: 'true ?',
+    test: 'test/modules/queue.test.js',
+    expects: 'retried runs of a schedule',
+  },
 ];

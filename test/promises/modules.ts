@@ -122,7 +122,9 @@ export const queues: Topic = {
   'a job that throws is retried later, then listed, and can be retried': async (trial) => {
     const queue = openQueue<{ at: Date }>(trial.db, trial.prefix, { attemptsMax: 3, retryMs: 20 });
     const runs: [attempts: number, ms: number][] = [];
-    startWorker(trial, queue, ({ attempts }) => {
+    const jobs = new Set<string>();
+    startWorker(trial, queue, ({ id, dueMs, attempts }) => {
+      jobs.add(`${id} ${dueMs}`);
       if (runs.push([attempts, Date.now()]) <= 3) throw failure('NO');
     });
     const { id } = await queue.add({ at: new Date(5) });
@@ -140,6 +142,7 @@ export const queues: Topic = {
       runs.map(([attempt]) => attempt),
       [1, 2, 3, 1],
     );
+    assert.is(jobs.size, 1, 'all runs have one id and one due time');
   },
 
   'a job that outlasts its claim runs once, and a stop waits for it': alone(async (trial) => {

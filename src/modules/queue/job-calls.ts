@@ -6,8 +6,9 @@ import { limits } from '../../runtime/config/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import { isTime } from '../../store/writes/index.js';
 import { cborEncoding, optionsAmong, wholeNumber } from '../common/index.js';
-import type { JobStore, JobTransaction } from './job-store.js';
+import { firstFailedId, type JobStore, type JobTransaction } from './job-store.js';
 import { type JobEvent, type JobState, jobChange, jobPhase } from './job-table.js';
+import { legacyOrigin } from './legacy-failure.js';
 import { checkedSchedule } from './schedule.js';
 import type { AddOptions, QueueCalls } from './types.js';
 
@@ -16,6 +17,9 @@ type JobWriter = <T>(id: unknown, prepare: () => (tx: JobTransaction) => Promise
 
 const timeMsMax = 2 ** 47;
 const priorityMax = 2 ** 31;
+const idCharactersMax = 1_000;
+/** With a due time and a token. */
+export const failedIdCharactersMax = idCharactersMax + 100;
 
 export function queueCalls<Data>(
   store: JobStore,
@@ -63,19 +67,23 @@ export function queueCalls<Data>(
 
     remove: (id) =>
       write(id, () => async (tx) => {
-        const old = await read(store, tx, checkedId(id));
+        const old = await read(store, tx, checkedId(id, failedIdCharactersMax));
         return apply(store, tx, old, { type: 'remove', id, nowMs: clock.wallMs() });
       }),
 
-    retry: (id) =>
-      write(id, () => async (tx) => {
-        const failed = await tx.in(store.failed).get(checkedId(id));
+    retry: (failedId) =>
+      write(failedId, () => async (tx) => {
+        const failed = await tx.in(store.failed).get(checkedId(failedId, failedIdCharactersMax));
         if (failed === undefined) return false;
         const nowMs = clock.wallMs();
-        const job = newJob(clock, id, nowMs, failed.priority);
+        const { dueMs = nowMs, scheduleId } =
+          failed.dueMs === undefined ? await legacyOrigin(store, tx, failed) : failed;
+        // The schedule keeps its own id, and several of its runs may be retried at once.
+        const id = firstFailedId(failed);
+        const job = { ...newJob(clock, id, nowMs, failed.priority), dueMs, scheduleId };
         const event = { type: 'add', id, nowMs, job, rerun: false } as const;
         const isAdded = await apply(store, tx, await read(store, tx, id), event, failed.data);
-        if (isAdded) await tx.in(store.failed).del(id);
+        if (isAdded) await tx.in(store.failed).del(failedId);
         return isAdded;
       }),
   };
@@ -149,12 +157,13 @@ export function checkedDuration(name: string, value: unknown, min: number, max: 
   throw invalid(`${name} is ${shown(value)}; give milliseconds from ${min} to ${max}.`);
 }
 
-export function isId(id: unknown): id is string {
-  return typeof id === 'string' && id.length > 0 && id.length <= 1_000;
+/** The start of an id, which a job shares with its entries in `failed`. Empty for an invalid id. */
+export function idStem(id: unknown): string {
+  return typeof id === 'string' ? id.slice(0, idCharactersMax).replace(/@.*/s, '') : '';
 }
 
-export function checkedId(id: unknown): string {
-  if (isId(id)) return id;
+export function checkedId(id: unknown, charactersMax = idCharactersMax): string {
+  if (typeof id === 'string' && id.length > 0 && id.length <= charactersMax) return id;
   throw invalid(`The id of a job is ${shown(id)}; give a string of 1 to 1,000 characters.`);
 }
 

@@ -9,7 +9,7 @@ import {
   type JobStore,
   type JobTransaction,
 } from './job-store.js';
-import { type JobEvent, type JobState, jobChange } from './job-table.js';
+import { type JobEvent, type JobState, jobChange, scheduleIdOf } from './job-table.js';
 import { idIn, type JobSlot, originalSlot } from './slots.js';
 import type { FailedJob } from './types.js';
 
@@ -42,12 +42,25 @@ export class JobLedger {
   }
 
   /** Reads the jobs of these slots. */
-  async load(slots: readonly JobSlot[]): Promise<void> {
+  load(slots: readonly JobSlot[]): Promise<void> {
     const unread = slots.filter((slot) => !this.#jobs.has(idIn(slot)));
-    if (unread.length === 0) return;
-    const states = await this.#store.read(this.#tx, unread.map(idIn), unread.map(originalSlot));
-    for (const [at, slot] of unread.entries()) {
-      const id = idIn(slot);
+    return this.#read(unread.map(idIn), unread.map(originalSlot));
+  }
+
+  /** Whether the schedule, or one of its retried runs, has a claim. */
+  async hasClaimedRun(scheduleId: string): Promise<boolean> {
+    const retryId = await this.#store.claimedRetry(this.#tx, scheduleId);
+    const ids = retryId === undefined ? [scheduleId] : [scheduleId, retryId];
+    await this.#read(ids.filter((id) => !this.#jobs.has(id)));
+    return [...this.#jobs.values()].some(({ id, state }) => {
+      return state?.claim !== undefined && (state.scheduleId ?? id) === scheduleId;
+    });
+  }
+
+  async #read(ids: readonly string[], slots: readonly JobSlot[] = []): Promise<void> {
+    if (ids.length === 0) return;
+    const states = await this.#store.read(this.#tx, ids, slots);
+    for (const [at, id] of ids.entries()) {
       const old = states[at];
       this.#jobs.set(id, { id, old, state: old });
     }
@@ -85,7 +98,8 @@ export class JobLedger {
 
   async #list({ id, nowMs }: JobEvent, old: JobState, failure: RunFailure): Promise<void> {
     const failed = this.#tx.in(this.#store.failed);
-    const { token, attempts, priority, startedMs } = old;
+    const { token, attempts, priority, dueMs, startedMs } = old;
+    const scheduleId = scheduleIdOf(id, old);
     const [first, second] = failedIds(id, old);
     const [earlier, hasSecond, payload] = await Promise.all([
       readable(failed.get(first)),
@@ -94,8 +108,8 @@ export class JobLedger {
     ]);
     if (earlier?.token === token || hasSecond) return;
     const key = earlier === undefined ? first : second;
-    const run = { attempts, priority, ...failure, startedMs, failedMs: nowMs, token };
-    const job = { id: key, data: payload?.[1], ...run };
+    const run = { attempts, priority, dueMs, ...failure, startedMs, failedMs: nowMs, token };
+    const job = { id: key, data: payload?.[1], ...run, ...(scheduleId && { scheduleId }) };
     const bytes = cborEncoding.encode(job).length;
     this.#bytes += bytes;
     if (bytes > stepBytes) this.oversized = job;

@@ -8,6 +8,7 @@ import {
   jobPhase,
   type QueuePolicy,
   type RunOutcome,
+  scheduleIdOf,
 } from './job-table.js';
 import { compareSlots, idIn, type JobSlot, originalSlot } from './slots.js';
 import type { FailedJob } from './types.js';
@@ -53,6 +54,9 @@ export interface WorkerStepResult {
   isBlocked: boolean;
   oversized: FailedJob<unknown> | null;
 }
+
+/** A run of a schedule checks this often whether another run of that schedule has ended. */
+const overlapPauseMs = 1_000;
 
 export async function takeStep(
   tx: JobTransaction,
@@ -146,6 +150,11 @@ async function claimJobs(ledger: JobLedger, step: WorkerStep, result: WorkerStep
     const old = ledger.state(id);
     if (old === undefined || jobPhase(old) !== 'waiting' || compareSlots(old.slot, from) !== 0) {
       result.isContended = true;
+      continue;
+    }
+    const scheduleId = scheduleIdOf(id, old);
+    if (scheduleId !== undefined && (await ledger.hasClaimedRun(scheduleId))) {
+      ledger.apply({ type: 'postpone', id, nowMs, untilMs: nowMs + overlapPauseMs });
       continue;
     }
     const verdict = isSuspect(old) && claimed.length > 0 ? 'wait' : step.admit(id, old);

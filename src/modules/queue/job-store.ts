@@ -4,6 +4,7 @@
  *   sublevel  key            value
  *   states    [id]           JobState, as JSON
  *   states    [id, 'stop']   that of a removed job, whose id 0.3.0 must find free
+ *   states    [id, 'retry']  the id of the schedule's retried run that has a claim
  *   data      [id]           CBOR: [token, data]
  *   slots     see slots.ts   empty
  *   failed    id             FailedJob, as CBOR
@@ -20,7 +21,7 @@ import type { FailedJob } from './types.js';
 export type JobTransaction = Pick<Transaction<unknown, unknown>, 'in'>;
 export type JobPayload = readonly [token: string, data: unknown];
 
-type JobStateKey = [id: string] | [id: string, 'stop'];
+type JobStateKey = [id: string] | [id: string, 'stop' | 'retry'];
 
 export interface JobMove {
   readonly id: string;
@@ -70,13 +71,23 @@ export class JobStore {
     return found;
   }
 
+  /** The id of a schedule's retried run that has a claim. A worker of 0.4.0 may have ended it. */
+  claimedRetry(tx: JobTransaction, scheduleId: string): Promise<string | undefined> {
+    return tx.in(this.states).get([scheduleId, 'retry']);
+  }
+
   /** Writes the states and slots of different jobs, and deletes the data of those that are gone. */
   move(tx: JobTransaction, moves: readonly JobMove[]): Promise<unknown> {
     const states = tx.in(this.states);
     const slots = tx.in(this.slots);
     const data = tx.in(this.data);
     const writes: Promise<void>[] = [];
+    // One retried run may end in the commit that claims the next.
+    for (const { old } of moves) {
+      if (isClaimedRetry(old)) writes.push(states.del([old.scheduleId, 'retry']));
+    }
     for (const { id, old, state } of moves) {
+      if (isClaimedRetry(state)) writes.push(states.put([state.scheduleId, 'retry'], id));
       for (const slot of jobSlots(old)) writes.push(slots.del(slot));
       for (const slot of jobSlots(state)) writes.push(slots.put(slot, ''));
       const oldKey = old && jobStateKey(id, old.slot);
@@ -87,6 +98,10 @@ export class JobStore {
     }
     return Promise.all(writes);
   }
+}
+
+function isClaimedRetry(state: JobState | undefined): state is JobState & { scheduleId: string } {
+  return state?.scheduleId !== undefined && state.claim !== undefined;
 }
 
 export function jobStateKey(id: string, slot: JobSlot): JobStateKey {
@@ -124,4 +139,9 @@ export function isValueUnreadable(error: unknown): boolean {
 export function failedIds(id: string, { schedule, dueMs, token }: JobState): [string, string] {
   const first = schedule === undefined ? id : `${id}@${new Date(dueMs).toISOString()}`;
   return [first, `${first}@${token}`];
+}
+
+/** The first of `failedIds`, for an entry under either of them. */
+export function firstFailedId({ id, token }: FailedJob<unknown>): string {
+  return id.endsWith(`@${token}`) ? id.slice(0, -token.length - 1) : id;
 }

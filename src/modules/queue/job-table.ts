@@ -33,6 +33,8 @@ export interface JobState {
   readonly priority: number;
   readonly attempts: number;
   readonly schedule?: Schedule | undefined;
+  /** Of a retried run of a schedule, which is stored beside it, under the id of its failure. */
+  readonly scheduleId?: string | undefined;
   /** Identifies the run that has the id. */
   readonly claim?: string | undefined;
   readonly startedMs?: number | undefined;
@@ -180,6 +182,11 @@ export function jobPhase(state: JobState | undefined): JobPhase {
 /** A suspect may have killed its workers, so it runs alone. */
 export function isSuspect({ interruptions = 0 }: JobState): boolean {
   return interruptions >= suspectInterruptions;
+}
+
+/** The id of the schedule of which the job is a run; undefined for a single job. */
+export function scheduleIdOf(id: string, { schedule, scheduleId }: JobState): string | undefined {
+  return schedule === undefined ? scheduleId : id;
 }
 
 export function jobChange(old: JobState | undefined, event: JobEvent): JobChange {

@@ -13,7 +13,7 @@ import {
 } from '../common/index.js';
 import { Dispatcher } from './dispatcher.js';
 import { jobStatuses, listQueues, readJob, readJobs, readStats } from './inspect.js';
-import { checkedDuration, checkedId, isId, queueCalls } from './job-calls.js';
+import { checkedDuration, checkedId, failedIdCharactersMax, idStem, queueCalls } from './job-calls.js';
 import { JobStore } from './job-store.js';
 import type { QueuePolicy } from './job-table.js';
 import { type MeasuredQueue, queueFamilies, RunMeter } from './metrics.js';
@@ -85,10 +85,10 @@ export function openQueue<Data = unknown>(
   clocks.set(db, clock);
   return {
     ...queueCalls(store, clock, async (_, prepare) => store.states.transaction(prepare())),
-    // No slot has a key of one part. Calls for different ids do not wait for each other.
+    // No slot has a key of one part. Calls for unrelated ids do not wait for each other.
     inTransaction: (tx) =>
       queueCalls(store, clock, (id, prepare) =>
-        joinTransaction(tx.in(store.slots), [isId(id) ? id : ''], () => ({ run: prepare() })),
+        joinTransaction(tx.in(store.slots), [idStem(id)], () => ({ run: prepare() })),
       ),
     failed: store.failed as SublevelOf<unknown, string, FailedJob<Data>>,
     count: () => store.slots.count({ lt: ['stop'] }),
@@ -98,7 +98,8 @@ export function openQueue<Data = unknown>(
       throw invalid(`The status is ${shown(status)}; give one of ${jobStatuses.join(', ')}.`);
     },
     async get(id) {
-      return (await readJob(store, checkedId(id), clock.wallMs())) as JobWithData<Data> | undefined;
+      const job = await readJob(store, checkedId(id, failedIdCharactersMax), clock.wallMs());
+      return job as JobWithData<Data> | undefined;
     },
     async work(handle, workOptions) {
       const given = optionsAmong(workOptions, ['concurrency', 'signal', 'shutdownMs']);

@@ -48,7 +48,7 @@ export class RunningJob {
     }
     try {
       const job = {
-        id,
+        id: state.scheduleId ?? id,
         data: data as never,
         attempts: state.attempts,
         dueMs: state.dueMs,

@@ -12,7 +12,10 @@ export interface QueueCalls<Data> {
   schedule(id: string, schedule: Schedule, data: Data): Promise<void>;
   /** Removes a job or a schedule, but none of `failed`. Resolves with whether there was one. */
   remove(id: string): Promise<boolean>;
-  /** Adds a failed job again. False if there is none, or another job has its id. */
+  /**
+   * Adds an entry of `failed` again, with the job's `id`, `dueMs` and data. False if there is no
+   * such entry, or another job has the id.
+   */
   retry(id: string): Promise<boolean>;
 }
 
@@ -101,6 +104,10 @@ export interface FailedJob<Data> {
   readonly data: Data;
   readonly attempts: number;
   readonly priority: number;
+  /** When the job was first due. Absent if a worker of 0.4.0 or earlier has listed it. */
+  readonly dueMs?: number;
+  /** For a run of a schedule: the `id` that the handler gets. */
+  readonly scheduleId?: string;
   /** The last error, as a string. */
   readonly error: string;
   /** Present if an `Error` was thrown. */

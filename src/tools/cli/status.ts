@@ -15,7 +15,7 @@ import type {
 import { activityPairs, headline } from './cluster/text.js';
 import type { Answer, CommandContext } from './common/command.js';
 import { exitCodes } from './common/exit-codes.js';
-import { readStore } from './common/with-store.js';
+import { queryStore } from './common/with-store.js';
 import { trafficText } from './slo/traffic-text.js';
 import { deviceCounts, deviceTable, sharedDriveText, surveyed } from './text/device-text.js';
 import { type Pair, renderPairs, renderTable } from './text/table.js';
@@ -33,7 +33,7 @@ interface StatusReport {
 const definitionsWaitMs = 3_000;
 
 export async function run(context: CommandContext): Promise<Answer> {
-  const [found, traffic] = await readStore(context, (store) => {
+  const [found, traffic] = await queryStore(context, (store) => {
     // An earlier release has no answer about its traffic.
     const asked = store.traffic().catch((error: unknown) => {
       if (isThemisError(error)) return null;

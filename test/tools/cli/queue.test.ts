@@ -1,8 +1,10 @@
 /** themis queue. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import type { Themis } from '../../../src/api/database/index.js';
 import { openQueue } from '../../../src/modules/queue/index.js';
 import { JobStore } from '../../../src/modules/queue/job-store.js';
+import { ThemisError } from '../../../src/runtime/base/index.js';
 import { Machine } from './in-process.js';
 
 test('an operator finds, reads, retries and removes jobs', async () => {
@@ -35,6 +37,27 @@ test('an operator finds, reads, retries and removes jobs', async () => {
     left.map(({ id, status }) => `${id} ${status}`),
     ['a waiting'],
   );
+});
+
+test('a list goes on when the store is closed under it', async () => {
+  const machine = new Machine();
+  await machine.use(async (db) => {
+    for (const name of ['a', 'b', 'c']) await openQueue(db, name).add(1);
+  });
+  const listed = (queuesPerOpen: number) => {
+    const onOpen = (store: Themis) => {
+      const sublevel = store.sublevel.bind(store);
+      const queues = new Set<string>();
+      const closing = (path: [string, string], options: never) => {
+        if (queues.add(path[0]).size <= queuesPerOpen) return sublevel(path, options);
+        throw new ThemisError('THEMIS_CLOSED', 'The owner has closed the store.');
+      };
+      Object.assign(store, { sublevel: closing });
+    };
+    return machine.run(['queue', 'list', '--dir', 'd'], { onOpen });
+  };
+  assert.match((await listed(1)).out, /WAIT\na +1 .*\nb +1 .*\nc +1 .*\n$/);
+  assert.match((await listed(0)).err, 'THEMIS_CLOSED');
 });
 
 test('the job of a dead worker waits from the end of its claim', async () => {

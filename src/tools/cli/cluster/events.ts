@@ -2,7 +2,7 @@
 import { isoTimeOf, usageError } from '../../../runtime/base/index.js';
 import type { EventLevel, ThemisEvent } from '../../../runtime/events/index.js';
 import type { Answer, CommandContext } from '../common/command.js';
-import { readStore } from '../common/with-store.js';
+import { queryStore } from '../common/with-store.js';
 import { renderTable } from '../text/table.js';
 import { ageMsOf } from '../text/units-text.js';
 import { withObserver } from './read.js';
@@ -18,7 +18,7 @@ export async function run(context: CommandContext): Promise<Answer> {
   // The folder of a node supplies its address as `endpoints`.
   const isEmbedded = !settings.text('endpoints') && settings.text('dir') !== null;
   const { events: found, missing } = isEmbedded
-    ? { events: await readStore(context, (db) => db.events(query)), missing: [] }
+    ? { events: await queryStore(context, (db) => db.events(query)), missing: [] }
     : await withObserver(context, (observer) => observer.events(query));
   const events = found.slice(-limit);
   if (found.length > limit)

@@ -67,6 +67,27 @@ export function readStore<T>(
   return withStore(context, use, { isReading: true, mayRepair: recovery !== 'refuse' });
 }
 
+/** An owner that closes the store so often during one command is not waited for. */
+const ownerClosesMax = 20;
+
+/**
+ * `readStore` for a command that prints nothing before `query` has resolved. If the process that
+ * has the store open closes it meanwhile, `query` runs again on the folder or its next owner.
+ */
+export async function queryStore<T>(
+  context: CommandContext,
+  query: (store: Themis) => Promise<T>,
+): Promise<T> {
+  for (let closes = 1; ; closes++) {
+    try {
+      return await readStore(context, query);
+    } catch (error) {
+      if (!isThemisError(error, 'THEMIS_CLOSED') || closes === ownerClosesMax) throw error;
+      throwIfAborted(context.signal);
+    }
+  }
+}
+
 /** Loaded on demand, like the engine. */
 async function wouldMigrate(fileSystem: FileSystem, folder: string): Promise<boolean> {
   return (await import('../../../store/core/folder/folder.js')).needsMigration(fileSystem, folder);

@@ -8,7 +8,7 @@ import type { DeviceStatus } from '../../../store/contract/index.js';
 import { absolute } from '../common/absolute.js';
 import type { Answer, CommandContext } from '../common/command.js';
 import { repairAnswer, runRepair } from '../common/repair-run.js';
-import { readStore, withStore } from '../common/with-store.js';
+import { queryStore, withStore } from '../common/with-store.js';
 import { deviceTable, sharedDriveText, surveyed } from '../text/device-text.js';
 import { wrap } from '../text/text-width.js';
 import { plural } from '../text/units-text.js';
@@ -17,7 +17,7 @@ const noteWidthMax = 100;
 
 export async function list(context: CommandContext): Promise<Answer> {
   const { terminal, environment } = context;
-  const listed = await readStore(context, async (store) => {
+  const listed = await queryStore(context, async (store) => {
     // The survey first drops the fragments of deleted values.
     await surveyed(store);
     return { devices: await store.devices(), isCluster: (await store.info()).groups !== undefined };

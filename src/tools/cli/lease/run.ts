@@ -3,19 +3,19 @@
 import type { LeaseStatus } from '../../../protocols/leases/index.js';
 import { ThemisError } from '../../../runtime/base/index.js';
 import type { Answer, CommandContext } from '../common/command.js';
-import { readStore } from '../common/with-store.js';
+import { queryStore } from '../common/with-store.js';
 import { renderTable } from '../text/table.js';
 
 const columns = ['NAME', 'HOLDER', 'TOKEN', 'EXPIRES IN', 'WAITING'];
 
 export async function list(context: CommandContext): Promise<Answer> {
-  const leases = await readStore(context, (store) => store.leases.list());
+  const leases = await queryStore(context, (store) => store.leases.list());
   return { value: leases, text: leases.length === 0 ? 'No lease is held.' : tableOf(leases) };
 }
 
 export async function show(context: CommandContext): Promise<Answer> {
   const [name = ''] = context.words;
-  const lease = await readStore(context, (store) => store.leases.get(name));
+  const lease = await queryStore(context, (store) => store.leases.get(name));
   if (lease !== undefined) return { value: lease, text: tableOf([lease]) };
   throw new ThemisError('THEMIS_KEY_NOT_FOUND', `nobody holds the lease ${JSON.stringify(name)}`);
 }

@@ -57,8 +57,8 @@ const show = storeCommand('queue show', async () => (await import('./run.js')).s
 const retry = storeCommand('queue retry', async () => (await import('./run.js')).retry, {
   summary: 'add a failed job again',
   about:
-    'The job gets all its attempts anew, and goes to the end of its priority. ' +
-    'The command is refused while another job with this id waits or runs.',
+    'The job keeps its id and its due time, gets all its attempts anew, and goes to the end of ' +
+    'its priority. The command is refused while another job with its id waits or runs.',
   arguments: [name, id],
   examples: [
     { line: 'themis queue retry mails welcome --dir ./data', what: 'when the cause is gone' },

@@ -4,10 +4,11 @@ import {
   type JobInfo,
   listQueues,
   openQueue,
+  type QueueStats,
 } from '../../../modules/queue/index.js';
 import { ThemisError, toTagged, usageError } from '../../../runtime/base/index.js';
 import type { Answer, CommandContext } from '../common/command.js';
-import { readStore, throwIfAborted, withStore } from '../common/with-store.js';
+import { queryStore, throwIfAborted, withStore } from '../common/with-store.js';
 import { renderTable } from '../text/table.js';
 import { printable } from '../text/text-width.js';
 import { spanText } from '../text/units-text.js';
@@ -16,12 +17,16 @@ import { statusChoices } from './statuses.js';
 const errorColumns = 80;
 
 export function list(context: CommandContext): Promise<Answer> {
-  return readStore(context, async (store) => {
-    const queues = [];
-    for (const name of await listQueues(store)) {
+  // The counts outlast the store's owner, which may never stay for a whole list.
+  const counted = new Map<string, QueueStats>();
+  let names: string[] | undefined;
+  return queryStore(context, async (store) => {
+    names ??= await listQueues(store);
+    for (const name of names.slice(counted.size)) {
       throwIfAborted(context.signal);
-      queues.push({ name, ...(await openQueue(store, name).stats()) });
+      counted.set(name, await openQueue(store, name).stats());
     }
+    const queues = Array.from(counted, ([name, stats]) => ({ name, ...stats }));
     const rows = queues.map(({ name, waiting, delayed, running, failed, longestWaitMs }) => {
       const wait = waiting === 0 ? '' : spanText(longestWaitMs / 1_000);
       return [name, waiting, delayed, running, failed, wait].map(String);
@@ -37,7 +42,7 @@ export function list(context: CommandContext): Promise<Answer> {
 export function jobs(context: CommandContext): Promise<Answer> {
   const { settings, words, signal } = context;
   const statuses = statusChoices.filter((one) => one === (settings.text('status') ?? one));
-  return readStore(context, async (store) => {
+  return queryStore(context, async (store) => {
     const queue = openQueue(store, words[0] ?? '');
     const found: JobInfo[] = [];
     for (const status of statuses) {
@@ -53,7 +58,7 @@ export function jobs(context: CommandContext): Promise<Answer> {
 
 export function show(context: CommandContext): Promise<Answer> {
   const [name = '', id = ''] = context.words;
-  return readStore(context, async (store) => {
+  return queryStore(context, async (store) => {
     const queue = openQueue(store, name);
     const [job = null, failed = null] = await Promise.all([queue.get(id), queue.failed.get(id)]);
     if (job === null && failed === null) throw noJob(context, 'job');
@@ -72,7 +77,7 @@ export function retry(context: CommandContext): Promise<Answer> {
     const queue = openQueue(store, name);
     if (await queue.retry(id)) return { value: { id }, text: `Added ${safeText(id)} again.` };
     if ((await queue.failed.get(id)) === undefined) throw noJob(context, 'failed job');
-    throw usageError(`another job has the id ${JSON.stringify(id)}; let it end, or remove it`);
+    throw usageError(`another job has the id of the failed job ${JSON.stringify(id)}; let it end, or remove it`);
   });
 }
 

@@ -2,14 +2,14 @@
 import { ThemisError } from '../../../runtime/base/index.js';
 import type { Answer, CommandContext } from '../common/command.js';
 import { exitCodes } from '../common/exit-codes.js';
-import { readStore, withStore } from '../common/with-store.js';
+import { queryStore, withStore } from '../common/with-store.js';
 import { escapedLine } from '../text/escapes.js';
 import { type Pair, renderPairs, renderTable } from '../text/table.js';
 
 const titles = ['ID', 'SAGA', 'STATE', 'STEP', 'BEGUN'];
 
 export async function list(context: CommandContext): Promise<Answer> {
-  const sagas = await readStore(context, (store) => store.sagas.list());
+  const sagas = await queryStore(context, (store) => store.sagas.list());
   if (sagas.length === 0) return { value: sagas, text: 'All sagas have ended.' };
   const rows = sagas.map(({ id, name, state, step, begunMs }) => {
     return [id, name, state, step ?? '', new Date(begunMs).toISOString()];
@@ -25,7 +25,7 @@ export async function list(context: CommandContext): Promise<Answer> {
 
 export async function show(context: CommandContext): Promise<Answer> {
   const [id = ''] = context.words;
-  const saga = await readStore(context, (store) => store.sagas.get(id));
+  const saga = await queryStore(context, (store) => store.sagas.get(id));
   if (saga === undefined) {
     const message = `there is no saga ${JSON.stringify(id)}, or it ended more than a week ago`;
     throw new ThemisError('THEMIS_KEY_NOT_FOUND', message);

@@ -2,13 +2,13 @@
 import { ThemisError } from '../../../runtime/base/index.js';
 import type { Answer, CommandContext } from '../common/command.js';
 import { exitCodes } from '../common/exit-codes.js';
-import { readStore, withStore } from '../common/with-store.js';
+import { queryStore, withStore } from '../common/with-store.js';
 import { renderPairs, renderTable } from '../text/table.js';
 
 const titles = ['ID', 'PROTOCOL', 'STATE', 'SHARDS', 'AGE', 'WAITING'];
 
 export async function list(context: CommandContext): Promise<Answer> {
-  const transactions = await readStore(context, (store) => {
+  const transactions = await queryStore(context, (store) => {
     return store.transactions.list({ allowEmpty: true });
   });
   const rows = transactions.map(({ id, protocol, state, shards, ageMs, waiting }) => {
@@ -28,7 +28,7 @@ export async function list(context: CommandContext): Promise<Answer> {
 
 export async function show(context: CommandContext): Promise<Answer> {
   const [id = ''] = context.words;
-  const transaction = await readStore(context, (store) => store.transactions.get(id));
+  const transaction = await queryStore(context, (store) => store.transactions.get(id));
   if (transaction === undefined) {
     const message = `there is no transaction ${JSON.stringify(id)}, or it has ended`;
     throw new ThemisError('THEMIS_KEY_NOT_FOUND', message);
