@@ -13,7 +13,13 @@ import {
 } from '../common/index.js';
 import { Dispatcher } from './dispatcher.js';
 import { jobStatuses, listQueues, readJob, readJobs, readStats } from './inspect.js';
-import { checkedDuration, checkedId, failedIdCharactersMax, idStem, queueCalls } from './job-calls.js';
+import {
+  checkedDuration,
+  checkedId,
+  failedIdCharactersMax,
+  idStem,
+  queueCalls,
+} from './job-calls.js';
 import { JobStore } from './job-store.js';
 import type { QueuePolicy } from './job-table.js';
 import { type MeasuredQueue, queueFamilies, RunMeter } from './metrics.js';

@@ -3,6 +3,7 @@ import { deepStrictEqual } from 'node:assert';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import '../../../src/index.js';
+import type { IndexDefinition } from '../../../src/modules/collection/index.js';
 import { Machine } from './in-process.js';
 
 /** A string arrives character by character, so that every token crosses the end of a chunk. */
@@ -35,6 +36,8 @@ test('every form of a table gives the same records', async () => {
     [`${csv('|', '|\r')}|`],
     [csv(', ')],
     [csv('~'), '--delimiter ~'],
+    ['id\tnote\n01\té€ "}, ;\\n\\\\\n02\t\n', '--quoting backslash'],
+    ['id\tnote\n01\té€ "}, ;\\\n\\\\\n02\t\n', '--quoting backslash'],
     [Buffer.from(`\ufeff${csv('\t')}`, 'utf16le')],
     [Buffer.from(csv(',').replace('€', '\x80'), 'latin1'), '--charset windows-1252'],
   ];
@@ -64,6 +67,27 @@ test('a cell gets the named type, unless it has two readings', async () => {
     ['0x10', 'number', /give a number/],
     ['9007199254740993', 'number', /bigint/],
     ['9007199254740993', 'bigint', 9007199254740993n],
+    ['5.97e24', 'number', 5.97e24],
+    ['-5,97E+24', 'number --decimal comma', -5.97e24],
+    ['5,97E+24', 'number', /--decimal/],
+    ['5.9700000000000003e+24', 'number', 5.97e24],
+    ['9.007199254740993e15', 'number', /lose digits/],
+    ['1e400', 'number', /lose digits/],
+    ['1e-400', 'number', /lose digits/],
+    ['0.0e5', 'number', 0],
+    ['-Infinity', 'number', -Infinity],
+    ['1.23457E+18', 'bigint', /all of its digits/],
+    ['NULL', 'date', /add --null 'NULL'/],
+    ['"NULL"', 'date --null NULL', null],
+    ['"NULL"', 'string --null NULL', 'NULL'],
+    ['NA', 'string --null NULL,NA', null],
+    ['', 'string --null=', null],
+    ['""', 'string --null=', ''],
+    ['\\N', 'string --quoting backslash', null],
+    ['\\\\N', 'string --quoting backslash', '\\N'],
+    ['"a" 5"', 'string --quoting none', '"a" 5"'],
+    ['t', 'boolean', true],
+    ['\\x01ff', 'bytes', Buffer.of(1, 255)],
     ['FALSE', 'boolean', false],
     ['[1]', 'json', [1]],
     ['AQ==', 'bytes', Buffer.of(1)],
@@ -119,8 +143,9 @@ test('a fault names its line, and the records before it are stored', async () =>
     ['[{"id":1},\n7]', /line 2/, 1],
     ['{"id":1}\n{}\n{"id"\n', /RECORD_INVALID: line 2/, 1],
     ['id,v\r\n1,"a\r\nb"\r\n2,a,b', /line 4.*3/, 1],
-    ['id,v\n1,a\n2,"b\n3,c', /line 3 is no valid CSV/, 1],
-    ['id,v\n1,a\n2,5" disk\n3,c', /line 3 is no valid CSV/, 1],
+    ['id,v\n1,a\n2,"b\n3,c', /line 3: a quote never ends.*--quoting none/, 1],
+    ['id,v\n1,a\n2,5" disk\n3,c', /line 3: a cell with a quote.*--quoting none/, 1],
+    ['id\tv\n1\ta\n2\t"b\n3\tc"', /line 3: .*look like rows.*--quoting none/, 1],
     ['id,v\n1,a\n,total', /line 3: the key id is empty/, 1],
     [Buffer.from('id,v\n1,a\n2,é', 'latin1'), /line 3.*--charset/, 1],
     ['[{"id":1},{}]', /line 1, record 2/, 1],
@@ -135,6 +160,142 @@ test('a fault names its line, and the records before it are stored', async () =>
     assert.match(err, message);
     assert.equal([exit === 0, records.length], [false, stored], err);
   }
+});
+
+test('--skip-invalid names a broken line, and stores the lines around it', async () => {
+  const lines = (bad: string) => `{"id":"1"}\n${bad}\n{"id":"3"}\n{"id":"4"}\n`;
+  const array = (bad: string) => `[{"id":"1"},\n${bad},\n{"id":"3"},\n{"id":"4"}]\n`;
+  const table = (bad: string) => `id,v\n1,a\n${bad}\n3,c\n4,"d"\n`;
+  const long = 'x'.repeat(33 * 2 ** 20);
+  const records = [
+    '{"id":"é"}',
+    '{"id":"2',
+    '{"id":"2"',
+    '{"id":2,}',
+    '7',
+    '}',
+    `{"id":"${long}"}`,
+  ];
+  const rows: [text: string, line: number, flags?: string][] = [
+    ...records.flatMap((bad) => [lines(bad), array(bad)].map((text): [string, 2] => [text, 2])),
+    ...['2,é', '2,5" disk', '2,"b', '2,"b"c', '2', `2,${long}`].map((bad): [string, 3] => [
+      table(bad),
+      3,
+    ]),
+    [`[log] connected\n${lines('')}`, 1],
+    ['[{"id":"1"},null,{"id":"3"},{"id":"4"}]', 1],
+    ['[\n  {"id":"1"},\n  {"id":"2,\n    "v":\n    {"id":"5"}},\n  {"id":"3"},{"id":"4"}]', 3],
+    ['id\tv\n1\ta\n2\t"b\n3\tc\n4\t"', 3],
+    [table('2,\x81'), 3, '--charset shift_jis'],
+  ];
+  for (const [text, line, flags = ''] of rows) {
+    const outcome = await imported(Buffer.from(text, 'latin1'), `--skip-invalid ${flags}`);
+    const ids = text.endsWith('"') ? ['1', '3'] : ['1', '3', '4'];
+    assert.equal([outcome.exit, outcome.records.map(({ id }) => id)], [1, ids], outcome.err);
+    assert.match(outcome.err, new RegExp(`^line ${line}\\b.* refused`));
+  }
+});
+
+test('a doubtful cell is stored, and reported unless an option decides', async () => {
+  const rows: [input: string, stored: string, note: RegExp, flags: string][] = [
+    ['id,v\n1,"a\n2,b"', 'a\n2,b', /^line 2: .*look like rows/, '--quoting double'],
+    ['id\tv\n1\t"Heroes"', 'Heroes', /quotes around v.*--quoting none/, '--quoting double'],
+    ['id\tv\n1\tC:\\new', 'C:\\new', /--quoting backslash/, '--quoting none'],
+    ['id,v\n1,NULL\n2,NULL', 'NULL', /^line 2 and 1 more: .*--null 'NULL'/, '--null NA'],
+  ];
+  for (const [input, stored, note, flags] of rows) {
+    const [plain, decided] = [await imported(input), await imported(input, flags)];
+    assert.match(plain.err, note);
+    assert.equal([plain.exit, plain.records[0]?.['v']], [0, stored]);
+    assert.equal([decided.err, decided.records], ['', plain.records]);
+  }
+});
+
+type AnyIndex = IndexDefinition<Record<string, unknown>>;
+
+async function withCollection(indexes: Record<string, AnyIndex>, records: object[] = []) {
+  const machine = new Machine();
+  await machine.use(async (db) => {
+    await (await db.collection('c', { key: ['id'], indexes })).putMany(records as never);
+  });
+  return machine;
+}
+
+test('empty cells conflict in a unique index until they are null', async () => {
+  const machine = await withCollection({ byV: { fields: ['v'], unique: true } });
+  assert.match((await imported('id,v\n1,\n2,', '', machine)).err, /line 3.*--null ''/);
+  const { records } = await imported('id,v\n1,\n2,', '--null=', machine);
+  assert.equal(records, [
+    { id: '1', v: null },
+    { id: '2', v: null },
+  ]);
+  assert.match((await imported('{"id":"3"}', '--null=', machine)).err, '--null is for CSV');
+});
+
+test('a value of another type than its indexed field is reported, in every format', async () => {
+  const [day, due] = ['2040-06-01', new Date('2040-06-01')];
+  const empty = Array.from({ length: 1_100 }, (_, at) => ({ id: `${at}`, a: at, v: null }));
+  const rows: [index: AnyIndex, value: unknown, input: string, field: string][] = [
+    [{ fields: ['v'], nulls: 'first' }, due, `id,v\nnew,${day}`, 'v'],
+    [{ fields: ['a', 'v'], nulls: 'last' }, due, `id,v\nnew,${day}`, 'v'],
+    [{ fields: ['v'] }, due, `{"id":"new","v":"${day}"}`, 'v'],
+    [{ fields: ['v'] }, [due], `[{"id":"new","v":["${day}"]}]`, 'v'],
+    [{ fields: ['v.at'] }, [{ at: due }], `{"id":"new","v":[{"at":"${day}"}]}`, 'v.at'],
+  ];
+  for (const [byV, v, input, field] of rows) {
+    const machine = await withCollection({ byV }, [...empty, { id: 'z', a: 2_000, v }]);
+    const stored = () =>
+      machine.use(async (db) => (await db.collection('c', { key: ['id'] })).get(['new']));
+    assert.match((await imported(input, '', machine)).err, `add ${field}:date to --types`);
+    assert.is(await stored(), undefined);
+    assert.is((await imported(input, `--types ${field}:date`, machine)).err, '');
+    deepStrictEqual(await stored(), { id: 'new', v });
+  }
+});
+
+test('a field may have several types', async () => {
+  const numbers = Array.from({ length: 1_100 }, (_, id) => ({ id }));
+  const rows: [stored: object[], input: string, flags: string, isNoted: boolean][] = [
+    [[], '{"id":1}\n{"id":"a"}', '', true],
+    [[{ id: 1 }], '{"id":"a"}', '--as-is', true],
+    [[{ id: 1 }], 'id\na', '--types id:string', true],
+    [[{ id: 1 }], '{"$collection":{"key":["id"]}}\n{"id":"a"}\n{"$records":1}', '', true],
+    [[...numbers, { id: 'b' }, { id: true }], '{"id":"a"}\n{"id":-1}\n{"id":false}', '', false],
+  ];
+  for (const [stored, input, flags, isNoted] of rows) {
+    const { exit, err } = await imported(input, flags, await withCollection({}, stored));
+    assert.equal([exit, /id has the type string.*number/.test(err)], [0, isNoted], err);
+  }
+});
+
+test('an import that stores nothing creates neither a collection nor a store', async () => {
+  const inputs = [
+    '{"_id":1}',
+    '{"id":{}}',
+    '{"id":1,"$expiresMs":5}',
+    `{"id":"${'x'.repeat(4_095)}"}`,
+    `{"id":1,"v":"${'x'.repeat(2 ** 20)}"}`,
+    '{"$collection":{"key":["id"]}}',
+    '{"$collection":{"key":["_id"]}}\n{"_id":1}\n{"$records":1}',
+    '[]',
+    'id,v\n',
+    'id,v\n,a',
+  ];
+  for (const input of inputs) {
+    for (const flags of [[], ['--skip-invalid']]) {
+      const machine = new Machine();
+      const words = [...'collection import c --key-fields id --dir d'.split(' '), ...flags];
+      const { err } = await machine.run(words, { stdin: [input] });
+      assert.match(err, 'stored 0 records');
+      assert.is(machine.files.stat('/work/d'), null, err);
+    }
+  }
+  const machine = new Machine();
+  const stdin = ['{"$collection":{"key":["id"]}}\n{"$records":0}'];
+  await machine.run('collection import empty --dir d'.split(' '), { stdin });
+  await machine.run('collection import c --key-fields id --dir d'.split(' '), { stdin: ['{}'] });
+  const { out } = await machine.run('collection list --dir d'.split(' '));
+  assert.equal(out.match(/^\w+(?= +collection)/gm), ['empty']);
 });
 
 test('an import shows progress, and reports what it replaced and refused', async () => {

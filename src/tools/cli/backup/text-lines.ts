@@ -9,7 +9,7 @@ const newline = 0x0a;
 
 /**
  * Yields the non-empty lines, without `\n`, `\r\n` or a byte-order mark. Invalid UTF-8 is
- * unreadable, and so is a line longer than `bytesMax`, which ends the lines.
+ * unreadable, and so is a line longer than `bytesMax`.
  */
 export async function* textLines(
   chunks: AsyncIterable<Uint8Array>,
@@ -32,14 +32,14 @@ export async function* textLines(
     for (;;) {
       const end = chunk.indexOf(newline, from);
       const part = chunk.subarray(from, end === -1 ? chunk.length : end);
-      bytes += part.length;
-      if (bytes > bytesMax) {
+      if (bytes <= bytesMax && bytes + part.length > bytesMax) {
         const fault = `has more than ${bytesMax} bytes; one entry a line`;
         yield { kind: 'unreadable', number: number + 1, fault };
-        return;
+        parts = [];
       }
+      bytes += part.length;
       // Copied, because the source may reuse the chunk.
-      if (part.length > 0) parts.push(Uint8Array.from(part));
+      if (part.length > 0 && bytes <= bytesMax) parts.push(Uint8Array.from(part));
       if (end === -1) break;
       const line = take();
       if (!isEmpty(line)) yield line;

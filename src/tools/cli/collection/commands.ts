@@ -176,7 +176,7 @@ const importLines = storeCommand(
   'collection import',
   async () => (await import('./import.js')).run,
   {
-    summary: 'store records from JSON, mongoexport or CSV',
+    summary: 'store records from JSON, CSV or the dump of a database',
     about:
       'Stores an export of Themis or MongoDB, JSON lines, a JSON array, or CSV with a header. A ' +
       'column is text unless --types names it: string, number, bigint, boolean, date, bytes or ' +
@@ -224,6 +224,19 @@ const importLines = storeCommand(
         description: 'of CSV (default: found in the header)',
       },
       {
+        key: 'quoting',
+        kind: 'choice',
+        choices: ['double', 'none', 'backslash'],
+        description: 'of CSV; PostgreSQL and MySQL dump with backslash',
+        defaultText: 'double',
+      },
+      {
+        key: 'null',
+        kind: 'list',
+        placeholder: 'word,...',
+        description: "cells of CSV that are null, such as NULL or ''",
+      },
+      {
         key: 'charset',
         kind: 'text',
         placeholder: 'name',
@@ -234,7 +247,7 @@ const importLines = storeCommand(
         kind: 'switch',
         description: 'name invalid records, go on, and exit with code 1',
       },
-      asIsFlag,
+      { ...asIsFlag, description: `${asIsFlag.description}, and the right types` },
     ],
     examples: [
       { line: 'themis collection import orders orders.jsonl --dir ./data', what: 'an export' },

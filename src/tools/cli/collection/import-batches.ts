@@ -1,14 +1,18 @@
 /** Stores the records of an import in their order, and reports those that it replaces or refuses. */
 import type { UntypedCollection } from '../../../modules/collection/index.js';
-import { codeOf, isThemisError, MiB, ThemisError } from '../../../runtime/base/index.js';
-import { printedKey } from '../common/key-argument.js';
+import { codeOf, isThemisError, MiB, ThemisError, toTagged } from '../../../runtime/base/index.js';
 import { plural } from '../text/units-text.js';
+import type { ImportedFields } from './input/field-values.js';
+import { isNullWord, nullAdvice } from './input/null-words.js';
 
-interface ImportedRecord {
+export interface ImportedRecord {
   /** For messages, as `line 7`. */
   readonly location: string;
-  readonly record: Readonly<Record<string, unknown>>;
+  readonly record: ImportedFields;
   readonly expiresMs?: number | undefined;
+  /** Its length in the input. */
+  readonly characters: number;
+  readonly isCsv?: boolean;
 }
 
 interface ImportReporting {
@@ -37,6 +41,8 @@ export class ImportBatches {
   /** `records` were stored; `replaced` of them had the key of a record, or of an earlier line. */
   readonly counts = { records: 0, replaced: 0, refused: 0 };
   readonly #reporting: ImportReporting;
+  /** By their text, which names a column but no value, so that their number is bounded. */
+  readonly #doubts = new Map<string, { readonly first: string; others: number }>();
   #batch: { collection: UntypedCollection; records: ImportedRecord[]; characters: number } | null =
     null;
 
@@ -55,22 +61,35 @@ export class ImportBatches {
     try {
       return parse();
     } catch (error) {
-      // An earlier line may be refused, too.
-      await this.flush();
-      this.#refuse(location, error);
+      await this.refuse(location, error);
       return null;
     }
   }
 
-  async add(
-    collection: UntypedCollection,
-    record: ImportedRecord,
-    characters: number,
-  ): Promise<void> {
+  /** Throws the error, unless the line is skipped. */
+  async refuse(location: string, error: unknown): Promise<void> {
+    // An earlier line may be refused, too.
+    await this.flush();
+    this.#refuse(location, error);
+  }
+
+  /** Counts a record that is stored, though the user may have meant it otherwise. */
+  doubt(location: string, text: string): void {
+    const known = this.#doubts.get(text);
+    if (known === undefined) this.#doubts.set(text, { first: location, others: 0 });
+    else known.others++;
+  }
+
+  noteDoubts(): void {
+    for (const [text, { first, others }] of this.#doubts)
+      this.#reporting.note(`${first}${others === 0 ? '' : ` and ${others} more`}: ${text}`);
+  }
+
+  async add(collection: UntypedCollection, record: ImportedRecord): Promise<void> {
     this.#batch ??= { collection, records: [], characters: 0 };
     const batch = this.#batch;
     batch.records.push(record);
-    batch.characters += characters;
+    batch.characters += record.characters;
     if (batch.records.length >= batchRecords || batch.characters >= batchCharacters)
       await this.flush();
   }
@@ -85,15 +104,18 @@ export class ImportBatches {
   async #store(collection: UntypedCollection, records: readonly ImportedRecord[]): Promise<void> {
     const { note, onStored } = this.#reporting;
     try {
-      for (const [at, { key, replaces }] of (await collection.put(records)).entries()) {
+      for (const [at, { replaces }] of (await collection.put(records)).entries()) {
         if (!replaces || ++this.counts.replaced > replacedNotesMax) continue;
-        note(`${records[at]?.location} replaced ${printedKey(key)}`);
+        const { location, record } = records[at] as ImportedRecord;
+        const key = collection.definition.key.map((field) => record[field]);
+        note(`${location} replaced ${JSON.stringify(toTagged(key))}`);
       }
       this.counts.records += records.length;
       onStored(this.counts.records);
     } catch (error) {
       if (records.length === 1 || !splittingCodes.includes(String(codeOf(error)))) {
-        return this.#refuse(String(records[0]?.location), error);
+        const first = records[0] as ImportedRecord;
+        return this.#refuse(first.location, withNullAdvice(error, collection, first));
       }
       await this.#store(collection, records.slice(0, records.length >> 1));
       await this.#store(collection, records.slice(records.length >> 1));
@@ -108,4 +130,19 @@ export class ImportBatches {
     this.counts.refused++;
     this.#reporting.note(`${location} refused: ${error.message}`);
   }
+}
+
+/** Two cells that stand for null conflict in a unique index, as long as they are strings. */
+function withNullAdvice(
+  error: unknown,
+  { definition }: UntypedCollection,
+  { record, isCsv }: ImportedRecord,
+): unknown {
+  if (!isCsv || !isThemisError(error, 'THEMIS_UNIQUE_CONFLICT')) return error;
+  const fields = definition.indexes.flatMap((index) => (index.unique ? index.fields : []));
+  const field = fields.find((one) => record[one] === '' || isNullWord(record[one]));
+  if (field === undefined) return error;
+  const cell = String(record[field]);
+  const advice = `${field} is ${cell || 'empty'}; ${nullAdvice(cell)}`;
+  return new ThemisError(error.code, `${error.message} The cell of ${advice}`, error.cause);
 }

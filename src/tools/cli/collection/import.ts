@@ -6,32 +6,41 @@
  *   {"id":8,"$expiresMs":1800000000000}            a record that expires
  *   {"$records":2}                                 the last line
  */
-import type { Themis } from '../../../api/database/index.js';
-import { partType, UntypedCollection } from '../../../modules/collection/index.js';
-import { isBytes, isThemisError, ThemisError, usageError } from '../../../runtime/base/index.js';
+import { isThemisError, ThemisError, usageError } from '../../../runtime/base/index.js';
 import { type TextLine, textLines } from '../backup/text-lines.js';
 import type { Answer, CommandContext } from '../common/command.js';
 import { exitCodes } from '../common/exit-codes.js';
 import { countedChunks, transferText } from '../common/transfer.js';
 import { fileSource, stdinSource } from '../common/value-source.js';
-import { withStore } from '../common/with-store.js';
+import { withStoreOnDemand } from '../common/with-store.js';
 import { startProgress } from '../text/progress.js';
 import { plural } from '../text/units-text.js';
-import { ImportBatches } from './import-batches.js';
-import { csvTable } from './input/csv-table.js';
+import { ImportBatches, type ImportedRecord } from './import-batches.js';
+import {
+  checkFirstRecord,
+  createTarget,
+  findTarget,
+  type ImportTarget,
+  plannedTarget,
+  type TargetAccess,
+} from './import-target.js';
+import { CsvTable } from './input/csv-table.js';
 import { FieldTypes } from './input/field-types.js';
 import { parseRecord } from './input/json-record.js';
 import { jsonTexts } from './input/json-texts.js';
 import { asUtf8, type InputChunks, peek, recordTextBytesMax } from './input/utf8-input.js';
-import { checkWritable, namedCollection } from './named-collection.js';
+import type { TypeMismatch } from './sorted-types.js';
 
-interface RunningImport {
-  readonly context: CommandContext;
-  readonly store: Themis;
+interface RunningImport extends TargetAccess {
   readonly types: FieldTypes;
   readonly batches: ImportBatches;
   readonly note: (text: string) => void;
 }
+
+/** The start of an array of objects, or of an object. */
+const jsonStart = /^\s*(?:\[\s*[{\]]|\{\s*["}])/;
+/** Valid CSV has no such line, since it doubles the quotes in a cell. */
+const jsonLine = /^\{ *"[^"\t\n][^\t\n]*\}\r?$/m;
 
 export async function run(context: CommandContext): Promise<Answer> {
   const { words, settings, terminal, environment } = context;
@@ -55,14 +64,16 @@ export async function run(context: CommandContext): Promise<Answer> {
   const batches = new ImportBatches({ skipsInvalid: settings.isOn('skipInvalid'), note, onStored });
   try {
     const chunks = await asUtf8(input.chunks, settings.text('charset'));
-    const work = (store: Themis) => storeAll({ context, store, types, batches, note }, chunks);
-    await withStore(context, work, { createIfMissing: true });
+    await withStoreOnDemand(context, (openStore) => {
+      return storeAll({ context, openStore, types, batches, note }, chunks);
+    });
   } finally {
     progress.clear();
     await input.chunks.return(undefined);
   }
-  const { replaced, refused } = batches.counts;
-  if (!terminal.isTty && !context.isJson && replaced + refused > 0) note(batches.summary);
+  const { records, replaced, refused } = batches.counts;
+  const isRemarkable = replaced + refused > 0 || records === 0;
+  if (!terminal.isTty && !context.isJson && isRemarkable) note(batches.summary);
   const text = terminal.isTty ? batches.summary : null;
   return {
     value: batches.counts,
@@ -80,124 +91,128 @@ async function storeAll(running: RunningImport, input: InputChunks): Promise<voi
   } catch (error) {
     if (!isThemisError(error)) throw error;
     throw new ThemisError(error.code, `${error.message} (${batches.summary})`, error.cause);
+  } finally {
+    batches.noteDoubts();
   }
 }
 
 async function addAll(running: RunningImport, input: InputChunks): Promise<void> {
-  const { head, chunks } = await peek(input, (bytes) => /\S.*[\r\n]/.test(bytes.toString()));
+  const { settings } = running.context;
+  const { head, chunks } = await peek(input, (bytes) => {
+    return bytes.includes('\n') && jsonStart.test(bytes.toString());
+  });
   const start = head.toString().trimStart();
   if (start === '') throw usageError('the input is empty');
-  const isCsv = running.context.settings.text('delimiter') !== null || !/^[[{]/.test(start);
-  if (isCsv) return await addCsv(running, chunks);
-  // After a broken line, the next line still is a record.
-  const hasLines = /^\{[ \t]*\S/.test(start);
+  // The first of JSON lines may be broken, too.
+  const hasLines = /^\{[ \t]*\S/.test(start) || (!jsonStart.test(start) && jsonLine.test(start));
+  const hasDialect = (settings.text('delimiter') ?? settings.text('quoting')) !== null;
+  if (hasDialect || !(hasLines || /^[[{]/.test(start))) return await addCsv(running, chunks);
+  if (settings.text('null') !== null) throw usageError('--null is for CSV, and the input is JSON');
   await addJson(running, hasLines ? textLines(chunks, recordTextBytesMax) : jsonTexts(chunks));
 }
 
 async function addJson(running: RunningImport, texts: AsyncIterable<TextLine>): Promise<void> {
-  const { context, store, types, batches, note } = running;
+  const { context, types, batches, note } = running;
   const conversions = new Set<string>();
-  let collection: UntypedCollection | undefined;
+  let target: ImportTarget | undefined;
   let records = 0;
-  let lacksEnd = false;
+  let [isExport, lacksEnd] = [false, false];
   let lastLine = 0;
   for await (const line of texts) {
-    if (line.kind === 'unreadable') throw usageError(`line ${line.number} ${line.fault}`);
     // A whole array may be one line.
     const location = `line ${line.number}${line.number === lastLine ? `, record ${records + 1}` : ''}`;
     lastLine = line.number;
     const parsed = await batches.unlessInvalid(location, () => {
+      if (line.kind === 'unreadable') throw usageError(`the line ${line.fault}`);
       const found = parseRecord(line.text, conversions);
-      return { ...found, record: types.applyTo(found.record) };
+      return { ...found, record: types.applyTo(found.record), characters: line.text.length };
     });
     if (parsed?.definition !== undefined) {
       await batches.flush();
-      collection = await UntypedCollection.ensure(
-        store,
-        String(context.words[0]),
-        parsed.definition,
-        context,
-      );
-      checkKeyFields(context, collection);
-      records = 0;
-      lacksEnd = true;
-    } else if (parsed?.total !== undefined) lacksEnd = parsed.total !== records;
-    else {
+      target = plannedTarget(context, parsed.definition);
+      [records, isExport, lacksEnd] = [0, true, true];
+    } else if (parsed?.total !== undefined) {
+      lacksEnd = parsed.total !== records;
+      // The export of an empty collection.
+      if (target?.kind === 'planned' && isExport && parsed.total === 0 && !lacksEnd)
+        target = await createTarget(running, target);
+    } else {
       records++;
-      collection ??= await target(running);
-      if (parsed !== null) await batches.add(collection, { ...parsed, location }, line.text.length);
+      target ??= await findTarget(running);
+      if (parsed !== null) target = await add(running, target, { ...parsed, location }, isExport);
     }
   }
   if (lacksEnd) throw usageError('the export is cut off, or lacks records');
-  if (collection === undefined) await target(running);
+  if (target === undefined) await findTarget(running);
   for (const conversion of conversions) note(`MongoDB's ${conversion}`);
   for (const field of types.unseen) note(`no record has the field ${field} of --types`);
 }
 
 async function addCsv(running: RunningImport, chunks: InputChunks): Promise<void> {
   const { context, types, batches, note } = running;
-  // A mistake in --key-fields must show before it creates a collection.
-  const given = context.settings.list('keyFields');
-  const key = given.length > 0 ? given : (await target(running)).definition.key;
-  const table = await csvTable(chunks, key, context.settings.text('delimiter'));
-  const unknown = [...types.unseen].find((field) => !table.columns.includes(field));
+  let target = await findTarget(running);
+  let location = '';
+  const table = await CsvTable.read(chunks, context.settings, {
+    key: (target.kind === 'open' ? target.collection : target).definition.key,
+    isConverted: (column) => (types.typeOf(column) ?? 'string') !== 'string',
+    doubt: (text) => batches.doubt(location, text),
+  });
+  const { columns, titleRows, dialect } = table.header;
+  const unknown = [...types.unseen].find((field) => !columns.includes(field));
   if (unknown !== undefined)
-    throw usageError(`--types names ${unknown}, but the columns are ${table.columns.join(', ')}`);
-  const collection = await target(running);
-  await checkTextColumns(
-    collection,
-    table.columns.filter((column) => !types.has(column)),
-  );
-  if (table.titleRows > 0) note(`skipped ${plural(table.titleRows, 'row')} above the header`);
-  for await (const { line, characters, fields } of table.rows) {
-    const location = `line ${line}`;
-    const record = await batches.unlessInvalid(location, () =>
-      types.applyTo(fields(), table.delimiter),
-    );
-    if (record !== null) await batches.add(collection, { location, record }, characters);
-  }
-}
-
-/** The collection for records that come without a definition. */
-async function target({ context, store }: RunningImport): Promise<UntypedCollection> {
-  const [name = ''] = context.words;
-  const key = context.settings.list('keyFields');
-  if (key.length > 0 && (await UntypedCollection.find(store, name, context)) === null) {
-    return await UntypedCollection.ensure(store, name, { key }, context);
-  }
-  const collection = await namedCollection(context, store, 'create it with --key-fields');
-  checkKeyFields(context, collection);
-  checkWritable(context, collection);
-  return collection;
-}
-
-function checkKeyFields(
-  { settings }: CommandContext,
-  { name, definition }: UntypedCollection,
-): void {
-  const given = settings.list('keyFields').join(', ');
-  const stored = definition.key.join(', ');
-  if (given !== '' && given !== stored)
-    throw usageError(`${name} has the key ${stored}, not ${given}`);
-}
-
-/** The string '7' beside the number 7 would be a second record, or an entry that no query finds. */
-async function checkTextColumns(
-  collection: UntypedCollection,
-  columns: readonly string[],
-): Promise<void> {
-  const { key, indexes } = collection.definition;
-  const sorted = [...key, ...indexes.flatMap(({ fields }) => fields)];
-  for await (const { record } of collection.scan({ index: null })) {
-    const advice = Object.entries(record ?? {}).flatMap(([field, value]) => {
-      if (!sorted.includes(field) || !columns.includes(field) || typeof (value ?? '') === 'string')
-        return [];
-      const isPart = typeof value !== 'object' || value instanceof Date || isBytes(value);
-      return `${field}:${isPart ? partType(value) : 'json'}`;
-    });
-    if (advice.length === 0) return;
+    throw usageError(`--types names ${unknown}, but the columns are ${columns.join(', ')}`);
+  const textColumns = columns.filter((column) => types.typeOf(column) === undefined);
+  const wrong = target.kind === 'open' ? await target.sortedTypes.textMismatches(textColumns) : [];
+  if (wrong.length > 0)
     throw usageError(
-      `a column is text, but the stored records sort by other types; add ${advice.join(',')} to --types`,
+      `a column is text, but the stored records sort by other types; ${typesAdvice(wrong)}`,
     );
+  if (titleRows > 0) note(`skipped ${plural(titleRows, 'row')} above the header`);
+  for await (const row of table.rows()) {
+    location = `line ${row.line}`;
+    const record = await batches.unlessInvalid(location, () =>
+      types.applyTo(table.fields(row), dialect.delimiter),
+    );
+    if (record === null) continue;
+    const imported = { location, record, characters: row.text.length, isCsv: true };
+    target = await add(running, target, imported, false);
   }
+}
+
+/** Returns the target for the next record. */
+async function add(
+  running: RunningImport,
+  given: ImportTarget,
+  imported: ImportedRecord,
+  isExport: boolean,
+): Promise<ImportTarget> {
+  const { context, types, batches } = running;
+  const { location, record } = imported;
+  if (given.kind === 'planned') {
+    const check = () => checkFirstRecord(context, given, imported);
+    if ((await batches.unlessInvalid(location, check)) === null) return given;
+  }
+  const target = given.kind === 'open' ? given : await createTarget(running, given);
+  const mismatches = await target.sortedTypes.mismatches(record);
+  // A field may have several types. An export, --as-is and --types state that a type is meant.
+  const isMeant = isExport || context.settings.isOn('asIs');
+  const wrong = mismatches.filter(
+    ({ field, isStored }) => isStored && !isMeant && !types.typeOf(field),
+  );
+  if (wrong.length > 0) {
+    const advice = `${typesAdvice(wrong)}, or --as-is for both types`;
+    await batches.refuse(location, usageError(`${wrong.map(mismatchText).join('; ')}; ${advice}`));
+    return target;
+  }
+  for (const one of mismatches) batches.doubt(location, `${mismatchText(one)}; types sort apart`);
+  await batches.add(target.collection, imported);
+  return target;
+}
+
+function mismatchText({ field, given, wanted }: TypeMismatch): string {
+  return `${field} has the type ${given}, and other records sort by the type ${wanted} there`;
+}
+
+function typesAdvice(mismatches: readonly TypeMismatch[]): string {
+  return `add ${mismatches.map(({ field, wanted }) => `${field}:${wanted}`).join(',')} to --types`;
 }

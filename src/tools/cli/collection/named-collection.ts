@@ -8,12 +8,15 @@ import type { CommandContext } from '../common/command.js';
 export async function namedCollection(
   context: CommandContext,
   store: Themis,
-  advice = 'see themis collection list',
 ): Promise<UntypedCollection> {
   const [name = ''] = context.words;
   const collection = await UntypedCollection.find(store, name, context);
   if (collection !== null) return collection;
-  throw new ThemisError(
+  throw noCollection(name, 'see themis collection list');
+}
+
+export function noCollection(name: string, advice: string): ThemisError {
+  return new ThemisError(
     'THEMIS_KEY_NOT_FOUND',
     `there is no collection ${JSON.stringify(name)}; ${advice}`,
   );

@@ -58,6 +58,37 @@ export async function withStore<T>(
   return withHandle(opening, use).finally(() => context.terminal.endSpooling());
 }
 
+/** Whether a command that stores something would create the store. */
+export function lacksStore(context: CommandContext): boolean {
+  if (endpointsOf(context) !== null) return false;
+  const { fileSystem } = context.environment;
+  const folder = storeFolder(context);
+  const kind = kindOfFolder(fileSystem, folder);
+  return kind === null || (kind === 'directory' && isEmpty(fileSystem, folder));
+}
+
+/** Opens or creates the store at the first call of `open`, and closes it after `work`. */
+export async function withStoreOnDemand(
+  context: CommandContext,
+  work: (open: () => Promise<Themis>) => Promise<void>,
+): Promise<void> {
+  let opening: Promise<Themis> | undefined;
+  let closed: Promise<unknown> | undefined;
+  const open = () => {
+    opening ??= new Promise((resolve, reject) => {
+      const keepOpen = (store: Themis) => {
+        resolve(store);
+        return Promise.allSettled([working]);
+      };
+      closed = withStore(context, keepOpen, { createIfMissing: true });
+      closed.catch(reject);
+    });
+    return opening;
+  };
+  const working: Promise<void> = work(open);
+  await working.finally(() => closed);
+}
+
 /** For commands that change nothing, unless `--recovery` asks them to. */
 export function readStore<T>(
   context: CommandContext,

@@ -77,7 +77,9 @@ export function retry(context: CommandContext): Promise<Answer> {
     const queue = openQueue(store, name);
     if (await queue.retry(id)) return { value: { id }, text: `Added ${safeText(id)} again.` };
     if ((await queue.failed.get(id)) === undefined) throw noJob(context, 'failed job');
-    throw usageError(`another job has the id of the failed job ${JSON.stringify(id)}; let it end, or remove it`);
+    throw usageError(
+      `another job has the id of the failed job ${JSON.stringify(id)}; let it end, or remove it`,
+    );
   });
 }
 

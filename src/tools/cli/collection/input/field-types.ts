@@ -2,7 +2,9 @@
 import { fromTagged, isBytes, isThemisError, usageError } from '../../../../runtime/base/index.js';
 import type { Settings } from '../../common/settings.js';
 import { type DateStyle, parseDate, zoneFormat } from './date-text.js';
+import { type ImportedFields, mapElements, mapField } from './field-values.js';
 import { parseJson } from './json-record.js';
+import { isNullWord, nullAdvice } from './null-words.js';
 
 const fieldTypes = ['string', 'number', 'bigint', 'boolean', 'date', 'bytes', 'json'] as const;
 
@@ -50,33 +52,46 @@ export class FieldTypes {
     this.#style = style;
   }
 
-  has(field: string): boolean {
-    return this.#types.has(field);
+  typeOf(field: string): FieldType | undefined {
+    return this.#types.get(field);
   }
 
-  /** `delimiter` is that of the record's CSV file. Throws THEMIS_USAGE. */
-  applyTo(given: Readonly<Record<string, unknown>>, delimiter = ','): Record<string, unknown> {
-    const record = { ...given };
+  /** `delimiter` is that of the record's CSV file, and null for JSON. Throws THEMIS_USAGE. */
+  applyTo(given: ImportedFields, delimiter: string | null = null): ImportedFields {
+    let record = given;
     for (const [field, type] of this.#types) {
-      if (!Object.hasOwn(record, field)) continue;
-      this.unseen.delete(field);
-      record[field] = this.convert(field, type, record[field], delimiter);
+      const converted = (value: unknown) => this.convert(field, type, value, delimiter);
+      record = mapField(record, field, (value) => {
+        this.unseen.delete(field);
+        return type === 'json' ? converted(value) : mapElements(value, converted);
+      });
     }
     return record;
   }
 
   /** An empty text is null, except as a string. Throws THEMIS_USAGE. */
-  convert(field: string, type: FieldType, value: unknown, delimiter = ','): unknown {
+  convert(
+    field: string,
+    type: FieldType,
+    value: unknown,
+    delimiter: string | null = null,
+  ): unknown {
     if (value === null || value === undefined || hasType(value, type)) return value;
     if (typeof value === 'object') throw usageError(`${field} cannot be converted to a ${type}`);
     const text = String(value).trim();
     try {
       if (text === '') return null;
       // A number of JSON has a decimal point, whichever the strings have.
-      return parseAs(type, text, typeof value === 'string' ? this.#style : plainStyle, delimiter);
+      return parseAs(
+        type,
+        text,
+        typeof value === 'string' ? this.#style : plainStyle,
+        delimiter ?? ',',
+      );
     } catch (error) {
       if (!isThemisError(error)) throw error;
-      throw usageError(`${field} is ${JSON.stringify(text.slice(0, 60))}: ${error.message}`);
+      const advice = delimiter !== null && isNullWord(text) ? nullAdvice(text) : error.message;
+      throw usageError(`${field} is ${JSON.stringify(text.slice(0, 60))}: ${advice}`);
     }
   }
 }
@@ -91,27 +106,49 @@ function parseAs(type: FieldType, text: string, style: TextStyle, delimiter: str
   switch (type) {
     case 'string':
       return text;
-    case 'number': {
-      const number = Number(plainNumber(text, style.decimal, delimiter));
-      if (Math.abs(number) <= Number.MAX_SAFE_INTEGER) return number;
-      throw usageError('a number would lose digits; use the type bigint or string');
-    }
+    case 'number':
+      if (/^[+-]?inf(?:inity)?$/i.test(text)) return text.startsWith('-') ? -Infinity : Infinity;
+      return text === 'NaN' ? Number.NaN : exactNumber(plainNumber(text, style.decimal, delimiter));
     case 'bigint': {
       const digits = plainNumber(text, style.decimal, delimiter);
       if (/^[+-]?\d+$/.test(digits)) return BigInt(digits);
       throw usageError('give a whole number with all of its digits');
     }
     case 'boolean':
-      if (/^(?:true|yes|1)$/i.test(text)) return true;
-      if (/^(?:false|no|0)$/i.test(text)) return false;
-      throw usageError('give true or false, yes or no, 1 or 0');
+      if (/^(?:true|t|yes|1)$/i.test(text)) return true;
+      if (/^(?:false|f|no|0)$/i.test(text)) return false;
+      throw usageError('give true or false, t or f, yes or no, 1 or 0');
     case 'date':
       return parseDate(text, style);
     case 'bytes':
+      // PostgreSQL's spelling.
+      if (/^\\x[\da-f]*$/i.test(text) && text.length % 2 === 0)
+        return Buffer.from(text.slice(2), 'hex');
       return fromTagged({ $bytes: text });
     case 'json':
       return parseJson(text);
   }
+}
+
+/**
+ * Beyond 2^53, a measure such as 5.97e24 must come back with the digits that it has. A whole number
+ * of that size may be an id, whose neighbours would become equal.
+ */
+function exactNumber(text: string): number {
+  const number = Number(text);
+  if (number !== 0 && Math.abs(number) <= Number.MAX_SAFE_INTEGER) return number;
+  if (/^[+-]?\d{16,}$/.test(text) && number !== 0)
+    throw usageError('a number would lose digits; use the type bigint or string');
+  const digits = significantDigits(text);
+  const rounded = number.toPrecision(Math.min(Math.max(digits.length, 1), 100));
+  // The shortest digits that identify a number are not always the nearest.
+  const isExact = [rounded, String(number)].some((one) => significantDigits(one) === digits);
+  if (isExact) return number;
+  throw usageError('a number would lose digits; use the type string');
+}
+
+function significantDigits(text: string): string {
+  return /[1-9](?:\d*[1-9])?/.exec(text.replace(/e.*|\./gi, ''))?.[0] ?? '';
 }
 
 /** The number as JavaScript writes it. Only a known decimal mark allows groups of thousands. */
@@ -124,7 +161,8 @@ function plainNumber(given: string, decimal: string | null, delimiter: string): 
   const isAmbiguous =
     decimal === null && delimiter !== ',' && /^[+-]?[1-9]\d{0,2}\.\d{3}$/.test(text);
   if (!isAmbiguous && /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?$/i.test(text)) return text;
-  if (!/^[+-]?\d[\d.,'’\s]*$/.test(text)) throw usageError('give a number, without a unit');
+  if (!/^[+-]?\d[\d.,'’\s]*(?:e[+-]?\d+)?$/i.test(text))
+    throw usageError('give a number, without a unit');
   throw usageError(
     decimal === null
       ? 'name its decimal mark with --decimal point or --decimal comma'

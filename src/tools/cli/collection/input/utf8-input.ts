@@ -65,13 +65,23 @@ async function* withoutStart(chunks: InputChunks, bytes: number): InputChunks {
   }
 }
 
-async function* transcoded(chunks: InputChunks, decoder: TextDecoder): InputChunks {
+/**
+ * After the first invalid sequence, each replacement character becomes a byte that is invalid in
+ * UTF-8. So the reader names the line, and can go on after it.
+ */
+async function* transcoded(chunks: InputChunks, strict: TextDecoder): InputChunks {
+  const lenient = new TextDecoder(strict.encoding);
+  let isValid = true;
   const decode = (chunk?: Uint8Array): Buffer => {
+    const options = { stream: chunk !== undefined };
+    const bytes = Buffer.from(lenient.decode(chunk, options));
     try {
-      return Buffer.from(decoder.decode(chunk, { stream: chunk !== undefined }));
+      if (isValid) strict.decode(chunk, options);
     } catch {
-      throw usageError(`the input is no ${decoder.encoding}; ${charsetAdvice}`);
+      isValid = false;
     }
+    if (isValid) return bytes;
+    return Buffer.from(bytes.toString('latin1').replaceAll('\xef\xbf\xbd', '\xff'), 'latin1');
   };
   for await (const chunk of chunks) yield decode(chunk);
   yield decode();

@@ -1,0 +1,10 @@
+/** The spellings of null in dumps. Each may also be a string, so only `--null` makes it null. */
+const nullWords = ['NULL', 'null', '\\N', 'NA', 'None'];
+
+export function isNullWord(value: unknown): value is string {
+  return nullWords.includes(value as string);
+}
+
+export function nullAdvice(word: string): string {
+  return `if that means null, add --null '${word}'`;
+}
