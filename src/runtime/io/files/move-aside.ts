@@ -7,8 +7,8 @@ import { codeOf } from '../../base/index.js';
 import type { FileSystem } from './file-system.js';
 
 /**
- * Renames a file, or a folder without subfolders. On overlayfs a crash can leave a part of the files
- * at each name, so the next open must need neither half.
+ * Renames a file, or a folder without subfolders. On overlayfs a crash can leave some files at
+ * each name, so the next open must need neither half.
  */
 export function moveAside(fileSystem: FileSystem, from: string, to: string): void {
   try {
