@@ -17,6 +17,7 @@ import { childEnvironment } from '../runner/execute.js';
 /**
  * `coordinator`: nodes commit for their clients.
  * `current folders`: it opens a folder that this checkout has written.
+ * `migrations`: it writes a collection to which a later release has added defaults.
  * `modules`: collections and queues.
  * `receipts`: the next leader knows the outcome of a commit whose node has stopped.
  * `rollback`: it opens every such folder, and its nodes can replace current ones under load.
@@ -27,6 +28,7 @@ type Feature =
   | 'current folders'
   | 'drain'
   | 'leases'
+  | 'migrations'
   | 'modules'
   | 'receipts'
   | 'rollback'
@@ -41,7 +43,8 @@ export interface Release {
   readonly lacks: readonly Feature[];
 }
 
-const since030: readonly Feature[] = ['modules', 'rollback'];
+const since040: readonly Feature[] = ['migrations'];
+const since030: readonly Feature[] = ['modules', 'rollback', ...since040];
 const since020: readonly Feature[] = [
   'current folders',
   'receipts',
@@ -58,7 +61,7 @@ export const releases: readonly Release[] = [
   },
   { name: '0.1.0c', commit: 'dcc745e3c666522e1b40ddc54b69f1b5893da2e2', lacks: since020 },
   { name: '0.2.0', commit: '1ca27a3d47d49cd73764bbfe1d3ac3cc102d5f7f', lacks: since030 },
-  { name: '0.3.0', commit: 'c04613983d104bdd944de62b31d0ba2f221b714c', lacks: [] },
+  { name: '0.3.0', commit: 'c04613983d104bdd944de62b31d0ba2f221b714c', lacks: since040 },
   { name: '0.4.0', commit: '3999d65980aeb4b77f25f2ead13a4dc96bf268b2', lacks: [] },
 ];
 

@@ -310,7 +310,9 @@ async function upgradeModules({ release, current }: Builds, root: string, option
   await upgraded.run('close');
   await command(current, 'collection', 'check', 'products', '--dir', folder);
   await returned.run('open', folder, {});
-  await assert.rejects(returned.run('addDearestProduct'), /THEMIS_FORMAT_NEWER/);
+  const adding = returned.run('addDearestProduct');
+  if (has(release, 'migrations')) assert.equal(await adding, added);
+  else await assert.rejects(adding, /THEMIS_FORMAT_NEWER/);
 }
 
 async function readWithoutMigration(
