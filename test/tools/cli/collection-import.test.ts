@@ -199,6 +199,7 @@ test('--skip-invalid names a broken line, and stores the lines around it', async
 test('a doubtful cell is stored, and reported unless an option decides', async () => {
   const rows: [input: string, stored: string, note: RegExp, flags: string][] = [
     ['id,v\n1,"a\n2,b"', 'a\n2,b', /^line 2: .*look like rows/, '--quoting double'],
+    ['id,v\n"1,1","a\n2,b"', 'a\n2,b', /^line 2: .*look like rows/, '--quoting double'],
     ['id\tv\n1\t"Heroes"', 'Heroes', /quotes around v.*--quoting none/, '--quoting double'],
     ['id\tv\n1\tC:\\new', 'C:\\new', /--quoting backslash/, '--quoting none'],
     ['id,v\n1,NULL\n2,NULL', 'NULL', /^line 2 and 1 more: .*--null 'NULL'/, '--null NA'],

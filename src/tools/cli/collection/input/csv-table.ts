@@ -132,11 +132,16 @@ export class CsvTable {
 
   /** Whether quotes join lines of which the first and the last could be rows of their own. */
   #looksMerged({ text, cells, quoted }: CsvRow): boolean {
-    const lines = quoted.length === 0 ? [] : text.split(lineBreak);
-    const isRow = (line = '') => {
-      const own = line.split(this.header.dialect.delimiter);
-      return this.#fits(cells) ? own.length === cells.length : this.#fits(own);
+    const outerLines = (whole = '') => {
+      const lines = whole.split(lineBreak);
+      const outer = lines.length === 1 ? [] : [lines[0], lines.at(-1)];
+      return outer.map((line = '') => line.split(this.header.dialect.delimiter));
     };
-    return lines.length > 1 && isRow(lines[0]) && isRow(lines.at(-1));
+    if (!this.#fits(cells)) return outerLines(text).filter((line) => this.#fits(line)).length === 2;
+    // Other cells of those lines may have delimiters in quotes.
+    return quoted.some((at) => {
+      const [first, last] = outerLines(cells[at]);
+      return first?.length === cells.length - at && last?.length === at + 1;
+    });
   }
 }

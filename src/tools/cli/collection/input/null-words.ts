@@ -1,5 +1,5 @@
 /** The spellings of null in dumps. Each may also be a string, so only `--null` makes it null. */
-const nullWords = ['NULL', 'null', '\\N', 'NA', 'None'];
+const nullWords = ['NULL', 'null', '\\N', 'NA', 'N/A', 'n/a', '#N/A', 'None'];
 
 export function isNullWord(value: unknown): value is string {
   return nullWords.includes(value as string);
