@@ -159,6 +159,7 @@ export const collections: Topic = {
     ]);
     const dated = base.extend({ cents, at: z.string().transform((text) => new Date(text)) });
     const renamed = { ...record, name: 'b' };
+    const appended = { lines: [...record.lines, { sku: 't' }] };
     // The schema, what the function changes, and the stored record or the refused field.
     const rows: [z.ZodType, object, object | string][] = [
       [base, { name: ' b ', stray: 1 }, renamed],
@@ -167,7 +168,8 @@ export const collections: Topic = {
       [variants, { name: 'b' }, { id: 1, name: 'b', lines: record.lines }],
       [base.extend({ cents }), { cents: 301 }, 'cents'],
       [dated, { at: '2030' }, 'cents'],
-      [base.extend({ lines }), { lines: [...record.lines, { sku: 't' }] }, 'lines'],
+      [base.extend({ lines }), appended, { ...record, ...appended }],
+      [base.extend({ lines }), { lines: [{ sku: 's', tax: 8 }] }, 'lines'],
       [base, { cents: 'unchecked' }, 'cents'],
     ];
     for (const [schema, changes, wanted] of rows) {
@@ -466,7 +468,7 @@ export const collections: Topic = {
     assert.equal(await db.keys({ prefix: `!$${prefix}$` }).all(), []);
     assert.match(
       (await errorOf(openItems(db, prefix, { byOwner: ['owner'] }))).message,
-      'tuple[1]',
+      'Its key is [1]',
     );
     await items.put({ id: 3, owner: 'o', code: 'c', tags: [] });
     await items.clear({ lt: [3] });

@@ -28,6 +28,7 @@ type Release = Partial<CollectionOptions<Person, ['id'], Record<string, [keyof P
 
 const changed = 'THEMIS_COLLECTION_CHANGED';
 const misfit = 'THEMIS_RECORD_INVALID';
+const taken = 'THEMIS_UNIQUE_CONFLICT';
 /** More than one step of a pass. */
 const crowd = 270;
 
@@ -175,10 +176,7 @@ export const migrations: Topic = {
     );
   },
 
-  'a migration that fails for the first records names one, and changes nothing': async ({
-    db,
-    prefix,
-  }) => {
+  'a migration that fails names its record, and changes nothing': async ({ db, prefix }) => {
     const old = await firstRelease(db, prefix, 1);
     const schema = z.object({
       id: z.number(),
@@ -197,7 +195,7 @@ export const migrations: Topic = {
       const { code, message } = await errorOf(
         openPeople(db, prefix, wrong({ schema, migrations: { 1: change } })),
       );
-      assert.match(`${code} ${message}`, new RegExp(`^${misfit} .*${why.source}.*tuple\\[0\\]`));
+      assert.match(`${code} ${message}`, new RegExp(`^${misfit} .*${why.source}.*key is \\[0\\]`));
     }
     await refused(
       changed,
@@ -206,6 +204,167 @@ export const migrations: Topic = {
     await refused(changed, openPeople(db, prefix, { migrations: { 2: toCents } }));
     await old.put({ id: 1, cents: 1 });
     assert.is(await old.by('byCents').count({ prefix: [1] }), 2);
+  },
+
+  'a release that fails its rehearsal names the records, and writes nothing': async ({
+    db,
+    prefix,
+  }) => {
+    const old = await firstRelease(db, prefix, crowd);
+    await old.putMany([265, 268].map((id) => ({ id, cents: 0 })));
+    const contents = async () => [
+      await db.get(`!$!${prefix}`),
+      await db
+        .iterator({
+          gte: `!$${prefix}!`,
+          lt: `!$${prefix}%`,
+          keyEncoding: 'buffer',
+          valueEncoding: 'hex',
+        })
+        .all(),
+    ];
+    const before = await contents();
+    const inverse = ({ cents }: Person) => 1n / BigInt(cents);
+    const code = ({ id, cents }: Person) => (cents === 0 ? 7 : id);
+    const unique = { byCode: { fields: ['code'], unique: true } };
+    const positive = z.object({ id: z.number(), cents: z.number().positive() });
+    const rows: [release: object, code: string, fields: string[]][] = [
+      [{ migrations: { 1: (one: Person) => ({ ...one, inverse: inverse(one) }) } }, misfit, []],
+      [{ migrations: { 1: roles }, computed: { inverse } }, misfit, ['inverse']],
+      [{ computed: { inverse } }, misfit, ['inverse']],
+      [{ migrations: { 1: roles }, schema: positive }, misfit, ['cents']],
+      [{ migrations: { 1: roles }, schema: positive.refine(async () => true) }, misfit, ['cents']],
+      [
+        { migrations: { 1: (one: Person) => ({ ...one, cents: one.cents || {} }) } },
+        misfit,
+        ['cents'],
+      ],
+      [{ migrations: { 1: roles }, computed: { code }, indexes: unique }, taken, ['code']],
+      [{ schema: positive, dryRun: true }, misfit, ['cents']],
+    ];
+    for (const [at, [release, wanted, fields]] of rows.entries()) {
+      const error = await errorOf(
+        openPeople(db, prefix, { dryRun: at % 2 === 1, ...wrong<object>(release) } as Release),
+      );
+      assert.equal(
+        [error.code, error.hints.fields, error.hints.keys],
+        [wanted, fields, [[265], [268]]],
+        `row ${at}`,
+      );
+    }
+    const dryRun = { key: ['id'], migrations: { 1: toCents }, dryRun: true } as const;
+    assert.is(await db.collection(prefix, dryRun), undefined);
+    assert.equal(await contents(), before);
+    await db.collection(`${prefix}-new`, dryRun);
+    assert.not(await db.has(`!$!${prefix}-new`));
+  },
+
+  'the previous release can fix a record that it has written after the rehearsal': async ({
+    db,
+    prefix,
+  }) => {
+    const old = await firstRelease(db, prefix, crowd);
+    const release = (onMigration?: () => unknown) =>
+      db.collection(prefix, {
+        key: ['id'],
+        computed: { code: ({ id, cents }) => (cents === 0 ? 7 : id) },
+        indexes: { byCode: { fields: ['code'], unique: true } },
+        migrations: { 1: roles },
+        ...(onMigration && { onMigration }),
+      });
+    const error = await errorOf(release(() => old.put({ id: crowd - 1, cents: 0 })));
+    assert.match(`${error.code} ${error.message}`, `${taken} The record [${crowd - 1}]`);
+    assert.equal(await db.keys({ prefix: `!$${prefix}$byCode` }).all(), []);
+    await (await openPeople(db, prefix)).update([crowd - 1], raise);
+    assert.is(await (await release()).by('byCode').count(), crowd);
+  },
+
+  'a function may move unique values between records': async ({ db, prefix }) => {
+    const indexes = { byCents: { fields: ['cents'], unique: true } } as const;
+    const release = (numbered = {}) =>
+      db.collection<Person>(prefix, { key: ['id'], indexes, migrations: numbered });
+    await (await release()).putMany(times(crowd, (id) => ({ id, cents: id })));
+    const { records } = await (await release({ 1: raise }))
+      .by('byCents')
+      .page({ limit: crowd + 1 });
+    assert.equal(
+      records,
+      times(crowd, (id) => ({ id, cents: id + 1 })),
+    );
+    const halve = (person: Person) => ({ ...person, cents: person.cents >> 1 });
+    await refused(taken, release({ 2: halve }));
+    await (await release({ 1: raise })).put({ id: -1, cents: 0 });
+  },
+
+  'a function drops an index that is left out only if its results do not fit': async ({
+    db,
+    prefix,
+  }) => {
+    const indexes = {
+      byCents: ['cents'],
+      byId: ['id'],
+      byOne: { fields: ['cents'], unique: true },
+    } as const;
+    const old = await db.collection(prefix, { key: ['id'], indexes });
+    await old.put({ id: 1, cents: 5 });
+    const migrations = { 1: ({ id, cents }: Person) => ({ id, cents: { net: cents } }) };
+    const release = () =>
+      db.collection(prefix, { key: ['id'], indexes: { byNet: ['cents.net'] }, migrations });
+    assert.match((await errorOf(release())).message, 'in the index byOne');
+    await old.dropIndex('byOne');
+    assert.equal(await (await release()).by('byNet').get([5]), { id: 1, cents: { net: 5 } });
+    const counts = ['byCents', 'byId'].map((name) => db.count({ prefix: `!$${prefix}$${name}!` }));
+    assert.equal(await Promise.all(counts), [0, 1]);
+  },
+
+  'a migration that differs from the stored one of its number is refused': async ({
+    db,
+    prefix,
+  }) => {
+    await firstRelease(db, prefix, 1);
+    const first = (ms: number) => ({ defaults: { role: 'member', since: new Date(ms) } });
+    const release = (numbered: object) =>
+      outcome(() => openPeople(db, prefix, wrong({ migrations: numbered })));
+    const others = [toCents, roles, { defaults: { ...first(0).defaults, role: 'guest' } }];
+    for (const later of [{}, { 2: toCents }]) {
+      await openPeople(db, prefix, { migrations: { 1: first(1), ...later } });
+      for (const other of others) assert.is(await release({ 1: other, ...later }), changed);
+    }
+    assert.is(await release({ 2: roles }), changed);
+    assert.is(
+      await release({ 2: toCents, 3: { defaults: { 'a.b': 1 } } }),
+      'THEMIS_CONFIG_INVALID',
+    );
+    const reordered = { defaults: { since: new Date(2), role: 'member' } };
+    const people = await openPeople(db, prefix, { migrations: { 1: reordered, 2: toCents } });
+    assert.is((await people.get([0]))?.cents, 100);
+  },
+
+  'a computed field that reads itself is refused, and erases nothing': async ({ db, prefix }) => {
+    const computed = { role: ({ role }: Person) => role?.toLowerCase() };
+    const person = { id: 1, cents: 1, role: 'Admin' };
+    const empty = await db.collection(
+      `${prefix}-new`,
+      wrong<{ key: ['id'] }>({ key: ['id'], computed }),
+    );
+    await refused('THEMIS_CONFIG_INVALID', empty.put(person));
+    const old = await openPeople(db, prefix);
+    await old.put(person);
+    for (const numbered of [{}, { 1: raise }, { 1: roles }])
+      await refused(misfit, openPeople(db, prefix, { computed, migrations: numbered }));
+    assert.equal([await old.get([1]), await empty.count()], [person, 0]);
+  },
+
+  'a watch names the migration that fails for an earlier version': async ({ db, prefix, own }) => {
+    const old = await openPeople(db, prefix);
+    const since = await own(old.watch()).started();
+    for (const cents of [0, 1]) await old.put({ id: 1, cents });
+    const invert = (person: Person) => ({ ...person, inverse: 1n / BigInt(person.cents) });
+    const people = await openPeople(db, prefix, { migrations: { 1: invert } });
+    const { message } = await errorOf(own(people.watch({ since })).next());
+    const [, skipped = ''] = /Migration 1 threw.*since: '(.*)'/.exec(message) ?? [];
+    const [commit] = await take(own(people.watch({ since: skipped })), 1);
+    assert.is(commit?.changes[0]?.value?.cents, 1);
   },
 
   'a new collection runs no migration, and a program may drop those that have run': async ({

@@ -295,7 +295,7 @@ export const recordWrites: Topic = {
         ],
       ],
       [{ code: { deep: Symbol() } }, /code\.deep/],
-      [{ code: {} }, /cannot be sorted.*tuple\[2\]/],
+      [{ code: {} }, /cannot be sorted.*key is \[2\]/],
       [{ code: 'a' }, /is unique/],
       [{ id: 1 }, /given twice/],
     ];

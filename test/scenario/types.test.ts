@@ -187,6 +187,9 @@ const records = `
     computed: { b: (o) => o.id }, indexes: { a: ['c'] } });
   // @ts-expect-error A migration is synchronous.
   await db.collection('a', { key: ['id'], migrations: { 1: async (record) => record } });
+  const rehearsed = await db.collection('a', { key: ['id'], dryRun: true });
+  // @ts-expect-error A dry run opens nothing.
+  await rehearsed.count();
   const stamped = await db.collection('a',
     { schema: typed<{ id: number; at: Date }>(), key: ['id'], computed: { at: () => new Date() } });
   await stamped.put({ id: 1 });

@@ -155,9 +155,11 @@ export class Watch<K = string, V = string> implements AsyncIterableIterator<Comm
     } catch (cause) {
       // Neither other encodings nor a skip would help a program that lacks a migration.
       if (isThemisError(cause, 'THEMIS_COLLECTION_CHANGED')) throw cause;
-      const message =
-        'A change does not fit the encodings of the watch. Resume at watch.position with other ' +
-        `encodings, or skip the commit with since: '${position}'.`;
+      const skip = `skip the commit with since: '${position}'.`;
+      const message = isThemisError(cause, 'THEMIS_RECORD_INVALID')
+        ? `${cause.message} Let the migration accept that version, or ${skip}`
+        : 'A change does not fit the encodings of the watch. Resume at watch.position with other ' +
+          `encodings, or ${skip}`;
       throw new ThemisError('LEVEL_DECODE_ERROR', message, cause);
     }
   }

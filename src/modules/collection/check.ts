@@ -4,7 +4,7 @@
  */
 import type { AbstractSnapshot } from 'abstract-level';
 import { readExpiry } from '../../api/database/index.js';
-import { encodeTuple, quotedKey, type SignalOptions } from '../../api/level/index.js';
+import { encodeTuple, type SignalOptions } from '../../api/level/index.js';
 import { unlessRefused } from '../../runtime/io/index.js';
 import { pagesOf } from '../../storage/state/index.js';
 import {
@@ -19,7 +19,7 @@ import {
 import { ownField } from './field-paths.js';
 import type { ScannedEntry } from './filled-page.js';
 import { decodedRecord } from './foreign-values.js';
-import { asBuffers, type CollectionLayout, isPointer } from './layout.js';
+import { asBuffers, type CollectionLayout, isPointer, keyText } from './layout.js';
 import { commitStep, type TransactionStarter } from './passes.js';
 import { readOptions } from './queries.js';
 import { recordsPerStep, wholeSpan } from './ranges.js';
@@ -163,7 +163,7 @@ class CollectionCheck {
         const held = index.unique ? await tx.get(key, asBuffers) : undefined;
         const holder = held !== undefined && isPointer(held) ? this.#layout.keyAt(held) : owner;
         if (holder.equals(owner)) await tx.put(key, pointer, options);
-        else this.#options.onInvalid(owner, `conflicts with ${quotedKey(holder)} in ${index.name}`);
+        else this.#options.onInvalid(owner, `conflicts with ${keyText(holder)} in ${index.name}`);
       }
     }
   }

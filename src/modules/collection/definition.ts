@@ -33,6 +33,8 @@ export interface StoredShape extends Revisions {
   /** The defaults of each migration after `oldest`, as CBOR in base64. */
   readonly defaults: readonly string[];
   readonly computed: readonly string[];
+  /** Describes the migrations up to `oldest`, by number. 0.4.0 neither writes nor reads this. */
+  readonly signatures?: Readonly<Record<number, string>> | undefined;
 }
 
 export interface StoredDefinition {
@@ -127,8 +129,16 @@ export function checkIndexedShape(layout: CollectionLayout, definition: StoredDe
   );
 }
 
-export function isReadyIn({ indexes }: StoredDefinition, index: StoredIndex): boolean {
-  return indexes.some(({ id, state }) => id === index.id && state === 'ready');
+export function hasIndexIn(
+  { indexes }: StoredDefinition,
+  { id }: StoredIndex,
+  state: StoredIndex['state'],
+): boolean {
+  return indexes.some((one) => one.id === id && one.state === state);
+}
+
+export function isReadyIn(definition: StoredDefinition, index: StoredIndex): boolean {
+  return hasIndexIn(definition, index, 'ready');
 }
 
 /** A condition under which the index is ready: that the definition is still as it was last read. */

@@ -1,6 +1,6 @@
 /**
- * Drops a collection. The first commit marks its definition, so that every write and every query
- * of an index fails from then on. Further commits delete its keys, and then the definition.
+ * Drops a collection or an index. The first commit marks it in the definition, so that no write or
+ * query uses it from then on. Further commits delete its keys, and the last removes the mark.
  * Each commit checks the mark, so a process that was paused deletes nothing of a successor.
  */
 import { randomUUID } from 'node:crypto';
@@ -10,11 +10,14 @@ import { checkName, optionsAmong } from '../common/index.js';
 import {
   type ByteDatabase,
   type ByteTransaction,
+  hasIndexIn,
   parsedDefinition,
   putDefinition,
+  readDefinition,
+  type StoredIndex,
 } from './definition.js';
 import { asBuffers, CollectionLayout } from './layout.js';
-import { keysInSteps } from './ranges.js';
+import { keysInSteps, wholeSpan } from './ranges.js';
 
 /** See `Themis.dropCollection`. */
 export async function dropCollection(
@@ -50,10 +53,7 @@ export async function finishDrop(
       async (tx) => {
         const bytes = await tx.get(layout.definitionKey, asBuffers);
         if (bytes === undefined || parsedDefinition(bytes).dropId !== dropId) return false;
-        await tx.batch(
-          keys.map((key) => ({ type: 'del', key })),
-          asBuffers,
-        );
+        await deleteKeys(tx, keys);
         return true;
       },
       { signal },
@@ -62,4 +62,47 @@ export async function finishDrop(
     for await (const keys of keysInSteps(db, span)) if (!(await remove(keys))) return;
   }
   await remove([layout.definitionKey]);
+}
+
+/** Also finishes a drop that was interrupted. */
+export async function dropIndex(
+  db: ByteDatabase,
+  layout: CollectionLayout,
+  index: StoredIndex,
+  { signal, unlessReady }: SignalOptions & { readonly unlessReady?: boolean },
+): Promise<void> {
+  const isOther = ({ id }: StoredIndex) => id !== index.id;
+  const mark = async (tx: ByteTransaction): Promise<boolean> => {
+    const definition = await readDefinition(tx, layout);
+    if (definition.indexes.every(isOther)) return false;
+    if (unlessReady && hasIndexIn(definition, index, 'ready')) return false;
+    const indexes = definition.indexes.map(
+      (one): StoredIndex => (isOther(one) ? one : { ...one, state: 'dropping' }),
+    );
+    await tx.del(layout.progressKey(index.name), asBuffers);
+    await putDefinition(tx, layout, { ...definition, indexes });
+    return true;
+  };
+  /** No keys end the drop. False if another process has ended it. */
+  const remove = (keys: readonly Buffer[]): Promise<boolean> =>
+    db.transaction(
+      async (tx) => {
+        const definition = await readDefinition(tx, layout);
+        if (!hasIndexIn(definition, index, 'dropping')) return false;
+        const indexes = definition.indexes.filter(isOther);
+        if (keys.length > 0) await deleteKeys(tx, keys);
+        else await putDefinition(tx, layout, { ...definition, indexes });
+        return true;
+      },
+      { signal },
+    );
+  if (!(await db.transaction(mark, { signal }))) return;
+  for await (const keys of keysInSteps(db, wholeSpan(layout.entries(index.name))))
+    if (!(await remove(keys))) return;
+  await remove([]);
+}
+
+function deleteKeys(tx: ByteTransaction, keys: readonly Buffer[]): Promise<void> {
+  const deletes = keys.map((key) => ({ type: 'del', key }) as const);
+  return tx.batch(deletes, asBuffers);
 }

@@ -7,6 +7,7 @@ export { partType } from './bound-types.js';
 export { openCollection } from './collection.js';
 export { readDefinitions, unfinishedPasses } from './definition.js';
 export { collectionOf, isRecordKey, recordJson } from './inspect.js';
+export { keyText } from './layout.js';
 export { Themis, typed } from './method.js';
 export type {
   Collection,

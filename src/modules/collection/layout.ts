@@ -18,7 +18,7 @@
  * commit, and have one expiry. `revision` and `oldest` (record-shape.ts) always take 16 bits.
  */
 import { randomFillSync } from 'node:crypto';
-import { encodeTuple, type NullOrder, quotedKey } from '../../api/level/index.js';
+import { decodeTuple, encodeTuple, type NullOrder, quotedKey } from '../../api/level/index.js';
 import {
   copyBytes,
   isThemisError,
@@ -26,6 +26,7 @@ import {
   MiB,
   messageOf,
   ThemisError,
+  toTagged,
   warnOnce,
 } from '../../runtime/base/index.js';
 import { recordKeyOf, type StampedJoin, stampedRecord } from '../../storage/state/index.js';
@@ -132,16 +133,26 @@ export class CollectionLayout {
 
   /**
    * A record in the program's shape. Only a snapshot or a watch finds one that needs migrating.
-   * Throws THEMIS_COLLECTION_CHANGED and LEVEL_DECODE_ERROR.
+   * Throws THEMIS_COLLECTION_CHANGED, THEMIS_RECORD_INVALID and LEVEL_DECODE_ERROR.
    */
   read(value: Buffer, key: Uint8Array): Fields {
     const revision = revisionOfRecord(value);
-    if (revision < this.shape.revision) return storedCopy(this.migratedIn(value, key));
+    if (revision < this.shape.revision) return this.#readEarlier(value, key);
     const record = recordIn(value, key);
     if (revision === this.shape.revision) return record;
-    const oldest = value.readUInt16BE(value.length - fromEnd.oldest);
+    const { oldest } = revisionsOfRecord(value);
     if (oldest > this.shape.revision) throw lacksMigration(this, oldest);
     return record;
+  }
+
+  #readEarlier(value: Buffer, key: Uint8Array): Fields {
+    try {
+      return storedCopy(this.migratedIn(value, key));
+    } catch (error) {
+      if (!isThemisError(error, 'THEMIS_RECORD_INVALID')) throw error;
+      const head = `An earlier version of a record of ${this.name} cannot reach migration ${this.shape.revision}.`;
+      throw new ThemisError(error.code, `${head} ${error.message}`, error.cause, error.hints);
+    }
   }
 
   /** The result of the migrations that a stored record lacks. */
@@ -191,7 +202,7 @@ export class CollectionLayout {
       tuples = tuples.flatMap((tuple) => parts.map((part) => [...tuple, part]));
     }
     return tuples.map((tuple) => {
-      const head = tupleOfFields(tuple, this.entries(name), fields, nulls);
+      const head = tupleOfFields(tuple, this.entries(name), fields, index);
       return unique && !tuple.includes(null) ? head : followedBy(head, key, this.records.length);
     });
   }
@@ -272,16 +283,20 @@ function tupleOfFields(
   parts: readonly unknown[],
   prefix: Buffer,
   fields: readonly string[],
-  nulls?: NullOrder,
+  index?: IndexShape,
 ): Buffer {
   let why = 'They have more than 4 KiB.';
   try {
-    const bytes = encodeTuple(parts, prefix, nulls);
+    const bytes = encodeTuple(parts, prefix, index?.nulls);
     if (bytes.length - prefix.length <= tupleBytesMax) return bytes;
   } catch (error) {
     why = messageOf(error);
   }
-  throw invalidRecord(`cannot be sorted by the values of ${fields.join(', ')}. ${why}`, fields);
+  const where = index === undefined ? '' : ` in the index ${index.name}`;
+  throw invalidRecord(
+    `cannot be sorted by the values of ${fields.join(', ')}${where}. ${why}`,
+    fields,
+  );
 }
 
 export function invalidRecord(
@@ -300,7 +315,22 @@ export function namingRecord(error: unknown, record: Buffer | number): unknown {
   if (typeof record === 'number') {
     return new ThemisError(code, `records[${record}]: ${message}`, cause, { ...hints, record });
   }
-  return new ThemisError(code, `${message} Its key is ${quotedKey(record)}.`, cause, hints);
+  return new ThemisError(code, `${message} Its key is ${keyText(record)}.`, cause, hints);
+}
+
+/** The values of a record's key. Null for a key that no collection has written. */
+export function keyParts(key: Uint8Array): readonly unknown[] | null {
+  try {
+    return decodeTuple(Buffer.from(key.subarray(key.indexOf(0x21, 1) + 1)));
+  } catch {
+    return null;
+  }
+}
+
+/** A record's key in a message, as `themis collection` takes it: `["ada",7]`. */
+export function keyText(key: Uint8Array): string {
+  const parts = keyParts(key);
+  return parts === null ? quotedKey(key) : JSON.stringify(toTagged(parts));
 }
 
 export function lacksMigration({ name }: CollectionLayout, number: number): ThemisError {
@@ -341,6 +371,12 @@ export function revisionOfRecord(value: Buffer): number {
   return isRevised ? value.readUInt16BE(value.length - fromEnd.revision) : 0;
 }
 
+export function revisionsOfRecord(value: Buffer): Revisions {
+  const revision = revisionOfRecord(value);
+  const oldest = revision === 0 ? 0 : value.readUInt16BE(value.length - fromEnd.oldest);
+  return { revision, oldest };
+}
+
 export function versionOfRecord(value: Buffer | undefined): string {
   return value === undefined ? 'absent' : value.toString('hex', header.length, recordStart);
 }
@@ -363,6 +399,6 @@ export function recordIn(value: Buffer, key: Uint8Array): Fields {
 }
 
 function foreignValue(key: Uint8Array, cause?: unknown): ThemisError {
-  const message = `The value of ${quotedKey(key)} is no record; replace it by put, or delete it by del.`;
+  const message = `The value of ${keyText(key)} is no record; replace it by put, or delete it by del.`;
   return new ThemisError('LEVEL_DECODE_ERROR', message, cause);
 }

@@ -17,11 +17,12 @@ declare module '../../api/database/themis.js' {
   interface Themis<K, V> {
     /**
      * Opens or creates a collection, and resolves when its records are migrated and its indexes
-     * are built. Both run beside writes, and resume after a crash.
+     * are built. It first rehearses that on all records, and changes nothing if one of them fails.
+     * With `dryRun: true` it runs only the rehearsal, and resolves with undefined.
      *
-     * Errors: THEMIS_COLLECTION_CHANGED if the stored key or an index of that name has other
-     * fields, or the program lacks a migration; THEMIS_UNIQUE_CONFLICT and THEMIS_RECORD_INVALID if
-     * records do not fit a new index, or a migration fails.
+     * Errors: THEMIS_COLLECTION_CHANGED if the stored key, index or migration differs, or the
+     * program lacks a migration; THEMIS_UNIQUE_CONFLICT and THEMIS_RECORD_INVALID if records fail
+     * the rehearsal, with their keys in `hints.keys`.
      *
      * @example
      * const orders = await db.collection('orders', {
@@ -41,18 +42,22 @@ declare module '../../api/database/themis.js' {
       Computed = unknown,
       // The compiler checks the indexes before it infers the results of functions.
       Names extends string = never,
+      DryRun extends boolean = false,
     >(
       name: string,
       options: CollectionOptions<T, Key, Indexes, Input, Computed> & {
         readonly computed?: Record<Names, unknown>;
+        readonly dryRun?: DryRun;
       },
     ): Promise<
-      Collection<
-        WithComputed<T, Computed>,
-        PartsOf<T, Key>,
-        Indexes,
-        WithoutComputed<Input, Computed>
-      >
+      DryRun extends true
+        ? undefined
+        : Collection<
+            WithComputed<T, Computed>,
+            PartsOf<T, Key>,
+            Indexes,
+            WithoutComputed<Input, Computed>
+          >
     >;
 
     /**

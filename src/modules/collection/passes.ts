@@ -1,31 +1,29 @@
 /**
- * Long jobs on records: index builds, migrations and clears. A pass scans a range in steps, and
+ * Long jobs on records: rehearsals, upgrades and clears. A pass scans a range in steps, and
  * commits each step. It ends in its usual time beside other writes:
  *
  * - It scans outside of its transactions, so inserts do not conflict with it.
  * - It stops at the key that was the last at its start, so appended records do not prolong it.
  * - A transaction conflicts when a record that it has read expires. The retry then takes only the
  *   half of its records that expire last, and leaves the others to a further transaction.
+ *
+ * A step has a bounded number of records and of bytes. A transaction with too many entries is
+ * halved. The program's own code runs before the transaction, in slices of time (migrations.ts).
  */
 import { abortable, type SignalOptions } from '../../api/level/index.js';
-import { isThemisError } from '../../runtime/base/index.js';
+import { isThemisError, MiB, ThemisError } from '../../runtime/base/index.js';
 import type { ByteDatabase, ByteTransaction } from './definition.js';
 import { asBuffers, type CollectionLayout } from './layout.js';
 import { recordsPerStep, type StoredSpan, spanAfter, wholeSpan } from './ranges.js';
 
 export type TransactionStarter = <T>(work: (tx: ByteTransaction) => Promise<T>) => Promise<T>;
 
+export type ScannedRecord = readonly [key: Buffer, value: Buffer, expiresMs?: number | undefined];
+
 type ScannedKey = readonly [key: Buffer, value: unknown, expiresMs?: number | undefined];
 
 /** `isLast`: this commit completes the step. */
 type StepWork = (tx: ByteTransaction, keys: Buffer[], isLast: boolean) => Promise<unknown>;
-
-export interface ResumablePass extends SignalOptions {
-  readonly progressKey: Buffer;
-  /** Resolves with false, and writes nothing, if another process has ended the job. */
-  readonly work: (tx: ByteTransaction, keys: Buffer[]) => Promise<boolean>;
-  readonly onProgress: (records: number) => unknown;
-}
 
 /** The pass has done the records up to the key `after`, in base64. */
 interface PassPosition {
@@ -35,31 +33,63 @@ interface PassPosition {
 
 const expiryOf = ([, , expiresMs]: ScannedKey): number => expiresMs ?? Number.MAX_VALUE;
 
+/** A step ends with the record that takes its values to this size. */
+export const stepBytesMax = 2 * MiB;
+/** Bytes that a transaction of several records may write, with their entries. */
+const stepWriteBytesMax = 4 * stepBytesMax;
+/** The cost of an operation beside its key and value, so that many short entries count, too. */
+const operationBytes = 256;
 /** A scan after a write has to merge the pending writes, so one scan serves several steps. */
-const keysPerScan = 16 * recordsPerStep;
+const stepsPerScan = 16;
+const scanBytesMax = 4 * stepBytesMax;
 
-export function firstKeys(
-  db: ByteDatabase,
-  span: StoredSpan,
-  limit: number,
-  { signal }: SignalOptions,
-): Promise<ScannedKey[]> {
-  const options = { ...asBuffers, ...span, values: false, expiries: true, limit };
-  return abortable(signal, () => db.iterator(options).all());
+/** Counts the writes of a step's transaction. */
+export class StepSize {
+  readonly #isDivisible: boolean;
+  #bytes = 0;
+
+  constructor(records: number) {
+    this.#isDivisible = records > 1;
+  }
+
+  /** Throws THEMIS_BATCH_TOO_LARGE, which makes `commitStep` halve the transaction. */
+  add(operations: readonly { readonly key: Buffer }[], valueBytes: number): void {
+    this.#bytes += valueBytes;
+    for (const { key } of operations) this.#bytes += key.length + operationBytes;
+    if (this.#isDivisible && this.#bytes > stepWriteBytesMax)
+      throw new ThemisError('THEMIS_BATCH_TOO_LARGE', 'The step has too many writes.');
+  }
 }
 
-/** Yields the keys of one step at a time. Some may have been deleted since their scan. */
+/** The first steps of a span. Unlike `nextv`, a loop fetches only a bounded size ahead. */
+async function firstSteps(db: ByteDatabase, span: StoredSpan): Promise<ScannedRecord[][]> {
+  const range = { ...asBuffers, ...span, expiries: true, limit: stepsPerScan * recordsPerStep };
+  const steps: ScannedRecord[][] = [];
+  let step: ScannedRecord[] = [];
+  let [bytes, stepEnd] = [0, stepBytesMax];
+  for await (const record of db.iterator<Buffer, Buffer>(range)) {
+    if (step.length === 0) steps.push(step);
+    step.push(record);
+    bytes += record[1].length;
+    if (step.length < recordsPerStep && bytes < stepEnd) continue;
+    if (bytes >= scanBytesMax) break;
+    step = [];
+    stepEnd = bytes + stepBytesMax;
+  }
+  return steps;
+}
+
+/** Yields the records of one step at a time. Some may have changed since their scan. */
 export async function* scannedSteps(db: ByteDatabase, whole: StoredSpan, options: SignalOptions) {
   const fromEnd = { ...asBuffers, ...whole, reverse: true, limit: 1 };
   const [end] = await abortable(options.signal, () => db.keys(fromEnd).all());
   if (end === undefined) return;
   let span = { gte: whole.gte, lt: spanAfter(whole, end).gte };
   for (;;) {
-    const keys = await firstKeys(db, span, keysPerScan, options);
-    const last = keys.at(-1)?.[0];
+    const steps = await abortable(options.signal, () => firstSteps(db, span));
+    const last = steps.at(-1)?.at(-1)?.[0];
     if (last === undefined) return;
-    for (let at = 0; at < keys.length; at += recordsPerStep)
-      yield keys.slice(at, at + recordsPerStep);
+    yield* steps;
     if (last.equals(end)) return;
     span = spanAfter(span, last);
   }
@@ -74,8 +104,9 @@ export async function commitStep(
 ): Promise<void> {
   const lastExpiringFirst = step.toSorted((a, b) => expiryOf(b) - expiryOf(a));
   let done = 0;
+  let recordsMax = step.length;
   do {
-    let part = lastExpiringFirst.slice(done);
+    let part = lastExpiringFirst.slice(done, done + recordsMax);
     for (let isCommitted = false; !isCommitted; ) {
       let attempts = 0;
       try {
@@ -91,6 +122,7 @@ export async function commitStep(
       } catch (error) {
         if (part.length < 2 || !isThemisError(error, 'THEMIS_BATCH_TOO_LARGE')) throw error;
         part = firstHalf(part);
+        recordsMax = part.length;
       }
     }
     done += part.length;
@@ -107,30 +139,22 @@ async function isLastGone(db: ByteDatabase, keys: readonly ScannedKey[]): Promis
   return last?.[2] !== undefined && !(await db.has(last[0], asBuffers));
 }
 
-/** Passes over all records, from the saved position on. The caller deletes that at the end. */
-export async function resumePass(
-  db: ByteDatabase,
+/** The position after these records, of which `records` counts the last. */
+export function encodedPosition(done: readonly ScannedRecord[], records: number): Buffer {
+  const position: PassPosition = { after: String(done.at(-1)?.[0].toString('base64')), records };
+  return Buffer.from(JSON.stringify(position));
+}
+
+/** The records after the earliest of the saved positions, and the count of those before. */
+export function remainingRecords(
   layout: CollectionLayout,
-  pass: ResumablePass,
-): Promise<void> {
-  const { progressKey, signal } = pass;
-  const transact: TransactionStarter = (work) => db.transaction(work, { signal });
-  // A plain get may be answered by a replica that still has the position of an earlier job.
-  const bytes = await transact((tx) => tx.get(progressKey, asBuffers));
-  const saved: PassPosition | undefined = bytes && JSON.parse(bytes.toString());
+  saved: readonly (Buffer | undefined)[],
+): { span: StoredSpan; records: number } {
   const whole = wholeSpan(layout.records);
-  const rest = saved === undefined ? whole : spanAfter(whole, Buffer.from(saved.after, 'base64'));
-  let records = saved?.records ?? 0;
-  let isNeeded = true;
-  for await (const step of scannedSteps(db, rest, pass)) {
-    records += step.length;
-    const position: PassPosition = { after: String(step.at(-1)?.[0].toString('base64')), records };
-    await commitStep(db, transact, step, async (tx, keys, isLast) => {
-      isNeeded = await pass.work(tx, keys);
-      if (isNeeded && isLast)
-        await tx.put(progressKey, Buffer.from(JSON.stringify(position)), asBuffers);
-    });
-    if (!isNeeded) return;
-    await pass.onProgress(records);
-  }
+  const rests = saved.map((bytes) => {
+    if (bytes === undefined) return { span: whole, records: 0 };
+    const { after, records }: PassPosition = JSON.parse(bytes.toString());
+    return { span: spanAfter(whole, Buffer.from(after, 'base64')), records };
+  });
+  return rests.reduce((one, other) => (other.span.gte.compare(one.span.gte) < 0 ? other : one));
 }

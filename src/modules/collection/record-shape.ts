@@ -2,12 +2,13 @@
 import { shown } from '../../api/level/index.js';
 import { invalid, messageOf, ThemisError } from '../../runtime/base/index.js';
 import { cborEncoding, copyOfData, hasFields, optionsAmong } from '../common/index.js';
+import { ownField } from './field-paths.js';
 
 type PlainRecord = Readonly<Record<string, unknown>>;
 type MigrateRecord = (record: PlainRecord) => unknown;
 type ComputeField = (record: PlainRecord, migrated?: unknown) => unknown;
 
-type MigrationStep =
+export type MigrationStep =
   | { readonly kind: 'function'; readonly change: MigrateRecord }
   | { readonly kind: 'defaults'; readonly defaults: PlainRecord };
 
@@ -27,13 +28,13 @@ export class RecordShape implements Revisions {
   readonly computed: readonly string[];
   /** The migrations up to this one were removed from the program. */
   readonly removed: number;
-  readonly #steps: readonly MigrationStep[];
+  readonly steps: readonly (readonly [number, MigrationStep])[];
   readonly #computed: readonly (readonly [string, ComputeField])[];
 
   /** Takes the options of these names. Throws THEMIS_CONFIG_INVALID. */
   constructor(migrations: unknown = {}, computed: unknown = {}) {
     const numbered = numberedSteps(migrations);
-    this.#steps = numbered.map(([, step]) => step);
+    this.steps = numbered;
     this.revision = numbered.at(-1)?.[0] ?? 0;
     this.removed = this.revision - numbered.length;
     this.oldest = numbered.findLast(([, { kind }]) => kind === 'function')?.[0] ?? this.removed;
@@ -43,40 +44,64 @@ export class RecordShape implements Revisions {
 
   /** The defaults of each migration after `oldest`. */
   get defaults(): PlainRecord[] {
-    const steps = this.#steps.slice(this.oldest - this.removed);
-    return steps.flatMap((step) => (step.kind === 'defaults' ? [step.defaults] : []));
+    const steps = this.steps.slice(this.oldest - this.removed);
+    return steps.flatMap(([, step]) => (step.kind === 'defaults' ? [step.defaults] : []));
   }
 
   /** Migrates a record of a revision from `removed` on. Throws THEMIS_RECORD_INVALID. */
   migrated(stored: PlainRecord, revision: number): PlainRecord {
     let record = stored;
     const kept = Object.fromEntries(this.computed.map((field) => [field, stored[field]]));
-    for (let number = revision + 1; number <= this.revision; number++) {
-      const step = this.#steps[number - this.removed - 1] as MigrationStep;
+    for (const [number, step] of this.steps.slice(revision - this.removed)) {
       const given = this.withoutComputed(record) as PlainRecord;
       if (step.kind === 'defaults') record = withDefaults(given, step.defaults);
-      else record = { ...changed(hiding(this.computed, given), step.change, number) };
+      else
+        record = { ...changed(hiding(this.computed, given, readByMigration), step.change, number) };
       for (const field of this.computed) {
         if (step.kind === 'function') kept[field] = record[field] ?? kept[field];
         else kept[field] ??= record[field];
       }
     }
-    return this.withComputed(record, kept) as PlainRecord;
+    return this.#computing(record, kept, (field, compute, sources) => {
+      try {
+        return compute(sources, kept[field]);
+      } catch (cause) {
+        const message = `The computed field ${field} threw for a record: ${messageOf(cause)}.`;
+        throw new ThemisError('THEMIS_RECORD_INVALID', message, cause, { fields: [field] });
+      }
+    });
   }
 
   /** A record as its schema gets it. */
   withoutComputed(record: unknown): unknown {
     if (this.computed.length === 0 || !hasFields(record)) return record;
-    return Object.fromEntries(
-      Object.entries(record).filter(([field]) => !this.computed.includes(field)),
+    const fields = Object.keys(record).filter((field) => !this.computed.includes(field));
+    if (fields.includes('__proto__'))
+      return Object.fromEntries(fields.map((one) => [one, record[one]]));
+    const copy: Record<string, unknown> = {};
+    for (const field of fields) copy[field] = record[field];
+    return copy;
+  }
+
+  /** `given` is the caller's record, and `checked` the schema's output for it. */
+  withComputed(checked: unknown, given: unknown): unknown {
+    if (!hasFields(checked)) return checked;
+    return this.#computing(checked, Object(given), (_, compute, sources) =>
+      compute(sources, undefined),
     );
   }
 
-  withComputed(checked: unknown, migrated?: PlainRecord): unknown {
-    if (this.computed.length === 0 || !hasFields(checked)) return checked;
+  /** A function that reads a value which is about to be replaced would lose it, so that read throws. */
+  #computing(
+    checked: PlainRecord,
+    given: PlainRecord,
+    run: (field: string, compute: ComputeField, sources: PlainRecord) => unknown,
+  ): PlainRecord {
+    if (this.computed.length === 0) return checked;
     const record = this.withoutComputed(checked) as Record<string, unknown>;
-    for (const [field, compute] of this.#computed)
-      record[field] = compute(record, migrated?.[field]);
+    const replaced = this.computed.filter((field) => ownField(given, field) !== undefined);
+    hiding(replaced, record, readByComputed);
+    for (const [field, compute] of this.#computed) record[field] = run(field, compute, record);
     return record;
   }
 }
@@ -91,16 +116,29 @@ export function withDefaults(record: PlainRecord, defaults: PlainRecord): PlainR
   return filled;
 }
 
-/**
- * Makes a read of a computed field throw. Its stored value depends on the releases that the record
- * has skipped, and the result of a migration must not.
- */
-function hiding(computed: readonly string[], record: PlainRecord): PlainRecord {
-  for (const field of computed) {
+/** The stored value depends on the releases that a record has skipped, and a migration must not. */
+function readByMigration(field: string): string {
+  return `${field} is computed only after the last migration; use its sources`;
+}
+
+function readByComputed(field: string): string {
+  return (
+    `${field} is read before it is computed, which would discard its value; ` +
+    `compute a field of another name, or convert ${field} in the schema`
+  );
+}
+
+/** Makes a read of each field throw, until the field is set. */
+function hiding(
+  fields: readonly string[],
+  record: PlainRecord,
+  why: (field: string) => string,
+): PlainRecord {
+  for (const field of fields) {
     Object.defineProperty(record, field, {
       configurable: true,
       get: () => {
-        throw invalid(`${field} is computed only after the last migration; use its sources`);
+        throw invalid(why(field));
       },
       set: (value) =>
         Object.defineProperty(record, field, { value, enumerable: true, writable: true }),

@@ -4,8 +4,9 @@
  *   the program lacks      reads by key         queries of indexes   puts and updates
  *   only defaults          all records          yes                  get the stored defaults
  *   a function             unmigrated records   no                   of unmigrated records
- *   a computed field       all records          yes                  no
+ *   a computed field       all records          yes                  of unmigrated records
  *
+ * An unmigrated record can be replaced in its old shape, and the migration reaches it later.
  * Every program may delete. Each write reads the definition in its transaction, so from the start
  * of a migration on, no write adds a record that the migration would have to reach.
  */
@@ -31,10 +32,10 @@ export function admitted(
   const { revision, computed } = layout.shape;
   if (revision > stored.revision)
     throw definitionChanged(layout, 'was replaced; call db.collection again');
-  if (revision < stored.oldest) {
-    if (old !== undefined && revisionOfRecord(old) === revision) return given;
-    throw lacksMigration(layout, stored.oldest);
-  }
+  const written = revisionOfRecord(given.value);
+  const isPending = stored.migrated <= written && written < stored.revision;
+  if (isPending && old !== undefined && revisionOfRecord(old) === written) return given;
+  if (revision < stored.oldest) throw lacksMigration(layout, stored.oldest);
   for (const field of stored.computed) {
     if (computed.includes(field)) continue;
     const advice = 'add it to computed, or remove it by a migration';

@@ -1,11 +1,17 @@
 /** Warns at the opening if stored records do not have the shape that the program expects. */
-import { abortable, quotedKey, type SignalOptions } from '../../api/level/index.js';
+import { abortable, type SignalOptions } from '../../api/level/index.js';
 import { harmless, warnOnce } from '../../runtime/base/index.js';
 import { holdProcess, nodeTimers, unlessRefused, within } from '../../runtime/io/index.js';
 import type { ByteDatabase } from './definition.js';
-import { asBuffers, type CollectionLayout, revisionOfRecord } from './layout.js';
+import {
+  asBuffers,
+  type CollectionLayout,
+  type Fields,
+  keyText,
+  revisionOfRecord,
+} from './layout.js';
 import { spanAfter, wholeSpan } from './ranges.js';
-import { misfitOf } from './schema.js';
+import { type Misfit, misfitOf } from './schema.js';
 import type { StandardSchema } from './types.js';
 
 /** Keys often rise with time, so the two ends have the oldest and the newest records. */
@@ -26,6 +32,18 @@ export async function warnOfMisfits(
   await abortable(signal, () => within(nodeTimers(), sampleMs, sampled)).finally(holdProcess());
 }
 
+/** Null if a stored record has the program's computed fields, and fits its schema. */
+export function misfitOfStored(
+  { shape }: CollectionLayout,
+  schema: StandardSchema<unknown> | undefined,
+  record: Fields,
+): Misfit | null | Promise<Misfit | null> {
+  const lacking = shape.computed.find((field) => !Object.hasOwn(record, field));
+  if (lacking !== undefined)
+    return { why: `lacks the computed field ${lacking}`, fields: [lacking] };
+  return schema === undefined ? null : misfitOf(schema, shape.withoutComputed(record));
+}
+
 async function checkSample(
   db: ByteDatabase,
   layout: CollectionLayout,
@@ -44,14 +62,10 @@ async function checkSample(
     const record = unlessRefused(() => layout.read(value, key));
     // The records of a later release are that release's concern.
     if (record === null || revisionOfRecord(value) > shape.revision) continue;
-    const lacking = shape.computed.find((field) => !Object.hasOwn(record, field));
-    const why =
-      lacking === undefined
-        ? schema && (await misfitOf(schema, shape.withoutComputed(record)))?.why
-        : `lacks the computed field ${lacking}`;
+    const why = (await misfitOfStored(layout, schema, record))?.why;
     if (why === undefined) continue;
     const message =
-      `The stored record ${quotedKey(key)} ${why}. Reads and indexes have such records as they ` +
+      `The stored record ${keyText(key)} ${why}. Reads and indexes have such records as they ` +
       `are stored. To convert them, open ${layout.name} with ` +
       `migrations: { ${shape.revision + 1}: (record) => ({ ...record, … }) }.`;
     warnOnce('THEMIS_RECORD_INVALID', message);

@@ -49,18 +49,27 @@ export function inSchemaTime<T>(checked: Promise<T>): Promise<T> {
   return bounded;
 }
 
-/** Null if a stored record has the type of the schema's output. It may have further fields. */
-export async function misfitOf(
+/**
+ * Null if a stored record has the type of the schema's output. It may have further fields. Only an
+ * asynchronous schema makes this wait.
+ */
+export function misfitOf(
   schema: StandardSchema<unknown>,
   record: unknown,
-): Promise<Misfit | null> {
-  let result: SchemaResult<unknown>;
-  try {
-    const answer = validated(schema, record);
-    result = answer instanceof Promise ? await answer : answer;
-  } catch (error) {
+): Misfit | null | Promise<Misfit | null> {
+  const thrown = (error: unknown): Misfit => {
     return { why: `makes its schema throw: ${messageOf(error)}`, fields: [] };
+  };
+  try {
+    const result = validated(schema, record);
+    if (result instanceof Promise) return result.then((one) => misfitIn(one, record), thrown);
+    return misfitIn(result, record);
+  } catch (error) {
+    return thrown(error);
   }
+}
+
+function misfitIn(result: SchemaResult<unknown>, record: unknown): Misfit | null {
   if (result.issues !== undefined) return described(result.issues);
   const path = firstRetyped(record, result.value);
   if (path === null) return null;

@@ -92,8 +92,8 @@ export interface MigrationProgress {
 }
 
 /**
- * A synchronous function from a stored record to its next shape, or values for the fields that a
- * record lacks. Earlier releases of the program keep working beside `defaults`.
+ * A synchronous function from a stored record to its next shape, or values for the top-level fields
+ * that a record lacks. Earlier releases of the program keep working beside `defaults`.
  */
 export type Migration =
   // biome-ignore lint/suspicious/noExplicitAny: the program no longer has the type of old records
@@ -120,7 +120,7 @@ export interface CollectionOptions<T, Key, Indexes, Input, Computed = unknown>
   readonly key: Key;
   /** Indexes by name. The store keeps one that is left out here, until `dropIndex`. */
   readonly indexes?: Indexes;
-  /** Fields that every write sets, after the schema has checked the record without them. */
+  /** Fields that every write sets. The schema and the functions get the record without them. */
   readonly computed?: ComputedFields<T, Computed>;
   /** Changes of the stored records, numbered from 1 without gaps. Each record gets each once. */
   readonly migrations?: Readonly<Record<number, Migration>>;

@@ -12,6 +12,7 @@ import { storedPart } from './bound-types.js';
 import { type CheckOptions, checkCollection, type IndexCheck } from './check.js';
 import {
   type ByteDatabase,
+  type ByteTransaction,
   checkedFields,
   checkedIndexes,
   definitionChanged,
@@ -25,9 +26,9 @@ import {
   type StoredShape,
   shapeIn,
 } from './definition.js';
+import { dropIndex } from './drops.js';
 import type { ScannedEntry } from './filled-page.js';
 import { decodedRecord } from './foreign-values.js';
-import { IndexBuilds } from './index-builds.js';
 import {
   asBuffers,
   CollectionLayout,
@@ -35,6 +36,7 @@ import {
   type Fields,
   invalidRecord,
   isPointer,
+  revisionsOfRecord,
   versionOfRecord,
 } from './layout.js';
 import { readOptions } from './queries.js';
@@ -46,6 +48,7 @@ import {
   spanOfBounds,
 } from './ranges.js';
 import { RecordShape, withDefaults } from './record-shape.js';
+import { CollectionUpgrade } from './upgrade.js';
 import { type ChangeTerms, writeChanges } from './writes.js';
 
 export interface UntypedRecord {
@@ -115,7 +118,11 @@ export class UntypedCollection {
     const collection = new UntypedCollection(db, name, definition, signal);
     collection.#checkAccepts(shapeIn(exported));
     collection.#givenRevision = shapeIn(exported).migrated;
-    await new IndexBuilds(db, collection.#layout, { signal }).ensure(indexes);
+    await new CollectionUpgrade(db, collection.#layout, {
+      indexes,
+      keepsShape: true,
+      signal,
+    }).run();
     return collection;
   }
 
@@ -256,6 +263,29 @@ export class UntypedCollection {
     });
   }
 
+  /**
+   * Replaces a record that an unfinished migration has yet to reach, in its old shape.
+   * Resolves with false, and writes nothing, if the key has no such record.
+   */
+  async replaceUnmigrated(
+    { record, expiresMs }: { readonly record: Fields; readonly expiresMs?: number | undefined },
+    terms: ChangeTerms,
+  ): Promise<boolean> {
+    const layout = this.#layout;
+    const replace = async (tx: ByteTransaction): Promise<boolean> => {
+      const { revision, migrated } = shapeIn(await readDefinition(tx, layout));
+      if (migrated === revision) return false;
+      const stored = layout.stored(record);
+      const old = await tx.get(stored.key, asBuffers);
+      const had = old && revisionsOfRecord(old);
+      if (had === undefined || had.revision < migrated || had.revision >= revision) return false;
+      const change = { ...layout.revised(stored, stored.record, had), expiresMs };
+      await writeChanges(tx, layout, [change], terms);
+      return true;
+    };
+    return await this.#db.transaction(replace, { signal: this.#signal });
+  }
+
   /** Takes a stored key. Resolves with whether it had a value. */
   async delete(key: Buffer, terms: ChangeTerms = {}): Promise<boolean> {
     const options = { signal: this.#signal };
@@ -272,7 +302,7 @@ export class UntypedCollection {
     checkName(name, 'an index');
     const index = this.definition.indexes.find((one) => one.name === name);
     if (index === undefined) return false;
-    await new IndexBuilds(this.#db, this.#layout, { signal: this.#signal }).drop(index);
+    await dropIndex(this.#db, this.#layout, index, { signal: this.#signal });
     return true;
   }
 

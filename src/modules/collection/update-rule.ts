@@ -16,13 +16,15 @@
  *   gives a result that follows the field alone         a new trim          keeps the field
  *   derives it from a field that is kept                a total of cents    keeps the field
  *
- * It refuses anything else, and a change of a field that it would have to keep.
+ * It refuses anything else, and a change of a field that it would have to keep. Nested fields that
+ * the schema strips are set aside first (unknown-fields.ts), so their siblings can change.
  */
 import { isDeepStrictEqual, types } from 'node:util';
 import { copyOfData, hasFields } from '../common/index.js';
 import { type Fields, invalidRecord } from './layout.js';
 import { outputOf, validated } from './schema.js';
 import type { StandardSchema } from './types.js';
+import { unknownFields, withFields, withoutFields } from './unknown-fields.js';
 
 interface CheckedUpdate {
   readonly schema: StandardSchema<unknown>;
@@ -44,12 +46,28 @@ export async function outputOfUpdate(
   const stored: Fields = Object(readStored());
   const input: Fields = { ...Object(given) };
   const output: Fields = Object(checked);
-  const altered = Object.keys(stored).filter((field) => !hasAllOf(output[field], input[field]));
-  if (altered.length === 0) return checked;
+  if (alteredFields({ stored, input, output }).length === 0) return checked;
   const base = await resultFor(schema, copyOfData(stored));
-  const update = { schema, stored, input, output, base };
+  const unknown = unknownFields(stored, base, input, output);
+  const known = {
+    stored: withoutFields(stored, unknown.stored),
+    input: withoutFields(input, unknown.kept),
+  };
+  return withFields(await resultOfRule({ schema, ...known, output, base }), unknown.kept);
+}
+
+function alteredFields({
+  stored,
+  input,
+  output,
+}: Pick<CheckedUpdate, 'stored' | 'input' | 'output'>): string[] {
+  return Object.keys(stored).filter((field) => !hasAllOf(output[field], input[field]));
+}
+
+async function resultOfRule(update: CheckedUpdate): Promise<Fields> {
+  const { stored, output } = update;
   const kept: string[] = [];
-  for (const field of altered) {
+  for (const field of alteredFields(update)) {
     const verdict = await verdictOn(field, update);
     if (verdict === 'refuse') throw wouldAlter(field);
     if (verdict === 'keep') kept.push(field);
@@ -131,10 +149,10 @@ async function verdictOn(
   }
   const kept = isAsBefore(field, update) ? 'keep' : 'refuse';
   if (result === undefined) return kept;
-  const isTime = hasAllOf(result, input[field], isEqualOrTime);
+  const isClock = hasAllOf(result, input[field], isEqualOrTime);
   // A random value may be an identity.
   if (await isIgnored(field, update))
-    return isTime || (await givesResult(input)) ? 'store' : 'refuse';
+    return isClock || (await givesResult(input)) ? 'store' : 'refuse';
   const isStripped = !hasAllOf(
     result,
     input[field],
@@ -143,7 +161,7 @@ async function verdictOn(
   if (isStripped) return kept;
   const isFinal = await givesResult({ ...input, [field]: result });
   // A clock that has advanced since the first run shows in the next run, too.
-  if (isTime && (isFinal || !(await givesResult(input)))) return 'store';
+  if (isClock && (isFinal || !(await givesResult(input)))) return 'store';
   if (!isFinal) return kept;
   if (kept === 'refuse') return 'store';
   const { [field]: _, ...others } = input;
@@ -177,10 +195,13 @@ async function resultFor(schema: StandardSchema<unknown>, record: Fields): Promi
 /** Seconds or milliseconds since 1970 exceed this. */
 const timeMin = 1e9;
 
+export function isTime(value: unknown): boolean {
+  if (typeof value === 'string') return /^\d{4}-\d\d-\d\d[T ]\d\d:/.test(value);
+  return types.isDate(value) || (typeof value === 'number' && value > timeMin);
+}
+
 function isEqualOrTime(output: unknown, input: unknown): boolean {
-  if (isDeepStrictEqual(output, input) || types.isDate(output)) return true;
-  if (typeof output === 'string') return /^\d{4}-\d\d-\d\d[T ]\d\d:/.test(output);
-  return typeof output === 'number' && output > timeMin;
+  return isDeepStrictEqual(output, input) || isTime(output);
 }
 
 /** Whether `output` differs from `input` only by further fields, such as defaults. */

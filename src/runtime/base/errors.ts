@@ -152,6 +152,8 @@ export interface ErrorHints {
   readonly fields?: readonly string[] | undefined;
   /** For THEMIS_RECORD_INVALID: the whole path of each issue that a schema has found. */
   readonly paths?: readonly (readonly (string | number)[])[] | undefined;
+  /** For a failed rehearsal of `db.collection`: the keys of up to 100 records at fault. */
+  readonly keys?: readonly (readonly unknown[])[] | undefined;
   /** For a `putMany` that one record has failed: the index of that record in the array. */
   readonly record?: number | undefined;
   /** For THEMIS_NOT_LEADER: the leader, if known. */

@@ -67,11 +67,24 @@ test('a pass does not follow the records that are appended during it', async () 
   assert.equal([seen, await indexed.by('byId').count()], [[256, 300], next]);
 });
 
+test('an index that joins an interrupted migration gets all records', async () => {
+  await using db = await openMemory();
+  await (await db.collection('items', { key })).putMany(times(records, (id) => ({ id, count: 0 })));
+  const stop = new AbortController();
+  const release = { key, migrations: { 1: raise } };
+  const stopping = { signal: stop.signal, onMigration: () => stop.abort() };
+  await refused('THEMIS_ABORTED', db.collection('items', { ...release, ...stopping }));
+  const items = await db.collection('items', { ...release, indexes: { byCount: ['count'] } });
+  assert.is(await items.by('byCount').count({ prefix: [1] }), records);
+});
+
 test('a stopped migration resumes when the previous release has fixed the record', async () => {
   await using db = await openMemory();
   const previous = () => db.collection('items', { key });
-  await (await previous()).putMany(times(records, (id) => ({ id, count: id === 300 ? 0n : 0 })));
-  await refused('THEMIS_RECORD_INVALID', db.collection('items', { key, migrations: { 1: raise } }));
+  await (await previous()).putMany(times(records, (id) => ({ id, count: 0 })));
+  const onMigration = async () => (await previous()).put({ id: 300, count: 0n });
+  const stopped = db.collection('items', { key, migrations: { 1: raise }, onMigration });
+  await refused('THEMIS_RECORD_INVALID', stopped);
   await (await previous()).put({ id: 300, count: 0 });
   const items = await db.collection('items', { key, migrations: { 1: raise, 2: raise } });
   assert.equal(

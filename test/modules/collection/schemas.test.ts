@@ -75,6 +75,29 @@ test('an update keeps a field only if its schema strips it or transforms it agai
   }
 });
 
+test('an update keeps the nested fields that its schema strips', async () => {
+  const refusal = 'THEMIS_RECORD_INVALID';
+  const part = z.object({ a: z.string().trim() });
+  const [one, two] = [
+    { a: '1', added: 1 },
+    { a: '2', added: 2 },
+  ];
+  const sorted = z.array(part).transform((all) => all.toSorted((x, y) => x.a.localeCompare(y.a)));
+  const either = z.union([z.object({ a: z.literal('1'), added: z.number() }), part]);
+  const rows: [field: z.ZodType, stored: unknown, given: unknown, wanted: unknown][] = [
+    [part, one, { ...one, a: ' x' }, { a: 'x', added: 1 }],
+    [part, one, { a: 'x' }, { a: 'x' }],
+    [part, one, { ...one, added: 5 }, refusal],
+    [z.object({ part }), { part: one }, { part: { ...one, a: 'x' } }, { part: { ...one, a: 'x' } }],
+    [z.array(part), [one, two], [two, { a: 'x' }, one], [two, { a: 'x' }, one]],
+    [z.array(part), [one, two], [{ ...two, a: 'x' }], [{ ...two, a: 'x' }]],
+    [sorted, [one, two], [two, one], refusal],
+    [either, one, { ...one, a: 'x' }, { a: 'x' }],
+  ];
+  for (const [at, [schema, stored, field, wanted]] of rows.entries())
+    assert.equal(await fieldAfter(withField(schema), stored, { field }), wanted, `row ${at}`);
+});
+
 test('an update derives no field from a value that was transformed twice', async () => {
   const priced = z.object({
     cents: z.number().transform((whole) => whole * 100),

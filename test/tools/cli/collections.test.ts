@@ -264,6 +264,29 @@ test('no command stores a record as migrated while a function has yet to reach s
   ]);
 });
 
+test('a command fixes the record that has stopped a migration', async () => {
+  const machine = new Machine();
+  const key = ['shop', 'id'] as const;
+  const migrations = { 1: (old: { cents: number }) => ({ ...old, cents: BigInt(old.cents) * 2n }) };
+  const message = await machine.use(async (db) => {
+    const old = await db.collection('orders', { key });
+    await old.putMany(Array.from({ length: 300 }, (_, id) => ({ shop: 7n, id, cents: 1 })));
+    const onMigration = () => old.put({ shop: 7n, id: 299, cents: 0.5 });
+    return await db.collection('orders', { key, migrations, onMigration }).then(String, String);
+  });
+  const [, word] = /Its key is (.*)\./.exec(message) ?? [];
+  const fixed = (id: number) => `{"shop":{"$bigint":"7"},"id":${id},"cents":4}`;
+  assert.match((await run(machine, ['status'])).out, /unfinished +orders: migration 1/);
+  await assertSteps(machine, [
+    [`get orders ${word}`, 0, /"cents":0.5/],
+    [`put orders ${fixed(0)}`, 2],
+    [`put orders ${fixed(299)}`, 0],
+  ]);
+  const read = async (db: Themis) =>
+    (await db.collection('orders', { key, migrations })).get([7n, 299]);
+  assert.equal(await machine.use(read), { shop: 7n, id: 299, cents: 8n });
+});
+
 test('drop deletes an index, or the collection', async () => {
   const machine = await withOrders();
   await assertSteps(machine, [

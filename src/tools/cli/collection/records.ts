@@ -1,12 +1,13 @@
 /** themis collection get, put, delete, scan and export. `import.ts` draws the lines of an export. */
 import {
+  keyText,
   partType,
   type UntypedCollection,
   type UntypedRecord,
 } from '../../../modules/collection/index.js';
 import { ThemisError, toTagged, usageError } from '../../../runtime/base/index.js';
 import type { Answer, CommandContext } from '../common/command.js';
-import { keyNotFound, printedKey } from '../common/key-argument.js';
+import { keyNotFound } from '../common/key-argument.js';
 import { stdinSource } from '../common/value-source.js';
 import { readStore, throwIfAborted, withStore } from '../common/with-store.js';
 import { FieldTypes } from './input/field-types.js';
@@ -26,12 +27,15 @@ export async function put(context: CommandContext): Promise<Answer> {
   const { record, expiresMs } = parseRecord(context.words[1] ?? (await pipedRecord(context)));
   const ttlMs = context.settings.number('ttlMs') ?? undefined;
   const given = ttlMs === undefined ? { record, expiresMs } : { record };
-  const [stored] = await withStore(context, async (store) => {
+  const replaced = await withStore(context, async (store) => {
     const collection = await namedCollection(context, store);
+    // With --as-is, the record has the newest shape, and must not be migrated again.
+    const isAsIs = context.settings.isOn('asIs');
+    if (!isAsIs && (await collection.replaceUnmigrated(given, { ttlMs }))) return true;
     checkWritable(context, collection);
-    return await collection.put([given], { ttlMs });
+    const [stored] = await collection.put([given], { ttlMs });
+    return stored?.replaces === true;
   });
-  const replaced = stored?.replaces === true;
   const text = `${replaced ? 'replaced' : 'added'} 1 record`;
   return { value: { replaced }, isLine: true, text: context.terminal.isTty ? text : null };
 }
@@ -107,7 +111,10 @@ function recordLine({ key, record, expiresMs }: UntypedRecord): string {
   if (record !== null)
     return `${JSON.stringify({ ...(toTagged(record) as object), $expiresMs: expiresMs })}\n`;
   const advice = 'replace it with themis collection put, or delete it';
-  throw new ThemisError('LEVEL_DECODE_ERROR', `${printedKey(key)} cannot be decoded; ${advice}`);
+  throw new ThemisError(
+    'LEVEL_DECODE_ERROR',
+    `the record ${keyText(key)} cannot be decoded; ${advice}`,
+  );
 }
 
 /** The one record with the key of the second word, or with those fields in `--index`. */

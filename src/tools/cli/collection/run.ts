@@ -1,10 +1,9 @@
 /** themis collection list, check and drop. */
 import type { Themis } from '../../../api/database/index.js';
-import { readDefinitions, unfinishedPasses } from '../../../modules/collection/index.js';
+import { keyText, readDefinitions, unfinishedPasses } from '../../../modules/collection/index.js';
 import { ThemisError } from '../../../runtime/base/index.js';
 import type { Answer, CommandContext } from '../common/command.js';
 import { exitCodes } from '../common/exit-codes.js';
-import { printedKey } from '../common/key-argument.js';
 import { readStore, withStore } from '../common/with-store.js';
 import { renderTable } from '../text/table.js';
 import { namedCollection } from './named-collection.js';
@@ -85,7 +84,7 @@ export function check(context: CommandContext): Promise<Answer> {
     let hasInvalid = false;
     const onInvalid = (key: Buffer, why: string): void => {
       hasInvalid = true;
-      context.terminal.note(`the record ${printedKey(key)} ${why}; replace or delete it\n`);
+      context.terminal.note(`the record ${keyText(key)} ${why}; replace or delete it\n`);
     };
     const collection = await namedCollection(context, store);
     const checks = await collection.check({ repairs, onInvalid });

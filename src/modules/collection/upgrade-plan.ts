@@ -1,0 +1,145 @@
+/** Compares a program's definition of a collection with the stored one. Nothing here does I/O. */
+import { hash, randomUUID } from 'node:crypto';
+import { invalid, toTagged } from '../../runtime/base/index.js';
+import { cborEncoding, hasFields } from '../common/index.js';
+import {
+  definitionChanged,
+  indexesMax,
+  type StoredDefinition,
+  type StoredIndex,
+  type StoredShape,
+  shapeIn,
+} from './definition.js';
+import { isPath } from './field-paths.js';
+import { type CollectionLayout, type Fields, type IndexShape, lacksMigration } from './layout.js';
+import type { MigrationStep } from './record-shape.js';
+import { isTime } from './update-rule.js';
+
+export interface WantedDefinition {
+  readonly indexes: readonly IndexShape[];
+  /** For a command, which lacks the program's functions and so adds only indexes. */
+  readonly keepsShape?: boolean;
+}
+
+export interface UpgradePlan {
+  /** The definition after the first commit. */
+  readonly definition: Omit<StoredDefinition, 'format'>;
+  /** The indexes that the program names. */
+  readonly named: readonly StoredIndex[];
+  /** The named indexes that are not ready. */
+  readonly builds: readonly StoredIndex[];
+  /** Some records may lack a migration of the program. */
+  readonly migrates: boolean;
+  /** The program has further computed fields, and no migration for them. */
+  readonly addsComputed: boolean;
+}
+
+/** Characters of its defaults by which a migration is recognized; longer ones end in a hash. */
+const signatureLengthMax = 80;
+
+/** Throws THEMIS_COLLECTION_CHANGED and THEMIS_CONFIG_INVALID. */
+export function planUpgrade(
+  layout: CollectionLayout,
+  found: StoredDefinition | undefined,
+  wanted: WantedDefinition,
+): UpgradePlan {
+  const stored = shapeIn(found ?? {});
+  const shape = wanted.keepsShape ? stored : plannedShape(layout, found);
+  const named = wanted.indexes.map((index) => plannedIndex(layout, found?.indexes ?? [], index));
+  const added = named.filter((index) => !found?.indexes.includes(index));
+  const indexes = [...(found?.indexes ?? []), ...added];
+  if (indexes.filter(({ state }) => state !== 'dropping').length > indexesMax)
+    throw invalid(`${layout.name} would have more than ${indexesMax} indexes; drop some.`);
+  const migrates = !wanted.keepsShape && shape.migrated < layout.shape.revision;
+  return {
+    definition: { key: layout.key, indexes, shape },
+    named,
+    builds: named.filter(({ state }) => state === 'building'),
+    migrates,
+    addsComputed: !migrates && shape.computed.length > stored.computed.length,
+  };
+}
+
+function plannedIndex(
+  layout: CollectionLayout,
+  indexes: readonly StoredIndex[],
+  wanted: IndexShape,
+): StoredIndex {
+  const stored = indexes.find(({ name, state }) => name === wanted.name && state !== 'dropping');
+  if (stored === undefined) return { ...wanted, id: randomUUID(), state: 'building' };
+  const [has, wants] = [stored, wanted].map(({ fields, unique, nulls }) =>
+    JSON.stringify({ fields, unique, nulls }),
+  );
+  if (has === wants) return stored;
+  const advice =
+    'give the new index another name, and call dropIndex when no process uses the old one';
+  throw definitionChanged(layout, `has an index ${wanted.name} with ${has}; ${advice}`);
+}
+
+function plannedShape(layout: CollectionLayout, found: StoredDefinition | undefined): StoredShape {
+  const { revision, removed, computed, steps } = layout.shape;
+  const stored = shapeIn(found ?? {});
+  for (const [number, step] of steps) {
+    if (number > stored.revision) checkNewStep(number, step);
+    else checkSameStep(layout, stored, number, step);
+  }
+  if (found === undefined) return ownShape(layout, revision);
+  // The previous release may start beside an unfinished migration, to fix what has stopped it.
+  if (revision < stored.oldest && revision !== stored.migrated)
+    throw lacksMigration(layout, stored.oldest);
+  if (stored.migrated < removed) throw lacksMigration(layout, stored.migrated + 1);
+  if (revision < stored.revision) return stored;
+  if (stored.migrated < revision) return ownShape(layout, stored.migrated);
+  return { ...stored, computed: [...new Set([...stored.computed, ...computed])] };
+}
+
+function ownShape({ shape }: CollectionLayout, migrated: number): StoredShape {
+  const { revision, oldest, computed, steps } = shape;
+  const defaults = shape.defaults.map((fields) => cborEncoding.encode(fields).toString('base64'));
+  const earlier = steps.flatMap(([number, step]) =>
+    number > oldest ? [] : [[number, signature(step)] as const],
+  );
+  const signatures = earlier.length === 0 ? undefined : Object.fromEntries(earlier);
+  return { revision, oldest, migrated, computed, defaults, signatures };
+}
+
+/** Processes of Themis 0.4.0 apply stored defaults, too, and would add a field with a dot. */
+function checkNewStep(number: number, step: MigrationStep): void {
+  const path = step.kind === 'defaults' ? Object.keys(step.defaults).find(isPath) : undefined;
+  if (path === undefined) return;
+  throw invalid(
+    `Migration ${number} has a default for ${path}, but defaults take no paths. ` +
+      'Set a nested field by a migration that is a function.',
+  );
+}
+
+function checkSameStep(
+  layout: CollectionLayout,
+  stored: StoredShape,
+  number: number,
+  step: MigrationStep,
+): void {
+  const encoded = number > stored.oldest ? stored.defaults[number - stored.oldest - 1] : undefined;
+  const defaults = encoded && (cborEncoding.decode(Buffer.from(encoded, 'base64')) as Fields);
+  const has = defaults ? signature({ kind: 'defaults', defaults }) : stored.signatures?.[number];
+  if (has === undefined || has === signature(step)) return;
+  throw definitionChanged(
+    layout,
+    `has ${has} as migration ${number}, and this program has ${signature(step)}; ` +
+      `keep the stored migration, and number new ones from ${stored.revision + 1}`,
+  );
+}
+
+/**
+ * Describes a migration by what stays the same in every start of a program. A bundler changes the
+ * source of a function, and `new Date()` changes a time.
+ */
+function signature(step: MigrationStep): string {
+  if (step.kind === 'function') return 'a function';
+  const text = JSON.stringify(toTagged(step.defaults), (_, value: unknown) => {
+    if (!hasFields(value)) return isTime(value) ? 'a time' : value;
+    return Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)));
+  });
+  if (text.length <= signatureLengthMax) return `the defaults ${text}`;
+  return `the defaults ${text.slice(0, signatureLengthMax)}… (${hash('sha256', text).slice(0, 8)})`;
+}

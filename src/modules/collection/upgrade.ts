@@ -1,0 +1,245 @@
+/**
+ * Brings a stored collection to the definition of a program, beside the writes that releases.ts
+ * allows.
+ *
+ * 1. The rehearsal tries the upgrade on all records. If it fails, nothing has been written.
+ * 2. One commit stores the new revision and the new indexes. From then on, all writes follow them.
+ * 3. One pass migrates the records and adds their entries. Each commit also saves the position.
+ * 4. One commit marks the migration as finished and the indexes as ready.
+ *
+ * Each commit reads the definition, and each record carries its revision. So any number of
+ * processes may take part or be killed, and no record is migrated twice.
+ */
+import { readExpiry } from '../../api/database/index.js';
+import type { SignalOptions } from '../../api/level/index.js';
+import { unlessRejected } from '../../runtime/io/index.js';
+import {
+  type ByteDatabase,
+  type ByteTransaction,
+  definitionChanged,
+  definitionIn,
+  hasIndexIn,
+  parsedDefinition,
+  putDefinition,
+  readDefinition,
+  type StoredDefinition,
+  type StoredIndex,
+  shapeIn,
+} from './definition.js';
+import { dropIndex, finishDrop } from './drops.js';
+import { asBuffers, type CollectionLayout, revisionOfRecord } from './layout.js';
+import { isRecordFault, outcomeSlices, type RecordOutcome } from './migrations.js';
+import {
+  commitStep,
+  encodedPosition,
+  remainingRecords,
+  type ScannedRecord,
+  scannedSteps,
+  type TransactionStarter,
+} from './passes.js';
+import { rehearse } from './rehearsal.js';
+import type { IndexProgress, MigrationProgress, StandardSchema } from './types.js';
+import { planUpgrade, type UpgradePlan, type WantedDefinition } from './upgrade-plan.js';
+import { addEntries, nameOfKey, type RecordChange, writeChanges } from './writes.js';
+
+export interface UpgradeOptions extends SignalOptions, WantedDefinition {
+  readonly schema?: StandardSchema<unknown> | undefined;
+  readonly onMigration?: ((progress: MigrationProgress) => unknown) | undefined;
+  readonly onProgress?: ((progress: IndexProgress) => unknown) | undefined;
+}
+
+/** The part of a plan that needs a pass over the records. */
+type PassJobs = Pick<UpgradePlan, 'migrates' | 'builds'>;
+
+const hasJobs = ({ migrates, builds }: PassJobs): boolean => migrates || builds.length > 0;
+
+export class CollectionUpgrade {
+  readonly #db: ByteDatabase;
+  readonly #layout: CollectionLayout;
+  readonly #options: UpgradeOptions;
+
+  constructor(db: ByteDatabase, layout: CollectionLayout, options: UpgradeOptions) {
+    this.#db = db;
+    this.#layout = layout;
+    this.#options = options;
+  }
+
+  /** Runs the rehearsal alone. It also checks the records that need no migration. */
+  async dryRun(): Promise<void> {
+    const { found, dropId } = await this.#find();
+    const plan = planUpgrade(this.#layout, found, this.#options);
+    if (dropId !== undefined) return;
+    await rehearse(this.#db, this.#layout, plan, { ...this.#options, ofCurrent: 'schema' });
+  }
+
+  /** Resolves when the named indexes are ready. Writes nothing if the store is up to date. */
+  async run(): Promise<{ indexes: readonly StoredIndex[]; isNew: boolean }> {
+    const [db, layout, options] = [this.#db, this.#layout, this.#options];
+    let { found, dropId } = await this.#find();
+    let plan = planUpgrade(layout, found, options);
+    const isNew = found === undefined;
+    if (dropId !== undefined) await finishDrop(db, layout, dropId, options);
+    while (found === undefined || hasJobs(plan) || plan.addsComputed) {
+      const ofCurrent = plan.addsComputed ? 'computed' : undefined;
+      const obsolete = await rehearse(db, layout, plan, { ...options, ofCurrent });
+      await this.#finishIndexDrops(found);
+      const jobs = await this.#transact((tx) => this.#begin(tx, obsolete));
+      if (hasJobs(jobs)) {
+        await this.#pass(jobs).catch((error: unknown) => this.#abandon(jobs, error));
+        await this.#transact((tx) => this.#end(tx, jobs));
+      }
+      // A plain get may be answered by a replica that lags.
+      found = await this.#transact((tx) => readDefinition(tx, layout));
+      plan = planUpgrade(layout, found, options);
+    }
+    // A process that may only read leaves the drops to the next writer.
+    const refusals = ['THEMIS_READ_ONLY', 'THEMIS_PERMISSION_DENIED'];
+    await unlessRejected(this.#finishIndexDrops(found), ...refusals);
+    return { indexes: plan.named, isNew };
+  }
+
+  /** A collection that is being dropped counts as missing. */
+  async #find(): Promise<{ found: StoredDefinition | undefined; dropId: string | undefined }> {
+    const { signal } = this.#options;
+    const bytes = await this.#db.get(this.#layout.definitionKey, { ...asBuffers, signal });
+    const dropId = bytes && parsedDefinition(bytes).dropId;
+    const found = bytes && dropId === undefined ? definitionIn(this.#layout, bytes) : undefined;
+    return { found, dropId };
+  }
+
+  async #finishIndexDrops(found: StoredDefinition | undefined): Promise<void> {
+    for (const index of found?.indexes ?? [])
+      if (index.state === 'dropping') await dropIndex(this.#db, this.#layout, index, this.#options);
+  }
+
+  /** Plans again, because another process may have changed the definition during the rehearsal. */
+  async #begin(tx: ByteTransaction, obsolete: readonly StoredIndex[]): Promise<PassJobs> {
+    const layout = this.#layout;
+    const bytes = await tx.get(layout.definitionKey, asBuffers);
+    const found = bytes && definitionIn(layout, bytes);
+    const plan = planUpgrade(layout, found, this.#options);
+    const added = plan.builds.filter((index) => !found?.indexes.includes(index));
+    // Until the last entry of a dropped index is gone, no other index can take its name.
+    if (added.some(({ name }) => found?.indexes.some((one) => one.name === name)))
+      return { migrates: false, builds: [] };
+    for (const { name } of added) await tx.del(layout.progressKey(name), asBuffers);
+    const indexes = withState(plan.definition.indexes, obsolete, 'dropping');
+    await putDefinition(tx, layout, { ...plan.definition, indexes });
+    return plan;
+  }
+
+  async #pass(planned: PassJobs): Promise<void> {
+    const [db, layout] = [this.#db, this.#layout];
+    const { schema, signal, onMigration, onProgress } = this.#options;
+    // A plain get may be answered by a replica that still has the position of an earlier job.
+    const saved = await this.#transact((tx) => tx.getMany(this.#progressKeys(planned), asBuffers));
+    let { span, records } = remainingRecords(layout, saved);
+    let jobs = planned;
+    for await (const step of scannedSteps(db, span, { signal })) {
+      for await (const slice of outcomeSlices(layout, { schema, migrates: jobs.migrates }, step)) {
+        const scanned = slice.map((outcome) => outcome.scanned);
+        const outcomes = new Map(slice.map((outcome) => [nameOfKey(outcome.scanned[0]), outcome]));
+        records += slice.length;
+        const value = encodedPosition(scanned, records);
+        await commitStep(db, this.#transact, scanned, async (tx, keys, isLast) => {
+          jobs = await this.#writeStep(tx, planned, keys, outcomes);
+          for (const key of isLast ? this.#progressKeys(jobs) : [])
+            await tx.put(key, value, asBuffers);
+        });
+        if (!hasJobs(jobs)) return;
+      }
+      if (jobs.migrates) await onMigration?.({ migration: layout.shape.revision, records });
+      for (const { name } of jobs.builds) await onProgress?.({ index: name, records });
+    }
+  }
+
+  #progressKeys({ migrates, builds }: PassJobs): Buffer[] {
+    const layout = this.#layout;
+    const ofBuilds = builds.map(({ name }) => layout.progressKey(name));
+    return migrates ? [layout.migrationKey(layout.shape.revision), ...ofBuilds] : ofBuilds;
+  }
+
+  /** The jobs that no other process has finished or abandoned. */
+  #openJobs(planned: PassJobs, definition: StoredDefinition): PassJobs {
+    const { revision } = this.#layout.shape;
+    const stored = shapeIn(definition);
+    if (stored.revision < revision)
+      throw definitionChanged(this.#layout, 'was replaced; call db.collection again');
+    return {
+      migrates: planned.migrates && stored.migrated < revision,
+      builds: planned.builds.filter((index) => hasIndexIn(definition, index, 'building')),
+    };
+  }
+
+  /** The write of a migrated record adds its entries. Every other record gets only the entries. */
+  async #writeStep(
+    tx: ByteTransaction,
+    planned: PassJobs,
+    keys: readonly Buffer[],
+    outcomes: ReadonlyMap<string, RecordOutcome>,
+  ): Promise<PassJobs> {
+    const layout = this.#layout;
+    const values = await tx.getMany([...keys, layout.definitionKey], asBuffers);
+    const definition = values.pop();
+    const jobs = this.#openJobs(planned, definitionIn(layout, definition));
+    const current: ScannedRecord[] = [];
+    const rewritten: ScannedRecord[] = [];
+    const ready: RecordOutcome[] = [];
+    for (const [at, key] of keys.entries()) {
+      const [value, outcome] = [values[at], outcomes.get(nameOfKey(key))];
+      if (value === undefined) continue;
+      if (!jobs.migrates || revisionOfRecord(value) >= layout.shape.revision)
+        current.push([key, value]);
+      else if (outcome?.scanned[1].equals(value)) ready.push(outcome);
+      else rewritten.push([key, value]);
+    }
+    const checks = { schema: this.#options.schema, migrates: true };
+    for await (const slice of outcomeSlices(layout, checks, rewritten)) ready.push(...slice);
+    const olds: Buffer[] = [];
+    const changes: RecordChange[] = [];
+    for (const outcome of ready) {
+      if (outcome.kind === 'failed') throw outcome.error;
+      if (outcome.kind === 'current') continue;
+      const [key, old] = outcome.scanned;
+      const { value, record } = outcome.stored;
+      olds.push(old);
+      changes.push({ key, value, record, expiresMs: tx[readExpiry](key) });
+    }
+    if (changes.length > 0)
+      await writeChanges(tx, layout, changes, { isStep: true }, [...olds, definition]);
+    if (jobs.builds.length > 0) await addEntries(tx, layout, jobs.builds, current);
+    return jobs;
+  }
+
+  async #end(tx: ByteTransaction, planned: PassJobs): Promise<void> {
+    const layout = this.#layout;
+    const definition = await readDefinition(tx, layout);
+    const jobs = this.#openJobs(planned, definition);
+    if (!hasJobs(jobs)) return;
+    const stored = shapeIn(definition);
+    const migrated = jobs.migrates ? layout.shape.revision : stored.migrated;
+    for (let number = stored.migrated + 1; number <= migrated; number++)
+      await tx.del(layout.migrationKey(number), asBuffers);
+    for (const { name } of jobs.builds) await tx.del(layout.progressKey(name), asBuffers);
+    const indexes = withState(definition.indexes, jobs.builds, 'ready');
+    await putDefinition(tx, layout, { ...definition, indexes, shape: { ...stored, migrated } });
+  }
+
+  /** A record was written after its rehearsal. The new indexes must not go on refusing writes. */
+  async #abandon({ builds }: PassJobs, error: unknown): Promise<never> {
+    for (const index of isRecordFault(error) ? builds : [])
+      await dropIndex(this.#db, this.#layout, index, { ...this.#options, unlessReady: true });
+    throw error;
+  }
+
+  readonly #transact: TransactionStarter = (work) =>
+    this.#db.transaction(work, { signal: this.#options.signal });
+}
+
+function withState(
+  indexes: readonly StoredIndex[],
+  changed: readonly StoredIndex[],
+  state: StoredIndex['state'],
+): StoredIndex[] {
+  return indexes.map((one) => (changed.some(({ id }) => id === one.id) ? { ...one, state } : one));
+}
