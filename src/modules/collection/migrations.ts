@@ -15,6 +15,7 @@ import {
   type StoredRecord,
 } from './layout.js';
 import { type ScannedRecord, stepBytesMax } from './passes.js';
+import type { RehearsedResults } from './rehearsed-results.js';
 import { misfitOfStored } from './sample.js';
 import { inSchemaTime, type Misfit, misfitOf } from './schema.js';
 import type { StandardSchema } from './types.js';
@@ -22,6 +23,7 @@ import type { StandardSchema } from './types.js';
 export interface RecordChecks {
   readonly schema?: StandardSchema<unknown> | undefined;
   readonly migrates: boolean;
+  readonly results?: RehearsedResults | undefined;
   /** The checks of a record that needs no migration. `schema` includes the computed fields. */
   readonly ofCurrent?: 'computed' | 'schema' | undefined;
 }
@@ -71,7 +73,7 @@ export function isRecordFault(error: unknown): error is ThemisError {
 
 function outcomeFor(
   layout: CollectionLayout,
-  { schema, migrates, ofCurrent }: RecordChecks,
+  { schema, migrates, results, ofCurrent }: RecordChecks,
   scanned: ScannedRecord,
 ): RecordOutcome | Promise<RecordOutcome> {
   const [key, value] = scanned;
@@ -79,6 +81,8 @@ function outcomeFor(
   const revision = revisionOfRecord(value);
   try {
     if (migrates && revision < shape.revision) {
+      const rehearsed = results?.get(key, value);
+      if (rehearsed !== undefined) return { kind: 'migrated', scanned, stored: rehearsed };
       const stored = migratedRecord(layout, key, value);
       const misfit = schema && misfitOf(schema, shape.withoutComputed(stored.record));
       const words = (why: string) =>

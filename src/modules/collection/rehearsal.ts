@@ -144,11 +144,13 @@ class UpgradeRehearsal {
   }
 
   async *#scan(): AsyncGenerator<RecordOutcome[]> {
-    const { schema, ofCurrent, signal } = this.#options;
-    const checks = { schema, ofCurrent, migrates: this.#plan.migrates };
+    const { schema, results, ofCurrent, signal } = this.#options;
+    const checks = { schema, results, ofCurrent, migrates: this.#plan.migrates };
     for await (const step of scannedSteps(this.#db, wholeSpan(this.#layout.records), { signal })) {
       for await (const slice of outcomeSlices(this.#layout, checks, step)) {
         if (this.#faults.size === faultsMax) return;
+        for (const one of slice)
+          if (one.kind === 'migrated') results?.add(one.scanned[1], one.stored);
         yield slice;
         await abortable(signal, () => new Promise((resolve) => setImmediate(resolve)));
       }
@@ -161,10 +163,12 @@ class UpgradeRehearsal {
     try {
       if (outcome.kind === 'failed') throw outcome.error;
       const record = outcome.kind === 'migrated' ? outcome.stored.record : recordIn(value, key);
-      return this.#indexes.flatMap((index) => {
+      const unique: IndexEntry[] = [];
+      for (const index of this.#indexes) {
         const entries = this.#entriesIn(index, key, record);
-        return index.unique ? entries : [];
-      });
+        if (index.unique) unique.push(...entries);
+      }
+      return unique;
     } catch (error) {
       if (!isRecordFault(error)) throw error;
       this.#addFault(Buffer.from(key), error);

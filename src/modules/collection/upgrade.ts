@@ -38,6 +38,7 @@ import {
   type TransactionStarter,
 } from './passes.js';
 import { rehearse } from './rehearsal.js';
+import { RehearsedResults } from './rehearsed-results.js';
 import type { IndexProgress, MigrationProgress, StandardSchema } from './types.js';
 import { planUpgrade, type UpgradePlan, type WantedDefinition } from './upgrade-plan.js';
 import { addEntries, nameOfKey, type RecordChange, writeChanges } from './writes.js';
@@ -81,11 +82,12 @@ export class CollectionUpgrade {
     if (dropId !== undefined) await finishDrop(db, layout, dropId, options);
     while (found === undefined || hasJobs(plan) || plan.addsComputed) {
       const ofCurrent = plan.addsComputed ? 'computed' : undefined;
-      const obsolete = await rehearse(db, layout, plan, { ...options, ofCurrent });
+      const results = new RehearsedResults();
+      const obsolete = await rehearse(db, layout, plan, { ...options, ofCurrent, results });
       await this.#finishIndexDrops(found);
       const jobs = await this.#transact((tx) => this.#begin(tx, obsolete));
       if (hasJobs(jobs)) {
-        await this.#pass(jobs).catch((error: unknown) => this.#abandon(jobs, error));
+        await this.#pass(jobs, results).catch((error: unknown) => this.#abandon(jobs, error));
         await this.#transact((tx) => this.#end(tx, jobs));
       }
       // A plain get may be answered by a replica that lags.
@@ -128,7 +130,7 @@ export class CollectionUpgrade {
     return plan;
   }
 
-  async #pass(planned: PassJobs): Promise<void> {
+  async #pass(planned: PassJobs, results: RehearsedResults): Promise<void> {
     const [db, layout] = [this.#db, this.#layout];
     const { schema, signal, onMigration, onProgress } = this.#options;
     // A plain get may be answered by a replica that still has the position of an earlier job.
@@ -136,7 +138,8 @@ export class CollectionUpgrade {
     let { span, records } = remainingRecords(layout, saved);
     let jobs = planned;
     for await (const step of scannedSteps(db, span, { signal })) {
-      for await (const slice of outcomeSlices(layout, { schema, migrates: jobs.migrates }, step)) {
+      const checks = { schema, results, migrates: jobs.migrates };
+      for await (const slice of outcomeSlices(layout, checks, step)) {
         const scanned = slice.map((outcome) => outcome.scanned);
         const outcomes = new Map(slice.map((outcome) => [nameOfKey(outcome.scanned[0]), outcome]));
         records += slice.length;

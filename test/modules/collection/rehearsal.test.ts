@@ -83,7 +83,7 @@ test('each commit of a pass is bounded in bytes and in entries', async () => {
   assert.ok(commits.every((commit) => commit.length < 2_600));
 });
 
-test('a slow migration runs outside of transactions, and commits in slices of time', async () => {
+test('a slow migration runs once, outside of transactions, and in slices', async () => {
   await using db = await openMemory();
   await (await db.collection('items', { key })).putMany(times(4, (id) => ({ id })));
   let inTransaction = 0;
@@ -92,15 +92,17 @@ test('a slow migration runs outside of transactions, and commits in slices of ti
     inTransaction++;
     return await transaction(callback, options).finally(() => inTransaction--);
   };
+  const turns: number[] = [];
+  let turn = 0;
   const slow = (record: object): object => {
     assert.is(inTransaction, 0);
+    turns.push(turn);
+    setImmediate(() => turn++);
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 60);
     return record;
   };
-  const commits = commitsOf(db);
   await db.collection('items', { key, migrations: { 1: slow } });
-  const records = commits.map((all) => all.filter((one) => `${one.key}`.startsWith('!$items!')));
-  assert.equal([records.flat().length, records.every(({ length }) => length <= 2)], [4, true]);
+  assert.equal([turns.length, new Set(turns).size > 1], [4, true]);
 });
 
 test('the next opening finishes the drop of a collection, also with another key', async () => {
