@@ -45,6 +45,14 @@ export const copyBugs: readonly PlantedBug[] = [
     expects: 'only the relatives of a store replace its backup',
   },
   {
+    name: 'a backup of a partial backup drops its omissions',
+    file: 'src/store/backup/copy.js',
+    find: 'inherited ?? new Omissions()',
+    replace: 'new Omissions()',
+    test: 'test/store/backup/bad-backups.test.js',
+    expects: 'each copy of a backup names the large values that it lacks',
+  },
+  {
     name: 'a backup drops the keys of sound shards within a lost range',
     file: 'src/store/backup/restore-source.js',
     find: 'source.iterate({ ...part, skipsLost: true })',

@@ -22,7 +22,6 @@ import {
   fillStore,
   idsOf,
   joinedIds,
-  Omissions,
   Pace,
   type RestoreSource,
   refuseUrl,
@@ -94,8 +93,8 @@ async function restoreClosed<K, V>(
   const store = await openAnyStore(closed, { keepsExpired: true });
   try {
     refuseHalfRestored(await unlessDamaged(unfinishedRestore(store)));
-    const omissions = await unlessDamaged(Omissions.read(store));
     const source = withBackupOwner(sourceOfStore(store, location));
+    const omissions = await source.omissions();
     const report = await withOwnErrors(options, (guarded) => {
       return restoreFrom(source, into, { ...guarded, space: store.space });
     });

@@ -221,10 +221,10 @@ async function rewrite(
   ports: BackupPorts,
   { target, pace }: CopyPlan,
   folder: string,
-  { copy, written: { floor, omissions, copied: earlier }, lineage }: VerifiedCopy,
+  { copy, written: { floor, copied: earlier }, lineage }: VerifiedCopy,
 ): Promise<void> {
   const fresh = new Copy(ports, folder, target, pace);
-  const plan = { isBackup: true, replacesBackup: false, lineage, floor, omissions };
+  const plan = { isBackup: true, replacesBackup: false, lineage, floor };
   const { counts, copied } = await copy.read((source) => fresh.write(source, plan));
   const committedIndex = await fresh.verify(counts);
   copied.bypass(earlier);

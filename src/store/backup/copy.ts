@@ -1,5 +1,5 @@
 /** The store that a backup or a restore writes in its work folder, and then verifies. */
-import { isThemisError, type KeyInterval, ThemisError } from '../../runtime/base/index.js';
+import { isThemisError, ThemisError } from '../../runtime/base/index.js';
 import { limits, type ThemisOptions, validateOptions } from '../../runtime/config/index.js';
 import {
   type BackgroundFiles,
@@ -25,7 +25,7 @@ import { CopiedValues } from './copied-values.js';
 import type { BackupEntry } from './entry-reader.js';
 import { lineageWrite } from './lineage.js';
 import { isCopyOf, Mirror, type Removal, readBack } from './mirror.js';
-import { lostRangeText, Omissions } from './omissions.js';
+import { keyText, Omissions } from './omissions.js';
 import type { BackupOptions, MirrorProgress, Pace } from './pace.js';
 import {
   type BeforeFinish,
@@ -54,20 +54,18 @@ export interface BackupTarget {
 export interface CopyContents {
   /** False for a restore, which needs an empty folder and leaves no `backup` file in it. */
   readonly isBackup: boolean;
-  /** Whether an earlier backup may have the last copy of a lost range. */
+  /** Whether an earlier backup may have the last copy of a lost key. */
   readonly replacesBackup: boolean;
   readonly lineage: readonly string[];
   readonly onLost?: BackupOptions['onLost'];
-  /** The rewrite of a copy keeps its floor and its omissions. */
+  /** The rewrite of a copy keeps its floor. */
   readonly floor?: Uint8Array;
-  readonly omissions?: Omissions;
 }
 
 export interface WrittenCopy {
   readonly counts: MirrorProgress;
   readonly removedBytes: number;
   readonly floor: Uint8Array;
-  readonly omissions: Omissions;
   readonly copied: CopiedValues;
 }
 
@@ -93,9 +91,10 @@ export class Copy {
   write(whole: RestoreSource, plan: CopyContents): Promise<WrittenCopy> {
     return this.#opened(async (target, copied) => {
       await this.#refuseOthersWrites(target, copied);
-      const omissions = new Omissions();
+      const inherited = await whole.omissions();
+      const omissions = inherited ?? new Omissions();
       const source = withoutAnyLost(whole, plan.onLost, omissions, { target, copied });
-      const omitted = plan.replacesBackup ? await Omissions.read(target) : null;
+      const mayBeLost = (key: Uint8Array) => inherited === null || omissions.mayInclude(key);
       await copied.begin();
       const own = { record: await target.get(versionFloorKey), splits: false };
       const original = await source.floorRecord();
@@ -108,9 +107,8 @@ export class Copy {
       const { replicas, inlineBytesMax = limits.inlineBytesMax } = this.#target.options;
       let removedBytes = 0;
       const beforeRemoval = (entry: BackupEntry, how: Removal): Promise<void> | null => {
-        const lost = how === 'deleted' ? omissions.rangeOf(entry[0]) : undefined;
-        if (lost && omitted && !omitted.rangeOf(entry[0]))
-          throw lastCopy(this.#target.folder, lost);
+        if (plan.replacesBackup && how === 'deleted' && mayBeLost(entry[0]))
+          throw lastCopy(this.#target.folder, entry[0]);
         const isFirst = removedBytes === 0;
         removedBytes += diskBytesOf(this.#kernel, entry, tables === undefined);
         return isFirst ? copied.voidLiveBytes() : null;
@@ -129,11 +127,11 @@ export class Copy {
       }).run();
       copied.keepConfirmed();
       await writeBatch([lineageWrite(plan.lineage)]);
-      if (plan.isBackup) await writeBatch([(plan.omissions ?? omissions).write]);
+      if (plan.isBackup) await writeBatch([omissions.write]);
       // An interrupted call may have written tables, too.
       const mayLogLackEntries = tables !== undefined || own.record !== undefined;
       if (plan.isBackup || mayLogLackEntries) await target.dropHistory?.();
-      return { counts, removedBytes, floor, omissions, copied };
+      return { counts, removedBytes, floor, copied };
     });
   }
 
@@ -224,10 +222,11 @@ function withoutAnyLost(
   return withoutLost(sound, leaveOut, isCopied);
 }
 
-function lastCopy(folder: string, lost: KeyInterval): ThemisError {
+function lastCopy(folder: string, key: Uint8Array): ThemisError {
   const message =
-    `${folder} has keys ${lostRangeText(lost)}, which the store has lost. Keep that backup, and ` +
-    `choose a new folder. This call has begun a copy; ${givingUp(folder, 'to free its space')}.`;
+    `${folder} has the key ${keyText(key)}, which the source may have lost. Keep that backup, ` +
+    `and choose a new folder. This call has begun a copy; ` +
+    `${givingUp(folder, 'to free its space')}.`;
   return new ThemisError('THEMIS_FOLDER_INVALID', message);
 }
 

@@ -39,7 +39,7 @@ export type { BackupPorts } from './copy.js';
 export { EntryReader } from './entry-reader.js';
 export { fillStore } from './fill-store.js';
 export { idsOf, joinedIds } from './lineage.js';
-export { lostRangeText, Omissions } from './omissions.js';
+export { lostRangeText } from './omissions.js';
 export { type OutageDeps, repeated } from './outages.js';
 export { type BackupOptions, type BackupProgress, type LostKeyRange, Pace } from './pace.js';
 export { withTotals } from './progress-totals.js';

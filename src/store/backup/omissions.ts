@@ -5,6 +5,8 @@
  *   {"keys":["6b31"],"moreKeys":0,"ranges":[{"from":"61","to":"62"}]}
  *
  * `to` is the first key after a range, or null for no end.
+ *
+ * A backup of a backup inherits the record. A restore accepts the loss, so its store has no record.
  */
 import type { TransactionOperation } from '../../protocols/transaction/index.js';
 import {
@@ -41,9 +43,9 @@ export class Omissions {
   #moreKeys = 0;
   #ranges: KeyInterval[] = [];
 
-  static async read(store: Pick<PublicStore, 'get'>): Promise<Omissions> {
+  static async read(store: Pick<PublicStore, 'get'>, snapshot?: number): Promise<Omissions> {
     const omissions = new Omissions();
-    const value = await store.get(omissionsKey);
+    const value = await store.get(omissionsKey, snapshot);
     if (value === undefined) return omissions;
     const { keys, moreKeys, ranges } = JSON.parse(value.toString()) as OmissionsRecord;
     omissions.#keys = keys.map((key) => Buffer.from(key, 'hex'));
@@ -57,16 +59,26 @@ export class Omissions {
     else this.#keys.push(Uint8Array.from(beginningOf(key, limits.lostKeyBytesMax)));
   }
 
-  /** Ranges must ascend. */
-  addRange({ from, to }: KeyInterval): void {
-    const last = this.#ranges.at(-1);
-    const touches = last?.to != null && compareKeys(last.to, from) === 0;
-    const joined = touches || this.#ranges.length === recordedMax ? this.#ranges.pop() : undefined;
-    this.#ranges.push({ from: joined?.from ?? from, to });
+  addRange(range: KeyInterval): void {
+    const sorted = [...this.#ranges, range].sort((a, b) => compareKeys(a.from, b.from));
+    this.#ranges = [];
+    for (const { from, to } of sorted) {
+      const end = this.#ranges.at(-1)?.to;
+      if (end === null || (end && to && compareKeys(to, end) <= 0)) continue;
+      const joins = (end && compareKeys(from, end) <= 0) || this.#ranges.length === recordedMax;
+      const joined = joins ? this.#ranges.pop() : undefined;
+      this.#ranges.push({ from: joined?.from ?? from, to });
+    }
   }
 
-  rangeOf(key: Uint8Array): KeyInterval | undefined {
-    return this.#ranges.find((range) => intervalFrom(range, key, false) !== null);
+  /** Whether an absent key may be lost rather than deleted. A counted key can be any key. */
+  mayInclude(key: Uint8Array): boolean {
+    const recorded = beginningOf(key, limits.lostKeyBytesMax);
+    return (
+      this.#moreKeys > 0 ||
+      this.#keys.some((lost) => compareKeys(lost, recorded) === 0) ||
+      this.#ranges.some((range) => intervalFrom(range, key, false) !== null)
+    );
   }
 
   /** Replaces the record of an earlier backup. */
@@ -104,7 +116,7 @@ export function lostRangeText({ from, to }: KeyInterval): string {
   return `from ${keyText(from)} to ${keyText(to.at(-1) === 0 ? to.subarray(0, -1) : to)}`;
 }
 
-function keyText(key: Uint8Array): string {
+export function keyText(key: Uint8Array): string {
   return `"${printableText(key)}"`;
 }
 

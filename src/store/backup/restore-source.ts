@@ -28,6 +28,7 @@ import { checkEntries } from './checked-entries.js';
 import { identityOf } from './copied-values.js';
 import { EntryReader, type PageListener } from './entry-reader.js';
 import { type Lineage, lineageKey, lineageOf } from './lineage.js';
+import { Omissions } from './omissions.js';
 import { type BackupOptions, type LostKeyRange, type MirrorProgress, Pace } from './pace.js';
 
 /** The entries of one point in time. They can be read several times. */
@@ -46,6 +47,8 @@ export interface RestoreSource {
   /** The record under `versionFloorKey`. */
   floorRecord(): Promise<Uint8Array | undefined>;
   lineage(): Promise<Lineage>;
+  /** The keys that a partial backup lacks. Null if the record lies in a lost range. */
+  omissions(): Promise<Omissions | null>;
 }
 
 /** The methods by which a store is copied. */
@@ -93,6 +96,7 @@ export function sourceOfStore(
       const [record, floor] = await Promise.all([read(lineageKey), read(versionFloorKey)]);
       return lineageOf(store.watches.storeId, record ?? undefined, floor !== undefined);
     },
+    omissions: () => unlessDamaged(Omissions.read(store, snapshot)),
   };
 }
 
@@ -127,7 +131,8 @@ export function abortableSource(source: RestoreSource, pace: Pace): RestoreSourc
   }
   const floorRecord = () => pace.wait(source.floorRecord());
   const lineage = () => pace.wait(source.lineage());
-  return { location: source.location, iterate, readLarge, floorRecord, lineage };
+  const omissions = () => pace.wait(source.omissions());
+  return { location: source.location, iterate, readLarge, floorRecord, lineage, omissions };
 }
 
 export function dataOf(cursor: StoreCursor): StoreCursor {
@@ -174,6 +179,7 @@ export function withoutLost(
     readLarge: (reference) => source.readLarge(reference),
     floorRecord: () => source.floorRecord(),
     lineage: () => source.lineage(),
+    omissions: () => source.omissions(),
   };
 }
 

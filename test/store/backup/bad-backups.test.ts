@@ -198,18 +198,33 @@ test('a value that only one of store and copy has lost ends up in both', async (
   await Promise.all([copy.close(), db.close()]);
 });
 
-test('the restore of a backup names the large values that it lacks', async () => {
-  const [folder, backup] = [path.join(root, 'lacking'), path.join(root, 'lacking-backup')];
+test('each copy of a backup names the large values that it lacks', async () => {
+  const at = (name: string) => path.join(root, `lacking-${name}`);
   const options = { redundancy: { copies: 2 } };
-  let db = await open(folder, options);
+  const onLost = () => undefined;
+  let db = await open(at('store'), options);
+  await db.put('picture', film);
+  await db.backup(at('complete'));
   await db.put('picture', 'lost'.repeat(50_000));
   await db.close();
-  rot(folder, 'lost');
-  db = await open(folder, options);
-  await db.backup(backup, { onLost: () => undefined }).finally(() => db.close());
-  assert.equal((await restore(backup, `${backup}-restored`)).findings, [
-    'The backup lacks large values that its store had lost: "picture".',
-  ]);
+  rot(at('store'), 'lost');
+  db = await open(at('store'), options);
+  assert.is(await db.backup(at('complete'), { onLost }).catch(codeOf), 'THEMIS_FOLDER_INVALID');
+  await db.backup(at('partial'), { onLost }).finally(() => db.close());
+  db = await open(at('partial'), { readOnly: true });
+  assert.is(await db.backup(at('complete')).catch(codeOf), 'THEMIS_FOLDER_INVALID');
+  await db.backup(at('offsite')).finally(() => db.close());
+  db = await open(at('complete'), { readOnly: true });
+  assert.ok((await db.get('picture').finally(() => db.close())) === film);
+  for (const name of ['partial', 'offsite']) {
+    assert.equal((await restore(at(name), at(`${name}-restored`))).findings, [
+      'The backup lacks large values that its store had lost: "picture".',
+    ]);
+  }
+  // The restore has accepted the loss.
+  db = await open(at('partial-restored'));
+  await db.backup(at('partial')).finally(() => db.close());
+  assert.equal((await restore(at('partial'), at('accepted'))).findings, []);
 });
 
 test.run();

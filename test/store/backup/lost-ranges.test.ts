@@ -14,6 +14,7 @@ import {
 } from '../../../src/index.js';
 import { codeOf, KiB, MiB, must } from '../../../src/runtime/base/index.js';
 import { loadLevelCalls } from '../../../src/runtime/kernel/index.js';
+import { Omissions } from '../../../src/store/backup/omissions.js';
 import { keyAt, load, valueAt } from '../../crash/large-state.js';
 import { changeFile, tablesOf, wreckTable } from '../../fixtures/table-damage.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
@@ -85,7 +86,21 @@ async function assertBackups(db: Themis, root: string, earlier: string): Promise
   assert.match(`${findings}`, /^The backup lacks keys that its store had lost: from "key-/);
   assert.ok(`${findings}`.includes(`from "${ranges[0]?.gte}" to "key-`));
   assert.equal((await db.backup(backup, { onLost })).written, 0, 'the next night goes on');
+  await assertCopies(root, earlier, findings);
   return missing;
+}
+
+/** The partial backup is the source of further backups. */
+async function assertCopies(root: string, earlier: string, findings: readonly string[]) {
+  const partial = await open(join(root, 'backup'), { readOnly: true });
+  try {
+    await assert.rejects(partial.backup(earlier), { code: 'THEMIS_FOLDER_INVALID' });
+    for (let night = 0; night < 2; night++) await partial.backup(join(root, 'offsite'));
+  } finally {
+    await partial.close();
+  }
+  assert.equal((await numbersIn(earlier)).size, records, 'a partial backup spares the last copy');
+  assert.deepEqual((await restore(join(root, 'offsite'), join(root, 'copied'))).findings, findings);
 }
 
 withAddon('a store that was damaged while it was closed', async () => {
@@ -142,7 +157,20 @@ function assertOneShard(db: Themis, missing: readonly number[]): void {
 
 withAddon('the other shards keep their keys within the range', () =>
   withLostShard(async (db, root, earlier) => {
-    assertOneShard(db, await assertBackups(db, root, earlier));
+    const missing = await assertBackups(db, root, earlier);
+    assertOneShard(db, missing);
+    // A backup cannot distinguish this deletion from a loss in the second shard.
+    const key = keyAt(
+      must(
+        missing.find((at) => !missing.includes(at + 1)),
+        'a gap',
+      ) + 1,
+    );
+    await db.del(key);
+    await assert.rejects(db.backup(join(root, 'backup'), { onLost: () => undefined }), {
+      code: 'THEMIS_FOLDER_INVALID',
+      message: new RegExp(`has the key "${key}"`),
+    });
   }),
 );
 
@@ -155,5 +183,21 @@ withAddon('a command skips the range of a store that another process has open', 
     assertOneShard(db, missingOf(await numbersIn(join(root, 'backup'))));
   }),
 );
+
+test('omissions join ranges in any order, and cover the keys that they only count', () => {
+  const omissions = new Omissions();
+  const covered = () => [...'abcdefgh'].filter((key) => omissions.mayInclude(Buffer.from(key)));
+  for (const [from = '', to] of ['eg', 'bc', 'ef', 'df', 'h']) {
+    omissions.addRange({ from: Buffer.from(from), to: to === undefined ? null : Buffer.from(to) });
+  }
+  assert.deepEqual(covered(), [...'bdefh']);
+  assert.match(`${omissions.findings}`, /: from "b" to "c", from "d" to "g", from "h" to the end/);
+  const long = Buffer.alloc(1_000, 'a');
+  for (let count = 0; count < 1_000; count++) omissions.addKey(long);
+  assert.ok(omissions.mayInclude(long));
+  assert.deepEqual(covered(), [...'bdefh']);
+  omissions.addKey(long);
+  assert.deepEqual(covered(), [...'abcdefgh']);
+});
 
 test.run();

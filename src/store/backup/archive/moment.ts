@@ -5,6 +5,7 @@ import type { KeyRange } from '../../../runtime/base/index.js';
 import { assert, bufferOf, isThemisError, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { BlobReference, type StoreCursor, type StoreEntry } from '../../../storage/state/index.js';
+import { Omissions } from '../omissions.js';
 import type { RestoreSource } from '../restore-source.js';
 import { type ArchiveObjects, archiveCorrupt, newBaseAdvice } from './archive-objects.js';
 import { type BaseDescriptor, causeOfFailure, readBase } from './bases.js';
@@ -119,6 +120,7 @@ export class ArchiveMoment {
       },
       requireWhole: (range) => this.#requireWhole(range),
       floorRecord: async () => (floor === null ? undefined : Buffer.from(floor, 'base64')),
+      omissions: async () => new Omissions(),
     };
   }
 
