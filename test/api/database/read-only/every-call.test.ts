@@ -76,6 +76,7 @@ const refused: Record<string, Call> = {
   transaction: ({ db }) => db.transaction((tx) => tx.put('a', '2')),
   update: ({ db }) => db.update('a', () => '2'),
   'a new collection': ({ db }) => db.collection('new', { key: ['id'] }),
+  dropCollection: ({ db }) => db.dropCollection('old'),
   'transactions.resolve': ({ db }) => db.transactions.resolve('id'),
   lease: ({ db }) => db.lease('l'),
   'a new saga': ({ db }) => db.saga('order', 'new', { id: 'new' }),
