@@ -32,6 +32,7 @@ export {
   runDeviceTaskOn,
 } from './device-tasks.js';
 export { SharedDeviceThreads } from './device-threads.js';
+export { findFormerDevices } from './former-devices.js';
 export {
   type FragmentHeader,
   type FragmentName,

@@ -28,7 +28,7 @@ export { recordedClear } from './clear-entries.js';
 export { Committer } from './committer.js';
 export { damageText } from './damage-verdict.js';
 export { absolute, databaseOptions, pinnedOptions, wholePaths } from './database-options.js';
-export { eraseDevices, visitFragments } from './erasure/device-erasure.js';
+export { eraseDevices, formerDevices, visitFragments } from './erasure/device-erasure.js';
 export { eraseLog } from './erasure/log-erasure.js';
 export { eraseState } from './erasure/state-erasure.js';
 export {

@@ -1,10 +1,11 @@
 /** An erasure finds the values that LevelDB's compaction leaves, with and without the addon. */
 // own process: it sets the size of tables
-import { renameSync } from 'node:fs';
+import { mkdirSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open, type Themis, type ThemisError } from '../../../src/index.js';
 import { KiB } from '../../../src/runtime/base/index.js';
+import { identityName } from '../../../src/storage/device/device-identity.js';
 import { filesWith, markedValue, newMark } from '../../fixtures/stored-bytes.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 import { useRealTables, useTinyTables } from '../../fixtures/tiny-tables.js';
@@ -92,6 +93,64 @@ test('a device that is away is reported, and is erased after its return', async 
   await db.open();
   await db.compactRange(drop);
   assert.equal(traces(), []);
+  await db.close();
+});
+
+const departures: Record<string, (db: Themis<string, Buffer>) => Promise<unknown>> = {
+  replaced: (db) => db.replaceDevice(1, temporaryFolder()),
+  removed: async (db) => {
+    await db.addDevice(temporaryFolder());
+    await db.removeDevice(1);
+  },
+};
+
+for (const [how, depart] of Object.entries(departures)) {
+  test(`the folder of a ${how} device is reported until it is deleted`, async () => {
+    const { db, folder, traces, leaving } = await opened();
+    const staying = markedValue(newMark(), 300 * KiB, 'random');
+    await db.put('stays', staying);
+    await db.put('leaves', leaving(300 * KiB));
+    await depart(db);
+    await db.del('leaves');
+    const failure = await db.compactRange(drop).catch((error) => error);
+    assert.equal(failure?.hints.heldBy, [{ cause: 'device' }]);
+    assert.match(failure.message, '/device-1 is no device of the store');
+    await db.close();
+    mkdirSync(`${folder}/old`);
+    renameSync(`${folder}/device-1`, `${folder}/old/drive`);
+    rmSync(`${folder}/old/drive/${identityName}`);
+    await db.open();
+    assert.equal(await causesOf(db), [{ cause: 'device' }], 'also moved, and without identity');
+    assert.ok((await db.repair()).success);
+    rmSync(`${folder}/old`, { recursive: true });
+    await db.compactRange(drop);
+    assert.equal(traces(), []);
+    assert.ok((await db.get('stays'))?.equals(staying));
+    await db.close();
+  });
+}
+
+test('a link to a current device, or to another store, is no former device', async () => {
+  const [{ db, folder, leaving }, other] = [await opened(), await opened()];
+  for (const store of [db, other.db]) await store.put('stays', leaving(300 * KiB));
+  await other.db.close();
+  symlinkSync(`${folder}/device-1`, `${folder}/link`, 'junction');
+  symlinkSync(other.folder, `${folder}/other`, 'junction');
+  assert.is(await causesOf(db), undefined);
+  await db.close();
+});
+
+test("a former device in a node's folder is reported", async () => {
+  const folder = temporaryFolder();
+  const db = await open<string, Buffer>(folder, { valueEncoding: 'buffer', replicas: 1 });
+  await db.put('leaves', markedValue(newMark(), 2048 * KiB, 'random'));
+  await db.del('leaves');
+  await db.close();
+  renameSync(`${folder}/node-1/device-0`, `${folder}/node-1/device-0.old`);
+  await db.open();
+  const failure = await db.compactRange(drop).catch((error) => error);
+  assert.equal(failure?.hints.heldBy, [{ cause: 'device', node: 1 }]);
+  assert.match(failure.message, '/device-0.old is no device of the store');
   await db.close();
 });
 

@@ -140,7 +140,10 @@ export class NodeErasure {
       named: (values) => this.#ofAllShards((service) => service.namedValues(values)),
       unneeded: (values) => this.#node.store().unnamed(values),
     });
-    return [inLog ?? [], inFragments, await this.#eraseLost(storage)].flat();
+    const inLost = await this.#eraseLost(storage);
+    // `lost/` has a former device too, for which `inLost` has the advice.
+    const inFormer = inLost.length > 0 ? [] : await largeValues.fragments.formerDevices();
+    return [inLog ?? [], inFragments, inLost, inFormer].flat();
   }
 
   /** The files from before a rejoin may have fragments that no other node has. */

@@ -28,11 +28,12 @@ import type { Identity } from '../../../storage/wal/index.js';
 import type {
   FragmentNode,
   FragmentSpace,
+  Obstacle,
   RepairFence,
   SealedBytes,
   SealedRoom,
 } from '../../../store/contract/index.js';
-import type { Backend } from '../../../store/core/index.js';
+import { type Backend, formerDevices } from '../../../store/core/index.js';
 import { RecentValues } from './recent-values.js';
 
 export interface LocalFragmentsDeps {
@@ -267,6 +268,13 @@ export class LocalFragments implements FragmentNode {
     const devices = await this.openIfUsed();
     this.#checkFence(fence);
     for (const place of devices?.places(name) ?? []) devices?.forgetFragment(name, place);
+  }
+
+  /** For an erasure: the folders of devices that were moved aside within the node's folder. */
+  formerDevices(): Promise<Obstacle[]> {
+    const { backend, directory, identity, kernelName: kernel } = this.#deps;
+    const devices = () => this.#opened?.devices ?? [];
+    return formerDevices(backend, { directory, identity, kernel }, devices);
   }
 
   async close(): Promise<void> {

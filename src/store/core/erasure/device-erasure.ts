@@ -6,6 +6,7 @@
 import { limits } from '../../../runtime/config/index.js';
 import { heldPause } from '../../../runtime/io/index.js';
 import type { DeviceSet } from '../../../storage/device/index.js';
+import type { Identity } from '../../../storage/wal/index.js';
 import type { ErasureWaits, Obstacle } from '../../contract/index.js';
 import type { Backend } from '../backend/backend.js';
 
@@ -40,6 +41,27 @@ export async function eraseDevices(deps: DeviceErasureDeps): Promise<Obstacle[]>
     };
   });
   return isCollected ? unpurged : [deps.obstacleOf(left), ...unpurged];
+}
+
+/**
+ * Reports the folders of replaced and removed devices inside the data folder. It deletes none: such
+ * a folder may have the only copy of a fragment.
+ */
+export async function formerDevices(
+  backend: Backend,
+  folder: { directory: string; identity: Identity; kernel: string | undefined },
+  devices: () => readonly { readonly path: string }[],
+): Promise<Obstacle[]> {
+  const paths = () => devices().map(({ path }) => path);
+  const found = await backend.compute('find-former-devices', { ...folder, current: paths() });
+  // A device may have been added during the search.
+  const former = found.filter((path) => !paths().includes(path));
+  return former.map((path) => ({
+    cause: 'device',
+    why:
+      `${path} is no device of the store, but may have its large values; run \`themis repair\`, ` +
+      'and if that succeeds, delete the folder.',
+  }));
 }
 
 async function valuesOn(devices: DeviceSet, backend: Backend): Promise<Set<number>> {

@@ -2,6 +2,7 @@
 import { compareKeys } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { type FileSystem, unlessRefused } from '../../../runtime/io/index.js';
+import { findFormerDevices } from '../../../storage/device/index.js';
 import { asidePath } from '../../../storage/state/index.js';
 import { findDeadValue, type LiveTable, tablesIn } from '../../../storage/tables/index.js';
 import { isSuperseded, mayHaveRecordsUpTo } from '../../../storage/wal/index.js';
@@ -24,6 +25,7 @@ const impossibleKeyBytes = 2 * limits.keyBytesMax + 64;
 
 export const erasureTasks = {
   'find-dead-value': findDeadValue,
+  'find-former-devices': findFormerDevices,
   'overlap-table': overlapTable,
 
   /** False for a state in memory. */
