@@ -31,7 +31,7 @@ import type {
   StoreStatus,
   ValueStat,
 } from '../../store/contract/index.js';
-import { orIfUnknown, requireErased } from '../../store/contract/index.js';
+import { requireErased } from '../../store/contract/index.js';
 import { JoinTries, SnapshotPins, WaitingCursor } from '../../store/scans/index.js';
 import { noDevices } from '../../store/values/index.js';
 import {
@@ -293,10 +293,11 @@ export class RemoteStore implements PublicStore {
   }
 
   async erase(): Promise<void> {
-    await orIfUnknown(this.#ask('erase', {}), async () => {
+    await this.#ask('erase', {}).catch((error: unknown) => {
+      // An owner refuses an unknown question with this code; the question has no argument to refuse.
+      if (!isThemisError(error, 'THEMIS_MESSAGE_INVALID')) throw error;
       const why = 'The process that has the store open runs release 0.4.0 or earlier; upgrade it.';
       requireErased([{ cause: 'release', why }]);
-      return null;
     });
   }
 
