@@ -17,10 +17,11 @@ import {
   systemFailure,
 } from '../../runtime/io/index.js';
 import type { BackupPorts } from '../../store/backup/index.js';
-import type { OpenStore, StoreUse } from '../../store/contract/index.js';
+import { type OpenStore, requireErased, type StoreUse } from '../../store/contract/index.js';
 import {
   checkFolderAt,
   clusterName,
+  lostKeys,
   openStore,
   pinnedOptions,
   refuseCopyInProgress,
@@ -81,7 +82,10 @@ async function openEmbedded(options: ValidatedOptions, use: StoreUse): Promise<E
       return null;
     });
     // The sound keys stay readable, and no write or repair can make the damage worse.
-    if (store === null) return openEmbedded({ ...options, readOnly: true }, use);
+    if (store === null) {
+      const damaged = await openEmbedded({ ...options, readOnly: true }, use);
+      return { ...damaged, erase: async () => requireErased([lostKeys]) };
+    }
     // A read-only store is not served, because its socket would change the folder.
     return readOnly ? unchangingStore(store) : served(store);
   }

@@ -134,6 +134,7 @@ export type ErasureCause =
   | 'node'
   | 'release'
   | 'replica'
+  | 'damage'
   | 'split'
   | 'device'
   | 'table'

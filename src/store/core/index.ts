@@ -30,7 +30,7 @@ export { damageText } from './damage-verdict.js';
 export { absolute, databaseOptions, pinnedOptions, wholePaths } from './database-options.js';
 export { eraseDevices, formerDevices, visitFragments } from './erasure/device-erasure.js';
 export { eraseLog } from './erasure/log-erasure.js';
-export { eraseState } from './erasure/state-erasure.js';
+export { eraseState, lostKeys } from './erasure/state-erasure.js';
 export {
   identityIn,
   openFolder,

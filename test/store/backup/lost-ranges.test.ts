@@ -1,4 +1,4 @@
-/** Backups, exports and restores of stores that have lost a range of keys. */
+/** Backups, exports, restores and erasures of stores that have lost a range of keys. */
 // long: it damages a store for each form
 import assert from 'node:assert/strict';
 import { readdirSync, rmSync, statSync } from 'node:fs';
@@ -199,5 +199,32 @@ test('omissions join ranges in any order, and cover the keys that they only coun
   omissions.addKey(long);
   assert.deepEqual(covered(), [...'abcdefgh']);
 });
+
+const erasedForms = [
+  ['plain', {}, '.', {}],
+  ['replicas', { replicas: 1, shards: 2 }, 'node-1/shards/group-1', { node: 1, shard: 1 }],
+] as const;
+
+for (const [form, options, shard, where] of erasedForms) {
+  withAddon(`${form}: an erasure reports lost keys, and succeeds after accept-loss`, async () => {
+    const { location } = await soundStore(options);
+    const drop = { history: 'drop' } as const;
+    const hints = { heldBy: [{ cause: 'damage', ...where }] };
+    const expected = { code: 'THEMIS_ERASURE_INCOMPLETE', hints, message: /accept-loss/ };
+    wreck(join(location, shard));
+    // The first erasure finds the damage. The second open knows of it.
+    for (let opens = 0; opens < 2; opens++) {
+      const db = await open(location, small);
+      try {
+        await assert.rejects(db.compactRange(drop), expected);
+        await assert.rejects(db.compactRange(drop), expected);
+      } finally {
+        await db.close();
+      }
+    }
+    const healed = await open(location, { ...small, recovery: 'accept-loss' });
+    await healed.compactRange(drop).finally(() => healed.close());
+  });
+}
 
 test.run();

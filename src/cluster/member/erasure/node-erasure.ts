@@ -22,7 +22,7 @@ import type {
   ShardService,
 } from '../../../store/contract/index.js';
 import { ErasureWaits } from '../../../store/contract/index.js';
-import { eraseLog } from '../../../store/core/index.js';
+import { eraseLog, lostKeys } from '../../../store/core/index.js';
 import {
   type ClusterNode,
   eraseFragments,
@@ -102,9 +102,8 @@ export class NodeErasure {
   async #eraseStates(storage: ClusterNode, waits: ErasureWaits): Promise<Obstacle[]> {
     const obstacles: Obstacle[] = [];
     for (const host of storage.hosts.filter(({ isDormant }) => !isDormant)) {
-      const found = await this.#eraseReplica(host, waits).catch((error: unknown): Obstacle[] => {
-        if (!isThemisError(error)) throw error;
-        return [{ cause: 'replica', why: error.message }];
+      const found = await this.#eraseReplica(host, waits).catch((error: unknown) => {
+        return afterFailure(host, error, waits);
       });
       obstacles.push(...found.map((one) => ({ ...one, shard: host.group })));
     }
@@ -163,6 +162,17 @@ export class NodeErasure {
   get #leaders(): readonly ShardLeader[] {
     return this.#node.store().leaders;
   }
+}
+
+/** The erasure itself may have found damage. The advice then depends on the repair's outcome. */
+async function afterFailure(
+  host: ReplicaHost,
+  error: unknown,
+  waits: ErasureWaits,
+): Promise<Obstacle[]> {
+  if (!isThemisError(error)) throw error;
+  await waits.until('replica', () => host.hasLostKeys || !host.isRestoring);
+  return [host.hasLostKeys ? lostKeys : { cause: 'replica', why: error.message }];
 }
 
 /** Null unless this node leads the metadata shard. A node's own copy may lack the last split. */

@@ -5,7 +5,7 @@ import { must } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { type KeyValueStore, pagesOf, toStoredKey } from '../../../storage/state/index.js';
 import type { ErasureWaits, Obstacle } from '../../../store/contract/index.js';
-import { eraseState } from '../../../store/core/index.js';
+import { eraseState, lostKeys } from '../../../store/core/index.js';
 import type { ReplicaHost } from './replica-host.js';
 
 export const unreadyReplica: Obstacle = {
@@ -30,7 +30,9 @@ export async function eraseReplica(
   waits: ErasureWaits,
 ): Promise<Obstacle[]> {
   const hasCaughtUp = () => !host.isRestoring && host.appliedIndex >= mark;
-  const replica = (await waits.until('replica', hasCaughtUp)) ? host.replica : null;
+  const isSettled = await waits.until('replica', () => host.hasLostKeys || hasCaughtUp());
+  if (host.hasLostKeys) return [lostKeys];
+  const replica = isSettled ? host.replica : null;
   if (replica === null) return [unreadyReplica];
   const { backend, node, group } = host;
   const { state, checkpoint } = replica;

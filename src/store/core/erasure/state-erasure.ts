@@ -10,7 +10,7 @@
  * the state or are copies of older ones.
  */
 
-import { ThemisError } from '../../../runtime/base/index.js';
+import { isThemisError, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { quotedKey } from '../../../storage/blob/index.js';
 import type { ErasureWaits, Obstacle } from '../../contract/index.js';
@@ -37,6 +37,15 @@ export const openReader: Obstacle = {
 export const repairedState: Obstacle = {
   cause: 'replica',
   why: 'The state needs a repair, or has had one meanwhile; wait until health() shows no repair.',
+};
+
+export const lostKeys: Obstacle = {
+  cause: 'damage',
+  why:
+    'The keys that health() names are damaged beyond repair, so the log and the damaged files ' +
+    'are kept. Check the drive, and open the store again. If the keys stay lost, restore a ' +
+    "backup, or discard them: open once with recovery: 'accept-loss', or restart each node of " +
+    'the shard with --recovery accept-loss.',
 };
 
 /** Resolves with null when it is done. Throws the errors of a damaged state and of a full disk. */
@@ -109,8 +118,14 @@ class StateErasure {
 
   #search(sequence: number, from: Uint8Array, bytesMax: number) {
     const query = { ...this.#target, sequence, from, bytesMax };
+    const { backend, checkpoint, state } = this.#deps;
     return this.#settled(async () => {
-      const step = await this.#deps.backend.compute('find-dead-value', query);
+      const step = await backend.compute('find-dead-value', query).catch((error: unknown) => {
+        // No read or compaction may ever meet this table, so its repair begins here.
+        const isInUse = state.path === query.statePath;
+        if (isInUse && isThemisError(error, 'THEMIS_STATE_CORRUPT')) checkpoint.reportDamage(error);
+        throw error;
+      });
       return step.kind === 'changed' ? null : step;
     });
   }

@@ -281,6 +281,11 @@ export class Checkpoint {
     await this.#options.prune(0, 'links');
   }
 
+  /** Starts the repair of the state, for damage that a task has found in its files. */
+  reportDamage(error: ThemisError): void {
+    this.#options.stateDamaged?.(error);
+  }
+
   /** Runs `work` while no snapshot is written or removed. */
   async alone<T>(work: () => Promise<T>): Promise<T> {
     while (this.#running !== null) await this.#running;
