@@ -2,7 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { SagaDatabase, SagaDefinition, SagaStep } from '../../../src/protocols/saga/index.js';
-import { newRecord } from '../../../src/protocols/saga/saga-record.js';
+import { endedKey, newRecord } from '../../../src/protocols/saga/saga-record.js';
 import { errorOf } from '../../../src/protocols/saga/saga-status.js';
 import { codeOf, messageOf, ThemisError } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
@@ -380,6 +380,24 @@ test('sagas that begin at once are counted, too', async () => {
   sagas.register('order', one({}));
   for (let i = 0; i < limits.sagasAtOnce; i++) void sagas.run('order', 1, `${i}`);
   assert.match(await failureOf(sagas.run('order', 1, 'more')), /^THEMIS_OVERLOADED/);
+});
+
+test('a finished saga keeps its input and results for seven days, also after a clear', async () => {
+  const world = new SagaWorld();
+  const { db, database, sagas, until } = await world.begin();
+  const stored = async () => {
+    const record = await until(database.update((records) => records.get(endedKey('id'))));
+    return `${record ?? ''}`;
+  };
+  sagas.register('order', one({ run: () => 'the result' }));
+  await until(sagas.run('order', 'the input', 'id'));
+  await until(db.clear());
+  const hourMs = 3_600_000;
+  world.clock.advance((7 * 24 - 1) * hourMs);
+  assert.match(await stored(), /the input.*the result/);
+  world.clock.advance(hourMs);
+  await world.pass(5_000);
+  assert.is(await stored(), '');
 });
 
 test.run();
