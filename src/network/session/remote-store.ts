@@ -294,7 +294,7 @@ export class RemoteStore implements PublicStore {
 
   async erase(): Promise<void> {
     await this.#ask('erase', {}).catch((error: unknown) => {
-      // An owner refuses an unknown question with this code; the question has no argument to refuse.
+      // An owner refuses an unknown question with this code. No argument can be at fault here.
       if (!isThemisError(error, 'THEMIS_MESSAGE_INVALID')) throw error;
       const why = 'The process that has the store open runs release 0.4.0 or earlier; upgrade it.';
       requireErased([{ cause: 'release', why }]);
