@@ -4,14 +4,14 @@ import { keyText, readDefinitions, unfinishedPasses } from '../../../modules/col
 import { ThemisError } from '../../../runtime/base/index.js';
 import type { Answer, CommandContext } from '../common/command.js';
 import { exitCodes } from '../common/exit-codes.js';
-import { readStore, withStore } from '../common/with-store.js';
+import { queryStore, readStore, withStore } from '../common/with-store.js';
 import { renderTable } from '../text/table.js';
 import { namedCollection } from './named-collection.js';
 
 const sublevelsMax = 10_000;
 
 export function list(context: CommandContext): Promise<Answer> {
-  return readStore(context, async (store) => {
+  return queryStore(context, async (store) => {
     const collections = Array.from(await readDefinitions(store), ([name, definition]) => {
       const { key, indexes } = definition;
       return { name, prefix: `!$${name}!`, key, indexes, unfinished: unfinishedPasses(definition) };
