@@ -4,7 +4,7 @@
  */
 import { hash } from 'node:crypto';
 import type { Themis } from '../../../api/database/index.js';
-import { inLanes, ThemisError } from '../../../runtime/base/index.js';
+import { ThemisError } from '../../../runtime/base/index.js';
 import { throwIfAborted } from '../common/with-store.js';
 
 /** Null for a key that is not there. */
@@ -51,18 +51,12 @@ export class Ledger {
   async verify(store: Themis, signal: AbortSignal): Promise<number> {
     const missing = new Set(this.#entries.keys());
     let bytes = 0;
-    // One half is compared while the other waits for a large value.
-    const middle = [...missing].sort()[missing.size >> 1] ?? '';
-    const halves = [{ lt: middle }, { gte: middle }];
-    await inLanes(halves.length, halves.length, async (half) => {
-      const entries = store.iterator<string, Uint8Array>({ ...byteValues, ...halves[half] });
-      for await (const [key, value] of entries) {
-        throwIfAborted(signal);
-        this.check(key, value);
-        missing.delete(key);
-        bytes += value.length;
-      }
-    });
+    for await (const [key, value] of store.iterator<string, Uint8Array>(byteValues)) {
+      throwIfAborted(signal);
+      this.check(key, value);
+      missing.delete(key);
+      bytes += value.length;
+    }
     for (const key of missing) this.check(key, undefined);
     return bytes;
   }

@@ -14,7 +14,7 @@ import { now, type Scene, say, waitFor } from './scene.js';
 const writers = 32;
 const keysPerWriter = 64;
 /** Of the load before the kill, and again after it. A failover takes under a second. */
-const shareOfBudget = 0.05;
+const shareOfBudget = 0.03;
 
 /**
  * Starts the nodes, and ends them after `use` whatever happens. `use` begins at once, and calls
