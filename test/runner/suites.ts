@@ -135,7 +135,7 @@ function chaosPart(suite: string, scenario: ListedScenario, flags: readonly stri
 /** The first two always run. `overwrites` is costly, and takes the turn where a scenario needs it. */
 const withoutTurn = ['writes', 'registers', 'overwrites'];
 
-/** One round of each scenario that then takes under a minute. The workloads take turns. */
+/** One round of each scenario that then takes under 50 s. The workloads take turns. */
 function shortChaosParts(): Part[] {
   const parts = playedScenarios.map((scenario, at) => {
     const fitting = workloadNames.filter((name) => {
@@ -145,9 +145,9 @@ function shortChaosParts(): Part[] {
     const workloads = `registers,${turn}`;
     return chaosPart('chaos', scenario, ['--seconds', '5', '--workloads', workloads]);
   });
-  // Costs are recorded beside another part, where a minute becomes up to 90 s.
+  // The nightly suite `whole-chaos` has the longer scenarios, too.
   // `mixed` is meant for long runs: its first round has only faults of other scenarios.
-  return withCosts(parts).filter(({ name, seconds }) => seconds < 90 && name !== 'chaos/mixed');
+  return withCosts(parts).filter(({ name, seconds }) => seconds < 50 && name !== 'chaos/mixed');
 }
 
 function operationParts(): Part[] {
