@@ -19,9 +19,9 @@ export const valuePollMs = 1_000;
 export const firstSurveyWaitMs = 3_000;
 /** Shards whose large values a requested repair handles concurrently. */
 export const shardsRepairedAtOnce = 4;
-/** Fragments move from a node that is fuller than another by more than this fraction. */
-export const balanceMargin = 0.1;
-/** No such move fills a node beyond this fraction of its capacity: its log and states need room. */
-export const balancedFullnessMax = 0.8;
+/** Fragments move from a node that is fuller than another by more than this. */
+export const balanceMarginPercent = 10;
+/** No such move fills a node beyond this part of its capacity: its log and states need room. */
+export const balancedFullPercentMax = 80;
 /** How long the fragments of a value are kept while no write references them. */
 export const unnamedValueMs = 600_000;

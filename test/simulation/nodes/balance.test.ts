@@ -55,7 +55,7 @@ function sumOf(counts: readonly number[]): number {
 
 /** Each shard may leave a difference of one fragment, beside the margin. */
 function assertEven(counts: readonly number[], shards: number): void {
-  const most = Math.min(...counts) * (1 + 2 * limits.balanceMargin) + shards;
+  const most = Math.min(...counts) * (1 + (2 * limits.balanceMarginPercent) / 100) + shards;
   assert.ok(Math.max(...counts) <= most, `the nodes have ${counts} fragments`);
 }
 

@@ -61,11 +61,13 @@ export class FragmentBalance {
   evens(from: number, to: number, bytes: number): boolean {
     const [source, target] = [this.#spaces.get(from), this.#spaces.get(to)];
     if (source === undefined || target === undefined) return false;
-    if (target.usedBytes + bytes > target.capacityBytes * limits.balancedFullnessMax) return false;
+    const bytesMax = (target.capacityBytes * limits.balancedFullPercentMax) / 100;
+    if (target.usedBytes + bytes > bytesMax) return false;
+    const margin = 1 + limits.balanceMarginPercent / 100;
     // Compares the nodes halfway through the move, which is what lowers the sum of the squares.
     const isFuller = (ofSource = 0, ofTarget = 0): boolean => {
       const fullness = (ofTarget + bytes / 2) / target.capacityBytes;
-      return (ofSource - bytes / 2) / source.capacityBytes > fullness * (1 + limits.balanceMargin);
+      return (ofSource - bytes / 2) / source.capacityBytes > fullness * margin;
     };
     const own = this.#shardBytes;
     return isFuller(source.usedBytes, target.usedBytes) && isFuller(own.get(from), own.get(to));

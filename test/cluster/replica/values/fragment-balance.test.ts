@@ -114,7 +114,7 @@ test('at rest no node is much fuller than another that could take one of its fra
     const isNear = (some: readonly Value[], from: number, to: number): boolean => {
       const source = (bytesOf(some, from) - half) / must(capacities[from], 'a size');
       const target = (bytesOf(some, to) + half) / must(capacities[to], 'a size');
-      return source <= target * (1 + limits.balanceMargin);
+      return source <= target * (1 + limits.balanceMarginPercent / 100);
     };
     for (const { shard, places } of values) {
       const own = values.filter((value) => value.shard === shard);
