@@ -259,8 +259,8 @@ const collections: readonly ChaosBug[] = [
   {
     name: 'chaos: a replaced record keeps its old index entries',
     file: 'src/modules/collection/writes.js',
-    find: 'if (isOwn && !isKept(key))',
-    replace: 'if (isOwn && index.unique && !isKept(key))',
+    find: 'if (isOwn)',
+    replace: 'if (isOwn && index.unique)',
     words: 'no-faults',
     checks: ['collections'],
   },
