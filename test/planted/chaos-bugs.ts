@@ -282,7 +282,7 @@ const collections: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: the build of an index drops the expiries',
-    file: 'src/modules/collection/index-builds.js',
+    file: 'src/modules/collection/writes.js',
     find: 'key: one.key, value, expiresMs }',
     replace: 'key: one.key, value }',
     words: 'no-faults',
