@@ -140,16 +140,19 @@ testFaults(
   async (folder) => {
     const db = await open(folder, options);
     const acknowledged: string[] = [];
-    for (let round = 0; round < 2_000; round++) {
+    const roundsMax = 10_000;
+    for (let round = 0; round < roundsMax; round++) {
       const key = `~${String(round).padStart(9, '0')}`;
-      // Tables that span the damaged one.
-      const wide = [`${keyAt(round % keys.length)}+`, key].map((one) => {
-        return { type: 'put', key: one, value: valueAt(round, 16 * KiB) } as const;
-      });
-      if ((await db.batch(wide).catch(() => 'refused')) === 'refused') break;
+      // New keys all over the store, so that no level can grow without passing the damaged table.
+      const scattered = `${keyAt((round * 271) % keys.length)}+${round}`;
+      const written = db.batch([
+        { type: 'put', key: scattered, value: valueAt(round, 32 * KiB) },
+        { type: 'put', key, value: '' },
+      ]);
+      if ((await written.catch(() => 'refused')) === 'refused') break;
       acknowledged.push(key);
     }
-    assert.ok(acknowledged.length < 2_000, 'a compaction has ended the writes');
+    assert.ok(acknowledged.length < roundsMax, 'a compaction has ended the writes');
     const { appliedIndex, committedIndex } = await db.info();
     assert.ok(appliedIndex < committedIndex, 'some writes wait in the log');
     const found = await db.keys({ gte: '~' }).all();

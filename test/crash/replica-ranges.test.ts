@@ -2,7 +2,14 @@
 // long: it damages and repairs a store for each row
 // real-time: elections, and the audit that finds the damage
 import assert from 'node:assert/strict';
-import { readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
 import { basename, join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { test } from 'uvu';
@@ -28,7 +35,7 @@ const dayMs = 86_400_000;
 type Contents = Map<string, string | undefined>;
 
 /** Its snapshot has sorted tables, and one above them whose few keys span them all. */
-async function soundStore(replicas: 1 | 3) {
+async function loadedStore(replicas: 1 | 3) {
   const folder = join(temporaryFolder(), 'store');
   const db = await open(folder, { ...options, replicas });
   const contents: Contents = new Map();
@@ -54,6 +61,25 @@ async function soundStore(replicas: 1 | 3) {
   await write(1_002, 'only the log has it');
   await db.close();
   return { folder, contents };
+}
+
+/** LevelDB compacts when it chooses, and the trials need a state that has the snapshot's tables. */
+async function soundStore(replicas: 1 | 3) {
+  for (let tries = 1; ; tries++) {
+    const store = await loadedStore(replicas);
+    const isLinked = [1, 2, 3].slice(0, replicas).every((node) => {
+      const shard = shardIn(store.folder, node);
+      const [snapshot = ''] = linkedPaths(files.fileSystem, shard);
+      const tables = linkedTables(snapshot, files);
+      return tables.every((table) => existsSync(join(shard, 'state', tableName(table))));
+    });
+    if (isLinked) return store;
+    assert.ok(tries < 10, 'no compaction follows the last snapshot');
+  }
+}
+
+function shardIn(folder: string, node: number): string {
+  return join(folder, `node-${node}/shards/group-1`);
 }
 
 const sound = hasAddon ? { 1: await soundStore(1), 3: await soundStore(3) } : null;
@@ -106,7 +132,7 @@ class Trial {
   }
 
   shard(node: number): string {
-    return join(this.folder, `node-${node}/shards/group-1`);
+    return shardIn(this.folder, node);
   }
 
   linksOf(node: number, target: Target): string[] {
