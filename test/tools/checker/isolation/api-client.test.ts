@@ -15,18 +15,19 @@ const everyCall = [
 
 for (const protocol of ['two-phase', 'percolator'] as const) {
   test(`all calls of a store together keep the isolation of ${protocol}`, async () => {
-    const db = await open(temporaryFolder(), options);
-    const observations = await observe(db, { protocol, seed: 1, calls: 600 });
-    await db.close();
-    mustBeClean(judge(observations), isolationOf(protocol));
-    const done = observations.flatMap((one) => {
-      if (one.kind !== 'call') return one.kind;
-      return one.outcome === 'committed' ? one.call : [];
-    });
-    assert.equal(
-      everyCall.filter((call) => !done.includes(call)),
-      [],
-    );
+    const missing = new Set(everyCall);
+    // The schedule is not seeded, so a run may lack a rare call.
+    for (let seed = 1; seed <= 20 && missing.size > 0; seed++) {
+      const db = await open(temporaryFolder(), options);
+      const observations = await observe(db, { protocol, seed, calls: 600 });
+      await db.close();
+      mustBeClean(judge(observations), isolationOf(protocol));
+      for (const one of observations) {
+        if (one.kind !== 'call') missing.delete(one.kind);
+        else if (one.outcome === 'committed') missing.delete(one.call);
+      }
+    }
+    assert.equal([...missing], []);
   });
 }
 
