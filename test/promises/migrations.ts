@@ -274,6 +274,7 @@ export const migrations: Topic = {
       });
     const error = await errorOf(release(() => old.put({ id: crowd - 1, cents: 0 })));
     assert.match(`${error.code} ${error.message}`, `${taken} The record [${crowd - 1}]`);
+    assert.match(error.message, `the upgrade of ${prefix} is unfinished`);
     assert.equal(await db.keys({ prefix: `!$${prefix}$byCode` }).all(), []);
     await (await openPeople(db, prefix)).update([crowd - 1], raise);
     assert.is(await (await release()).by('byCode').count(), crowd);
@@ -325,7 +326,7 @@ export const migrations: Topic = {
     const first = (ms: number) => ({ defaults: { role: 'member', since: new Date(ms) } });
     const release = (numbered: object) =>
       outcome(() => openPeople(db, prefix, wrong({ migrations: numbered })));
-    const others = [toCents, roles, { defaults: { ...first(0).defaults, role: 'guest' } }];
+    const others = [toCents, roles, { defaults: { ...first(0).defaults, team: 'none' } }];
     for (const later of [{}, { 2: toCents }]) {
       await openPeople(db, prefix, { migrations: { 1: first(1), ...later } });
       for (const other of others) assert.is(await release({ 1: other, ...later }), changed);
@@ -335,24 +336,57 @@ export const migrations: Topic = {
       await release({ 2: toCents, 3: { defaults: { 'a.b': 1 } } }),
       'THEMIS_CONFIG_INVALID',
     );
-    const reordered = { defaults: { since: new Date(2), role: 'member' } };
+    const reordered = { defaults: { since: new Date(2), role: 'a setting' } };
     const people = await openPeople(db, prefix, { migrations: { 1: reordered, 2: toCents } });
     assert.is((await people.get([0]))?.cents, 100);
   },
 
-  'a computed field that reads itself is refused, and erases nothing': async ({ db, prefix }) => {
-    const computed = { role: ({ role }: Person) => role?.toLowerCase() };
-    const person = { id: 1, cents: 1, role: 'Admin' };
-    const empty = await db.collection(
-      `${prefix}-new`,
-      wrong<{ key: ['id'] }>({ key: ['id'], computed }),
-    );
-    await refused('THEMIS_CONFIG_INVALID', empty.put(person));
+  'a computed field that reads itself gets the given value': async ({ db, prefix }) => {
+    const hooks = [
+      ({ role }: Person) => role?.toLowerCase(),
+      ({ id, ...rest }: Person) => rest.role?.toLowerCase(),
+      (person: Person) => (structuredClone(person).role ?? 'none').toLowerCase(),
+    ];
+    for (const [at, role] of hooks.entries()) {
+      const name = `${prefix}-${at}`;
+      await (await openPeople(db, name)).put({ id: 1, cents: 1, role: 'Admin' });
+      const people = await openPeople(db, name, { computed: { role }, migrations: { 1: raise } });
+      await people.put({ id: 2, cents: 1, role: 'Guest' });
+      await people.update([2], raise);
+      const { records } = await people.page();
+      assert.equal(
+        records.map((one) => one.role),
+        ['admin', 'guest'],
+        `hook ${at}`,
+      );
+    }
+  },
+
+  'a computed field of the whole record does not read its earlier value': async ({
+    db,
+    prefix,
+  }) => {
+    const computed = { role: (person: Person) => Object.values(person).join() };
+    const people = await openPeople(db, prefix, { computed });
+    await people.put({ id: 1, cents: 1 });
+    assert.is((await people.update([1], raise))?.role, '1,2');
+  },
+
+  'a migration that would miss the values of a computed field is refused': async ({
+    db,
+    prefix,
+  }) => {
     const old = await openPeople(db, prefix);
-    await old.put(person);
-    for (const numbered of [{}, { 1: raise }, { 1: roles }])
-      await refused(misfit, openPeople(db, prefix, { computed, migrations: numbered }));
-    assert.equal([await old.get([1]), await empty.count()], [person, 0]);
+    const people = times(40, (id) => ({ id, cents: 1, role: 'by hand' }));
+    await old.putMany(people);
+    const release = (change: (person: Person) => object) =>
+      openPeople(db, prefix, { computed: { role: () => 'none' }, migrations: { 1: change } });
+    await refused(
+      misfit,
+      release(({ cents, ...rest }) => ({ ...rest, cents, at: Math.random(), title: rest.role })),
+    );
+    assert.equal((await old.page()).records, people);
+    await release((person) => ({ ...person, all: { ...person }, isChosen: Math.random() < 0.5 }));
   },
 
   'a watch names the migration that fails for an earlier version': async ({ db, prefix, own }) => {

@@ -157,10 +157,13 @@ export class CollectionLayout {
 
   /** The result of the migrations that a stored record lacks. */
   migratedIn(value: Buffer, key: Uint8Array): Fields {
-    const record = recordIn(value, key);
     const revision = revisionOfRecord(value);
-    if (revision < this.shape.removed) throw lacksMigration(this, revision + 1);
-    return this.shape.migrated(record, revision);
+    // Decoded bytes share the memory of their value, and a migration may overwrite them.
+    const read = () => recordIn(Buffer.from(value), key);
+    if (revision >= this.shape.removed) return this.shape.migrated(read, revision);
+    // A value that is no record has no revision either, and needs other advice.
+    read();
+    throw lacksMigration(this, revision + 1);
   }
 
   /** The same write in a later revision. It keeps the stamp, which its caller gets as the version. */

@@ -91,7 +91,7 @@ function outcomeFor(
     }
     const current = { kind: 'current', scanned } as const;
     if (ofCurrent === undefined || revision !== shape.revision) return current;
-    shape.migrated(recordIn(Buffer.from(value), key), revision);
+    layout.migratedIn(value, key);
     if (ofCurrent === 'computed') return current;
     const misfit = misfitOfStored(layout, schema, recordIn(value, key));
     return unlessMisfit(current, misfit, (why) => `${why}; add migration ${revision + 1}.`);
@@ -119,8 +119,7 @@ function failed(scanned: ScannedRecord, thrown: unknown): RecordOutcome {
 
 /** Throws THEMIS_RECORD_INVALID. */
 function migratedRecord(layout: CollectionLayout, key: Buffer, old: Buffer): StoredRecord {
-  // Decoded bytes share the memory of their value, and a migration may overwrite them.
-  const stored = layout.stored(layout.migratedIn(Buffer.from(old), key));
+  const stored = layout.stored(layout.migratedIn(old, key));
   if (!stored.key.equals(key)) {
     const why = `has another key after migration ${layout.shape.revision}; keep the key.`;
     throw invalidRecord(why, layout.key);

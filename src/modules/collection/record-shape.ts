@@ -1,4 +1,5 @@
 /** The shape that a program gives its records beyond their schema: migrations and computed fields. */
+import { isDeepStrictEqual } from 'node:util';
 import { shown } from '../../api/level/index.js';
 import { invalid, messageOf, ThemisError } from '../../runtime/base/index.js';
 import { cborEncoding, copyOfData, hasFields, optionsAmong } from '../common/index.js';
@@ -21,6 +22,8 @@ export interface Revisions {
 
 /** A record has two bytes for its revision. */
 const revisionMax = 0xffff;
+/** A migration that is random passes for a reader of a field in at most one trial of four. */
+const readTrials = 16;
 
 export class RecordShape implements Revisions {
   readonly revision: number;
@@ -48,21 +51,15 @@ export class RecordShape implements Revisions {
     return steps.flatMap(([, step]) => (step.kind === 'defaults' ? [step.defaults] : []));
   }
 
-  /** Migrates a record of a revision from `removed` on. Throws THEMIS_RECORD_INVALID. */
-  migrated(stored: PlainRecord, revision: number): PlainRecord {
-    let record = stored;
-    const kept = Object.fromEntries(this.computed.map((field) => [field, stored[field]]));
-    for (const [number, step] of this.steps.slice(revision - this.removed)) {
-      const given = this.withoutComputed(record) as PlainRecord;
-      if (step.kind === 'defaults') record = withDefaults(given, step.defaults);
-      else
-        record = { ...changed(hiding(this.computed, given, readByMigration), step.change, number) };
-      for (const field of this.computed) {
-        if (step.kind === 'function') kept[field] = record[field] ?? kept[field];
-        else kept[field] ??= record[field];
-      }
-    }
-    return this.#computing(record, kept, (field, compute, sources) => {
+  /**
+   * Migrates a record of a revision from `removed` on. `read` returns a new copy each time, since a
+   * migration may change its argument. Throws THEMIS_RECORD_INVALID.
+   */
+  migrated(read: () => PlainRecord, revision: number): PlainRecord {
+    const stored = read();
+    const before = this.#computedValuesIn(stored);
+    const { record, kept } = this.#afterSteps(stored, revision, {});
+    const result = this.#computing(record, kept, (field, compute, sources) => {
       try {
         return compute(sources, kept[field]);
       } catch (cause) {
@@ -70,6 +67,40 @@ export class RecordShape implements Revisions {
         throw new ThemisError('THEMIS_RECORD_INVALID', message, cause, { fields: [field] });
       }
     });
+    for (const [field, value] of Object.entries(before)) {
+      if (isDeepStrictEqual(value, result[field])) continue;
+      const run = (added: PlainRecord) => this.#afterSteps(read(), revision, added).record;
+      let trials = 0;
+      while (trials < readTrials && readsByName({ [field]: value }, run({}), run)) trials++;
+      if (trials < readTrials) continue;
+      const message = `A migration reads a copy of a record: ${readByMigration(field)}.`;
+      throw new ThemisError('THEMIS_RECORD_INVALID', message, undefined, { fields: [field] });
+    }
+    return result;
+  }
+
+  /** The record without its computed fields, and their latest values. Each function gets `added`, too. */
+  #afterSteps(stored: PlainRecord, revision: number, added: PlainRecord) {
+    let record = stored;
+    const kept = this.#computedValuesIn(stored);
+    for (const [number, step] of this.steps.slice(revision - this.removed)) {
+      const given = this.withoutComputed(record) as PlainRecord;
+      if (step.kind === 'defaults') record = withDefaults(given, step.defaults);
+      else {
+        const hidden = this.computed.filter((field) => !Object.hasOwn(added, field));
+        record = { ...changed(Object.assign(hiding(hidden, given), added), step.change, number) };
+      }
+      for (const field of this.computed) {
+        if (step.kind === 'function') kept[field] = record[field] ?? kept[field];
+        else kept[field] ??= record[field];
+      }
+    }
+    return { record: this.withoutComputed(record) as PlainRecord, kept };
+  }
+
+  #computedValuesIn(record: PlainRecord): Record<string, unknown> {
+    const values = this.computed.map((field) => [field, ownField(record, field)] as const);
+    return Object.fromEntries(values.filter(([, value]) => value !== undefined));
   }
 
   /** A record as its schema gets it. */
@@ -91,7 +122,11 @@ export class RecordShape implements Revisions {
     );
   }
 
-  /** A function that reads a value which is about to be replaced would lose it, so that read throws. */
+  /**
+   * A function can read the given value of a computed field by its name, so a hook such as
+   * `email: (user) => user.email.trim()` works. The value is not enumerable: a function of the
+   * whole record, such as a hash, must not depend on its own earlier result.
+   */
   #computing(
     checked: PlainRecord,
     given: PlainRecord,
@@ -99,11 +134,52 @@ export class RecordShape implements Revisions {
   ): PlainRecord {
     if (this.computed.length === 0) return checked;
     const record = this.withoutComputed(checked) as Record<string, unknown>;
-    const replaced = this.computed.filter((field) => ownField(given, field) !== undefined);
-    hiding(replaced, record, readByComputed);
-    for (const [field, compute] of this.#computed) record[field] = run(field, compute, record);
+    const values = this.#computedValuesIn(given);
+    for (const [field, value] of Object.entries(values))
+      Object.defineProperty(record, field, { value, configurable: true });
+    for (const [field, compute] of this.#computed) {
+      let value = run(field, compute, record);
+      if (Object.hasOwn(values, field)) {
+        const own = { [field]: values[field] };
+        const rerun = (added: PlainRecord) => ({
+          value: run(field, compute, { ...record, ...added }),
+        });
+        if (!isDeepStrictEqual(value, own[field]) && readsByName(own, { value }, rerun))
+          ({ value } = rerun(own));
+        Reflect.deleteProperty(record, field);
+      }
+      record[field] = value;
+    }
     return record;
   }
+}
+
+/**
+ * Whether a function reads a hidden field from a copy of its record, as `({ id, ...rest }) =>
+ * rest.email` does, and so has missed the value. Such a function has another result with the field,
+ * but the same with the value under another name. A function of all fields, or of the time, has
+ * another result in both runs.
+ */
+function readsByName(
+  hidden: PlainRecord,
+  result: PlainRecord,
+  run: (added: PlainRecord) => PlainRecord,
+): boolean {
+  const changedBy = (added: PlainRecord): string[] => {
+    try {
+      const other = run(added);
+      return Object.keys({ ...result, ...other }).filter(
+        (field) => !isDeepStrictEqual(result[field], other[field]),
+      );
+    } catch {
+      return Object.keys(result);
+    }
+  };
+  const byName = changedBy(hidden);
+  if (byName.length === 0) return false;
+  const renamed = Object.entries(hidden).map(([field, value]) => [`${field}?`, value]);
+  const byValue = changedBy(Object.fromEntries(renamed));
+  return byName.some((field) => !byValue.includes(field));
 }
 
 export function withDefaults(record: PlainRecord, defaults: PlainRecord): PlainRecord {
@@ -118,27 +194,19 @@ export function withDefaults(record: PlainRecord, defaults: PlainRecord): PlainR
 
 /** The stored value depends on the releases that a record has skipped, and a migration must not. */
 function readByMigration(field: string): string {
-  return `${field} is computed only after the last migration; use its sources`;
-}
-
-function readByComputed(field: string): string {
   return (
-    `${field} is read before it is computed, which would discard its value; ` +
-    `compute a field of another name, or convert ${field} in the schema`
+    `${field} is computed only after the last migration; ` +
+    'use its sources, or move its values in an earlier release'
   );
 }
 
 /** Makes a read of each field throw, until the field is set. */
-function hiding(
-  fields: readonly string[],
-  record: PlainRecord,
-  why: (field: string) => string,
-): PlainRecord {
+function hiding(fields: readonly string[], record: PlainRecord): PlainRecord {
   for (const field of fields) {
     Object.defineProperty(record, field, {
       configurable: true,
       get: () => {
-        throw invalid(why(field));
+        throw invalid(readByMigration(field));
       },
       set: (value) =>
         Object.defineProperty(record, field, { value, enumerable: true, writable: true }),

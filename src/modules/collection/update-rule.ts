@@ -195,7 +195,7 @@ async function resultFor(schema: StandardSchema<unknown>, record: Fields): Promi
 /** Seconds or milliseconds since 1970 exceed this. */
 const timeMin = 1e9;
 
-export function isTime(value: unknown): boolean {
+function isTime(value: unknown): boolean {
   if (typeof value === 'string') return /^\d{4}-\d\d-\d\d[T ]\d\d:/.test(value);
   return types.isDate(value) || (typeof value === 'number' && value > timeMin);
 }

@@ -1,7 +1,8 @@
 /** Compares a program's definition of a collection with the stored one. Nothing here does I/O. */
-import { hash, randomUUID } from 'node:crypto';
-import { invalid, toTagged } from '../../runtime/base/index.js';
-import { cborEncoding, hasFields } from '../common/index.js';
+import { randomUUID } from 'node:crypto';
+import { isDeepStrictEqual, types } from 'node:util';
+import { invalid, warnOnce } from '../../runtime/base/index.js';
+import { cborEncoding } from '../common/index.js';
 import {
   definitionChanged,
   indexesMax,
@@ -13,7 +14,6 @@ import {
 import { isPath } from './field-paths.js';
 import { type CollectionLayout, type Fields, type IndexShape, lacksMigration } from './layout.js';
 import type { MigrationStep } from './record-shape.js';
-import { isTime } from './update-rule.js';
 
 export interface WantedDefinition {
   readonly indexes: readonly IndexShape[];
@@ -33,9 +33,6 @@ export interface UpgradePlan {
   /** The program has further computed fields, and no migration for them. */
   readonly addsComputed: boolean;
 }
-
-/** Characters of its defaults by which a migration is recognized; longer ones end in a hash. */
-const signatureLengthMax = 80;
 
 /** Throws THEMIS_COLLECTION_CHANGED and THEMIS_CONFIG_INVALID. */
 export function planUpgrade(
@@ -122,24 +119,25 @@ function checkSameStep(
   const encoded = number > stored.oldest ? stored.defaults[number - stored.oldest - 1] : undefined;
   const defaults = encoded && (cborEncoding.decode(Buffer.from(encoded, 'base64')) as Fields);
   const has = defaults ? signature({ kind: 'defaults', defaults }) : stored.signatures?.[number];
-  if (has === undefined || has === signature(step)) return;
-  throw definitionChanged(
-    layout,
-    `has ${has} as migration ${number}, and this program has ${signature(step)}; ` +
-      `keep the stored migration, and number new ones from ${stored.revision + 1}`,
+  const advice = `keep the stored migration, and number new ones from ${stored.revision + 1}`;
+  if (has !== undefined && has !== signature(step)) {
+    const why = `has ${has} as migration ${number}, and this program has ${signature(step)}`;
+    throw definitionChanged(layout, `${why}; ${advice}`);
+  }
+  if (!defaults || step.kind !== 'defaults') return;
+  const field = Object.keys(defaults).find(
+    (one) => !types.isDate(defaults[one]) && !isDeepStrictEqual(defaults[one], step.defaults[one]),
   );
+  if (field === undefined) return;
+  const why = `Migration ${number} of ${layout.name} has run with another default for ${field}`;
+  warnOnce('THEMIS_COLLECTION_CHANGED', `${why}, which its records keep; ${advice}.`);
 }
 
 /**
  * Describes a migration by what stays the same in every start of a program. A bundler changes the
- * source of a function, and `new Date()` changes a time.
+ * source of a function, and a default may be a time, a random value or a setting.
  */
 function signature(step: MigrationStep): string {
   if (step.kind === 'function') return 'a function';
-  const text = JSON.stringify(toTagged(step.defaults), (_, value: unknown) => {
-    if (!hasFields(value)) return isTime(value) ? 'a time' : value;
-    return Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)));
-  });
-  if (text.length <= signatureLengthMax) return `the defaults ${text}`;
-  return `the defaults ${text.slice(0, signatureLengthMax)}… (${hash('sha256', text).slice(0, 8)})`;
+  return `defaults for ${JSON.stringify(Object.keys(step.defaults).sort())}`;
 }

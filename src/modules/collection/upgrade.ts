@@ -12,6 +12,7 @@
  */
 import { readExpiry } from '../../api/database/index.js';
 import type { SignalOptions } from '../../api/level/index.js';
+import { ThemisError } from '../../runtime/base/index.js';
 import { unlessRejected } from '../../runtime/io/index.js';
 import {
   type ByteDatabase,
@@ -230,9 +231,14 @@ export class CollectionUpgrade {
 
   /** A record was written after its rehearsal. The new indexes must not go on refusing writes. */
   async #abandon({ builds }: PassJobs, error: unknown): Promise<never> {
-    for (const index of isRecordFault(error) ? builds : [])
+    if (!isRecordFault(error)) throw error;
+    for (const index of builds)
       await dropIndex(this.#db, this.#layout, index, { ...this.#options, unlessReady: true });
-    throw error;
+    const advice =
+      `The record was written after its rehearsal, so the upgrade of ${this.#layout.name} is ` +
+      'unfinished and may limit the previous release. Correct or delete the record, and start ' +
+      'this release again.';
+    throw new ThemisError(error.code, `${error.message} ${advice}`, error.cause, error.hints);
   }
 
   readonly #transact: TransactionStarter = (work) =>
