@@ -156,7 +156,9 @@ function refuseIfUseless(
 ): void {
   const hasShard = prepared.some((one, group) => group > 0 && one !== null && !lost.has(group));
   const refusal = hasShard ? lost.get(0) : lost.values().next().value;
-  if (refusal !== undefined) throw refusal;
+  if (refusal === undefined) return;
+  const rule = `A node does not open without ${lost.has(0) ? 'its metadata shard' : 'a data shard'}.`;
+  throw new ThemisError(refusal.code, `${rule} ${refusal.message}`, refusal, refusal.hints);
 }
 
 /** A lone replica has no repair to record: it reports its lost keys. */

@@ -6,11 +6,13 @@ import { basename, join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { RunningNode } from '../../../src/cluster/member/index.js';
-import { open } from '../../../src/index.js';
+import { open, restore } from '../../../src/index.js';
 import { codeOf, KiB, messageOf, must } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import { nodeClock } from '../../../src/runtime/io/index.js';
 import { clientOf } from '../../api/server/client-of.js';
+import { changeFile } from '../../fixtures/table-damage.js';
+import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 import { NodeWorld } from './node-world.js';
 
 const engine = { computeThreads: 1, segmentBytes: 64 * KiB };
@@ -141,13 +143,75 @@ test(
     1,
     async (world) => {
       const putBack = takeAway(`${world.folder(1)}/shards`, all);
-      assert.match(await refusalOfLone(world), /group-1 is missing.*Put the missing files back/);
+      assert.match(
+        await refusalOfLone(world),
+        /group-1 is missing.*Put the missing files back.*empty folder, and restore a backup/,
+      );
       putBack();
       await expectWhole(world);
     },
     { snapshotLogBytes: 64 * KiB },
   ),
 );
+
+const gone = (shard: string) => fs.rmSync(shard, { recursive: true });
+
+function zeroed(shard: string): void {
+  for (const name of fs.readdirSync(shard, { recursive: true }).map(String)) {
+    const path = join(shard, name);
+    const hasData = /\.(ldb|parity|snapshot)$/.test(name) && fs.statSync(path).isFile();
+    if (hasData) changeFile(path, (bytes) => bytes.fill(0));
+  }
+}
+
+/** Damages a shard, and deletes the history that would rebuild it. The result undoes the damage. */
+function loseShard(node: string, group: number, harm: (shard: string) => void): () => void {
+  const shard = `${node}/shards/group-${group}`;
+  const kept = fs.mkdtempSync(join(node, '../../kept-'));
+  fs.cpSync(shard, kept, { recursive: true });
+  for (const name of fs.readdirSync(`${node}/log`)) {
+    if (name.endsWith('.old')) fs.rmSync(`${node}/log/${name}`);
+  }
+  harm(shard);
+  return () => {
+    fs.rmSync(shard, { recursive: true, force: true });
+    fs.renameSync(kept, shard);
+  };
+}
+
+for (const [group, lacks] of ['its metadata shard', 'a data shard'].entries()) {
+  test(`each step that a store of one node without ${lacks} advises works`, async () => {
+    const root = temporaryFolder();
+    const [location, backup] = [join(root, 'store'), join(root, 'backup')];
+    const store = { replicas: 1, shards: 1, ...engine } as const;
+    const expectKeys = async (folder: string) => {
+      const db = await open(folder, store);
+      assert.equal(
+        await db
+          .keys()
+          .all()
+          .finally(() => db.close()),
+        keys.toSorted(),
+      );
+    };
+    const db = await open(location, store);
+    for (const key of keys) await db.put(key, value);
+    await db.backup(backup);
+    await db.compactRange({ history: 'drop' });
+    await db.close();
+    for (const harm of [gone, zeroed]) {
+      const putBack = loseShard(`${location}/node-1`, group, harm);
+      const refusal = await open(location, store).then(String, messageOf);
+      assert.match(refusal, `does not open without ${lacks}`);
+      assert.match(refusal, /files back.*restore a backup or the archive into a new folder/);
+      assert.not.match(refusal, /accept-loss|unsafe-recover/);
+      putBack();
+      await expectKeys(location);
+    }
+    await restore(backup, join(root, 'new'), { store });
+    await expectKeys(join(root, 'new'));
+  });
+}
 
 for (const pick of losses) {
   test(

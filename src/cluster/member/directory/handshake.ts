@@ -110,7 +110,9 @@ export function nextStep(state: HandshakeState): HandshakeStep {
 function loneRefusal(own: NodeMembership, state: HandshakeState): ThemisError | null {
   const { given, answers, damage } = state;
   if (damage !== null) {
-    const advice = 'This node has no peer to learn from: keep the folder, it may be the only copy.';
+    const advice =
+      'This node has no peer to learn from: keep the folder, it may be the only copy. If its ' +
+      'files are gone, start a node on an empty folder, and restore a backup or the archive there.';
     return new ThemisError(damage.code, `${damage.message} ${advice}`, damage);
   }
   const foreign = given.find((peer) => {

@@ -26,7 +26,7 @@ export function majorityLost(
 ): ThemisError {
   const advice = hasRest
     ? "recovery: 'unsafe-recover' goes on from what is left, and may lose acknowledged writes."
-    : 'No node is left to recover from.';
+    : 'No node is left to recover from: otherwise restore a backup or the archive into a new folder.';
   const what = missing.map(missingText).join('; ');
   const hasOlderCopy = missing.some(({ isOlderCopy }) => isOlderCopy);
   // Starts are only counted, so a copy that was opened more often looks newer.

@@ -124,7 +124,7 @@ interface NewState {
 
 const advice = "Restore the folder from a backup, or open with recovery: 'accept-loss'.";
 /** A replica gets this far only where `accept-loss` cannot help. */
-const replicaAdvice = 'Put its files back, or restore a backup.';
+const replicaAdvice = 'Put its files back.';
 const noSnapshot: SourceSnapshot = { kind: 'copy', path: '', index: 0 };
 const emptyState: UnusableState = { kind: 'unusable', cause: 'empty', why: 'it has no records' };
 
