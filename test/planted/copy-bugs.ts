@@ -45,6 +45,14 @@ export const copyBugs: readonly PlantedBug[] = [
     expects: 'only the relatives of a store replace its backup',
   },
   {
+    name: 'a store that has lost keys replaces the backup that has them',
+    file: 'src/store/backup/lineage.js',
+    find: 'loss !== null && ',
+    replace: 'false && ',
+    test: 'test/store/backup/bad-backups.test.js',
+    expects: 'each copy of a backup names the large values that it lacks',
+  },
+  {
     name: 'a backup of a partial backup drops its omissions',
     file: 'src/store/backup/copy.js',
     find: 'inherited ?? new Omissions()',

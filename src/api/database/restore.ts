@@ -1,5 +1,6 @@
 /** Creates or fills a store from a backup, after verifying the whole backup. */
 
+import { randomUUID } from 'node:crypto';
 import { harmless, invalid, type KeyRange, ThemisError } from '../../runtime/base/index.js';
 import {
   archiveOptionNames,
@@ -22,6 +23,7 @@ import {
   fillStore,
   idsOf,
   joinedIds,
+  lossId,
   Pace,
   type RestoreSource,
   refuseUrl,
@@ -119,6 +121,19 @@ function withBackupOwner(source: RestoreSource): RestoreSource {
   return { ...source, lineage };
 }
 
+/**
+ * The restore of partial data is a loss of its own. A restore asks for the lineage after it has
+ * checked the source, so `hasSkipped` is final by then.
+ */
+function withOwnLoss(source: RestoreSource, hasSkipped: () => boolean): RestoreSource {
+  const loss = lossId([randomUUID()]);
+  const lineage = async () => {
+    const [own, omissions] = [await source.lineage(), await source.omissions()];
+    return omissions?.isEmpty && !hasSkipped() ? own : { ...own, loss };
+  };
+  return { ...source, lineage };
+}
+
 /** Ignoring these would give the new store less protection than the caller asked for. */
 function refuseMisplaced(given: RestoreOptions): void {
   for (const name of ['devices', 'spares', 'redundancy', 'redundancyByPrefix', 'replicas']) {
@@ -170,8 +185,15 @@ export async function restoreFrom<K, V>(
     lost.push(Buffer.from(key));
     onLost?.(key);
   };
-  const sound = onLost && withoutLostRanges(whole, (range) => reportRange(onLost, range));
-  const source = sound === undefined ? whole : withoutLost(sound, leaveOut);
+  let skipsRange = false;
+  const sound =
+    onLost &&
+    withoutLostRanges(whole, (range) => {
+      skipsRange = true;
+      reportRange(onLost, range);
+    });
+  const readable = sound === undefined ? whole : withoutLost(sound, leaveOut);
+  const source = withOwnLoss(readable, () => skipsRange || lost.length > 0);
   const beforeFinish: BeforeFinish = async (restored) => options.beforeFinish?.(restored, lost);
   const ports = backupPorts();
   const { clock, timers } = ports;

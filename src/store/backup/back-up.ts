@@ -26,7 +26,7 @@ import { BackupFolder, checkFolder, workFolderFor } from './backup-folder.js';
 import { liveBytesAfter } from './backup-size.js';
 import { backupName } from './copied-values.js';
 import { type BackupPorts, type BackupTarget, Copy, diskIsFull, type WrittenCopy } from './copy.js';
-import { idsOf, joinedIds } from './lineage.js';
+import { idsOf, joinedIds, type LineageRecord } from './lineage.js';
 import { type BackupOptions, type MirrorProgress, Pace } from './pace.js';
 import { withTotals } from './progress-totals.js';
 import {
@@ -158,11 +158,12 @@ async function copyTo(
     const copy = new Copy(ports, place.store, own, plan.pace);
     const { earlierOwner } = place;
     const ids = joinedIds(lineage.ids, earlierOwner === null ? [] : idsOf(earlierOwner));
+    const recorded = { ids, loss: lineage.loss };
     const how = { isBackup: replaces, replacesBackup: earlierOwner !== null, onLost: plan.onLost };
-    const written = await copy.write(source, { ...how, lineage: ids });
+    const written = await copy.write(source, { ...how, lineage: recorded });
     copied();
     const committedIndex = await copy.verify(written.counts);
-    const verified = { copy, written, committedIndex, lineage: ids };
+    const verified = { copy, written, committedIndex, lineage: recorded };
     if (replaces) await completeBackup(ports, plan, place, verified);
     else fileSystem.unlink(`${place.store}/${backupName}`);
     // Also before the renames, since a crash after them leaves a complete store.
@@ -189,7 +190,7 @@ interface VerifiedCopy {
   readonly copy: Copy;
   readonly written: WrittenCopy;
   readonly committedIndex: number;
-  readonly lineage: readonly string[];
+  readonly lineage: LineageRecord;
 }
 
 /** Marks the copy as complete, and rewrites it if it has outgrown its data: see backup-size.ts. */

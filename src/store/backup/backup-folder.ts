@@ -35,7 +35,7 @@ import {
   workName,
 } from '../core/index.js';
 import { backupName, CopiedValues } from './copied-values.js';
-import { type BackupOwner, idsOf, type Lineage, mayReplace } from './lineage.js';
+import { type BackupOwner, idsOf, isRelated, type Lineage, precedesLoss } from './lineage.js';
 
 export interface BackupFolderOptions {
   readonly fileSystem: FileSystem;
@@ -44,7 +44,7 @@ export interface BackupFolderOptions {
   readonly folder: string;
   /** Whether an earlier backup is replaced; otherwise the folder must be new or empty. */
   readonly replaces: boolean;
-  /** If given, a backup that is replaced must be of a related store. */
+  /** If given, a backup that is replaced must fit this lineage. */
   readonly lineage?: Lineage | undefined;
 }
 
@@ -77,7 +77,7 @@ export class BackupFolder {
    */
   static async take(options: BackupFolderOptions, files: BackgroundFiles): Promise<BackupFolder> {
     checkFolder(options);
-    await refuseOtherStore(options, files);
+    await refuseOtherLineage(options, files);
     const place = new BackupFolder(options, files);
     try {
       await place.#take();
@@ -130,7 +130,7 @@ export class BackupFolder {
     }
     if (fileSystem.stat(`${folder}/${backupName}`) === null) return;
     this.#locks.push(await acquireFolderLock(folder));
-    this.earlierOwner = await refuseOtherStore(this.#options, this.#files);
+    this.earlierOwner = await refuseOtherLineage(this.#options, this.#files);
     if (fileSystem.stat(`${this.store}/${backupName}`) === null) await this.#copyEarlier();
   }
 
@@ -257,17 +257,23 @@ export function checkFolder({ fileSystem, source, folder, replaces }: BackupFold
   throw invalid(folder, `has "${first}", and is no backup`);
 }
 
-/** A wrong path, or a store that has started empty, must not cost the only backup of another. */
-async function refuseOtherStore(
+/** A wrong path, a store that has started empty, or a loss must not cost the only copy of a key. */
+async function refuseOtherLineage(
   { fileSystem, folder, replaces, lineage }: BackupFolderOptions,
   files: BackgroundFiles,
 ): Promise<BackupOwner | null> {
   if (!replaces || lineage === undefined || fileSystem.stat(`${folder}/${backupName}`) === null)
     return null;
   const owner = await CopiedValues.ownerOf(files, folder);
-  if (mayReplace(lineage, owner)) return owner;
-  const [earlier, own] = [idsOf(owner)[0], lineage.ids[0]];
-  throw invalid(folder, `holds the backup of the store ${earlier}, and this is the store ${own}`);
+  if (!isRelated(lineage, owner)) {
+    const [earlier, own] = [idsOf(owner)[0], lineage.ids[0]];
+    throw invalid(folder, `holds the backup of the store ${earlier}, and this is the store ${own}`);
+  }
+  if (!precedesLoss(lineage, owner)) return owner;
+  const message =
+    `${folder} may have the last copy of data that this store has lost, or that its restore left ` +
+    'out. Keep that backup, and back up into a new folder.';
+  throw new ThemisError('THEMIS_FOLDER_INVALID', message);
 }
 
 function invalid(folder: string, what: string): ThemisError {

@@ -6,6 +6,9 @@
  * measured size of a fresh copy. Each update subtracts the most that its removed entries can have
  * taken, and adds nothing, since the compressed size of new entries is unknown. A copy that has
  * outgrown the bound is rewritten.
+ *
+ * Removals do not subtract the fixed costs of parity and of devices, which a fresh copy may lack.
+ * So a small backup can exceed twice a fresh one, by less than 1 MiB.
  */
 import type { Kernel } from '../../runtime/kernel/index.js';
 import { decodeManifest, deviceBytes } from '../../storage/blob/index.js';

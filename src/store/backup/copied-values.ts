@@ -4,7 +4,7 @@
  *
  *   {"themis":"backup","format":1}
  *   {"store":"9f86d081884c7d659a2feaa0c55ad015"}    the oldest id of the lineage, which 0.4.0 reads
- *   {"lineage":["3c1f...","9f86..."]}               see lineage.ts; up to 0.4.0 there is none
+ *   {"lineage":["3c1f...","9f86..."],"loss":null}   see lineage.ts; up to 0.4.0 there is none
  *   {"blob":4294967297,"from":"0100000001000000a1b2c3d4e5f60718"}     a line for each copy
  *   {"liveBytes":52428800,"at":1234}     see backup-size.ts; null once an update removes an entry
  *   {"complete":1234}                    the last line of a complete one, null while it changes
@@ -19,7 +19,7 @@ import { messageOf, ThemisError } from '../../runtime/base/index.js';
 import type { BackgroundFiles } from '../../runtime/io/index.js';
 import { type BlobReference, blobOffset } from '../../storage/state/index.js';
 import type { LiveBytes } from './backup-size.js';
-import type { BackupOwner } from './lineage.js';
+import type { BackupOwner, LineageRecord } from './lineage.js';
 
 const format = 1;
 const header = { themis: 'backup', format };
@@ -31,7 +31,7 @@ const identityBytes = 16;
 
 export interface Completion {
   readonly committedIndex: number;
-  readonly lineage: readonly string[];
+  readonly lineage: LineageRecord;
   readonly liveBytes: number | null;
 }
 
@@ -119,9 +119,11 @@ export class CopiedValues {
   }
 
   complete({ committedIndex, lineage, liveBytes }: Completion): Promise<void> {
+    const { ids, loss } = lineage;
     const lines = [
       header,
-      ...(lineage.length === 0 ? [] : [{ store: lineage.at(-1) }, { lineage }]),
+      ...(ids.length === 0 ? [] : [{ store: ids.at(-1) }]),
+      { lineage: ids, loss },
       ...Array.from(this.#sources, ([blob, from]) => ({ blob, from })),
       { liveBytes, at: committedIndex },
       { complete: committedIndex },
@@ -160,9 +162,13 @@ export class CopiedValues {
   }
 }
 
+const lineageLine = /^\{"lineage":\[("[0-9a-f]+"(,"[0-9a-f]+")*)?\],"loss":(null|"[0-9a-f]+")\}$/;
+
 function ownerIn(line: string, before: BackupOwner): BackupOwner {
-  const lineage = /^\{"lineage":(\["[0-9a-f]+"(?:,"[0-9a-f]+")*\])\}$/.exec(line)?.[1];
-  if (lineage !== undefined) return { kind: 'lineage', ids: JSON.parse(lineage) as string[] };
+  if (lineageLine.test(line)) {
+    const { lineage: ids, loss } = JSON.parse(line) as { lineage: string[]; loss: string | null };
+    return { kind: 'lineage', ids, loss };
+  }
   const id = /^\{"store":"([0-9a-f]+)"\}$/.exec(line)?.[1];
   return id === undefined || before.kind === 'lineage' ? before : { kind: 'named', ids: [id] };
 }

@@ -137,7 +137,7 @@ class Fill {
     const target = { record, splits: store.shardOf !== undefined };
     const original = await source.floorRecord();
     await this.#claim.writeFloor(floorAbove(original, target, clock.wallMs()));
-    await this.#claim.write([lineageWrite((await source.lineage()).ids)]);
+    await this.#claim.write([lineageWrite(await source.lineage())]);
   }
 
   #copy(source: RestoreSource, keys: KeyRange): Promise<void> {

@@ -38,7 +38,7 @@ export { CopiedValues } from './copied-values.js';
 export type { BackupPorts } from './copy.js';
 export { EntryReader } from './entry-reader.js';
 export { fillStore } from './fill-store.js';
-export { idsOf, joinedIds } from './lineage.js';
+export { idsOf, joinedIds, lossId } from './lineage.js';
 export { lostRangeText } from './omissions.js';
 export { type OutageDeps, repeated } from './outages.js';
 export { type BackupOptions, type BackupProgress, type LostKeyRange, Pace } from './pace.js';

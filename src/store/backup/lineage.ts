@@ -1,19 +1,27 @@
 /**
- * The lineage of a store: its id, and the ids of the stores from which it was restored. A store may
- * replace a backup only if their lineages share an id.
+ * The lineage of a store: its id, the ids of the stores from which it was restored, and the last
+ * loss of its data. A store may replace a backup only if their lineages share an id. After a loss,
+ * the backup must also have that loss: any other backup may have the last copy of the lost keys.
  *
- * A copy has the lineage of its source under `lineageKey`, as a JSON array, newest first:
+ * A copy has the lineage of its source under `lineageKey`, as JSON, with the newest id first:
  *
- *   ["3c1f...","9f86..."]    ids in hexadecimal
+ *   {"ids":["3c1f...","9f86..."],"loss":"5be2..."}    all in hexadecimal; `loss` may be null
  */
+import { createHash } from 'node:crypto';
 import type { TransactionOperation } from '../../protocols/transaction/index.js';
-import { localKeysStart } from '../../storage/state/index.js';
+import { eraOf, localKeysStart } from '../../storage/state/index.js';
 
 export const lineageKey: Uint8Array = Buffer.concat([localKeysStart, Buffer.from('lineage')]);
 
-export interface Lineage {
+/** The part of a lineage that a copy records. */
+export interface LineageRecord {
   /** Hexadecimal. */
   readonly ids: readonly string[];
+  /** Identifies the last loss, in hexadecimal. Null if the data has had none. */
+  readonly loss: string | null;
+}
+
+export interface Lineage extends LineageRecord {
   /** False if the store may have further ancestors: releases up to 0.4.0 recorded none. */
   readonly isComplete: boolean;
 }
@@ -24,7 +32,7 @@ export type BackupOwner =
   | { readonly kind: 'unknown' }
   /** A backup by 0.4.0, which names the first store that wrote it. */
   | { readonly kind: 'named'; readonly ids: readonly [string] }
-  | { readonly kind: 'lineage'; readonly ids: readonly string[] };
+  | ({ readonly kind: 'lineage' } & LineageRecord);
 
 const idsMax = 64;
 
@@ -35,29 +43,55 @@ export function joinedIds(...lists: (readonly string[])[]): string[] {
   return ids;
 }
 
-/** `hasFloor`: the store was restored, or has given up writes. */
-export function lineageOf(
-  storeId: string | null,
-  record: Buffer | undefined,
-  hasFloor: boolean,
-): Lineage {
-  const ancestors = record === undefined ? [] : (JSON.parse(record.toString()) as string[]);
-  const ids = joinedIds(storeId === null ? [] : [storeId], ancestors);
-  return { ids, isComplete: record !== undefined || !hasFloor };
+/** The records of a store that make its lineage. Each is null if it lies in a lost range. */
+export interface LineageSources {
+  /** Under `lineageKey`. */
+  readonly record: Buffer | undefined | null;
+  /** The store has a version floor if it was restored, or has given up writes. */
+  readonly floor: Uint8Array | undefined | null;
+  /** The keys within `discardKeys`. */
+  readonly discards: readonly Uint8Array[] | null;
 }
 
-export function lineageWrite(ids: readonly string[]): TransactionOperation {
-  return { type: 'put', key: lineageKey, value: Buffer.from(JSON.stringify(ids)) };
+export function lineageOf(storeId: string | null, sources: LineageSources): Lineage {
+  const { record, floor, discards } = sources;
+  const inherited: LineageRecord = record ? JSON.parse(`${record}`) : { ids: [], loss: null };
+  const era = eraOf(floor ?? undefined);
+  const ownLosses = [
+    ...(era === 0 ? [] : [`era ${era}`]),
+    ...(discards ?? []),
+    ...(record === null || floor === null || discards === null ? ['unreadable'] : []),
+  ];
+  return {
+    ids: joinedIds(storeId === null ? [] : [storeId], inherited.ids),
+    loss: ownLosses.length === 0 ? inherited.loss : lossId([inherited.loss ?? '', ...ownLosses]),
+    isComplete: Boolean(record) || floor === undefined,
+  };
+}
+
+export function lossId(causes: readonly (string | Uint8Array)[]): string {
+  const hash = createHash('sha256');
+  for (const cause of causes) hash.update(cause).update('\n');
+  return hash.digest('hex').slice(0, 32);
+}
+
+export function lineageWrite({ ids, loss }: LineageRecord): TransactionOperation {
+  return { type: 'put', key: lineageKey, value: Buffer.from(JSON.stringify({ ids, loss })) };
 }
 
 export function idsOf(owner: BackupOwner): readonly string[] {
   return owner.kind === 'unknown' ? [] : owner.ids;
 }
 
-export function mayReplace({ ids, isComplete }: Lineage, owner: BackupOwner): boolean {
+export function isRelated({ ids, isComplete }: Lineage, owner: BackupOwner): boolean {
   // A process or a node of an early release does not report the id of its store.
-  if (owner.kind === 'unknown' || ids.length === 0) return true;
-  if (owner.ids.some((id) => ids.includes(id))) return true;
+  if (idsOf(owner).length === 0 || ids.length === 0) return true;
+  if (idsOf(owner).some((id) => ids.includes(id))) return true;
   // A store that 0.4.0 has restored continues the backups of its original, whose id it lacks.
   return owner.kind === 'named' && !isComplete;
+}
+
+/** Whether the backup may have keys or writes that the store has lost. */
+export function precedesLoss({ loss }: Lineage, owner: BackupOwner): boolean {
+  return loss !== null && (owner.kind !== 'lineage' || owner.loss !== loss);
 }

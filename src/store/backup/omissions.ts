@@ -6,7 +6,7 @@
  *
  * `to` is the first key after a range, or null for no end.
  *
- * A backup of a backup inherits the record. A restore accepts the loss, so its store has no record.
+ * A backup of a backup inherits the record. A restored store has a loss in its lineage instead.
  */
 import type { TransactionOperation } from '../../protocols/transaction/index.js';
 import {
@@ -81,10 +81,14 @@ export class Omissions {
     );
   }
 
+  get isEmpty(): boolean {
+    return this.#keys.length + this.#ranges.length === 0;
+  }
+
   /** Replaces the record of an earlier backup. */
   get write(): TransactionOperation {
     const key = omissionsKey;
-    if (this.#keys.length + this.#ranges.length === 0) return { type: 'del', key };
+    if (this.isEmpty) return { type: 'del', key };
     const record: OmissionsRecord = {
       keys: this.#keys.map(hexOf),
       moreKeys: this.#moreKeys,
@@ -93,7 +97,7 @@ export class Omissions {
     return { type: 'put', key, value: Buffer.from(JSON.stringify(record)) };
   }
 
-  /** Sentences for the report of a restore. */
+  /** Sentences for the report of a restore or an export. */
   get findings(): string[] {
     const lists = [
       ['large values', this.#keys.map(keyText), this.#moreKeys],

@@ -13,6 +13,7 @@ import {
   BlobReference,
   belongsToData,
   type CheckedRecords,
+  discardKeys,
   filtered,
   isReserved,
   readBy,
@@ -91,13 +92,28 @@ export function sourceOfStore(
     readLarge: (reference) => store.blobs.readStream(reference, {}),
     directTables: snapshot === undefined ? store.directTables?.bind(store) : undefined,
     floorRecord: () => store.get(versionFloorKey, snapshot),
-    lineage: async () => {
-      const read = (key: Uint8Array) => unlessDamaged(store.get(key, snapshot));
-      const [record, floor] = await Promise.all([read(lineageKey), read(versionFloorKey)]);
-      return lineageOf(store.watches.storeId, record ?? undefined, floor !== undefined);
-    },
+    lineage: () => readLineage(store, snapshot),
     omissions: () => unlessDamaged(Omissions.read(store, snapshot)),
   };
+}
+
+type LineageStore = Pick<PublicStore, 'get' | 'iterate' | 'watches'>;
+
+export async function readLineage(store: LineageStore, snapshot?: number): Promise<Lineage> {
+  const [record, floor, discards] = await Promise.all([
+    unlessDamaged(store.get(lineageKey, snapshot)),
+    unlessDamaged(store.get(versionFloorKey, snapshot)),
+    unlessDamaged(readDiscards(store, snapshot)),
+  ]);
+  return lineageOf(store.watches.storeId, { record, floor, discards });
+}
+
+async function readDiscards(store: LineageStore, snapshot?: number): Promise<Uint8Array[]> {
+  const keys: Uint8Array[] = [];
+  await new EntryReader(store.iterate(asInternal(discardKeys), snapshot), async (entries) => {
+    for (const [key] of entries) keys.push(Buffer.from(key));
+  }).readAll();
+  return keys;
 }
 
 /** Null for a read in a lost range. */

@@ -221,10 +221,15 @@ test('each copy of a backup names the large values that it lacks', async () => {
       'The backup lacks large values that its store had lost: "picture".',
     ]);
   }
-  // The restore has accepted the loss.
-  db = await open(at('partial-restored'));
-  await db.backup(at('partial')).finally(() => db.close());
-  assert.equal((await restore(at('partial'), at('accepted'))).findings, []);
+  await restore(at('store'), at('skipped'), { onLost });
+  // Each restore has accepted the loss, and so have the descendants of its store.
+  for (const name of ['partial-restored', 'skipped', 'skipped-next']) {
+    db = await open(at(name));
+    assert.match(await db.backup(at('complete')).then(String, String), 'into a new folder');
+    for (let night = 0; night < 2; night++) await db.backup(at(`${name}-new`));
+    await db.close();
+    assert.equal((await restore(at(`${name}-new`), at(`${name}-next`))).findings, []);
+  }
 });
 
 test.run();

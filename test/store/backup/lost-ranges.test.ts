@@ -25,6 +25,7 @@ const withAddon = loadLevelCalls(undefined) === null ? test.skip : test;
 const records = 3_000;
 const small = { segmentBytes: MiB, snapshotLogBytes: MiB, cacheBytes: MiB } as const;
 const env = { THEMIS_SEGMENT_BYTES: `${small.segmentBytes}` };
+const refusal = { code: 'THEMIS_FOLDER_INVALID', message: /back up into a new folder/ };
 
 test.before(() => useTinyTables({ writeBufferBytes: MiB, fileBytes: 512 * KiB }));
 test.after(useRealTables);
@@ -87,6 +88,8 @@ async function assertBackups(db: Themis, root: string, earlier: string): Promise
   assert.ok(`${findings}`.includes(`from "${ranges[0]?.gte}" to "key-`));
   assert.equal((await db.backup(backup, { onLost })).written, 0, 'the next night goes on');
   await assertCopies(root, earlier, findings);
+  const restored = await open(join(root, 'restored'));
+  await assert.rejects(restored.backup(earlier), refusal).finally(() => restored.close());
   return missing;
 }
 
@@ -101,6 +104,22 @@ async function assertCopies(root: string, earlier: string, findings: readonly st
   }
   assert.equal((await numbersIn(earlier)).size, records, 'a partial backup spares the last copy');
   assert.deepEqual((await restore(join(root, 'offsite'), join(root, 'copied'))).findings, findings);
+}
+
+/** A store that has accepted a loss, and its restored copy, update only the later backups. */
+async function assertNewFolder(db: Themis, root: string, earlier: string): Promise<void> {
+  const [later, copy] = [join(root, 'later'), join(root, 'later-restored')];
+  await assert.rejects(db.backup(earlier), refusal);
+  for (let night = 0; night < 2; night++) await db.backup(later);
+  assert.deepEqual((await restore(later, copy)).findings, []);
+  const restored = await open(copy);
+  try {
+    await assert.rejects(restored.backup(earlier), refusal);
+    await restored.backup(later);
+  } finally {
+    await restored.close();
+  }
+  assert.equal((await numbersIn(earlier)).size, records, 'the last copy stays');
 }
 
 withAddon('a store that was damaged while it was closed', async () => {
@@ -120,8 +139,10 @@ withAddon('a store that was damaged while it was closed', async () => {
     assert.ok(out.endsWith(`{"entries":${records - missing.length}}\n`));
   }
   const healed = await open(location, { ...small, recovery: 'accept-loss' });
-  await healed.backup(join(root, 'backup')).finally(() => healed.close());
-  assert.deepEqual((await restore(join(root, 'backup'), join(root, 'whole'))).findings, []);
+  await assertNewFolder(healed, root, earlier).finally(() => healed.close());
+  const ofBackup = { cwd: root, env: { THEMIS_SEGMENT_BYTES: `${64 * MiB}` } };
+  const { err } = await runCli(['export', '--dir', join(root, 'backup')], ofBackup);
+  assert.match(err, /^note: The backup lacks keys that its store had lost: from "key-/m);
 });
 
 withAddon('a store that finds the damage while it runs', async () => {
@@ -206,25 +227,35 @@ const erasedForms = [
 ] as const;
 
 for (const [form, options, shard, where] of erasedForms) {
-  withAddon(`${form}: an erasure reports lost keys, and succeeds after accept-loss`, async () => {
-    const { location } = await soundStore(options);
-    const drop = { history: 'drop' } as const;
-    const hints = { heldBy: [{ cause: 'damage', ...where }] };
-    const expected = { code: 'THEMIS_ERASURE_INCOMPLETE', hints, message: /accept-loss/ };
-    wreck(join(location, shard));
-    // The first erasure finds the damage. The second open knows of it.
-    for (let opens = 0; opens < 2; opens++) {
-      const db = await open(location, small);
-      try {
-        await assert.rejects(db.compactRange(drop), expected);
-        await assert.rejects(db.compactRange(drop), expected);
-      } finally {
-        await db.close();
+  withAddon(
+    `${form}: after accept-loss an erasure succeeds, and the earlier backup stays`,
+    async () => {
+      const { root, location, earlier } = await soundStore(options);
+      const drop = { history: 'drop' } as const;
+      const hints = { heldBy: [{ cause: 'damage', ...where }] };
+      const expected = { code: 'THEMIS_ERASURE_INCOMPLETE', hints, message: /accept-loss/ };
+      wreck(join(location, shard));
+      // The first erasure finds the damage. The second open knows of it.
+      for (let opens = 0; opens < 2; opens++) {
+        const db = await open(location, small);
+        try {
+          await assert.rejects(db.compactRange(drop), expected);
+          await assert.rejects(db.compactRange(drop), expected);
+        } finally {
+          await db.close();
+        }
       }
-    }
-    const healed = await open(location, { ...small, recovery: 'accept-loss' });
-    await healed.compactRange(drop).finally(() => healed.close());
-  });
+      const healed = await open(location, { ...small, recovery: 'accept-loss' });
+      try {
+        await healed.compactRange(drop);
+        await assertNewFolder(healed, root, earlier);
+        const { err } = await runCli(['backup', earlier, '--dir', location], { cwd: root, env });
+        assert.match(err, refusal.message);
+      } finally {
+        await healed.close();
+      }
+    },
+  );
 }
 
 test.run();

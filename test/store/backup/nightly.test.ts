@@ -91,6 +91,17 @@ for (const [name, [live, options]] of Object.entries(histories)) {
   });
 }
 
+test('the fixed costs of a small backup stay below 1 MiB after its store is emptied', async () => {
+  const [db, nightly, fresh] = [await opened(folder()), folder(), folder()];
+  await db.put('large', Buffer.alloc(65 * KiB));
+  await db.put('small', Buffer.alloc(1));
+  await db.backup(nightly);
+  await db.clear();
+  await Promise.all([db.backup(nightly), db.backup(fresh)]).finally(() => db.close());
+  const [updatedBytes, freshBytes] = [await folderBytes(nightly), await folderBytes(fresh)];
+  assert.ok(updatedBytes <= 2 * freshBytes + MiB, `${updatedBytes} for ${freshBytes}`);
+});
+
 test('a small change rewrites no backup, except one of 0.4.0, whose waste is unknown', async () => {
   const [db, nightly] = [await opened(folder()), folder()];
   await putAll(db, 'key', 300, () => randomBytes(10 * KiB));

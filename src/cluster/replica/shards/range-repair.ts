@@ -233,9 +233,10 @@ export class RangeRepair {
   }
 
   async #discard(): Promise<void> {
-    const { backend, setting } = this.#deps;
+    const { backend, setting, replica } = this.#deps;
     this.#record('error', 'ranges discarded', `discards the damaged ${this.#rangesText}.`);
-    await backend.compute('discard-ranges', setting);
+    const name = `${replica.group}/${backend.clock.wallMs()}`;
+    await backend.compute('discard-ranges', { ...setting, name });
   }
 
   #report(action: 'limp' | 'salvage'): void {

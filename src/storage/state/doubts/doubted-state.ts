@@ -16,6 +16,7 @@ import { addToLists } from '../apply/derived-lists.js';
 import { doubtAbout } from '../kv/damaged-ranges.js';
 import type { KeyValueBatch, KeyValueStore } from '../kv/key-value-store.js';
 import { readMeta } from '../kv/state-meta.js';
+import { discardKeys } from '../records/reserved-keys.js';
 import {
   asDamaged,
   encodeDoubts,
@@ -38,12 +39,14 @@ import {
   checkCurrent,
   currentValue,
   doubtedStateFormat,
+  encodeCurrent,
   encodeMeta,
   expiringStateFormat,
   isCurrent,
   kindOfRecord,
   type StateMeta,
   valueBytes,
+  valueKinds,
 } from '../records/state-record.js';
 import { BlobReference } from '../records/stored-value.js';
 import { type RepairPage, recordsIn } from './range-pages.js';
@@ -103,8 +106,11 @@ export class DoubtedState {
     await this.#commit({ ...ahead, ranges: withoutRange(ranges, page) });
   }
 
-  /** Accepts the loss: deletes every record that may not be the newest of its key. */
-  async discard(): Promise<void> {
+  /**
+   * Accepts the loss: deletes every record that may not be the newest of its key. Records the
+   * discard under `name`, which must be unique in the store.
+   */
+  async discard(name: string): Promise<void> {
     for (const range of this.#doubts.ranges) {
       const damaged = [asDamaged(range)];
       for await (const { key, record } of recordsIn(this.#store, range)) {
@@ -112,6 +118,10 @@ export class DoubtedState {
         await this.#writeIfFull();
       }
     }
+    const key = Buffer.concat([discardKeys.gte, Buffer.from(name)]);
+    const { appliedIndex } = this.#meta;
+    const record = encodeCurrent(this.#kernel, key, appliedIndex, Buffer.of(), valueKinds.inline);
+    this.#batch.put(toStoredKey(key), record);
     await this.#commit({ ...this.#doubts, ranges: [] });
   }
 

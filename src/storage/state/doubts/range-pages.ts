@@ -12,7 +12,7 @@ import type { Kernel } from '../../../runtime/kernel/index.js';
 import { StateHash } from '../../wal/index.js';
 import type { KeyValueSnapshot, KeyValueStore } from '../kv/key-value-store.js';
 import { readMeta } from '../kv/state-meta.js';
-import { reservedKeysStart } from '../records/reserved-keys.js';
+import { discardKeys, reservedKeysStart } from '../records/reserved-keys.js';
 import type { StoredRange } from '../records/state-doubts.js';
 import { toStoredKey, toUserKey, userKeysEnd } from '../records/state-key.js';
 import { checkCurrent, recordVersion } from '../records/state-record.js';
@@ -119,8 +119,23 @@ export function readRangePage(
       leftBytes -= chunk.from.length + chunk.to.length + bytesOfRecords(chunk.records);
       if (leftBytes <= 0) break;
     }
-    return { from: summary.from, to, changed };
+    return {
+      from: summary.from,
+      to,
+      changed: [...changed, ...(await readDiscards(state, kernel))],
+    };
   });
+}
+
+/** No log has the record of a discard, so it travels with the pages that lack the discarded keys. */
+async function readDiscards(state: KeyValueSnapshot, kernel: Kernel): Promise<ChangedChunk[]> {
+  const range = { from: toStoredKey(discardKeys.gte), to: toStoredKey(discardKeys.lt) };
+  const chunks: ChangedChunk[] = [];
+  for await (const stored of recordsIn(state, range)) {
+    checkCurrent(kernel, toUserKey(stored.key), stored.record);
+    chunks.push({ from: stored.key, to: keyAfter(stored.key), records: [stored] });
+  }
+  return chunks;
 }
 
 /**

@@ -34,6 +34,9 @@ export const sagaKeysStart = reservedKey('saga/');
 /** Prefix of the records of cross-shard transactions. */
 export const transactionKeysStart = reservedKey('transaction/');
 
+/** The keys of empty records, one for each time that a shard has discarded lost ranges. */
+export const discardKeys = { gte: reservedKey('unrecovered/'), lt: reservedKey('unrecovered0') };
+
 /** The key under which every shard has the floor of its versions: see version-floor.ts. */
 export const versionFloorKey = reservedKey('version-floor');
 

@@ -185,7 +185,7 @@ export class BaseKeeper {
     const before = this.routeTo(segment.header) && this.#newest;
     const isSame =
       before?.chainBytes === segment.header.chainBytes && !isInherited(before, segment);
-    const renewed = isSame ? await renewBase(archive, before.run, segment) : null;
+    const renewed = isSame ? await renewBase(archive, before, segment) : null;
     const { base, reused } = renewed ?? (await writeBase(archive, held, segment, this.lacking));
     const fromMs = this.bases.at(-1)?.timeMs ?? base.timeMs;
     const { entries, bytes } = base.run;

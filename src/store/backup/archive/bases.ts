@@ -42,6 +42,8 @@ export interface BaseDescriptor extends BaseName {
   readonly run: StoredRun;
   /** See MomentHash. */
   readonly hash: string;
+  /** See LineageRecord. Absent in bases of 0.4.0 and earlier. */
+  readonly loss?: string | null | undefined;
 }
 
 const removalsAtOnce = 8;
@@ -146,22 +148,24 @@ export async function writeBase(
     }
   }
   const run = await writeRun(archive, `parts/${digitsOf(number)}`, entries());
-  return { base: await describe(archive, last, run, hash), reused };
+  return { base: await describe(archive, last, { run, loss: await held.loss() }, hash), reused };
 }
 
-/** Makes an unchanged `run` the base of `last`, after reading it. Null if it is damaged. */
-export function renewBase(archive: ArchiveObjects, run: StoredRun, last: ArchiveSegment) {
+type BaseContents = Pick<BaseDescriptor, 'run' | 'loss'>;
+
+/** Makes unchanged contents the base of `last`, after reading them. Null if they are damaged. */
+export function renewBase(archive: ArchiveObjects, contents: BaseContents, last: ArchiveSegment) {
   const renew = async (): Promise<WrittenBase> => {
     const hash = new MomentHash(last.header.timeMs);
     const reused: ReusedValue[] = [];
-    for await (const page of readRun(archive, run)) {
+    for await (const page of readRun(archive, contents.run)) {
       hash.add(page);
       for (const one of page) {
         if (one.type === 'blob')
           reused.push({ key: nameOf(one.key), name: valueNameOf(one.value) });
       }
     }
-    return { base: await describe(archive, last, run, hash), reused };
+    return { base: await describe(archive, last, contents, hash), reused };
   };
   return renew().catch(nullIfCorrupt);
 }
@@ -169,11 +173,11 @@ export function renewBase(archive: ArchiveObjects, run: StoredRun, last: Archive
 async function describe(
   archive: ArchiveObjects,
   { number: segment, header, fingerprint }: ArchiveSegment,
-  run: StoredRun,
+  { run, loss }: BaseContents,
   hash: MomentHash,
 ): Promise<BaseDescriptor> {
   const { timeMs, ageMs, chainBytes } = header;
-  const base = { segment, timeMs, ageMs, fingerprint, chainBytes, run, hash: hash.end() };
+  const base = { segment, timeMs, ageMs, fingerprint, chainBytes, run, loss, hash: hash.end() };
   // The retention of 0.1.0c would remove the parts of an earlier segment.
   const isNew = run.name !== `parts/${digitsOf(segment)}`;
   await archive.write(baseObjectName(base), [Buffer.from(JSON.stringify(base))], { isNew });

@@ -14,7 +14,7 @@ import {
 import { type PublicStore, refuseHalfRestored, unfinishedRestore } from '../../contract/index.js';
 import { type ChangePage, ChangePageBuilder, type WatchedLogs } from '../../watch/index.js';
 import { EntryReader } from '../entry-reader.js';
-import { dataRange } from '../restore-source.js';
+import { dataRange, readLineage } from '../restore-source.js';
 import type { LogHistory } from './history.js';
 import { LogPages } from './log-pages.js';
 import type { Run } from './runs.js';
@@ -143,6 +143,11 @@ export class HeldCut {
   async entry(key: Uint8Array): Promise<CommandOperation> {
     for await (const [found] of this.entries({ gte: key, lte: key })) if (found) return found;
     return { type: 'del', key };
+  }
+
+  /** The last loss of the store's data: see LineageRecord. */
+  async loss(): Promise<string | null> {
+    return (await readLineage(this.#store, this.#snapshot)).loss;
   }
 
   readLarge(manifest: Uint8Array): AsyncIterable<Buffer> {

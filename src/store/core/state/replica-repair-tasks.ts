@@ -45,10 +45,10 @@ export const replicaRepairTasks = {
       await state.apply(order.page);
     }),
 
-  'discard-ranges': (owner: SnapshotOwner, deps: StateReadDeps) =>
-    withState(owner, deps, async (store) => {
+  'discard-ranges': (order: SnapshotOwner & { name: string }, deps: StateReadDeps) =>
+    withState(order, deps, async (store) => {
       const state = await DoubtedState.read(store, deps.kernel);
-      await state.discard();
+      await state.discard(order.name);
     }),
 };
 

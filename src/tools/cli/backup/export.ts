@@ -83,6 +83,8 @@ async function exportRange(
   const { clock, timers } = environment;
   const outages = { clock, timers, check: () => throwIfAborted(signal) };
   refuseHalfRestored(await repeated(outages, () => unlessDamaged(unfinishedRestore(store))));
+  const omissions = await repeated(outages, () => sourceOfStore(store, '').omissions());
+  for (const finding of omissions?.findings ?? []) terminal.note(`note: ${finding}\n`);
   await terminal.write(`${JSON.stringify(exportHeader)}\n`);
   await repeated({ ...outages, hasAdvanced: () => written > before }, async () => {
     before = written;

@@ -6,7 +6,7 @@ import type { ClusterStore } from '../../../../src/cluster/member/embedded/clust
 import { codeOf, KiB, messageOf, must } from '../../../../src/runtime/base/index.js';
 import type { ThemisOptions } from '../../../../src/runtime/config/index.js';
 import { holdProcess } from '../../../../src/runtime/io/index.js';
-import { versionFloorKey } from '../../../../src/storage/state/index.js';
+import { discardKeys, versionFloorKey } from '../../../../src/storage/state/index.js';
 import { skipLostVersions } from '../../../../src/store/contract/index.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../../../api/database/cluster-world.js';
 import { rejoins } from '../../../fixtures/state-repairs.js';
@@ -102,6 +102,9 @@ for (const replicas of [1, 3] as const) {
       assert.equal(`${await store.get(bytes('meanwhile'))}`, 'written');
       for (const { replica } of store.cluster.hostsOf(1)) {
         assert.deepEqual(await replica?.store.get(versionFloorKey), floor, 'no version falls');
+        const cursor = must(replica, 'it is whole').store.iterate(discardKeys);
+        const discards = await cursor.nextv(2).finally(() => cursor.close());
+        assert.equal(discards.length, accepts ? 1 : 0, 'each replica has the record of a discard');
       }
       await store.close();
     });

@@ -6,7 +6,12 @@ import * as assert from 'uvu/assert';
 import { open, restore, restoreFrom } from '../../../../src/api/database/index.js';
 import { KiB, MiB, ThemisError } from '../../../../src/runtime/base/index.js';
 import { probeKeysStart } from '../../../../src/storage/state/index.js';
-import { openArchive, releaseArchive, restorePointAt } from '../../../../src/store/backup/index.js';
+import {
+  openArchive,
+  releaseArchive,
+  restorePointAt,
+  sourceOfStore,
+} from '../../../../src/store/backup/index.js';
 import { skipLostVersions } from '../../../../src/store/contract/index.js';
 import { bytes, codeFrom, inFolder, optionsFor, Stepped, small, stateAt } from './archived.js';
 
@@ -280,11 +285,17 @@ test('a recovery that accepts a loss goes on, and fences those that it gave up',
     await skipLostVersions(survivor.store, Date.now());
     await survivor.stepUntil(() => stateOf(survivor) === 'shipping');
     assert.ok(survivor.eventNames.includes('archive gap'));
+    const { loss } = await sourceOfStore(survivor.store, '').lineage();
     await survivor.close();
     await givenUp.store.put(bytes('late'), bytes('1'));
     await givenUp.stepUntil(() => stateOf(givenUp) === 'fenced');
     await givenUp.close();
     assert.equal(await stateAt(archive, null), {});
+    const choice = { atMs: null, range: null, takesOver: false };
+    const point = await restorePointAt(await openArchive(archive), choice);
+    assert.ok(loss !== null);
+    assert.is((await point.source.lineage()).loss, loss, 'a restored store inherits the loss');
+    await point.close();
   }));
 
 test('after a takeover, the newest moment is the one that was restored', () =>
