@@ -183,6 +183,11 @@ export class SimMachine {
     return this.#engine?.node.replicaNode?.replica(group);
   }
 
+  /** The groups of which its node has no replica. */
+  get dormantGroups(): number[] {
+    return this.#engine?.node.hosts.flatMap((host) => (host.isDormant ? host.group : [])) ?? [];
+  }
+
   get #engine(): NodeEngine | null {
     return this.node instanceof NodeProcess ? this.node.readyEngine : null;
   }

@@ -3,7 +3,7 @@
  * when a snapshot is installed or the state fails. It is the group's listener at the node's driver.
  *
  * Where the group has no replica, the host is *dormant*: it has the journal and its promises, and
- * no open state. The first entries or snapshot from a leader open one.
+ * no open state and no data. The first entries or snapshot from a leader open one.
  *
  * The replica keeps voting while a failed state is restored (restore-sources.ts).
  */
@@ -295,7 +295,8 @@ export class ReplicaHost implements GroupListener {
     this.#committedIndex = recovered.baseIndex;
     this.#sessions = WriteSessionTable.decode(recovered.sessions, this.#kernel);
     const isEmpty = !hasEntries(recovered) && records.length === 0 && this.appliedIndex === 0;
-    if (isEmpty && !memberOf(recovered.membership, node.self.node)) this.#dormancy = 'dormant';
+    const isMember = memberOf(recovered.membership, node.self.node) !== undefined;
+    if (isEmpty && !isMember && !this.#receiver.hasFiles) this.#dormancy = 'dormant';
     await this.#changes.take(async () => {
       if (this.#isClosed || this.isDormant) return;
       if (this.openedEnd.index < recovered.baseIndex) {
@@ -418,8 +419,9 @@ export class ReplicaHost implements GroupListener {
   }
 
   /**
-   * Deletes the data of a replica that the membership of this epoch removed. A crash leaves at most
-   * a state that is ahead of its log, which the next call deletes.
+   * Deletes a replica that the membership of this epoch lacks, also one that has applied nothing:
+   * a replaced founder opens such replicas, and so does a copy that is never finished. A crash
+   * leaves at most a state that is ahead of its log, which the next call deletes.
    */
   retire(epoch: number): Promise<void> {
     return this.#change(() => this.#retire(epoch));
@@ -427,7 +429,7 @@ export class ReplicaHost implements GroupListener {
 
   async #retire(epoch: number): Promise<void> {
     const replica = this.#paxos;
-    if (replica === undefined || this.#isClosed || this.appliedIndex === 0) return;
+    if (replica === undefined || this.#isClosed || this.isDormant) return;
     // The group has added this node again since that epoch.
     const { membership } = replica;
     if (membership.epoch >= epoch && memberOf(membership, this.node.self.node)) return;

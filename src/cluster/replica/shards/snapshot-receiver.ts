@@ -21,9 +21,9 @@ import {
   SerialQueue,
 } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import { pause, withFile, writeWhole } from '../../../runtime/io/index.js';
+import { pause, unlessRefused, withFile, writeWhole } from '../../../runtime/io/index.js';
 import { snapshotPath } from '../../../storage/wal/index.js';
-import { type FilePart, partAt, type TableList } from '../../../store/core/index.js';
+import { copyPath, type FilePart, partAt, type TableList } from '../../../store/core/index.js';
 import { groupName } from '../../../store/health/index.js';
 import { ContinuedCopy } from './continued-copy.js';
 import { partsOf, probeMs, type SnapshotSenderOptions } from './snapshot-sender.js';
@@ -80,6 +80,12 @@ export class SnapshotReceiver {
   get isReceiving(): boolean {
     const { heardMs = Number.NEGATIVE_INFINITY } = this.#receiving ?? {};
     return this.#options.backend.clock.monotonicMs() - heardMs < 4 * probeMs;
+  }
+
+  /** Whether a copy has left tables here, also before the node's start. */
+  get hasFiles(): boolean {
+    const { backend, setting } = this.#options;
+    return Boolean(unlessRefused(() => backend.fileSystem.stat(copyPath(setting, 'incoming'))));
   }
 
   part({ node: from }: MemberName, part: ReceivedPart): void {
