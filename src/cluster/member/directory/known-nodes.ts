@@ -52,19 +52,26 @@ export function wantedMembers(known: NodeMembership, group: number): readonly Me
 }
 
 /** A shard's number is its index, except in old directories that lack the metadata shard. */
-function recordOf({ shards }: NodeMembership, group: number): ShardRecord | undefined {
+function recordOf(
+  { shards }: Pick<NodeMembership, 'shards'>,
+  group: number,
+): ShardRecord | undefined {
   return shards[group]?.shard === group ? shards[group] : shards.find((one) => one.shard === group);
 }
 
-/** Gives the role `none` to replicas that the directory has removed; consensus never tells them. */
+/**
+ * Corrects the roles by the directory. Consensus never notifies a removed replica, and a learner
+ * that replays the log finds itself among the members only near the log's end.
+ */
 export function placedGroups(
-  known: NodeMembership | null,
+  known: Pick<NodeMembership, 'revision' | 'self' | 'shards'> | null,
   groups: ReplicaSummary[],
 ): ReplicaSummary[] {
   if (known === null || known.revision === 0) return groups;
   return groups.map((group) => {
     const isWanted = recordOf(known, group.group)?.members.includes(known.self.node) === true;
-    return isWanted || group.isServing ? group : { ...group, role: 'none' };
+    if (!isWanted && !group.isServing) return { ...group, role: 'none' };
+    return group.role === 'none' && group.applied > 0 ? { ...group, role: 'learner' } : group;
   });
 }
 
