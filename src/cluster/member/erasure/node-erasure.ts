@@ -1,7 +1,7 @@
 /**
  * The steps of an erasure at one node. router/erase-nodes.ts calls each step at all nodes.
  *
- *   begin     checks that the node serves
+ *   begin     checks that the node serves, and waits until it has only replicas that belong here
  *   states    each replica catches up, erases its state and replaces its snapshots
  *   archive   the archive's writer ships the log; the node lists the large values that it uses
  *   files     deletes the log, what repairs have set aside, and unreferenced fragments
@@ -12,7 +12,7 @@
  */
 
 import { groupOf, type Topology } from '../../../protocols/metadata/index.js';
-import { isThemisError, must } from '../../../runtime/base/index.js';
+import { isLeaderLost, isThemisError, must, SerialQueue } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { within } from '../../../runtime/io/index.js';
 import type {
@@ -34,6 +34,7 @@ import {
   unreadyReplica,
 } from '../../replica/index.js';
 import type { ShardLeader } from '../../router/index.js';
+import { placedGroups } from '../directory/known-nodes.js';
 import { type NodeContext, notServing } from '../directory/node-context.js';
 
 type LaterRequest = Exclude<ErasureRequest, { readonly step: 'begin' }>;
@@ -50,6 +51,8 @@ export class NodeErasure {
   /** A number for each state that this process has opened. */
   readonly #states = new WeakMap<ShardReplica, number>();
   #lastState = 0;
+  /** Steps of concurrent erasures take turns, because they delete and compact the same files. */
+  readonly #steps = new SerialQueue();
 
   constructor(node: NodeContext) {
     this.#node = node;
@@ -61,17 +64,37 @@ export class NodeErasure {
     if (engine === null) throw notServing(this.#node.waitsFor);
     const storage = engine.node;
     const beganMs = storage.backend.clock.monotonicMs();
-    const start = 'start' in request ? request.start : { stamp: this.#stamp(storage), beganMs };
     const directory = await directoryAt(engine);
     const isSplitting = directory?.move !== undefined && directory.move.phase !== 'done';
-    const obstacles = isSplitting ? [runningSplit] : await this.#run(request, storage);
+    const obstacles = isSplitting ? [runningSplit] : await this.#step(request, engine);
+    const start = 'start' in request ? request.start : { stamp: this.#stamp(storage), beganMs };
     const nodes = directory?.nodes.filter(({ state }) => state !== 'LEFT');
     const members = nodes?.map(({ node }) => node) ?? null;
     return { start, obstacles, busy: storage.largeValues.values.busy, members };
   }
 
-  async #run(request: ErasureRequest, storage: ClusterNode): Promise<Obstacle[]> {
-    if (request.step === 'begin') return [];
+  /** The caller takes an error for a node that is down, so a node that serves returns a cause. */
+  async #step(request: ErasureRequest, engine: NodeEngine): Promise<Obstacle[]> {
+    try {
+      if (request.step === 'begin') return await this.#awaitRemovals(engine);
+      return await this.#steps.take(() => this.#run(request, engine.node));
+    } catch (error) {
+      if (!isThemisError(error) || this.#node.readyEngine === null) throw error;
+      return [{ cause: 'replica', why: `Its step ${request.step} has failed. ${error.message}` }];
+    }
+  }
+
+  /** A replica that its shard has removed gets no entries, so it would never reach a mark. */
+  async #awaitRemovals(engine: NodeEngine): Promise<Obstacle[]> {
+    const removed = () => {
+      const groups = placedGroups(this.#node.record.membership, engine.openGroups());
+      return groups.filter(({ role }) => role === 'none');
+    };
+    await new ErasureWaits(engine.node.backend).until('replica', () => removed().length === 0);
+    return removed().map(({ group }) => ({ ...unreadyReplica, shard: group }));
+  }
+
+  async #run(request: LaterRequest, storage: ClusterNode): Promise<Obstacle[]> {
     if (request.start.stamp !== this.#stamp(storage)) return [changedNode];
     const waits = new ErasureWaits(storage.backend);
     switch (request.step) {
@@ -178,9 +201,18 @@ async function afterFailure(
 /** Null unless this node leads the metadata shard. A node's own copy may lack the last split. */
 async function directoryAt(engine: NodeEngine): Promise<Topology | null> {
   const { hosts, self, backend } = engine.node;
-  const isSettled = () => hosts[0]?.leader !== self.node || hosts[0].isServing;
-  await new ErasureWaits(backend).until('node', isSettled);
-  return (await (await engine.directory())?.read()) ?? null;
+  let directory: Topology | null = null;
+  await new ErasureWaits(backend).until('node', async () => {
+    if (hosts[0]?.leader === self.node && !hosts[0].isServing) return false;
+    try {
+      directory = (await (await engine.directory())?.read()) ?? null;
+      return true;
+    } catch (error) {
+      if (isLeaderLost(error)) return false;
+      throw error;
+    }
+  });
+  return directory;
 }
 
 /** Waits for the copies of a replica, and deletes what its repairs or its removal have left. */
