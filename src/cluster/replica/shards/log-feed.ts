@@ -2,7 +2,12 @@
  * Brings a reopened state up to its group's commit index. The replica has voted while the state
  * was closed, so the first entries may have left memory; those come from the log on disk.
  */
-import type { EntryBlock, PaxosGroup } from '../../../protocols/consensus/index.js';
+import {
+  type EntryBlock,
+  entryKinds,
+  type PaxosGroup,
+} from '../../../protocols/consensus/index.js';
+import { isShortCommand, referencesIn } from '../../../storage/state/index.js';
 import type { LaggingMembers } from './lagging-members.js';
 import type { ShardReplica } from './shard-replica.js';
 import { entryTruncated } from './state-failure.js';
@@ -22,6 +27,34 @@ export async function earliestStart(
     start = index;
   }
   return start;
+}
+
+/**
+ * The last committed short command after `start` whose prepare has left the log, or else `start`.
+ * An empty state must begin there: it lacks the prepare's record, and could never apply the commit.
+ */
+export async function lastOrphanedCommit(
+  log: StoredLog,
+  group: PaxosGroup,
+  start: number,
+): Promise<number> {
+  let [orphaned, next] = [start, start + 1];
+  let position: number | null = null;
+  for (const end = group.commitIndex; next <= end; ) {
+    const read: Awaited<ReturnType<StoredLog['readFrom']>> =
+      next < group.firstIndex ? await log.readFrom(next, position) : null;
+    const block: EntryBlock | undefined = read?.block ?? group.blocksBetween(next, end)[0];
+    if (block === undefined) break;
+    for (const { index, kind, payload } of block.entries()) {
+      if (kind !== entryKinds.command || !isShortCommand(payload)) continue;
+      for (const prepare of referencesIn(payload)) {
+        const isGone = prepare.index <= start && (await log.nameAt(prepare.index - 1)) === null;
+        if (isGone) orphaned = index;
+      }
+    }
+    [next, position] = [block.lastIndex + 1, read?.position ?? null];
+  }
+  return orphaned;
 }
 
 /** Both feeding methods throw THEMIS_SNAPSHOT_CORRUPT if the log lacks the next entry. */

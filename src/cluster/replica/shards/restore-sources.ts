@@ -14,7 +14,7 @@ import { isThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { territoryKey, versionFloorKey } from '../../../storage/state/index.js';
 import type { LaggingMembers } from './lagging-members.js';
-import { earliestStart } from './log-feed.js';
+import { earliestStart, lastOrphanedCommit } from './log-feed.js';
 import type { RangeExchange } from './range-exchange.js';
 import type { ReplicaNode } from './replica-node.js';
 import type { PreparedReplica } from './replica-state.js';
@@ -101,14 +101,15 @@ export class RestoreSources {
     if (group === 0) return false;
     const asked = this.#otherVoters(paxos).map((node) => exchange.ask(node, { kind: 'doubts' }));
     if ((await Promise.all(asked)).some((answer) => answer?.kind !== 'stateless')) return false;
-    const [floor, base] = [await floorRecord(), await lagging.nameAt(logStart)];
+    const index = await lastOrphanedCommit(lagging, paxos, logStart);
+    const [floor, base] = [await floorRecord(), await lagging.nameAt(index)];
     if (floor === null || base === null) return false;
     const territory = territoryIn(slots(), group);
     const records = [
       ...(territory === null ? [] : [{ key: territoryKey, value: territory.encode() }]),
       ...(floor === undefined ? [] : [{ key: versionFloorKey, value: floor }]),
     ];
-    const start = { ...setting, logStart, ballot: base.ballot, records };
+    const start = { ...setting, logStart: index, ballot: base.ballot, records };
     await backend.compute('start-replica-over', start);
     return true;
   }

@@ -526,18 +526,22 @@ export class ShardReplica implements StoreReplica {
   /** See PreparedWritesDeps.readRecord. It pauses after a failure, because the log asks again. */
   async #readPrepared(key: Uint8Array, index: number): Promise<Uint8Array | null> {
     const { backend, group, node, state, lagging } = this.#deps;
+    const fromLog = async (): Promise<Uint8Array | undefined> => {
+      const [entry] = (await lagging.readFrom(index, null))?.block.entries() ?? [];
+      return entry && recordIn(entry.payload, key);
+    };
     try {
-      if (!this.isWhole) {
-        // The state may have lost the record, or have a later one.
-        const [entry] = (await lagging.readFrom(index, null))?.block.entries() ?? [];
-        const logged = entry && recordIn(entry.payload, key);
-        if (logged !== undefined) return logged;
-      }
+      // A state with doubts may have lost the record, or have a later one.
+      const logged = this.isWhole ? undefined : await fromLog();
+      if (logged !== undefined) return logged;
       // A stalled state has the record in the pending index.
       if ((await state.client.tryToApply(index)) || this.isStalled) {
         const [version] = await this.store.reader.newestVersions([key]);
         const value = await this.store.getRecord(key);
         if (version === index && value !== undefined) return value;
+        // `accept-loss` may have discarded the record before its commit was applied.
+        const discarded = value === undefined ? await fromLog() : undefined;
+        if (discarded !== undefined) return discarded;
         if (this.isReadable) node.stateDiverged(group, index);
       }
     } catch (error) {

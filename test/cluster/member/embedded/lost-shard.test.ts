@@ -3,7 +3,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'uvu';
 import type { ClusterStore } from '../../../../src/cluster/member/embedded/cluster-store.js';
-import { codeOf, KiB, messageOf, must } from '../../../../src/runtime/base/index.js';
+import {
+  codeOf,
+  type HoldRequest,
+  KiB,
+  messageOf,
+  must,
+  reachedHolds,
+} from '../../../../src/runtime/base/index.js';
 import type { ThemisOptions } from '../../../../src/runtime/config/index.js';
 import { holdProcess } from '../../../../src/runtime/io/index.js';
 import { discardKeys, versionFloorKey } from '../../../../src/storage/state/index.js';
@@ -20,7 +27,7 @@ const [older, newer] = [names('older'), names('newer')];
 const padded = (key: string) => key.padEnd(12 * KiB);
 
 /** Two shards. Only their snapshots have the older keys, and only their logs the newer ones. */
-async function writtenStore(replicas: 1 | 3) {
+async function writtenStore(replicas: 1 | 3, snapshot = takeSnapshots) {
   const disk = newDisk();
   const sizes = { replicas, shards: 2, segmentBytes: 64 * KiB, snapshotLogBytes: 1024 * KiB };
   const open = (more: ThemisOptions = {}) =>
@@ -29,8 +36,7 @@ async function writtenStore(replicas: 1 | 3) {
   await skipLostVersions(store, Date.now());
   const floor = await store.get(versionFloorKey);
   for (const key of older) await store.put(bytes(key), bytes(padded(key)));
-  await whenEven(store);
-  for (const { replica } of store.cluster.runningHosts()) await replica?.checkpoint.take();
+  await snapshot(store);
   for (const key of newer) await store.put(bytes(key), bytes(key));
   await whenEven(store);
   await store.close();
@@ -54,6 +60,27 @@ async function writtenStore(replicas: 1 | 3) {
   };
   const lost = older.filter((key) => store.shardOf(bytes(key)) === 1);
   return { open, lose, lost, floor, nodes: [1, 2, 3].slice(0, replicas) };
+}
+
+async function takeSnapshots(store: ClusterStore): Promise<void> {
+  await whenEven(store);
+  for (const { replica } of store.cluster.runningHosts()) await replica?.checkpoint.take();
+}
+
+/** The snapshots have the prepares, and the logs begin with commits that refer to them. */
+async function takeSnapshotsInCommit(store: ClusterStore): Promise<void> {
+  const hold = (message: unknown): void => {
+    const request = message as HoldRequest;
+    if (request.point !== 'commit: decided') return;
+    request.released = Promise.all(store.cluster.nodes.map((node) => node?.log.sealSegment())).then(
+      () => takeSnapshots(store),
+    );
+  };
+  reachedHolds.subscribe(hold);
+  const puts = names('batch').map((key) => {
+    return { type: 'put', key: bytes(key), value: Buffer.alloc(KiB, key) } as const;
+  });
+  await store.write(puts).finally(() => reachedHolds.unsubscribe(hold));
 }
 
 function whenEven({ cluster }: ClusterStore): Promise<void> {
@@ -110,6 +137,18 @@ for (const replicas of [1, 3] as const) {
     });
   }
 }
+
+test('a lost shard starts over after a commit whose prepare has left the log', async () => {
+  const { open, lose, lost } = await writtenStore(1, takeSnapshotsInCommit);
+  lose(1, 1);
+  const store = await open({ recovery: 'accept-loss' });
+  await whenHealthy(store);
+  assert.deepEqual(
+    await missed(store),
+    lost.map((key) => `${key}: absent`),
+  );
+  await store.close();
+});
 
 test('two nodes that have each lost a shard get only that shard from the others', async () => {
   const { open, lose } = await writtenStore(3);
