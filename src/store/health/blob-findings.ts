@@ -1,6 +1,7 @@
 /** The findings of `health` about large values and their devices. */
 import type { ShardHealthReport } from '../../storage/blob/index.js';
-import type { ClusterReport, DeviceStatus } from '../contract/index.js';
+import type { ClusterReport, DeviceStatus, NodeHealth } from '../contract/index.js';
+import { named } from './words.js';
 
 export const withoutParity =
   'Large values are stored without parity: each is unavailable without the node that has it.';
@@ -10,9 +11,26 @@ export function parityOf({ nodes }: ClusterReport): number {
   return Math.min(...nodes.map(({ report }) => report?.parityMin ?? Infinity));
 }
 
+/** The event that may still bring back fragments of unreadable values; null if none can. */
+export function awaitedForValues(
+  nodes: readonly NodeHealth[],
+  reports: readonly ShardHealthReport[],
+): string | null {
+  const away = nodes.flatMap(({ node, state, condition }) => {
+    const isAway = state === 'LOST' || ['silent', 'starting', 'cut off'].includes(condition);
+    // A node gets no fragments before it has joined.
+    return isAway && state !== 'JOINING' ? node : [];
+  });
+  if (away.length > 0) return `${named('node', away)} to return`;
+  const isOutdated = reports.some((one) => one.status === 'FAILED' && one.lastScan === null);
+  return isOutdated ? 'a survey of all nodes' : null;
+}
+
+/** `awaited`: see `awaitedForValues`. */
 export function blobFindings(
   devices: readonly DeviceStatus[],
   reports: readonly ShardHealthReport[],
+  awaited: string | null = null,
 ): string[] {
   const findings: string[] = [];
   for (const { number, path, role, state, why } of devices) {
@@ -21,7 +39,7 @@ export function blobFindings(
   }
   for (const report of reports) {
     const { documentsDegraded: count, documentsUnrecoverable: lost, redundancyLeft } = report;
-    if (lost > 0) findings.push(`${values(lost, 'has', 'have')} lost too many fragments.`);
+    if (lost > 0) findings.push(unreadable(lost, awaited));
     const many = redundancyLeft === 0 ? 'some' : 'each';
     const left = `${count === 1 ? 'it' : many} can lose ${redundancyLeft || 'no'} more`;
     if (count > 0) findings.push(`${values(count, 'lacks', 'lack')} fragments; ${left}.`);
@@ -29,6 +47,11 @@ export function blobFindings(
     if (lastError !== null && status !== 'HEALTHY') findings.push(lastError);
   }
   return findings;
+}
+
+function unreadable(count: number, awaited: string | null): string {
+  if (awaited === null) return `${values(count, 'has', 'have')} lost too many fragments.`;
+  return `${values(count, 'is', 'are')} unreadable for now: the repair waits for ${awaited}.`;
 }
 
 function values(count: number, singular: string, plural: string): string {

@@ -19,7 +19,7 @@ import type {
 } from '../contract/index.js';
 import { sumOfAudits } from '../contract/index.js';
 import { clusterActivities, repairActivities } from './activities.js';
-import { blobFindings, parityOf, withoutParity } from './blob-findings.js';
+import { awaitedForValues, blobFindings, parityOf, withoutParity } from './blob-findings.js';
 import { caveatsOf } from './caveats.js';
 import { findingSentence, joinShared } from './findings.js';
 import { judgeGroups, usedGroups } from './group-health.js';
@@ -92,7 +92,7 @@ function judgeCluster(cluster: ClusterReport): Health {
   ];
   const notes = embedded?.notes ?? [];
   const whichKeys = sum.status === 'FAILED' ? [keysInEvents] : [];
-  const ofValues = [...blobFindings([], [sum]), ...whichKeys];
+  const ofValues = [...blobFindings([], [sum], awaitedForValues(nodes, values)), ...whichKeys];
   const silent = having('silent').map(({ why }) => why);
   const criticalZones = judgeZones(cluster, used);
   const ofZones = criticalZones.map(zoneFinding);

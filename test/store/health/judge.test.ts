@@ -298,6 +298,23 @@ test('a deposed leader that still names itself is outvoted', () => {
   assert.equal([leader, lag], [1, 6]);
 });
 
+test('large values count as lost only when no node can still have their fragments', () => {
+  const lost = values(0, 0, 2);
+  const outdated = { shards: lost.shards?.map((one) => ({ ...one, lastScan: null })) ?? [] };
+  const waits = '2 large values are unreadable for now: the repair waits for';
+  const rows: [Changes, string][] = [
+    [{ 1: lost }, '2 large values have lost too many fragments.'],
+    [{ 1: lost, 3: null }, `${waits} node 3 to return.`],
+    [{ 1: lost, 3: starting }, `${waits} node 3 to return.`],
+    [{ 1: lost, 3: { state: 'LOST' } }, `${waits} node 3 to return.`],
+    [{ 1: outdated }, `${waits} a survey of all nodes.`],
+  ];
+  for (const [changes, finding] of rows) {
+    const { verdict, causes } = healthOf(3, changes);
+    assert.equal([verdict, causes[0]], ['failed', finding]);
+  }
+});
+
 test('work in progress says how far it is, and what it waits for', () => {
   const split = { from: 1, to: 2, phase: 'copying', keys: 1200, failure: 'No room.' } as const;
   const cases: [ReturnType<typeof judge>, string][] = [
