@@ -2,8 +2,8 @@
 import type { Socket } from 'node:net';
 import { createServer, TLSSocket } from 'node:tls';
 import type { NodeHandlers, NodeProcess } from '../../cluster/member/index.js';
-import { certifiedPeer, followCertificates, serverTls } from '../../network/rpc/index.js';
-import { type AuditEntry, type CertificateFolder, rolesFor } from '../../network/security/index.js';
+import { certifiedPeer, followCertificates, rolesFor, serverTls } from '../../network/rpc/index.js';
+import type { AuditEntry, CertificateFolder } from '../../network/security/index.js';
 import { hostPortOf, isLoopback, ThemisError } from '../../runtime/base/index.js';
 import type { EventRecorder } from '../../runtime/events/index.js';
 import type { HttpApi, Timers, Timing } from '../../runtime/io/index.js';

@@ -26,7 +26,7 @@ export type SentArguments<Takes extends ArgumentCodecs> = {
 };
 
 /** The arguments as the handler receives them. */
-type ReceivedArguments<Takes extends ArgumentCodecs> = {
+export type ReceivedArguments<Takes extends ArgumentCodecs> = {
   [At in keyof Takes]: ReturnType<Takes[At]['read']>;
 };
 

@@ -23,6 +23,7 @@ export {
   type Handlers,
   jsonAnswer,
   orDone,
+  type ReceivedArguments,
   rawAnswer,
   type SentArguments,
   servedCalls,

@@ -24,12 +24,13 @@ import {
   type CertificateFolder,
   type CertificateIdentity,
   type Chain,
+  hasRight,
   identityText,
-  mayCall,
   type PeerLost,
-  rolesFor,
+  rolesIn,
   tlsContextOf,
 } from '../security/index.js';
+import { rightOf } from './method-rights.js';
 import { ResumedChains } from './resumed-chains.js';
 import type { CallerStanding, Peer } from './server-stream.js';
 
@@ -167,10 +168,10 @@ export function certifiedPeer(
       name,
       fingerprints,
       standing: standingOf(identity),
-      authorize(method, right) {
+      authorize(method, right = rightOf(method)) {
         checkExpiry();
-        if (mayCall(identity, method, right)) return;
-        const needed = rolesFor(method, right).join(' and ');
+        if (hasRight(identity, right)) return;
+        const needed = rolesIn(right).join(' and ');
         const advice = needed === '' ? '' : `; it needs a certificate with the role ${needed}`;
         const message = `No role of ${name} allows ${method}${advice}.`;
         throw new ThemisError('THEMIS_PERMISSION_DENIED', message);

@@ -12,7 +12,7 @@
  * - Handlers and callers do not depend on the transport. grpc-js is loaded by `import()` alone.
  * - Received data is bounded before it is buffered.
  *
- * May import: base, config, io, telemetry, kernel, codec, resilience, security, discovery.
+ * May import: base, config, io, telemetry, kernel, codec, resilience, security, discovery, session.
  */
 
 export {
@@ -29,6 +29,7 @@ export type { RpcChannel } from './client/rpc-channel.js';
 export { RpcClient } from './client/rpc-client.js';
 export { certifiedPeer, followCertificates, serverTls } from './credentials.js';
 export type { WriteOperation as RequestedWrite } from './generated/themis/v1/common.js';
+export { rolesFor } from './method-rights.js';
 export { GrpcNetwork } from './network/grpc-network.js';
 export { auditing, sessionGuard } from './server/audit.js';
 export { callMetrics } from './server/call-metrics.js';

@@ -22,7 +22,7 @@ export {
   urisOf,
 } from './identity.js';
 export { type HolderKind, tlsContextOf } from './material.js';
-export { isAdministrative, isForNodes, mayCall, type Right, rolesFor } from './methods.js';
 export type { PeerLost } from './peer-watch.js';
 export { certificatesIn } from './pem-file.js';
 export { keyEntryOf, revocationIn, revokedTooLong } from './revoked-list.js';
+export { hasRight, isAdministrative, type Right, rolesIn } from './rights.js';

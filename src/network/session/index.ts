@@ -1,7 +1,7 @@
 /**
  * session: shards and whole stores over a connection, both ends.
  *
- *   calls/      the table of all calls, and the codecs of their arguments and answers
+ *   calls/      the table of all calls, their arguments and answers, and both ends made from it
  *   remote-*    the calling end: a node, its shards and fragments, a whole store
  *   served-*    the answering end of a node; serve-store is that of a process with a store
  *   *-link      reach a whole store: by one connection, or at each owner of a shared folder
@@ -17,6 +17,7 @@ export {
   type GatheredEvents,
   simultaneous,
 } from './ask-nodes.js';
+export { methods, type SessionMethod } from './calls/table.js';
 export { notRelayed } from './checked-port.js';
 export { declareCommand, outlastCallers } from './command-callers.js';
 export { lacksComparisons } from './legacy/reports.js';

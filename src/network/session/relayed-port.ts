@@ -10,7 +10,8 @@ import {
 import { limits } from '../../runtime/config/index.js';
 import { type FramePort, noListener } from '../../runtime/io/index.js';
 import type { Caller } from '../frames/index.js';
-import { closeResource, methods } from './calls/table.js';
+import { closeResource } from './calls/binding.js';
+import { methods } from './calls/table.js';
 import { relayFilter } from './legacy/relay.js';
 
 /** Invariants: frames keep their order in both directions. `listener.ended` is called once. */

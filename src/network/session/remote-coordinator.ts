@@ -5,7 +5,8 @@ import type { KeyRange } from '../../runtime/base/index.js';
 import { readThrough } from '../../storage/state/index.js';
 import type { Cut, NodeCoordinator, TransactionCommit } from '../../store/contract/index.js';
 import type { Caller } from '../frames/index.js';
-import { type Answered, atShard, callOf, keepResource, methods } from './calls/table.js';
+import { type Answered, atShard, callOf, keepResource } from './calls/binding.js';
+import { methods } from './calls/table.js';
 import { RemoteCursor } from './remote-cursor.js';
 import { noSyncReads } from './remote-reads.js';
 

@@ -8,7 +8,8 @@ import {
   skipByReading,
 } from '../../storage/state/index.js';
 import type { Caller } from '../frames/index.js';
-import { keepResource, methods } from './calls/table.js';
+import { keepResource } from './calls/binding.js';
+import { methods } from './calls/table.js';
 import { isUnknownCall } from './legacy/watches.js';
 
 /** Reads of at least this many entries count as a scan. */

@@ -5,7 +5,8 @@ import { pause, retrying } from '../../runtime/io/index.js';
 import type { ExpectedFragment, FragmentName } from '../../storage/device/index.js';
 import type { FragmentNode, SealedBytes, SealedRoom } from '../../store/contract/index.js';
 import type { CallPolicy } from '../resilience/index.js';
-import { type Answered, callOf, methods } from './calls/table.js';
+import { type Answered, callOf } from './calls/binding.js';
+import { methods } from './calls/table.js';
 import type { RemoteNode } from './remote-node.js';
 
 export interface RemoteFragmentsDeps {

@@ -7,7 +7,8 @@ import type { ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { FramePort, Runtime, TimerHandle } from '../../runtime/io/index.js';
 import { Caller } from '../frames/index.js';
-import { type Answered, callOf, methods } from './calls/table.js';
+import { type Answered, callOf } from './calls/binding.js';
+import { methods } from './calls/table.js';
 import { releaseIn } from './node-identity.js';
 
 export interface RemoteNodeDeps extends Pick<Runtime, 'timers' | 'hold'> {

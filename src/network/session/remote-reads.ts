@@ -6,8 +6,9 @@ import { retainable } from '../../runtime/codec/index.js';
 import type { KeyTotals, ReadPoint, StoreSpace, ValueStat } from '../../store/contract/index.js';
 import type { ChangeFeed, ChangeFollower } from '../../store/watch/index.js';
 import type { Caller } from '../frames/index.js';
+import { closeResource, keepResource } from './calls/binding.js';
 import { point } from './calls/codecs.js';
-import { closeResource, keepResource, methods } from './calls/table.js';
+import { methods } from './calls/table.js';
 import { type FeedSource, orPolling } from './legacy/watches.js';
 import { RemoteCursor } from './remote-cursor.js';
 import { sessionTransaction } from './session-transaction.js';
@@ -91,13 +92,14 @@ function remoteSpace(caller: Caller, group: number): StoreSpace {
   const none = new Uint8Array(0);
   return {
     approximateSize: async (start, end) => {
-      return (await caller.call(methods.space, group, 'size', start, end)) as number;
+      return (await caller.call(methods.space, group, { kind: 'size', start, end })) as number;
     },
     compact: async (start, end) => {
-      await caller.call(methods.space, group, 'compact', start, end);
+      await caller.call(methods.space, group, { kind: 'compact', start, end });
     },
     totals: async () => {
-      return (await caller.call(methods.space, group, 'totals', none, none)) as KeyTotals;
+      const request = { kind: 'totals', start: none, end: none } as const;
+      return (await caller.call(methods.space, group, request)) as KeyTotals;
     },
   };
 }

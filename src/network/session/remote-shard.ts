@@ -22,9 +22,17 @@ import type {
 import { ListCursor } from '../../store/scans/index.js';
 import type { ChangeFeed } from '../../store/watch/index.js';
 import type { Caller } from '../frames/index.js';
+import {
+  type Answered,
+  type AtShard,
+  atShard,
+  keepResource,
+  proxyOf,
+  type ServiceProxy,
+} from './calls/binding.js';
 import * as codecs from './calls/codecs.js';
-import { type Answered, type AtShard, atShard, keepResource, methods } from './calls/table.js';
-import { withEarlierCalls } from './legacy/commits.js';
+import { methods } from './calls/table.js';
+import { remoteCommits } from './legacy/commits.js';
 import { remoteCoordinator } from './remote-coordinator.js';
 import { RemoteCursor } from './remote-cursor.js';
 import type { RemoteNode } from './remote-node.js';
@@ -39,18 +47,28 @@ interface VersionHolder {
   readonly release?: () => void;
 }
 
+/** The methods of ShardService that rows bind to. */
+const ShardProxy = class {
+  constructor(at: AtShard) {
+    Object.assign(this, proxyOf('shard', at));
+  }
+} as new (
+  at: AtShard,
+) => ServiceProxy<'shard'>;
+
 /**
  * Follows the node from one connection to the next.
  *
  * Invariants: `#holders` has no empty list, and one entry for each hold or pause that is not
  * released. A read at a held version goes to a connection that holds it, never to a later one.
  */
-export class RemoteShard implements ShardService {
+export class RemoteShard extends ShardProxy implements ShardService {
   readonly group: number;
   readonly version = null;
   readonly isRemote = true;
   readonly getSync = noSyncReads;
   readonly #node: RemoteNode;
+  readonly #answered: Answered;
   #current: RemoteReads | null = null;
   /** By version, the connections that hold it. */
   readonly #holders = new Map<number, VersionHolder[]>();
@@ -59,42 +77,21 @@ export class RemoteShard implements ShardService {
   readonly commits: ShardCommits;
   readonly moves: SlotMoves;
   readonly coordinator: NodeCoordinator;
-  readonly attachSession: ShardService['attachSession'];
-  readonly mark: ShardService['mark'];
-  readonly confirm: ShardService['confirm'];
   readonly clear: ShardService['clear'];
-  readonly unnamedValues: ShardService['unnamedValues'];
-  readonly namedValues: ShardService['namedValues'];
-  readonly repairValues: ShardService['repairValues'];
-  readonly history: ShardService['history'];
-  readonly origin: ShardService['origin'];
-  readonly promised: ShardService['promised'];
   readonly joinRanges: NonNullable<ShardService['joinRanges']>;
 
   constructor(node: RemoteNode, group: number) {
-    this.#node = node;
-    this.group = group;
-    const answered: Answered = (work) => this.#answered(work);
+    const answered = answeredBy(node);
     const at = atShard(answered, group);
+    super(at);
+    this.#node = node;
+    this.#answered = answered;
+    this.group = group;
     this.values = remoteValues(answered);
     this.commits = remoteCommits(at);
-    this.moves = {
-      end: at(methods.endGeneration),
-      entries: at(methods.slotEntries),
-      changes: at(methods.slotChanges),
-      clear: at(methods.clearSlots),
-    };
+    this.moves = proxyOf('moves', at);
     this.coordinator = remoteCoordinator(() => node.caller(), answered);
-    this.attachSession = at(methods.attachSession);
-    this.mark = at(methods.mark);
-    this.confirm = at(methods.confirm);
     this.clear = at(methods.clearUpTo);
-    this.unnamedValues = at(methods.unnamedValues);
-    this.namedValues = at(methods.namedValues);
-    this.repairValues = at(methods.repairValues);
-    this.history = at(methods.history);
-    this.origin = at(methods.origin);
-    this.promised = at(methods.promised);
     this.joinRanges = at(methods.joinRanges);
   }
 
@@ -118,7 +115,7 @@ export class RemoteShard implements ShardService {
       codecs.operations.write(body, operations);
       return caller.write();
     } catch (error) {
-      return Promise.reject(this.#failureOf(error));
+      return Promise.reject(failureAt(this.#node, error));
     }
   }
 
@@ -250,44 +247,24 @@ export class RemoteShard implements ShardService {
     if (holders.length === 0) this.#holders.delete(version);
   }
 
-  /** A closed connection becomes THEMIS_UNAVAILABLE, so that the router tries another node. */
-  #failureOf(error: unknown): unknown {
-    if (!isThemisError(error, 'THEMIS_CLOSED')) return error;
-    const message = `Node ${this.node} does not answer: ${error.message}`;
-    return new ThemisError('THEMIS_UNAVAILABLE', message, error);
-  }
-
-  async #answered<T>(work: (caller: Caller) => Promise<T>): Promise<T> {
-    try {
-      return await work(this.#node.caller());
-    } catch (error) {
-      throw this.#failureOf(error);
-    }
-  }
-
   #answeredCursor(cursor: StoreCursor): StoreCursor {
     return readThrough(cursor, (step) => this.#answered(step));
   }
 }
 
-export function remoteCommits(at: AtShard): ShardCommits {
-  const commits: ShardCommits = {
-    track: at(methods.trackReads),
-    read: at(methods.readForCommit),
-    takeTurn: at(methods.takeTurn),
-    leaveTurn: at(methods.leaveTurn),
-    checkReads: at(methods.checkTracked),
-    prepare: at(methods.prepareTracked),
-    outlast: at(methods.outlastExpiries),
-    decide: at(methods.decideCommit),
-    stage: at(methods.stageCommit),
-    forget: at(methods.forgetCommit),
-    areCommitted: at(methods.areCommitted),
-    areStaged: at(methods.areStaged),
-    finishAll: at(methods.finishCommits),
-    ask: at(methods.askVoter),
-    parts: at(methods.unfinishedCommits),
-    resolve: at(methods.resolveCommit),
+/** A closed connection becomes THEMIS_UNAVAILABLE, so that the router tries another node. */
+function failureAt(node: RemoteNode, error: unknown): unknown {
+  if (!isThemisError(error, 'THEMIS_CLOSED')) return error;
+  const message = `Node ${node.number} does not answer: ${error.message}`;
+  return new ThemisError('THEMIS_UNAVAILABLE', message, error);
+}
+
+function answeredBy(node: RemoteNode): Answered {
+  return async (work) => {
+    try {
+      return await work(node.caller());
+    } catch (error) {
+      throw failureAt(node, error);
+    }
   };
-  return withEarlierCalls(commits, at);
 }

@@ -51,7 +51,8 @@ import {
   type WriteOperation,
 } from '../../store/writes/index.js';
 import type { Caller } from '../frames/index.js';
-import { closeResource, methods } from './calls/table.js';
+import { closeResource } from './calls/binding.js';
+import { methods } from './calls/table.js';
 import { completeHealth } from './legacy/reports.js';
 import { isUnknownCall } from './legacy/watches.js';
 import { remoteArbiter } from './remote-coordinator.js';

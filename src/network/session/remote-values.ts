@@ -5,7 +5,8 @@ import { limits } from '../../runtime/config/index.js';
 import type { ValueService } from '../../store/contract/index.js';
 import { StreamSource } from '../../store/writes/index.js';
 import type { Caller } from '../frames/index.js';
-import { type Answered, callOf, closeResource, methods } from './calls/table.js';
+import { type Answered, callOf, closeResource } from './calls/binding.js';
+import { methods } from './calls/table.js';
 
 /** The large values of a cluster at one node. */
 export function remoteValues(answered: Answered): ValueService {

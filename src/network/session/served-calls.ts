@@ -16,8 +16,9 @@ import {
   type SnapshotPins,
 } from '../../store/scans/index.js';
 import { type Handlers, type Resource, Resources } from '../frames/index.js';
+import { handlersOf } from './calls/binding.js';
 import { point } from './calls/codecs.js';
-import { handlersOf, methods } from './calls/table.js';
+import { methods } from './calls/table.js';
 import { type AdmitPage, ServedCursor } from './served-cursor.js';
 import { ServedTransaction } from './served-transaction.js';
 import { chunkHandlers } from './served-values.js';
@@ -185,10 +186,10 @@ export class ServedCalls {
         return this.resources.get(number, ServedCursor).next(count, target ?? null);
       },
       skipEntries: (number, least) => this.resources.get(number, ServedCursor).skip(least),
-      space: async (shard, request, start, end) => {
+      space: async (shard, { kind, start, end }) => {
         const { space } = shardOf(shard);
-        if (request === 'totals') return space.totals();
-        if (request === 'size') return space.approximateSize(start, end);
+        if (kind === 'totals') return space.totals();
+        if (kind === 'size') return space.approximateSize(start, end);
         checkCompact?.();
         await space.compact(start, end);
         return undefined;

@@ -3,7 +3,7 @@
 import { type Cut, type NodeCoordinator, notLeader } from '../../store/contract/index.js';
 import type { SnapshotPin } from '../../store/scans/index.js';
 import type { Handlers, Resource } from '../frames/index.js';
-import { handlersOf } from './calls/table.js';
+import { handlersOf } from './calls/binding.js';
 import type { ServedCalls } from './served-calls.js';
 import { ServedCursor } from './served-cursor.js';
 

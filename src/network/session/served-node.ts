@@ -42,7 +42,8 @@ import {
   unknownCall,
 } from '../frames/index.js';
 import { type CallPolicy, LoadShare, type SharedLoad } from '../resilience/index.js';
-import { handlersOf, methodOf, methods } from './calls/table.js';
+import { handlersOf } from './calls/binding.js';
+import { methodOf, methods } from './calls/table.js';
 import { type NodeIdentity, nodeGreeting } from './node-identity.js';
 import { ServedCalls } from './served-calls.js';
 import { coordinatorHandlers, type Drains } from './served-coordinator.js';

@@ -6,7 +6,7 @@ import { assert, isThemisError, ThemisError, Waiters } from '../../runtime/base/
 import { limits } from '../../runtime/config/index.js';
 import type { FramePort } from '../../runtime/io/index.js';
 import { type Handlers, RefusedCalls, type Resource, type Resources } from '../frames/index.js';
-import { handlersOf } from './calls/table.js';
+import { handlersOf } from './calls/binding.js';
 import { CallCheck, type SessionGuard } from './session-guard.js';
 
 export function relayHandlers(

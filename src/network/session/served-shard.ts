@@ -2,7 +2,6 @@
 
 import {
   localAttempts,
-  type ShardCommits,
   TransactionRunner,
   type TransactionShards,
 } from '../../protocols/transaction/index.js';
@@ -20,34 +19,25 @@ import {
   type ShardService,
 } from '../../store/contract/index.js';
 import type { Handlers, Resource } from '../frames/index.js';
+import { handlersOf, serviceHandlers } from './calls/binding.js';
 import * as codecs from './calls/codecs.js';
-import { handlersOf, methods } from './calls/table.js';
+import { methods } from './calls/table.js';
 import type { ServedCalls, ServedShard } from './served-calls.js';
 
 type ServiceAt = (shard: number) => ShardService;
 
 export function shardHandlers(serviceAt: ServiceAt, calls: ServedCalls, caller: string): Handlers {
   return {
-    ...commitHandlers((shard) => serviceAt(shard).commits),
+    ...serviceHandlers('shard', serviceAt),
+    ...serviceHandlers('commits', (shard) => serviceAt(shard).commits),
+    ...serviceHandlers('earlierCommits', (shard) => serviceAt(shard).commits),
+    ...serviceHandlers('moves', (shard) => serviceAt(shard).moves),
     ...scanHandlers(serviceAt, calls),
     ...handlersOf({
-      attachSession: (shard, client) => serviceAt(shard).attachSession(client),
       writeValuesInSession: (shard, client, sequence, after, operations) => {
         return serviceAt(shard).write({ client, sequence, after, operations });
       },
-      mark: (shard) => serviceAt(shard).mark(),
-      confirm: (shard) => serviceAt(shard).confirm(),
       clearUpTo: (shard, upTo, what) => serviceAt(shard).clear(upTo, what, caller),
-      namedValues: (shard, values) => serviceAt(shard).namedValues(values),
-      unnamedValues: (shard, values) => serviceAt(shard).unnamedValues(values),
-      repairValues: (shard, step, at) => serviceAt(shard).repairValues(step, at),
-      history: (shard, after, range) => serviceAt(shard).history(after, range),
-      origin: (shard) => serviceAt(shard).origin(),
-      promised: (shard) => serviceAt(shard).promised(),
-      endGeneration: (shard, generation, slots) => serviceAt(shard).moves.end(generation, slots),
-      slotEntries: (shard, after, slots) => serviceAt(shard).moves.entries(after, slots),
-      slotChanges: (shard, after) => serviceAt(shard).moves.changes(after),
-      clearSlots: (shard, after) => serviceAt(shard).moves.clear(after),
     }),
     [methods.writeInSession.number]: (body) => {
       const service = serviceAt(body.varint());
@@ -55,32 +45,6 @@ export function shardHandlers(serviceAt: ServiceAt, calls: ServedCalls, caller: 
       return service.write({ client, sequence, after, operations: codecs.operations.read(body) });
     },
   };
-}
-
-export function commitHandlers(at: (shard: number) => ShardCommits): Handlers {
-  return handlersOf({
-    trackReads: (shard, request) => at(shard).track(request),
-    takeTurn: (shard, keys) => at(shard).takeTurn(keys),
-    leaveTurn: (shard, ticket) => at(shard).leaveTurn(ticket),
-    checkTracked: (shard, reads) => at(shard).checkReads(reads),
-    prepareTracked: (shard, name, request) => at(shard).prepare(name, request),
-    outlastExpiries: (shard, held) => at(shard).outlast(held),
-    decideCommit: (shard, name, others) => at(shard).decide(name, others),
-    stageCommit: (shard, name, home, others) => at(shard).stage(name, home, others),
-    forgetCommit: (shard, name) => at(shard).forget(name),
-    areCommitted: (shard, names) => at(shard).areCommitted(names),
-    areStaged: (shard, names) => at(shard).areStaged(names),
-    finishCommits: (shard, ends) => at(shard).finishAll(ends),
-    askVoter: (shard, name, message) => at(shard).ask(name, message),
-    unfinishedCommits: (shard, wanted) => at(shard).parts(wanted),
-    resolveCommit: (shard, name) => at(shard).resolve(name),
-    readForCommit: (shard, keys) => at(shard).read(keys),
-    checkReads: (shard, reads) => at(shard).checkReads(reads),
-    prepareCommit: (shard, name, request) => at(shard).prepare(name, request),
-    isCommitted: (shard, names) => at(shard).areCommitted(names),
-    isStaged: (shard, names) => at(shard).areStaged(names),
-    finishCommit: (shard, ends) => at(shard).finishAll(ends),
-  });
 }
 
 class ServedPause implements Resource {

@@ -3,7 +3,7 @@ import { harmless, malformed, ThemisError, Waiters } from '../../runtime/base/in
 import { limits } from '../../runtime/config/index.js';
 import type { ServedFragments, ValueService } from '../../store/contract/index.js';
 import type { Handlers, Resource, Resources } from '../frames/index.js';
-import { handlersOf } from './calls/table.js';
+import { handlersOf } from './calls/binding.js';
 
 /** Chunks of values that are open under a number. */
 export function chunkHandlers(resources: Resources): Handlers {

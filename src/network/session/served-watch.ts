@@ -9,7 +9,7 @@ import type {
   SpanEdit,
 } from '../../store/watch/index.js';
 import type { Handlers, Resource, Resources } from '../frames/index.js';
-import { handlersOf } from './calls/table.js';
+import { handlersOf } from './calls/binding.js';
 
 export function watchHandlers(
   shardOf: (shard: number) => Pick<ShardService, 'changes'>,

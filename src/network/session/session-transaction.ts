@@ -7,7 +7,8 @@ import type {
 } from '../../protocols/transaction/index.js';
 import { isThemisError } from '../../runtime/base/index.js';
 import type { Caller } from '../frames/index.js';
-import { atShard, methods } from './calls/table.js';
+import { atShard } from './calls/binding.js';
+import { methods } from './calls/table.js';
 import { RemoteCursor } from './remote-cursor.js';
 
 export function sessionTransaction(

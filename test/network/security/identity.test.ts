@@ -6,16 +6,21 @@ import { fileURLToPath } from 'node:url';
 import fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { rightOf } from '../../../src/network/rpc/method-rights.js';
 import {
   type CertificateIdentity,
+  hasRight,
   identityOf,
   identityText,
-  mayCall,
   type Right,
   roles,
 } from '../../../src/network/security/index.js';
 import { methods } from '../../../src/network/session/calls/table.js';
 import { certificateWith, issueFor, node } from './certificates.js';
+
+function mayCall(identity: CertificateIdentity, method: string, right = rightOf(method)): boolean {
+  return hasRight(identity, right);
+}
 
 const name = fc.stringMatching(/^[a-z0-9][a-z0-9._-]{0,30}[a-z0-9]$/);
 const number = fc.integer({ min: 1, max: 999_999_999 });

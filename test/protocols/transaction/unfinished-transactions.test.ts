@@ -2,9 +2,9 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { Answerer, Caller } from '../../../src/network/frames/index.js';
-import { atShard, methods } from '../../../src/network/session/calls/table.js';
-import { remoteCommits } from '../../../src/network/session/remote-shard.js';
-import { commitHandlers } from '../../../src/network/session/served-shard.js';
+import { atShard, serviceHandlers } from '../../../src/network/session/calls/binding.js';
+import { methods } from '../../../src/network/session/calls/table.js';
+import { remoteCommits } from '../../../src/network/session/legacy/commits.js';
 import {
   type CommandOperation,
   defineTransactionMetrics,
@@ -353,9 +353,11 @@ test('many that were left under three-phase commit take few writes, too', async 
 function connected(shards: Shards, knows = (_method: number) => true) {
   const timers = nodeTimers();
   const [near, far] = memoryFramePorts({ defer: setImmediate });
-  const handlers = commitHandlers((shard) => {
-    return commitsOf(must(shards.participants[shard], 'it exists'));
-  });
+  const find = (shard: number) => commitsOf(must(shards.participants[shard], 'it exists'));
+  const handlers = {
+    ...serviceHandlers('commits', find),
+    ...serviceHandlers('earlierCommits', find),
+  };
   new Answerer(far, {
     timers,
     serve: (method, body) => {

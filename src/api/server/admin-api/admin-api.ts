@@ -7,7 +7,8 @@
  */
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
-import { type AuditEntry, rolesFor } from '../../../network/security/index.js';
+import { rolesFor } from '../../../network/rpc/index.js';
+import type { AuditEntry } from '../../../network/security/index.js';
 import {
   errorCodes,
   escapedCharacter,

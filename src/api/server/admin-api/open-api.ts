@@ -1,6 +1,6 @@
 /** The description of the admin API in OpenAPI 3.1. */
 
-import { rolesFor } from '../../../network/security/index.js';
+import { rolesFor } from '../../../network/rpc/index.js';
 import { packageVersion } from '../../../runtime/io/index.js';
 import { type AdminRoute, adminRoutes } from './routes.js';
 import { errorSchema, type Schema, text } from './schemas.js';

@@ -20,7 +20,7 @@ export interface AdminCall {
   readonly body: Readonly<Record<string, unknown>>;
 }
 
-/** The roles that a route needs are in security/methods.ts, under `<method> <path>`. */
+/** The roles that a route needs are in rpc/method-rights.ts, under `<method> <path>`. */
 export interface AdminRoute {
   readonly method: 'GET' | 'POST';
   readonly path: string;

@@ -3,6 +3,7 @@
 import { type AuditLog, isAdministrative } from '../../security/index.js';
 import type { SessionGuard } from '../../session/index.js';
 import { statusOf } from '../error-status.js';
+import { rightOf } from '../method-rights.js';
 import { peerText } from '../server-stream.js';
 import { statusCodes, statusNameOf } from '../status-codes.js';
 import type { Interceptor } from './call-runner.js';
@@ -11,7 +12,7 @@ import type { ServerCall } from './server-call.js';
 export function auditing(log: AuditLog): Interceptor {
   return {
     end({ path, peer, request }, { code }) {
-      const isAlwaysLogged = isAdministrative(path);
+      const isAlwaysLogged = isAdministrative(rightOf(path));
       if (!isAlwaysLogged && code !== statusCodes.PERMISSION_DENIED) return;
       const who = peer.name ?? 'unknown';
       const entry = { who, from: peer.address, what: path, outcome: statusNameOf(code) };
@@ -35,7 +36,7 @@ export function sessionGuard({ path, peer }: ServerCall, log: AuditLog): Session
       try {
         peer.authorize(`${path}/${call}`, right);
       } catch (error) {
-        if (isAdministrative(call, right)) log.record(entryOf(call, error));
+        if (isAdministrative(right)) log.record(entryOf(call, error));
         // A call without a right is one of a later release, which no role would allow.
         else if (right !== null) log.recordRefusal(entryOf(call, error));
         throw error;

@@ -14,7 +14,8 @@ import {
   type ConnectionBounds,
   SilentSockets,
 } from '../../../runtime/io/index.js';
-import { isAdministrative, isForNodes } from '../../security/index.js';
+import { isAdministrative } from '../../security/index.js';
+import { rightOf } from '../method-rights.js';
 import { type CallerStanding, type CallHeaders, startHeader } from '../server-stream.js';
 
 export class ConnectionQuota {
@@ -54,8 +55,9 @@ export class ConnectionQuota {
 
 /** Classifies a caller by its first call. Used in plaintext, where nothing can be verified. */
 export function standingByCall(headers: CallHeaders): CallerStanding {
-  if (headers[startHeader] !== undefined || isForNodes(headers[':path'])) return 'node';
-  return isAdministrative(headers[':path']) ? 'operator' : 'client';
+  const right = rightOf(headers[':path']);
+  if (headers[startHeader] !== undefined || right === 'node') return 'node';
+  return isAdministrative(right) ? 'operator' : 'client';
 }
 
 export function fullText({ descriptors, rpcClients }: ConnectionBounds): string {

@@ -101,10 +101,13 @@ export const lastView: Codec<Buffer, Uint8Array> = {
   read: (body) => body.rest(),
 };
 
+/** A view of bytes that are prefixed with their length. */
+export const view: Codec<Uint8Array> = { write: bytes.write, read: (body) => body.blob() };
+
 export const keys = listOf(bytes);
 
 /** `keys` as views. */
-export const keyViews = listOf<Uint8Array>({ write: bytes.write, read: (body) => body.blob() });
+export const keyViews = listOf(view);
 
 /** Milliseconds since 1970, or 0 for no expiry. */
 export const expiry: Codec<number | undefined> = {
@@ -271,6 +274,11 @@ export const values = answerOf({
   read: (body, asked) => readValues(body, keysIn(asked).length),
 });
 
+export const valueOrNone = orDone<Buffer, Uint8Array, undefined>(undefined, {
+  encode: (value) => value,
+  decode: (body) => retainable((body as BodyReader).rest()),
+});
+
 export const yesOrNo: AnswerCodec<boolean> = orDone(false, answerOf(flag));
 
 const manifestFlag = 1;
@@ -369,14 +377,26 @@ export const shardCuts = listOf(
   }),
 );
 
-export const spaceRequest = oneOf(['size', 'compact', 'totals'], 'No call about space.');
+export interface SpaceRequest {
+  readonly kind: 'size' | 'compact' | 'totals';
+  readonly start: Uint8Array;
+  readonly end: Uint8Array;
+}
+
+export const spaceRequest = fields<SpaceRequest>({
+  kind: oneOf(['size', 'compact', 'totals'], 'No call about space.'),
+  start: bytes,
+  end: bytes,
+});
 
 /** A number for `size`, nothing for `compact`, JSON for `totals`. */
 export const spaceAnswer: AnswerCodec<number | undefined | KeyTotals> = orDone(undefined, {
   encode: (answer: number | KeyTotals) => {
     return typeof answer === 'number' ? bodyOf((body) => body.varint(answer)) : jsonBody(answer);
   },
-  decode: (body, [, request]) => (request === 'size' ? body?.varint() : body?.json()) as never,
+  decode: (body, [, request]) => {
+    return ((request as SpaceRequest).kind === 'size' ? body?.varint() : body?.json()) as never;
+  },
 });
 
 const commandList = listOf(fields({ version: varint, end: varint }));

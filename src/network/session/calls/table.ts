@@ -1,26 +1,23 @@
 /**
- * Every call of a session, one row each: its number, the roles that a client needs for it, the
- * codecs of its arguments and of its answer, and its traits. `Caller.call` makes a call from its
- * row, and `handlersOf` answers it.
+ * Every call of a session, one row each: its number, the roles that a client needs for it, its
+ * arguments (arguments.ts), the codec of its answer, and its traits. binding.ts makes both ends of
+ * a call from its row, and the methods of gRPC take their rights from rows, too.
  *
  * Released rows never change. A new call takes a free number and `since` of a new `featureLevel`.
  */
-import type { LeaseAnswer, LeaseRequest, LeaseStatus } from '../../../protocols/leases/index.js';
+import type { LeaseAnswer, LeaseStatus } from '../../../protocols/leases/index.js';
 import {
-  type PartsWanted,
   type TransactionPart,
   votingAnswer,
   votingMessage,
 } from '../../../protocols/transaction/index.js';
-import { assert, harmless } from '../../../runtime/base/index.js';
+import { assert } from '../../../runtime/base/index.js';
 import {
   allOf,
+  type BodyReader,
   bytes,
-  type Codec,
   flag,
   json,
-  lastBytes,
-  listOf,
   orNull,
   text,
   varint,
@@ -42,26 +39,29 @@ import type {
 } from '../../../store/contract/index.js';
 import {
   type AnswerCodec,
-  type ArgumentCodecs,
   answerOf,
-  type Caller,
   done,
-  type Handlers,
   jsonAnswer,
   orDone,
   rawAnswer,
-  type SentArguments,
-  servedCalls,
   type TableCall,
-  type TableHandlers,
 } from '../../frames/index.js';
 import type { Right } from '../../security/index.js';
+import type { Argument, CallTarget } from './arguments.js';
+import * as a from './arguments.js';
 import * as c from './codecs.js';
 import * as t from './commit-codecs.js';
 import * as j from './join-codecs.js';
-import { attemptValues, trackedRead, trackRequest, valueReads } from './tracked-read-codecs.js';
+import { attemptValues, trackedRead, valueReads } from './tracked-read-codecs.js';
 
-export interface MethodTraits {
+/**
+ * The interfaces of a shard that rows bind to: ShardService, its ShardCommits and its SlotMoves.
+ * `earlierCommits` is ShardCommits by the calls of feature level 0.
+ */
+export type ServiceName = 'shard' | 'commits' | 'earlierCommits' | 'moves';
+type ServiceMethod = `${ServiceName}.${string}`;
+
+export interface MethodTraits<Binds = ServiceMethod | null> {
   /** Null: nodes refuse the call; only the process that has a store open answers it. */
   readonly right: Right | null;
   /**
@@ -73,9 +73,12 @@ export interface MethodTraits {
   readonly isDirect: boolean;
   /** The queue of its shard in NodeLoad. Calls that continue or end some work have none. */
   readonly load: 'read' | 'write' | null;
+  /** The call is this method at the shard that is its first argument, and needs no handler. */
+  readonly binds: Binds;
 }
 
-export type SessionMethod = TableCall<ArgumentCodecs, unknown> & MethodTraits;
+type Arguments = readonly Argument<unknown, never>[];
+export type SessionMethod = TableCall<Arguments, unknown> & MethodTraits;
 type ChosenTraits = Partial<Pick<SessionMethod, keyof typeof defaults>>;
 
 const defaults = {
@@ -88,20 +91,19 @@ const defaults = {
   load: null,
 } as const;
 
-function row<const Takes extends ArgumentCodecs, Read, Written>(
+function row<
+  const Takes extends Arguments,
+  Read,
+  Written,
+  const Binds extends ServiceMethod | null = null,
+>(
   number: number,
   right: Right | null,
   takes: Takes,
   gives: AnswerCodec<Read, Written>,
-  traits?: ChosenTraits,
-): TableCall<Takes, Read, Written> & MethodTraits {
-  return { number, right, takes, gives, ...defaults, ...traits };
-}
-
-/** A hot call. Both ends write and read its bytes themselves, without an array of arguments. */
-function byHand(number: number, right: Right | null, traits: ChosenTraits) {
-  const method: Omit<SessionMethod, 'takes' | 'gives'> = row(number, right, [], done, traits);
-  return method;
+  traits?: ChosenTraits & { readonly binds?: Binds },
+): TableCall<Takes, Read, Written> & MethodTraits<Binds> {
+  return { number, right, takes, gives, binds: null as Binds, ...defaults, ...traits };
 }
 
 const read: Right = ['read'];
@@ -109,15 +111,27 @@ const write: Right = ['write'];
 const both: Right = ['read', 'write'];
 const owner = null;
 
+const { plain, keys, range } = a;
 /** 0 where the other end is a whole store. */
-const shard = varint;
+const shard = a.number;
+const shards = plain(t.shardList);
 /** The caller's number for a cursor, stream, transaction or other resource at the other end. */
-const resource = varint;
-const attempt = varint;
-const version = varint;
-const numbers = allOf(varint);
-const { keys, keysOnly, lastView, point, range } = c;
+const resource = a.number;
+const attempt = a.number;
+const version = a.number;
+const point = plain(c.point);
+const keysOnly = plain(c.keysOnly);
+const lastFlag = plain(c.trailingFlag);
+/** A value, a chunk or a frame. */
+const payload = plain(c.lastView);
+const expiry = plain(c.expiry);
+const byteRange = plain(c.byteRange);
+const fragment = plain(c.fragmentName);
+const anyJson = plain(json<unknown>());
+/** The session, the sequence of the write, and that of the write before it. */
+const inSession = [a.writeSession, a.number, a.number] as const;
 
+const numbers = answerOf(allOf(varint));
 const aNumber = answerOf(varint);
 const aNumberOrNull = answerOf(varintOrNull);
 const flags = answerOf(allOf(flag));
@@ -140,108 +154,114 @@ const readsSince1 = { ...since1, load: 'read' } as const;
 
 export const methods = {
   // Reads of a shard or of a whole store.
-  /** | shard | point | key |, answered by the value or `done`. */
-  get: byHand(1, read, { load: 'read' }),
-  getMany: row(2, read, [shard, point, c.keyViews, keysOnly], c.values, atPoint(1)),
-  stat: row(3, read, [shard, lastView], orDone(undefined, jsonAnswer<ValueStat>())),
+  get: row(1, read, [shard, point, a.lastKeyView], c.valueOrNone, { load: 'read' }),
+  getMany: row(2, read, [shard, point, a.keyViews, keysOnly], c.values, atPoint(1)),
+  stat: row(3, read, [shard, a.lastKeyView], orDone(undefined, jsonAnswer<ValueStat>())),
   /** The flag marks the hold of a backup; nodes ignore it. */
-  hold: row(4, read, [shard, resource, c.trailingFlag], aNumber),
+  hold: row(4, read, [shard, resource, lastFlag], aNumber),
   /** The last argument is the `wallMs` of a held point. */
-  openCursor: row(5, read, [shard, resource, point, range, c.trailing(varint)], done, atPoint(2)),
+  openCursor: row(5, read, [shard, resource, point, range, a.lastNumber], done, atPoint(2)),
   /** A count, and a key to seek first. */
-  nextEntries: row(20, read, [resource, varint, c.trailing(bytes)], c.cursorPage, usesPin),
+  nextEntries: row(20, read, [resource, a.number, a.seekKey], c.cursorPage, usesPin),
   /** Passes over at least so many entries, and counts them. Fewer mean the end of the cursor. */
-  skipEntries: row(27, read, [resource, varint], aNumber, { ...usesPin, since: 5 }),
+  skipEntries: row(27, read, [resource, a.number], aNumber, { ...usesPin, since: 5 }),
   close: row(21, 'peer', [resource], done, { ...usesPin, makesRoom: true }),
   /** A compaction also needs the role `write`. */
-  space: row(10, read, [shard, c.spaceRequest, bytes, bytes], c.spaceAnswer),
+  space: row(10, read, [shard, a.spaceRequest], c.spaceAnswer),
 
   // Watches. In a whole store, the range selects the shard.
   version: row(6, read, [shard, range], aNumber),
-  changes: row(7, read, [shard, range, c.feedPosition], c.changes),
+  changes: row(7, read, [shard, range, plain(c.feedPosition)], c.changes),
   areGone: row(8, read, [shard, range, keys], flags),
   /** Answers after the next commit; feature level 0 has it in place of `nextChanges`. */
   follow: row(9, read, [shard, resource, version, range], done),
-  nextChanges: row(140, read, [shard, range, resource, c.spanEdit], c.followedChanges, since1),
+  nextChanges: row(140, read, [shard, range, resource, a.spanEdit], c.followedChanges, since1),
   wakeChanges: row(141, read, [resource], done, { ...since1, makesRoom: true }),
-  history: row(142, read, [shard, version, range], c.changes, since1),
-  origin: row(143, read, [shard], aNumberOrNull, since1),
+  history: row(142, read, [shard, version, range], c.changes, { since: 1, binds: 'shard.history' }),
+  origin: row(143, read, [shard], aNumberOrNull, { since: 1, binds: 'shard.origin' }),
 
   // Transactions whose attempts run at the other end: see served-transaction.ts.
-  transaction: row(11, both, [shard, resource, t.budget, t.protocol], done, changes),
+  transaction: row(11, both, [shard, resource, plain(t.budget), plain(t.protocol)], done, changes),
   readInTransaction: row(22, both, [resource, attempt, keys, keysOnly], attemptValues),
-  versionInTransaction: row(23, both, [resource, attempt, lastBytes], aNumber),
+  versionInTransaction: row(23, both, [resource, attempt, a.lastKey], aNumber),
   cursorInTransaction: row(24, both, [resource, attempt, resource, range], done),
   /** Null aborts. The answer says whether another attempt runs. */
-  endAttempt: row(25, both, [resource, attempt, orNull(c.operations)], c.yesOrNo, {
+  endAttempt: row(25, both, [resource, attempt, a.operationsOrAbort], c.yesOrNo, {
     isWrite: ([, , operations]) => Array.isArray(operations) && operations.length > 0,
   }),
   /** Commits like `endAttempt`. The answer is the version, or null if another attempt runs. */
-  endAttemptForVersion: row(162, owner, [resource, attempt, c.operations], aNumberOrNull, {
+  endAttemptForVersion: row(162, owner, [resource, attempt, a.operations], aNumberOrNull, {
     ...isWrite,
     since: 2,
   }),
 
   // Leases. Every request is safe to repeat.
-  lease: row(170, both, [shard, json<LeaseRequest>()], jsonAnswer<LeaseAnswer>(), since1),
-  leaseStatus: row(171, read, [shard, json<string>()], jsonAnswer<LeaseStatus | null>(), since1),
+  lease: row(170, both, [shard, a.leaseRequest], jsonAnswer<LeaseAnswer>(), since1),
+  leaseStatus: row(171, read, [shard, a.leaseName], jsonAnswer<LeaseStatus | null>(), since1),
 
   // Values in chunks.
   nextChunk: row(47, read, [resource], bytesOrNone),
   /** An empty chunk ends the value. */
-  addChunk: row(49, write, [resource, lastView], done),
+  addChunk: row(49, write, [resource, payload], done),
 
   // Whole stores.
-  /** | key as a blob | value | */
-  put: byHand(40, owner, isWrite),
-  delete: row(41, owner, [lastView], done, isWrite),
-  write: row(42, owner, [c.operations], done, isWrite),
-  clear: row(43, owner, [c.countLimit, point, range], done, isWrite),
-  has: row(44, owner, [point, lastView], c.yesOrNo),
+  put: row(40, owner, [a.keyView, payload], done, isWrite),
+  delete: row(41, owner, [a.lastKeyView], done, isWrite),
+  write: row(42, owner, [a.operations], done, isWrite),
+  clear: row(43, owner, [plain(c.countLimit), point, range], done, isWrite),
+  has: row(44, owner, [point, a.lastKeyView], c.yesOrNo),
   /** Answers null if memory cannot. */
-  join: row(53, owner, [j.joinQuery], j.joinedEntries, { since: 5 }),
-  openValue: row(45, owner, [resource, point, c.byteRange, lastBytes], done),
-  openBlob: row(46, owner, [resource, lastView], done),
-  writeValue: row(48, owner, [resource, c.expiry, lastBytes], done, isWrite),
+  join: row(53, owner, [a.joinQuery], j.joinedEntries, { since: 5 }),
+  openValue: row(45, owner, [resource, point, byteRange, a.lastKey], done),
+  openBlob: row(46, owner, [resource, a.manifestView], done),
+  writeValue: row(48, owner, [resource, expiry, a.lastKey], done, isWrite),
   /** `writeValue` with the owner of a restore before the key. */
-  restoreValue: row(150, owner, [resource, c.expiry, text, lastBytes], done, {
+  restoreValue: row(150, owner, [resource, expiry, plain(text), a.lastKey], done, {
     ...isWrite,
     ...since1,
   }),
-  repair: row(50, owner, [resource, c.repairRequest], jsonAnswer<RepairJob>()),
+  repair: row(50, owner, [resource, a.repairRequest], jsonAnswer<RepairJob>()),
   nextProgress: row(51, owner, [resource], orDone(null, jsonAnswer<RepairJob>())),
   /** See store-questions.ts. */
-  ask: row(52, owner, [json<{ name: string; argument: unknown }>()], jsonAnswer<unknown>()),
+  ask: row(52, owner, [plain(json<{ name: string; argument: unknown }>())], jsonAnswer<unknown>()),
 
   // Writes to a shard: see ShardService.
-  attachSession: row(30, write, [shard, varintOrNull], answerOf(c.sessionPosition), changes),
-  /** | shard | client | sequence | after | operations | */
-  writeInSession: byHand(31, write, { ...writes, load: 'write' }),
+  attachSession: row(30, write, [shard, a.writeSessionOrNew], answerOf(c.sessionPosition), {
+    ...changes,
+    binds: 'shard.attachSession',
+  }),
+  writeInSession: row(31, write, [shard, ...inSession, a.operations], done, {
+    ...writes,
+    load: 'write',
+  }),
   writeValuesInSession: row(
     60,
     write,
-    [shard, varint, varint, varint, c.operationsWithManifests],
+    [shard, ...inSession, a.operationsWithManifests],
     done,
     writes,
   ),
-  mark: row(32, write, [shard], aNumber, changes),
-  clearUpTo: row(33, write, [shard, version, c.rangeOrKeys], aNumber, writes),
+  mark: row(32, write, [shard], aNumber, { ...changes, binds: 'shard.mark' }),
+  clearUpTo: row(33, write, [shard, version, a.rangeOrKeys], aNumber, writes),
 
   // Reads over several shards at one point in time.
-  confirm: row(36, read, [shard], aNumber),
+  confirm: row(36, read, [shard], aNumber, { binds: 'shard.confirm' }),
   /** The longest pause in milliseconds, which feature level 0 neither sends nor reads. */
-  pause: row(12, read, [shard, resource, c.trailing(varint)], answerOf(c.pausedAt)),
+  pause: row(12, read, [shard, resource, a.lastNumber], answerOf(c.pausedAt)),
   resume: row(26, read, [resource], done),
-  openRange: row(131, read, [shard, resource, c.rangeRequest], c.rangeAnswer, readsSince1),
-  promised: row(132, read, [shard], answerOf(c.replicaPromise), since1),
+  openRange: row(131, read, [shard, resource, a.rangeRequest], c.rangeAnswer, readsSince1),
+  promised: row(132, read, [shard], answerOf(c.replicaPromise), {
+    since: 1,
+    binds: 'shard.promised',
+  }),
   /** Both calls above for all shards of a node. The load limit of the first shard admits it. */
-  openRanges: row(133, read, [shard, resource, c.rangesRequest], c.rangesAnswer, {
+  openRanges: row(133, read, [shard, resource, a.rangesRequest], c.rangesAnswer, {
     since: 2,
     load: 'read',
   }),
   /** The first entries of `openRanges` with their records. It leaves no cursor. */
-  joinRanges: row(136, read, [shard, j.joinRequest], j.joinedRanges, { since: 5, load: 'read' }),
-  openCut: row(126, read, [resource, orNull(range)], done, since1),
+  joinRanges: row(136, read, [shard, a.joinRequest], j.joinedRanges, { since: 5, load: 'read' }),
+  openCut: row(126, read, [resource, a.rangeOrAll], done, since1),
   readCut: row(127, read, [resource, keys, keysOnly], c.values, pinSince1),
   cursorInCut: row(128, read, [resource, resource, range], done, pinSince1),
   cutPlaces: row(129, read, [resource], answerOf(c.shardCuts), pinSince1),
@@ -249,72 +269,138 @@ export const methods = {
   mustMove: row(135, read, [resource], c.yesOrNo, { ...usesPin, since: 2 }),
 
   // Commits: see NodeCoordinator and ShardCommits.
-  commit: row(125, both, [t.transactionCommit], t.commitFailure, { ...commits, ...since1 }),
-  commitUnderBallot: row(139, both, [t.commitUnderBallot], t.commitFailure, commitsSince2),
-  commitForVersion: row(161, both, [t.commitForVersion], t.commitVersion, commitsSince2),
-  commitOutcome: row(130, both, [t.transactionName], t.commitOutcome, since1),
-  trackReads: row(120, read, [shard, trackRequest], trackedRead, readsSince1),
-  checkTracked: row(121, read, [shard, t.reads], done, since1),
-  prepareTracked: row(122, both, [shard, t.transactionName, t.commitRequest], done, changesSince1),
-  takeTurn: row(123, both, [shard, t.turnKeys], aNumberOrNull, changesSince1),
-  leaveTurn: row(124, both, [shard, varint], done, changesSince1),
-  outlastExpiries: row(134, both, [shard, t.heldExpiries], done, { ...changes, since: 2 }),
-  decideCommit: row(74, both, [shard, text, t.shardList], done, writes),
-  stageCommit: row(78, both, [shard, text, shard, t.shardList], done, writes),
-  forgetCommit: row(75, both, [shard, text], done, changes),
-  areCommitted: row(82, both, [shard, listOf(text)], flags, changes),
-  areStaged: row(83, both, [shard, listOf(text)], flags, changes),
-  finishCommits: row(84, both, [shard, listOf(t.partEnd)], done, changes),
-  askVoter: row(80, both, [shard, text, votingMessage], answerOf(votingAnswer), changes),
-  unfinishedCommits: row(76, read, [shard, json<PartsWanted>()], parts),
-  resolveCommit: row(77, both, [shard, text], jsonAnswer<boolean | null>(), changes),
+  commit: row(125, both, [a.transactionCommit], t.commitFailure, { ...commits, ...since1 }),
+  commitUnderBallot: row(139, both, [a.commitUnderBallot], t.commitFailure, commitsSince2),
+  commitForVersion: row(161, both, [a.commitForVersion], t.commitVersion, commitsSince2),
+  commitOutcome: row(130, both, [a.newTransaction], t.commitOutcome, since1),
+  trackReads: row(120, read, [shard, a.trackRequest], trackedRead, {
+    ...readsSince1,
+    binds: 'commits.track',
+  }),
+  checkTracked: row(121, read, [shard, a.reads], done, { since: 1, binds: 'commits.checkReads' }),
+  prepareTracked: row(122, both, [shard, a.newTransaction, a.commitRequest], done, {
+    ...changesSince1,
+    binds: 'commits.prepare',
+  }),
+  takeTurn: row(123, both, [shard, a.turnKeys], aNumberOrNull, {
+    ...changesSince1,
+    binds: 'commits.takeTurn',
+  }),
+  leaveTurn: row(124, both, [shard, a.ticket], done, {
+    ...changesSince1,
+    binds: 'commits.leaveTurn',
+  }),
+  outlastExpiries: row(134, both, [shard, a.heldExpiries], done, {
+    ...changes,
+    since: 2,
+    binds: 'commits.outlast',
+  }),
+  decideCommit: row(74, both, [shard, a.transaction, shards], done, {
+    ...writes,
+    binds: 'commits.decide',
+  }),
+  stageCommit: row(78, both, [shard, a.transaction, shard, shards], done, {
+    ...writes,
+    binds: 'commits.stage',
+  }),
+  forgetCommit: row(75, both, [shard, a.transaction], done, {
+    ...changes,
+    binds: 'commits.forget',
+  }),
+  areCommitted: row(82, both, [shard, a.transactions], flags, {
+    ...changes,
+    binds: 'commits.areCommitted',
+  }),
+  areStaged: row(83, both, [shard, a.transactions], flags, {
+    ...changes,
+    binds: 'commits.areStaged',
+  }),
+  finishCommits: row(84, both, [shard, a.partEnds], done, {
+    ...changes,
+    binds: 'commits.finishAll',
+  }),
+  askVoter: row(80, both, [shard, a.transaction, plain(votingMessage)], answerOf(votingAnswer), {
+    ...changes,
+    binds: 'commits.ask',
+  }),
+  unfinishedCommits: row(76, read, [shard, a.partsWanted], parts, { binds: 'commits.parts' }),
+  resolveCommit: row(77, both, [shard, a.transaction], jsonAnswer<boolean | null>(), {
+    ...changes,
+    binds: 'commits.resolve',
+  }),
 
   // Earlier forms of the calls above: see legacy/commits.ts.
-  readForCommit: row(81, read, [shard, keys], valueReads),
-  checkReads: row(72, read, [shard, t.untrackedReads], done),
-  prepareCommit: row(73, both, [shard, t.transactionName, t.untrackedRequest], done, changes),
-  isCommitted: row(70, both, [shard, allOf(text)], flags, changes),
-  isStaged: row(79, both, [shard, allOf(text)], flags, changes),
-  finishCommit: row(71, both, [shard, allOf(t.partEnd)], done, changes),
+  readForCommit: row(81, read, [shard, keys], valueReads, { binds: 'commits.read' }),
+  checkReads: row(72, read, [shard, a.untrackedReads], done, {
+    binds: 'earlierCommits.checkReads',
+  }),
+  prepareCommit: row(73, both, [shard, a.newTransaction, a.untrackedRequest], done, {
+    ...changes,
+    binds: 'earlierCommits.prepare',
+  }),
+  isCommitted: row(70, both, [shard, a.lastTransactions], flags, {
+    ...changes,
+    binds: 'earlierCommits.areCommitted',
+  }),
+  isStaged: row(79, both, [shard, a.lastTransactions], flags, {
+    ...changes,
+    binds: 'earlierCommits.areStaged',
+  }),
+  finishCommit: row(71, both, [shard, a.lastPartEnds], done, {
+    ...changes,
+    binds: 'earlierCommits.finishAll',
+  }),
 
   // Large values of a cluster: see ValueService.
   stageValue: row(37, write, [resource], rawAnswer),
   /** `stageValue` after the parts that this manifest lists. */
-  continueValue: row(91, write, [resource, lastBytes], rawAnswer),
+  continueValue: row(91, write, [resource, a.manifest], rawAnswer),
   /** Ends the chunks in place of an empty one, if `continueValue` will bring more. */
   cutValue: row(92, write, [resource], done),
   /** Feature level 0 ignores the flag `areMoved`, and refuses unreadable values. */
-  keepValues: row(38, write, [keys, c.trailingFlag], flags),
-  abandonValue: row(39, write, [lastView], done),
-  readValue: row(61, read, [resource, c.byteRange, lastBytes], done),
-  unnamedValues: row(67, 'node', [shard, numbers], answerOf(numbers)),
-  namedValues: row(241, 'node', [shard, numbers], answerOf(numbers), { since: 6 }),
+  keepValues: row(38, write, [a.manifests, lastFlag], flags),
+  abandonValue: row(39, write, [a.manifestView], done),
+  readValue: row(61, read, [resource, byteRange, a.manifest], done),
+  unnamedValues: row(67, 'node', [shard, a.numbers], numbers, { binds: 'shard.unnamedValues' }),
+  namedValues: row(241, 'node', [shard, a.numbers], numbers, {
+    since: 6,
+    binds: 'shard.namedValues',
+  }),
   repairValues: row(
     69,
     write,
-    [shard, c.repairStep, c.repairPosition],
+    [shard, plain(c.repairStep), plain(c.repairPosition)],
     jsonAnswer<RepairStepReport>(),
+    { binds: 'shard.repairValues' },
   ),
 
   // Their fragments: see FragmentNode.
-  appendFragment: row(62, 'node', [c.fragmentName, lastView], done),
-  readFragment: row(63, 'node', [c.expectedFragment, varint], bytesOrNone),
-  findFragments: row(64, 'node', [keys, c.trailing(c.repairFence)], answerOf(keys)),
-  verifyFragments: row(90, 'node', [varint, varint, lastBytes], aNumber),
-  removeFragments: row(65, 'node', [c.removedBlobs], done),
-  dropFragment: row(66, 'node', [c.fragmentName, c.repairFence], done),
+  appendFragment: row(62, 'node', [fragment, payload], done),
+  readFragment: row(63, 'node', [plain(c.expectedFragment), a.number], bytesOrNone),
+  findFragments: row(64, 'node', [a.manifests, plain(c.trailing(c.repairFence))], answerOf(c.keys)),
+  verifyFragments: row(90, 'node', [a.number, a.number, a.manifest], aNumber),
+  removeFragments: row(65, 'node', [plain(c.removedBlobs)], done),
+  dropFragment: row(66, 'node', [fragment, plain(c.repairFence)], done),
   fragmentSpace: row(85, 'node', [], jsonAnswer<FragmentSpace | null>(), { since: 6 }),
   hasSnapshot: row(68, 'node', [shard], answerOf(flag)),
 
   // Moves of slots: see SlotMoves.
-  endGeneration: row(96, 'node', [shard, varint, numbers], aNumber, changes),
-  slotEntries: row(97, 'node', [shard, orNull(bytes), numbers], answerOf(c.slotPage)),
-  slotChanges: row(98, 'node', [shard, varintOrNull], c.changes),
-  clearSlots: row(99, 'node', [shard, orNull(bytes)], answerOf(orNull(bytes)), changes),
+  endGeneration: row(96, 'node', [shard, a.number, a.numbers], aNumber, {
+    ...changes,
+    binds: 'moves.end',
+  }),
+  slotEntries: row(97, 'node', [shard, a.keysAfter, a.numbers], answerOf(c.slotPage), {
+    binds: 'moves.entries',
+  }),
+  slotChanges: row(98, 'node', [shard, a.numberOrNull], c.changes, { binds: 'moves.changes' }),
+  clearSlots: row(99, 'node', [shard, a.keysAfter], answerOf(orNull(bytes)), {
+    ...changes,
+    binds: 'moves.clear',
+  }),
 
   // Frames for another node: see served-relay.ts.
-  openRelay: row(93, 'peer', [resource, varint], done, { isDirect: true }),
-  sendRelayed: row(94, 'peer', [resource, lastView], done),
+  openRelay: row(93, 'peer', [resource, a.number], done, { isDirect: true }),
+  sendRelayed: row(94, 'peer', [resource, payload], done),
   nextRelayed: row(95, 'peer', [resource], rawAnswer),
 
   // The node itself.
@@ -322,23 +408,23 @@ export const methods = {
   /** Direct, because the node's audit log must name the client. */
   takeSnapshot: row(35, ['admin'], [], done, { isDirect: true }),
   /** Needs the role `read`, because the events of clears show keys. */
-  events: row(190, read, [json<object>()], jsonAnswer<ThemisEvent[]>(), since1),
+  events: row(190, read, [plain(json<object>())], jsonAnswer<ThemisEvent[]>(), since1),
   wallClock: row(172, 'peer', [], jsonAnswer<number>(), since1),
-  observe: row(200, 'peer', [json<unknown>()], jsonAnswer<Measurements>(), since1),
-  countSagas: row(201, write, [json<unknown>()], done, since1),
-  countGivenUp: row(202, read, [json<unknown>()], done, since1),
+  observe: row(200, 'peer', [anyJson], jsonAnswer<Measurements>(), since1),
+  countSagas: row(201, write, [anyJson], done, since1),
+  countGivenUp: row(202, read, [anyJson], done, since1),
   /** `observe` with the sampled calls, which show keys. */
-  observeCalls: row(203, read, [json<unknown>()], jsonAnswer<Measurements>(), { since: 2 }),
+  observeCalls: row(203, read, [anyJson], jsonAnswer<Measurements>(), { since: 2 }),
   /** Of one shard, or of all. Direct, like `takeSnapshot`. */
-  compareReplicas: row(210, ['admin'], [varintOrNull], jsonAnswer<ShardComparison[]>(), {
+  compareReplicas: row(210, ['admin'], [a.numberOrNull], jsonAnswer<ShardComparison[]>(), {
     since: 3,
     isDirect: true,
   }),
-  comparisonRequest: row(211, 'node', [json<ComparisonRequest>()], jsonAnswer<unknown>(), {
+  comparisonRequest: row(211, 'node', [plain(json<ComparisonRequest>())], jsonAnswer<unknown>(), {
     since: 3,
   }),
   /** One step of an erasure. Direct, like `takeSnapshot`. */
-  erase: row(240, ['admin'], [json<unknown>()], jsonAnswer<ErasureAnswer>(), {
+  erase: row(240, ['admin'], [anyJson], jsonAnswer<ErasureAnswer>(), {
     since: 6,
     isDirect: true,
   }),
@@ -359,43 +445,10 @@ export function methodOf(number: number): NamedMethod | undefined {
   return byNumber[number];
 }
 
-export function handlersOf(handlers: TableHandlers<typeof methods>): Handlers {
-  return servedCalls(methods, handlers);
-}
-
-/** Runs work on the current connection, and translates the error when that is lost. */
-export type Answered = <T>(work: (caller: Caller) => Promise<T>) => Promise<T>;
-
-/** Turns a row into a function of its arguments. */
-export function callOf<Takes extends ArgumentCodecs, Read>(
-  answered: Answered,
-  method: TableCall<Takes, Read>,
-): (...asked: SentArguments<Takes>) => Promise<Read> {
-  return (...asked) => answered((caller) => caller.call(method, ...asked));
-}
-
-/** Turns a row whose first argument is a shard or a resource into a function of its other arguments. */
-export type AtShard = <Takes extends ArgumentCodecs, Read>(
-  method: TableCall<readonly [Codec<number>, ...Takes], Read>,
-) => (...asked: SentArguments<Takes>) => Promise<Read>;
-
-export function atShard(answered: Answered, group: number): AtShard {
-  return <Read>(method: TableCall<ArgumentCodecs, Read>) =>
-    (...asked: readonly unknown[]) =>
-      answered((caller) => caller.call(method, ...([group, ...asked] as never[])));
-}
-
-/** Closes the resource with this number, without waiting for the answer. */
-export function closeResource(caller: Caller, number: number): void {
-  if (!caller.servesPins) return;
-  caller.call(methods.close, number).catch(harmless('the end of the connection closes it'));
-}
-
-/** Pins the connection for a resource; the returned function closes the resource. */
-export function keepResource(caller: Caller, number: number): () => void {
-  const unpin = caller.pin();
-  return () => {
-    unpin();
-    closeResource(caller, number);
-  };
+/** The keys, ranges and shared names in the arguments of a call. `body` keeps its position. */
+export function targetsOf({ takes }: SessionMethod, body: BodyReader): CallTarget[] {
+  const { bytes, at, left } = body;
+  const targets = takes.flatMap((argument) => argument.targets(argument.read(body)));
+  body.reset(bytes, at, at + left);
+  return targets;
 }

@@ -5,12 +5,12 @@
 import type { ShardCommits } from '../../../protocols/transaction/index.js';
 import { ThemisError } from '../../../runtime/base/index.js';
 import { orIfUnknown } from '../../../store/contract/index.js';
-import { type AtShard, methods } from '../calls/table.js';
+import { type AtShard, proxyOf } from '../calls/binding.js';
 
 /** Uses the earlier form of a call wherever it suffices, and where the node lacks the newer one. */
-export function withEarlierCalls(current: ShardCommits, at: AtShard): ShardCommits {
-  const checkUntracked = at(methods.checkReads);
-  const prepareUntracked = at(methods.prepareCommit);
+export function remoteCommits(at: AtShard): ShardCommits {
+  const current = proxyOf('commits', at);
+  const earlier = proxyOf('earlierCommits', at);
   return {
     ...current,
     track: (request) => {
@@ -21,15 +21,15 @@ export function withEarlierCalls(current: ShardCommits, at: AtShard): ShardCommi
     },
     takeTurn: (keys) => orIfUnknown(current.takeTurn(keys), async () => null),
     checkReads: (reads) => {
-      if (reads.tracked === null) return checkUntracked(reads);
+      if (reads.tracked === null) return earlier.checkReads(reads);
       return orIfUnknown(current.checkReads(reads), otherLeader);
     },
     prepare: (name, part) => {
       if (part.reads.tracked !== null || part.ticket !== null) {
         return orIfUnknown(current.prepare(name, part), otherLeader);
       }
-      if (part.reads.expiresMs === undefined) return prepareUntracked(name, part);
-      return orIfUnknown(current.prepare(name, part), () => prepareUntracked(name, part));
+      if (part.reads.expiresMs === undefined) return earlier.prepare(name, part);
+      return orIfUnknown(current.prepare(name, part), () => earlier.prepare(name, part));
     },
     // A leader before 0.2.0 holds up no expiry, so the time must not be over yet.
     outlast: (held) => {
@@ -38,13 +38,13 @@ export function withEarlierCalls(current: ShardCommits, at: AtShard): ShardCommi
       return orIfUnknown(current.outlast(held), checkTime);
     },
     areCommitted: async (names) => {
-      return (await inOneCall(names, current.areCommitted, at(methods.isCommitted))).flat();
+      return (await inOneCall(names, current.areCommitted, earlier.areCommitted)).flat();
     },
     areStaged: async (names) => {
-      return (await inOneCall(names, current.areStaged, at(methods.isStaged))).flat();
+      return (await inOneCall(names, current.areStaged, earlier.areStaged)).flat();
     },
     finishAll: async (ends) => {
-      await inOneCall(ends, current.finishAll, at(methods.finishCommit));
+      await inOneCall(ends, current.finishAll, earlier.finishAll);
     },
   };
 }

@@ -11,7 +11,8 @@ import {
   SpanIndex,
 } from '../../../store/watch/index.js';
 import type { Caller } from '../../frames/index.js';
-import { closeResource, methods } from '../calls/table.js';
+import { closeResource } from '../calls/binding.js';
+import { methods } from '../calls/table.js';
 
 /** The log of a shard behind a connection. */
 export interface FeedSource {

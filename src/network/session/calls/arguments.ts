@@ -1,0 +1,196 @@
+/**
+ * The arguments that rows are made of. An argument is a codec that also lists the keys and ranges
+ * in its value. A row accepts no bare codec, so a new argument must declare what it refers to.
+ */
+import type { LeaseRequest } from '../../../protocols/leases/index.js';
+import {
+  type KeySpan,
+  keyOf,
+  type PartsWanted,
+  type Reads,
+  rangeOf,
+  type ShardPart,
+  type VersionedReads,
+} from '../../../protocols/transaction/index.js';
+import { type KeyRange, keyAbovePrefix } from '../../../runtime/base/index.js';
+import {
+  allOf,
+  bytes,
+  type Codec,
+  json,
+  lastBytes,
+  listOf,
+  orNull,
+  text,
+  varint,
+  varintOrNull,
+} from '../../../runtime/codec/index.js';
+import type { JoinQuery } from '../../../storage/state/index.js';
+import type { TransactionCommit } from '../../../store/contract/index.js';
+import type { WriteOperation } from '../../../store/writes/index.js';
+import * as c from './codecs.js';
+import * as t from './commit-codecs.js';
+import * as j from './join-codecs.js';
+import * as tracked from './tracked-read-codecs.js';
+
+/** Data that an argument refers to. */
+export type CallTarget =
+  | { readonly kind: 'key'; readonly key: Uint8Array }
+  /** `{}` is all keys. A span of a transaction or watch includes the end of its range. */
+  | { readonly kind: 'range'; readonly range: KeyRange }
+  /** Not a key, but shared by all connections. `name` is as the caller sent it, unchecked. */
+  | { readonly kind: SharedKind; readonly name: unknown };
+
+type SharedKind = 'lease' | 'manifest' | 'ticket' | 'transaction' | 'writeSession';
+
+export interface Argument<T, Written = T> extends Codec<T, Written> {
+  targets(value: T): readonly CallTarget[];
+}
+
+function argument<T, Written>(
+  { write, read }: Codec<T, Written>,
+  targets: (value: T) => readonly CallTarget[],
+): Argument<T, Written> {
+  return { write, read, targets };
+}
+
+/** An argument that refers to no key and to nothing of another client, such as a count. */
+export function plain<T, Written>(codec: Codec<T, Written>): Argument<T, Written> {
+  return argument(codec, () => []);
+}
+
+const keyTarget = (key: Uint8Array): CallTarget => ({ kind: 'key', key });
+const rangeTarget = (range: KeyRange): CallTarget => ({ kind: 'range', range });
+const spanTarget = (span: KeySpan): CallTarget => rangeTarget(rangeOf(span));
+
+/** Null and undefined refer to nothing. */
+function named(kind: SharedKind, name: unknown): CallTarget[] {
+  return name === null || name === undefined ? [] : [{ kind, name }];
+}
+
+function operationTargets(operations: readonly WriteOperation[]): CallTarget[] {
+  return operations.flatMap((one) => {
+    return [keyTarget(one.key), ...named('manifest', one.type === 'blob' ? one.value : null)];
+  });
+}
+
+function keyAndSpanTargets({ keys, spans }: Reads): CallTarget[] {
+  return [...Array.from(keys, (name) => keyTarget(keyOf(name))), ...spans.map(spanTarget)];
+}
+
+function readTargets({ keys, ranges, tracked }: VersionedReads): CallTarget[] {
+  return [
+    ...keys.map(({ key }) => keyTarget(key)),
+    ...ranges.map(({ span }) => spanTarget(span)),
+    ...(tracked === null ? [] : keyAndSpanTargets(tracked)),
+  ];
+}
+
+function partTargets({ reads, operations, ticket }: ShardPart): CallTarget[] {
+  return [...readTargets(reads), ...operationTargets(operations), ...named('ticket', ticket)];
+}
+
+function commitTargets({ name, parts, deadlines }: TransactionCommit): CallTarget[] {
+  const held = [...(deadlines?.held.values() ?? [])].flatMap(({ spans }) => spans.map(spanTarget));
+  return [...named('transaction', name), ...parts.flatMap(partTargets), ...held];
+}
+
+/** An index entry may point to any key with the prefix. */
+function joinTargets(
+  range: KeyRange,
+  { prefix }: JoinQuery['join'],
+  condition: { readonly key: Uint8Array } | null | undefined,
+): CallTarget[] {
+  const lt = keyAbovePrefix(prefix);
+  const records = rangeTarget(lt === null ? { gte: prefix } : { gte: prefix, lt });
+  return [rangeTarget(range), records, ...(condition ? [keyTarget(condition.key)] : [])];
+}
+
+// Numbers.
+export const number = plain(varint);
+export const numberOrNull = plain(varintOrNull);
+export const numbers = plain(allOf(varint));
+export const lastNumber = plain(c.trailing(varint));
+
+// Keys and ranges. A `last` argument ends the body; a `View` is not copied.
+export const keyView = argument(c.view, (key) => [keyTarget(key)]);
+export const lastKey = argument(lastBytes, (key) => [keyTarget(key)]);
+export const lastKeyView = argument(c.lastView, (key) => [keyTarget(key)]);
+export const seekKey = argument(c.trailing(bytes), (key) => (key ? [keyTarget(key)] : []));
+export const keys = argument(c.keys, (all) => all.map(keyTarget));
+export const keyViews = argument(c.keyViews, (all) => all.map(keyTarget));
+export const range = argument(c.range, (one) => [rangeTarget(one)]);
+export const rangeOrAll = argument(orNull(c.range), (one) => [rangeTarget(one ?? {})]);
+export const keysAfter = argument(orNull(bytes), (gt) => [rangeTarget(gt === null ? {} : { gt })]);
+export const rangeOrKeys = argument(c.rangeOrKeys, (what) => {
+  return Array.isArray(what) ? what.map(keyTarget) : [rangeTarget(what as KeyRange)];
+});
+
+// Requests with keys and ranges inside.
+export const rangeRequest = argument(c.rangeRequest, ({ range }) => [rangeTarget(range)]);
+export const rangesRequest = argument(c.rangesRequest, ({ range }) => [rangeTarget(range)]);
+export const joinRequest = argument(j.joinRequest, ({ ranges, join, condition }) => {
+  return joinTargets(ranges.range, join, condition);
+});
+export const joinQuery = argument(j.joinQuery, ({ gte, lt, join, condition }) => {
+  return joinTargets({ gte, lt }, join, condition);
+});
+export const spaceRequest = argument(c.spaceRequest, ({ kind, start, end }) => {
+  return [rangeTarget(kind === 'totals' ? {} : { gte: start, lt: end })];
+});
+export const repairRequest = argument(c.repairRequest, (request) => {
+  return [request.kind === 'key' ? keyTarget(request.key) : rangeTarget({})];
+});
+export const spanEdit = argument(c.spanEdit, ({ added }) => {
+  return added.map(({ span }) => spanTarget(span));
+});
+
+// Writes.
+export const writeSession = argument(varint, (name) => named('writeSession', name));
+export const writeSessionOrNew = argument(varintOrNull, (name) => named('writeSession', name));
+export const operations = argument(c.operations, operationTargets);
+export const operationsOrAbort = argument(orNull(c.operations), (all) => {
+  return operationTargets(all ?? []);
+});
+export const operationsWithManifests = argument(c.operationsWithManifests, operationTargets);
+
+// Commits.
+export const trackRequest = argument(tracked.trackRequest, ({ keys, span }) => {
+  return [...keys.map(keyTarget), ...(span === null ? [] : [spanTarget(span)])];
+});
+export const reads = argument(t.reads, readTargets);
+export const untrackedReads = argument(t.untrackedReads, readTargets);
+export const turnKeys = argument(t.turnKeys, keyAndSpanTargets);
+export const ticket = argument(varint, (name) => named('ticket', name));
+export const heldExpiries = argument(t.heldExpiries, ({ spans }) => spans.map(spanTarget));
+export const commitRequest = argument(t.commitRequest, partTargets);
+export const untrackedRequest = argument(t.untrackedRequest, partTargets);
+export const transactionCommit = argument(t.transactionCommit, commitTargets);
+export const commitUnderBallot = argument(t.commitUnderBallot, commitTargets);
+export const commitForVersion = argument(t.commitForVersion, commitTargets);
+
+const ofTransaction = (name: string) => named('transaction', name);
+const ofEnds = (ends: readonly { readonly transaction: string }[]) => {
+  return ends.flatMap(({ transaction }) => ofTransaction(transaction));
+};
+
+export const transaction = argument(text, ofTransaction);
+/** Checked, because it becomes part of a key. */
+export const newTransaction = argument(t.transactionName, ofTransaction);
+export const transactions = argument(listOf(text), (all) => all.flatMap(ofTransaction));
+export const lastTransactions = argument(allOf(text), (all) => all.flatMap(ofTransaction));
+export const partEnds = argument(listOf(t.partEnd), ofEnds);
+export const lastPartEnds = argument(allOf(t.partEnd), ofEnds);
+/** The answer may describe any transaction of the shard. */
+export const partsWanted = argument(json<PartsWanted>(), () => [rangeTarget({})]);
+
+// Leases. The JSON is not validated yet, and may be null.
+export const leaseRequest = argument(json<LeaseRequest>(), (request) => {
+  return [{ kind: 'lease', name: request?.name }];
+});
+export const leaseName = argument(json<string>(), (name) => [{ kind: 'lease', name }]);
+
+// Large values.
+export const manifest = argument(lastBytes, (name) => named('manifest', name));
+export const manifestView = argument(c.lastView, (name) => named('manifest', name));
+export const manifests = argument(c.keys, (all) => all.flatMap((one) => named('manifest', one)));
