@@ -6,10 +6,13 @@
  * The keys of a write may be unknown at its call, while a schema checks its records. Such a write
  * latches the key of its group instead, until it has latched its own keys. Later writes of the
  * group queue for that latch, so all latch their keys in call order, and then run side by side.
+ *
+ * A write with a plan that waits for no earlier call is proposed within its call, without a latch.
  */
 import type { KeyRange } from '../../runtime/base/index.js';
-import type { WriteOrder } from '../../store/writes/index.js';
+import { isKeyList, type WriteOrder } from '../../store/writes/index.js';
 import { abortable, checkSignal } from '../level/index.js';
+import type { CallbackPlan } from './planned-callback.js';
 
 /** Key of the database's method that runs an OrderedCall. */
 export const inCallOrder = Symbol('inCallOrder');
@@ -29,6 +32,8 @@ export interface OrderedCall<Write extends KeyedWrite, T> {
   /** A promise must settle within a bounded time. */
   readonly write: Write | Promise<Write>;
   readonly signal: AbortSignal | undefined;
+  /** Does the same as `run`. */
+  readonly plan?: CallbackPlan<T> | undefined;
   /** A long write calls `progressed` after each step, which keeps `close` waiting. */
   readonly run: (write: Write, progressed: () => void) => Promise<T>;
 }
@@ -39,6 +44,15 @@ export function callInOrder<Write extends KeyedWrite, T>(
   call: OrderedCall<Write, T>,
 ): Promise<T> {
   return (db as { [inCallOrder](given: typeof call): Promise<T> })[inCallOrder](call);
+}
+
+/** Whether the call would wait for no earlier one. */
+export function isNextCall<Write extends KeyedWrite, T>(
+  order: WriteOrder,
+  { group, write }: OrderedCall<Write, T>,
+): boolean {
+  if (write instanceof Promise || !isKeyList(write.scope)) return false;
+  return order.isNext([group, ...write.scope]);
 }
 
 export async function runOrdered<Write extends KeyedWrite, T>(

@@ -30,7 +30,7 @@ import { CallbackRuns } from './callback-runs.js';
 import { CallbackScope, outerScope } from './callback-scopes.js';
 import { CallbackWrites } from './callback-writes.js';
 import type { EntryOptions, TransactionOptions, ValueEntry } from './entry-methods.js';
-import { type CallbackPlan, callbackPlan, runPlanned } from './planned-callback.js';
+import { type CallbackPlan, callbackPlan, writePlanned } from './planned-callback.js';
 import { soleUpdate, Transaction } from './transaction.js';
 import { groupedKey, type SoleUpdate, UpdateGroups } from './update-groups.js';
 
@@ -68,7 +68,9 @@ const updateGroups = new WeakMap<PublicStore, UpdateGroups>();
 /** Lets an update share its transaction with other updates of its key, and a plan spare it. */
 async function runGrouped<K, V, T>(call: TransactionCall<K, V, T>): Promise<T> {
   const plan: CallbackPlan<T> | undefined = Object(call.callback)[callbackPlan];
-  if (plan !== undefined) return runPlanned(call, call.store(), plan, () => runTransaction(call));
+  if (plan !== undefined) {
+    return writePlanned(call.db, call.clock, call.store(), plan) ?? runTransaction(call);
+  }
   const update: SoleUpdate | undefined = Object(call.callback)[soleUpdate];
   const name = update && groupedKey(update, call.options);
   if (update === undefined || name === undefined) return runTransaction(call);

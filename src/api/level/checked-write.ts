@@ -7,7 +7,7 @@ import {
   type TransactionOperation,
   type VersionRead,
 } from '../../protocols/transaction/index.js';
-import { invalid, ThemisError } from '../../runtime/base/index.js';
+import { copiedPart, invalid, ThemisError } from '../../runtime/base/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import { checkUserKey } from '../../storage/state/index.js';
 import { checkKey, expiryOf, type Lifetime, stoppedClock } from '../../store/writes/index.js';
@@ -57,7 +57,7 @@ export function checkedWrite(
     checkUserKey(key);
     checkKey(key);
     const version = expectedVersion(operation);
-    if (version !== null) conditions.push({ key: Uint8Array.from(key), version });
+    if (version !== null) conditions.push({ key: copiedPart(key, 0, key.length), version });
     signals = withSignal(signals, operation);
     fences = withFence(fences, operation.lease);
     // A delete may have a lifetime from the options of its batch.
@@ -65,8 +65,7 @@ export function checkedWrite(
     return { type: 'put', key, value: operation.value, expiresMs: expiryOf(operation, now) };
   });
   if (conditions.length > 0 && encoded.length > 1) checkRepeatedPuts(encoded);
-  const all = [...(signals ?? [])];
-  const signal = all.length > 1 ? AbortSignal.any(all) : all[0];
+  const signal = signals === null ? undefined : anyOf([...signals]);
   return { operations, conditions, fences, signal, onVersion: options[versionReceiver] };
 }
 
@@ -91,6 +90,10 @@ export function withFence(fences: readonly Fence[], lease: unknown): readonly Fe
   checkFence(lease);
   const isKnown = fences.some(({ name, token }) => name === lease.name && token === lease.token);
   return isKnown ? fences : [...fences, ownFence(lease)];
+}
+
+function anyOf(signals: AbortSignal[]): AbortSignal | undefined {
+  return signals.length > 1 ? AbortSignal.any(signals) : signals[0];
 }
 
 function withSignal(

@@ -23,7 +23,7 @@ import { limits } from '../../runtime/config/index.js';
 import type { TimerHandle, Timers } from '../../runtime/io/index.js';
 import type { AttemptDeps } from './attempt-shell.js';
 import type { Attempts, LeaderTurn, RunningAttempt } from './attempts.js';
-import { joined, type KeySpan } from './common/key-span.js';
+import { joined, type KeySpan, nameOf } from './common/key-span.js';
 import { withOrderKeys } from './common/ordered-keys.js';
 import type { Reads } from './common/recent-writes.js';
 import type { TransactionPermits } from './transaction-permits.js';
@@ -103,6 +103,10 @@ export class RetryTurns {
 
   get isEmpty(): boolean {
     return this.#tails.size === 0;
+  }
+
+  hasTurnOn(operations: readonly { readonly key: Uint8Array }[]): boolean {
+    return !this.isEmpty && operations.some(({ key }) => this.#tails.has(nameOf(key)));
   }
 
   /** Resolves when a first attempt may commit without disturbing a turn; null if it may at once. */

@@ -46,9 +46,9 @@ export class TransactionRunner implements Transactions {
     this.#callbacks = new RunningCallbacks(deps.timers);
   }
 
-  /** Whether a retry has a turn, which the commits of other transactions must respect. */
-  get isContended(): boolean {
-    return !this.#turns.isEmpty;
+  /** Whether a retry has a turn on one of these keys, which other commits must respect. */
+  hasTurnOn(operations: readonly { readonly key: Uint8Array }[]): boolean {
+    return this.#turns.hasTurnOn(operations);
   }
 
   async run<T>(work: TransactionWork<T>, budget: TransactionBudget): Promise<T> {

@@ -193,8 +193,8 @@ export const tickEntriesMax = 1_024;
 export const overlayStepOperationsMax = 512;
 /** The same for the bytes of all pending operations. */
 export const overlayBytesMax = 512 * KiB;
-/** Operations of a write that is planned within one tick; far below the limits of a transaction. */
-export const plannedOperationsMax = 256;
+/** Conditions, or planned operations, of a write that is checked within its call. */
+export const immediateKeysMax = 256;
 /** Cursors without a snapshot. The next commit takes one for each. */
 export const unheldCursorsMax = 128;
 /** Initial size of the record cache. */

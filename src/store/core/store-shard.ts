@@ -231,11 +231,30 @@ export class StoreShard implements TransactionShard {
     return index === 0 ? 0 : index + (await this.#versionFloor());
   }
 
-  /** Cached until the ballot changes or the floor is written. */
+  /** `versionOf` from memory, or `far`. It ignores locks. */
+  versionNear(key: Uint8Array, hasExpired: HasExpired): number | typeof far {
+    const { state, reader, log } = this.#deps;
+    if (state.appliedIndex < this.#openedIndex) return far;
+    const index = reader.versionNear(key, log.proposedIndex, hasExpired);
+    if (index === far || index === 0) return index;
+    const floor = this.floorNear();
+    return floor === far ? far : index + floor;
+  }
+
+  /** The version floor as it was last read; `far` once the ballot changes or the floor is written. */
+  floorNear(): number | typeof far {
+    const { log, committer } = this.#deps;
+    const known = this.#floor;
+    return known?.ballot === log.ballot && known.writes === committer.floorWrites
+      ? known.floor
+      : far;
+  }
+
   async #versionFloor(): Promise<number> {
+    const known = this.floorNear();
+    if (known !== far) return known;
     const { reader, log, committer } = this.#deps;
-    const [ballot, writes, known] = [log.ballot, committer.floorWrites, this.#floor];
-    if (known?.ballot === ballot && known.writes === writes) return known.floor;
+    const [ballot, writes] = [log.ballot, committer.floorWrites];
     const record = await reader.get(versionFloorKey, log.proposedIndex);
     const floor = floorOf(isBytes(record) ? record : undefined);
     this.#floor = { ballot, writes, floor };
