@@ -8,6 +8,7 @@ import { engineBugs } from './engine-bugs.js';
 import { erasureBugs } from './erasure-bugs.js';
 import { expiryBugs } from './expiry-bugs.js';
 import { fiveBugs } from './five-bugs.js';
+import { immediateBugs } from './immediate-bugs.js';
 import { leaseBugs } from './lease-bugs.js';
 import { momentBugs } from './moment-bugs.js';
 import { moveBugs } from './move-bugs.js';
@@ -29,6 +30,7 @@ export const testedBugs = [
   ...momentBugs,
   ...moveBugs,
   ...orderBugs,
+  ...immediateBugs,
   ...outcomeBugs,
   ...commitBugs,
   ...votingBugs,

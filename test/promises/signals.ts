@@ -137,7 +137,8 @@ export const signals: Topic = {
     const { signal } = stop;
     const writes = [
       db.put(a, 'sent', { signal }),
-      db.put(b, 'first', { ifAbsent: true }),
+      // Without a signal, a plain store would send it within the call.
+      db.put(b, 'first', { ifAbsent: true, signal: new AbortController().signal }),
       db.put(b, 'waits', { signal }),
       db.put(c, 'reads', { ifAbsent: true, signal }),
     ].map((write) =>

@@ -29,7 +29,7 @@ import {
 import { assert, invalid, type KeyRange, Waiters } from '../../runtime/base/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import { checkUserKey, pagesOf } from '../../storage/state/index.js';
-import { checkKey, copyOf } from '../../store/writes/index.js';
+import { checkKey, copyOf, expiryOf } from '../../store/writes/index.js';
 import {
   type AnyLevel,
   callOptions,
@@ -42,7 +42,7 @@ import {
   coded,
   expectedVersion,
   hookedOperations,
-  isObserved,
+  isHooked,
   type KeyOptions,
   levelIn,
   noFences,
@@ -56,6 +56,7 @@ import {
   withFence,
 } from '../level/index.js';
 import { CallOrder, type PendingCall } from './call-order.js';
+import { defaultTtl } from './sublevel-lifetimes.js';
 
 type LimitedOptions = KeyOptions & { readonly limit?: number };
 
@@ -68,17 +69,17 @@ const clearedAtOnce = 1000;
  * is accepted afterwards; `fences` only grows, and its first `#fencesRead` have been read.
  */
 export class CallbackWrites {
-  readonly order = new CallOrder();
+  #order: CallOrder | null = null;
   /** Leases that the commit needs. */
   fences = noFences;
   #fencesRead = 0;
   readonly #attempt: Attempt;
   readonly #clock: Clock;
   readonly #arbitration: LeaseArbitration;
-  readonly #writeEvents: WriteEvents = new Map();
+  #writeEvents: WriteEvents | null = null;
   #clearEvents: (readonly [AnyLevel, object])[] | null = null;
   #pending = 0;
-  readonly #onNonePending = new Waiters();
+  #onNonePending: Waiters | null = null;
   /** The first error of a write, wrapped because an update may throw any value. */
   #failure: { readonly error: unknown } | null = null;
   #isFinished = false;
@@ -89,6 +90,16 @@ export class CallbackWrites {
     this.#attempt = attempt;
     this.#clock = clock;
     this.#arbitration = arbitration;
+  }
+
+  get order(): CallOrder {
+    this.#order ??= new CallOrder();
+    return this.#order;
+  }
+
+  /** Whether no call of the transaction waits for another. */
+  get isIdle(): boolean {
+    return this.#order?.isIdle ?? true;
   }
 
   /** Resolves when the conditions hold. `update` is the call that makes this write, if any. */
@@ -107,6 +118,7 @@ export class CallbackWrites {
       }
       // A batch may have no operation to carry its lease.
       this.requireLease(options);
+      this.#writeEvents ??= new Map();
       const encoded = hookedOperations(level, given, options, this.#writeEvents);
       const { operations, conditions, fences } = checkedWrite(encoded, this.#clock);
       for (const fence of fences) this.fences = withFence(this.fences, fence);
@@ -156,14 +168,18 @@ export class CallbackWrites {
    * if it needs `write`, which also reports any error.
    */
   writeAtOnce(level: AnyLevel, type: 'put' | 'del', key: unknown, value?: unknown): boolean {
-    if (this.#isFinished || this.#written !== null || !this.order.isIdle) return false;
-    if (isObserved(level)) return false;
+    if (this.#isFinished || this.#written !== null || !this.isIdle) return false;
+    if (isHooked(level)) return false;
     try {
       const stored = storedKey(level, key);
       checkUserKey(stored);
       checkKey(stored);
       if (type === 'del') this.#attempt.write([{ type, key: stored }]);
-      else this.#attempt.write([{ type, key: stored, value: storedValue(level, value) }]);
+      else {
+        const ttlMs = defaultTtl(level);
+        const expiresMs = ttlMs === undefined ? undefined : expiryOf({ ttlMs }, this.#clock);
+        this.#attempt.write([{ type, key: stored, value: storedValue(level, value), expiresMs }]);
+      }
       return true;
     } catch {
       return false;
@@ -197,13 +213,14 @@ export class CallbackWrites {
       this.#failure ??= { error };
       throw error;
     } finally {
-      if (--this.#pending === 0) this.#onNonePending.wake();
+      if (--this.#pending === 0) this.#onNonePending?.wake();
     }
   }
 
   /** Passes on the result of the callback when all writes are accepted, or throws. */
   readonly finish = <T>(result: T): T | Promise<T> => {
     if (this.#pending > 0 && this.#failure === null) {
+      this.#onNonePending ??= new Waiters();
       return this.#onNonePending.wait().then(() => this.finish(result));
     }
     this.#isFinished = true;
@@ -228,7 +245,7 @@ export class CallbackWrites {
   /** Emits the events `clear`, and one event `write` at each level, after the commit. */
   committed(): void {
     for (const [level, options] of this.#clearEvents ?? []) level.emit('clear', options);
-    for (const [level, operations] of this.#writeEvents) {
+    for (const [level, operations] of this.#writeEvents ?? []) {
       if (operations.length > 0) level.emit('write', operations);
     }
   }
@@ -239,10 +256,10 @@ export class CallbackWrites {
     conditions: readonly VersionRead[],
     update: PendingCall | undefined,
   ): Promise<void> {
-    const { order } = this;
     // An update holds its own key already; its hooks may add others.
     const holdsItsKeys = update !== undefined && operations.length === 1;
-    if (order.isIdle || holdsItsKeys) return this.#apply(operations, conditions);
+    if (this.isIdle || holdsItsKeys) return this.#apply(operations, conditions);
+    const { order } = this;
     const names = operations.map(({ key }) => nameOf(key));
     if (!order.holds(names)) return this.#apply(operations, conditions);
     const copies = operations.map((operation) => copyOf(operation));

@@ -6,9 +6,11 @@ import {
   type Attempt,
   commitProtocols,
   defaultProtocol,
+  type Isolation,
   type ProtocolName,
   readingWork,
   type TransactionOperation,
+  type TransactionWork,
 } from '../../protocols/transaction/index.js';
 import { codeOf, invalid } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
@@ -22,7 +24,9 @@ import {
   checkSignal,
   isHooked,
   keptKey,
+  noSignal,
   ownOptions,
+  type RepeatedRun,
   runOwnTransaction,
   sendCommit,
 } from '../level/index.js';
@@ -60,13 +64,18 @@ export function timedTransaction<K, V, T>(
   call: TransactionCall<K, V, T>,
 ): Promise<T> {
   const calls = store?.calls ?? unmeasured;
-  return calls.end(kinds.transaction, calls.begin(kinds.transaction), runGrouped(call));
+  const beganMs = calls.begin(kinds.transaction);
+  try {
+    return calls.end(kinds.transaction, beganMs, runGrouped(call));
+  } catch (error) {
+    return calls.end(kinds.transaction, beganMs, Promise.reject(error));
+  }
 }
 
 const updateGroups = new WeakMap<PublicStore, UpdateGroups>();
 
 /** Lets an update share its transaction with other updates of its key, and a plan spare it. */
-async function runGrouped<K, V, T>(call: TransactionCall<K, V, T>): Promise<T> {
+function runGrouped<K, V, T>(call: TransactionCall<K, V, T>): Promise<T> {
   const plan: CallbackPlan<T> | undefined = Object(call.callback)[callbackPlan];
   if (plan !== undefined) {
     return writePlanned(call.db, call.clock, call.store(), plan) ?? runTransaction(call);
@@ -79,68 +88,127 @@ async function runGrouped<K, V, T>(call: TransactionCall<K, V, T>): Promise<T> {
   if (outerScope(store.transactions) || callingRun(store.transactions)) return runTransaction(call);
   const groups =
     updateGroups.get(store) ??
-    new UpdateGroups(store, (callback) => runTransaction({ ...call, callback, options: {} }));
+    new UpdateGroups(store, async (callback) => runTransaction({ ...call, callback, options: {} }));
   updateGroups.set(store, groups);
   return groups.run(name, update) as Promise<T>;
 }
 
-async function runTransaction<K, V, T>(call: TransactionCall<K, V, T>): Promise<T> {
-  const { db, clock, callback, records } = call;
-  const { order, transactions, arbitration, expiryClock, calls = unmeasured } = call.store();
-  const { budget, protocol, signal, lease } = checkedCall(call);
-  const { isolation } = commitProtocols[protocol];
-  const isSerializable = isolation === 'serializable';
-  const outer = outerScope(transactions);
-  let writes: CallbackWrites | undefined;
-  const runs = new CallbackRuns(transactions, isSerializable);
-  const caller = callingRun(transactions);
-  const run = (attempt: Attempt): Promise<T> => {
+/** Throws if the call is refused. */
+function runTransaction<K, V, T>(call: TransactionCall<K, V, T>): Promise<T> {
+  return new RunningTransaction(call).result();
+}
+
+/** One call of `transaction`. Invariant: `#writes` belongs to the latest run of the callback. */
+class RunningTransaction<K, V, T> {
+  readonly #call: TransactionCall<K, V, T>;
+  readonly #store: PublicStore;
+  readonly #terms: TransactionTerms;
+  readonly #isolation: Isolation;
+  readonly #outer: CallbackScope | null;
+  /** The repeated run of another transaction, if its callback makes this call. */
+  readonly #caller: RepeatedRun | null;
+  readonly #runs: CallbackRuns;
+  #writes: CallbackWrites | null = null;
+  #sending = noSignal;
+
+  constructor(call: TransactionCall<K, V, T>) {
+    this.#call = call;
+    this.#store = call.store();
+    const { transactions } = this.#store;
+    this.#terms = checkedCall(call);
+    this.#isolation = commitProtocols[this.#terms.protocol].isolation;
+    this.#outer = outerScope(transactions);
+    this.#runs = new CallbackRuns(transactions, this.#isolation === 'serializable');
+    this.#caller = callingRun(transactions);
+  }
+
+  result(): Promise<T> {
+    const { signal } = this.#terms;
+    const ended = (result: T): T => {
+      try {
+        this.#writes?.committed();
+        return result;
+      } finally {
+        this.#runs.end();
+      }
+    };
+    const failed = (error: unknown): never => {
+      this.#runs.end();
+      throw error;
+    };
+    const committed = abortable(signal, (sending) => {
+      this.#sending = sending;
+      const started = this.#store.expiryClock?.whenSet()?.then(() => this.#start());
+      return (started ?? this.#start()).catch((error: unknown) => this.#again(error, false));
+    });
+    return committed.then(ended, failed);
+  }
+
+  #start(): Promise<T> {
+    const { transactions } = this.#store;
+    const { budget, protocol } = this.#terms;
+    const { count } = this.#runs;
+    const work: TransactionWork<T> = {
+      run: (attempt) => this.#run(attempt),
+      commit: (attempt) => this.#commit(attempt),
+      protocol,
+    };
+    if (count > 0) {
+      return transactions.run(work, { ...budget, attemptsMax: budget.attemptsMax - count });
+    }
+    return (this.#isLean && transactions.runLean?.(work, budget)) || transactions.run(work, budget);
+  }
+
+  /** Runs the transaction again if a clear has refused its commit; throws any other error. */
+  #again(error: unknown, wasRetried: boolean): Promise<T> {
+    if (this.#runs.count >= this.#terms.budget.attemptsMax) throw error;
+    const retried = this.#store.order.retry(error, () => this.#start(), wasRetried);
+    return retried.catch((next: unknown) => this.#again(next, true));
+  }
+
+  #run(attempt: Attempt): Promise<T> {
+    const { db, clock, callback, records } = this.#call;
+    const { transactions, arbitration, calls = unmeasured } = this.#store;
+    const { signal, lease } = this.#terms;
     try {
       // After an abort the caller has left, and nobody would end this run.
       checkSignal(signal);
-      const scope = new CallbackScope(transactions, attempt, outer);
-      writes = new CallbackWrites(attempt, clock, arbitration);
-      runs.begin(scope, writes);
+      const scope = new CallbackScope(transactions, attempt, this.#outer);
+      const writes = new CallbackWrites(attempt, clock, arbitration);
+      this.#writes = writes;
+      this.#runs.begin(scope, writes);
       records?.begin(scope);
-      const transaction = new Transaction(db, { scope, writes, isolation });
-      const { finish } = writes;
+      const transaction = new Transaction(db, { scope, writes, isolation: this.#isolation });
       const thrown = (error: unknown): never => {
         if (error instanceof Error && codeOf(error) !== codeOf(scope.failure)) calls.excuse(error);
         throw error;
       };
       const inScope = () => scope.run(() => callback(transaction));
-      const begin = () => Promise.resolve(runs.run(inScope)).then(finish, thrown);
-      const own = writes;
-      return abortable(signal, lease === undefined ? begin : () => own.fenceAll(lease).then(begin));
+      const begin = () => Promise.resolve(this.#runs.run(inScope)).then(writes.finish, thrown);
+      return abortable(
+        signal,
+        lease === undefined ? begin : () => writes.fenceAll(lease).then(begin),
+      );
     } catch (error) {
       return Promise.reject(error);
     }
-  };
-  const committed = abortable(signal, (sending) => {
-    const commit = (attempt: Attempt): Promise<void> => {
-      const operations = attempt.operations.concat(records?.operations() ?? []);
-      if (operations.length === 0) return attempt.commit(operations);
-      caller?.checkKeys(operations);
-      if (!isSerializable) operations.push(...(writes?.fences ?? []).map(fenceWrite));
-      return order.commit(operations, () => sendCommit(sending, () => attempt.commit(operations)));
-    };
-    const start = (): Promise<T> => {
-      const { count } = runs;
-      const left = count === 0 ? budget : { ...budget, attemptsMax: budget.attemptsMax - count };
-      return transactions.run({ run, commit, protocol }, left);
-    };
-    const again = (error: unknown, wasRetried = false): Promise<T> => {
-      if (runs.count >= budget.attemptsMax) throw error;
-      return order.retry(error, start, wasRetried).catch((next) => again(next, true));
-    };
-    return (expiryClock?.whenSet()?.then(start) ?? start()).catch(again);
-  });
-  try {
-    const result = await committed;
-    writes?.committed();
-    return result;
-  } finally {
-    runs.end();
+  }
+
+  /** Whether `#commit` would only send the writes of the attempt. */
+  get #isLean(): boolean {
+    const isUnchecked = this.#sending === noSignal && this.#caller === null;
+    return isUnchecked && this.#call.records === undefined && this.#isolation === 'serializable';
+  }
+
+  #commit(attempt: Attempt): Promise<void> {
+    const operations = attempt.operations.concat(this.#call.records?.operations() ?? []);
+    if (operations.length === 0) return attempt.commit(operations);
+    this.#caller?.checkKeys(operations);
+    if (this.#isolation !== 'serializable') {
+      operations.push(...(this.#writes?.fences ?? []).map(fenceWrite));
+    }
+    const send = () => sendCommit(this.#sending, () => attempt.commit(operations));
+    return this.#store.order.commit(operations, send);
   }
 }
 
@@ -161,6 +229,8 @@ export function readEntry<K, V>(
   };
   return runOwnTransaction(transactions, readingWork(run));
 }
+
+type TransactionTerms = ReturnType<typeof checkedCall>;
 
 /** Throws THEMIS_CONFIG_INVALID. */
 function checkedCall<K, V, T>({ callback, options: given }: TransactionCall<K, V, T>) {

@@ -23,6 +23,11 @@ interface HookedLevel {
 
 type TtlOf = (level: unknown) => number | undefined;
 
+/** The TTL that the hooks give to a put of this level. */
+export function defaultTtl(level: object): number | undefined {
+  return 'db' in level ? (level as { readonly ttlMs?: number }).ttlMs : undefined;
+}
+
 const timed = new WeakSet<HookedLevel>();
 
 /** Hooks the sublevel and its ancestors, since a write at an ancestor can name the sublevel. */

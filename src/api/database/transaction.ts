@@ -121,7 +121,7 @@ export class Transaction<K = string, V = string> {
   }
 
   get(key: K, options?: AbstractGetOptions<K, V>): Promise<V | undefined> {
-    if (options !== undefined || !this.#run.writes.order.isIdle || this.#isDeferred) {
+    if (options !== undefined || !this.#run.writes.isIdle || this.#isDeferred) {
       return this.#read([key], options, (keys, own) => this.#get(keys[0] as K, own));
     }
     const near = this.#near(key, options);
@@ -234,7 +234,7 @@ export class Transaction<K = string, V = string> {
   /** @internal For modules; see `PublicStore.query`. The keys are those of the database. */
   [rangeQuery](query: StateQuery, visitor: EntryVisitor): boolean | Promise<boolean> {
     const level: unknown = this.#level;
-    if (!(level instanceof StoreLevel) || !this.#run.writes.order.isIdle) return false;
+    if (!(level instanceof StoreLevel) || !this.#run.writes.isIdle) return false;
     return level[rangeQuery](query, visitor, this.#attempt);
   }
 
@@ -255,9 +255,9 @@ export class Transaction<K = string, V = string> {
     } catch (error) {
       return this.#resuming(Promise.reject(error));
     }
-    const { order } = this.#run.writes;
     const isDeferred = this.#isDeferred;
-    if (order.isIdle && !isDeferred) return this.#resuming(read(keys, given));
+    if (this.#run.writes.isIdle && !isDeferred) return this.#resuming(read(keys, given));
+    const { order } = this.#run.writes;
     const names = this.#namesOf(keys, options);
     if (!order.holds(names) && !isDeferred) return this.#resuming(read(keys, given));
     const kept = keys.map((key) => keptKey(this.#level, key, options));

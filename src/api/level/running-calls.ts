@@ -30,16 +30,21 @@ export class RunningCalls {
     return Promise.reject(closingError());
   }
 
-  async run<T>(call: () => Promise<T>): Promise<T> {
+  run<T>(call: () => Promise<T>): Promise<T> {
     this.#count++;
     try {
-      return await call();
+      return call().then(this.#returned, this.#threw);
     } catch (error) {
-      return throwWithCaller(error);
-    } finally {
-      if (--this.#count === 0) this.#onNone.wake();
+      return Promise.reject(error).catch(this.#threw);
     }
   }
+
+  readonly #returned = <T>(result: T): T => {
+    if (--this.#count === 0) this.#onNone.wake();
+    return result;
+  };
+
+  readonly #threw = (error: unknown): never => throwWithCaller(this.#returned(error));
 
   /**
    * Calls `close` when the calls have ended. A callback may itself wait for the close, so

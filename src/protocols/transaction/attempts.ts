@@ -14,6 +14,8 @@ export interface RunningAttempt extends AttemptShell {
   touched(): Map<number, Reads>;
   /** The store's wall time at its reads; 0 without any. */
   readonly readAtMs: number;
+  /** Local attempts only: whether no write has changed its reads. Ignores locks and expiries. */
+  readonly isCurrent?: boolean;
 }
 
 /** A reservation of keys at a shard leader: see participant/leader-turns.ts. */

@@ -28,35 +28,39 @@ export class RunningCallbacks {
     attempt: RunningAttempt,
     callback: (attempt: RunningAttempt) => Promise<T>,
     timeoutMs: number,
-  ): Promise<T> {
-    return new Promise((resolve, reject) => {
-      const index = this.#free.pop() ?? this.#running.length;
-      assert((this.#running[index] ?? null) === null, 'a free index has no callback');
-      let isOver = false;
-      const settle = <Outcome>(by: (outcome: Outcome) => void, outcome: Outcome): void => {
-        if (isOver) return;
-        isOver = true;
-        timer.cancel();
-        this.#running[index] = null;
-        this.#free.push(index);
-        attempt.endCallback();
-        by(outcome);
-      };
-      const interrupt = (error: ThemisError): void => {
-        attempt.end(() => error);
-        settle(reject, error);
-      };
-      const threw = (error: unknown): void => {
-        const fail = (reason: unknown): void => settle(reject, reason);
-        if (!attempt.isOpen || attempt.conflict !== null) fail(error);
-        // The error may stem from uncommitted or inconsistent reads, so validate them first.
-        else attempt.commit([]).then(() => fail(error), fail);
-      };
-      const timer = this.#timers.after(timeoutMs, () => interrupt(outOfTime(timeoutMs)));
-      // Register first: the callback may close the store synchronously.
-      this.#running[index] = interrupt;
+    resolve: (result: T) => void,
+    reject: (error: unknown) => void,
+  ): void {
+    const index = this.#free.pop() ?? this.#running.length;
+    assert((this.#running[index] ?? null) === null, 'a free index has no callback');
+    let isOver = false;
+    const settle = <Outcome>(by: (outcome: Outcome) => void, outcome: Outcome): void => {
+      if (isOver) return;
+      isOver = true;
+      timer.cancel();
+      this.#running[index] = null;
+      this.#free.push(index);
+      attempt.endCallback();
+      by(outcome);
+    };
+    const interrupt = (error: ThemisError): void => {
+      attempt.end(() => error);
+      settle(reject, error);
+    };
+    const threw = (error: unknown): void => {
+      const fail = (reason: unknown): void => settle(reject, reason);
+      if (!attempt.isOpen || attempt.conflict !== null) fail(error);
+      // The error may stem from uncommitted or inconsistent reads, so validate them first.
+      else attempt.commit([]).then(() => fail(error), fail);
+    };
+    const timer = this.#timers.after(timeoutMs, () => interrupt(outOfTime(timeoutMs)));
+    // Register first: the callback may close the store synchronously.
+    this.#running[index] = interrupt;
+    try {
       callback(attempt).then((result) => settle(resolve, result), threw);
-    });
+    } catch (error) {
+      settle(reject, error);
+    }
   }
 }
 

@@ -77,6 +77,12 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
     return this.#wallMs;
   }
 
+  get isCurrent(): boolean {
+    if (this.conflict !== null || this.hasEnded) return false;
+    for (const reads of this.#begun) if (!reads.isUnchanged(reads)) return false;
+    return true;
+  }
+
   touched(): Map<number, Reads> {
     return this.withWritten(this.#begun, this.#shards);
   }

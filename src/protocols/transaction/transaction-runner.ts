@@ -7,17 +7,22 @@
  *   3. It commits, which validates the reads. A first attempt lets the turns on its keys end first.
  *
  * Only `attempt.conflict` decides on a retry, because a callback may catch or replace any error.
+ *
+ * In a plain store the first attempt is *lean*: it runs outside of that loop, and proposes its
+ * writes in the tick in which its callback ends. If it cannot, for whatever reason, the loop takes
+ * over the same attempt at step 3.
  */
 import { ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Timers } from '../../runtime/io/index.js';
-import type { Attempts } from './attempts.js';
-import { commitProtocols, defaultProtocol } from './commit-protocol.js';
+import type { Attempts, RunningAttempt } from './attempts.js';
+import { type CommitProtocol, commitProtocols, defaultProtocol } from './commit-protocol.js';
 import type { ResultGroups } from './result-groups.js';
 import { noTurn, Retry, RetryTurns, type Turn } from './retry-turns.js';
 import { RunningCallbacks } from './running-callbacks.js';
 import { TransactionPermits } from './transaction-permits.js';
 import type { TransactionBudget, Transactions, TransactionWork } from './transactions.js';
+import type { TransactionOperation } from './write-set.js';
 
 export interface TransactionRunnerDeps {
   readonly attempts: Attempts;
@@ -26,8 +31,18 @@ export interface TransactionRunnerDeps {
   readonly hold: () => () => void;
   /** Absent in clusters, where more groups of results would cost more consensus rounds. */
   readonly groups?: ResultGroups;
+  /** Only in a plain store; see `ImmediateWrites.commit`. */
+  readonly immediate?: {
+    commit(operations: readonly TransactionOperation[], expiresMs: number): Promise<void> | null;
+  };
   /** Called when an attempt under snapshot isolation conflicts. */
   readonly conflicted?: (() => void) | undefined;
+}
+
+/** A lean attempt whose callback has ended, and which has not committed. */
+interface EndedAttempt<T> {
+  readonly attempt: RunningAttempt;
+  readonly outcome: Promise<T>;
 }
 
 /** Invariant: the runner keeps the process alive exactly while a transaction is unfinished. */
@@ -51,49 +66,82 @@ export class TransactionRunner implements Transactions {
     return this.#turns.hasTurnOn(operations);
   }
 
-  async run<T>(work: TransactionWork<T>, budget: TransactionBudget): Promise<T> {
-    this.#admit();
-    const permitted = this.#permits.acquire();
+  run<T>(work: TransactionWork<T>, budget: TransactionBudget): Promise<T> {
+    if (this.#isFull) return Promise.reject(overloaded(this.#unfinished));
+    return this.#runAttempts(work, budget, this.#enter(), null);
+  }
+
+  runLean<T>(work: TransactionWork<T>, budget: TransactionBudget): Promise<T> {
+    const { immediate } = this.#deps;
+    if (immediate === undefined || this.#isFull || this.#closed !== null) {
+      return this.run(work, budget);
+    }
+    const permitted = this.#enter();
+    if (permitted !== null) return this.#runAttempts(work, budget, permitted, null);
+    const attempt = this.#begin(commitProtocols[work.protocol ?? defaultProtocol], budget, noTurn);
+    return new Promise((resolve, reject) => {
+      const upgrade = (outcome: Promise<T>): void => {
+        this.#runAttempts(work, budget, null, { attempt, outcome }).then(resolve, reject);
+      };
+      const returned = (result: T): void => {
+        const committed =
+          attempt.isCurrent === true
+            ? immediate.commit(attempt.operations, attempt.firstExpiryMs)
+            : null;
+        if (committed === null) upgrade(Promise.resolve(result));
+        committed?.then(
+          () => {
+            attempt.end();
+            this.#leave();
+            this.#pass(resolve, result);
+          },
+          (error: unknown) => {
+            attempt.end();
+            this.#leave();
+            reject(error);
+          },
+        );
+      };
+      const threw = (error: unknown): void => upgrade(Promise.reject(error));
+      this.#callbacks.run(attempt, work.run, budget.timeoutMs, returned, threw);
+    });
+  }
+
+  async #runAttempts<T>(
+    work: TransactionWork<T>,
+    budget: TransactionBudget,
+    permitted: Promise<void> | null,
+    first: EndedAttempt<T> | null,
+  ): Promise<T> {
     if (permitted !== null) await permitted;
-    const { attempts, groups } = this.#deps;
-    const { timeoutMs, attemptsMax } = budget;
     const protocol = commitProtocols[work.protocol ?? defaultProtocol];
     let retry: Retry | null = null;
     try {
-      for (;;) {
+      for (let ended = first; ; ended = null) {
         const turn: Turn = retry === null ? noTurn : await this.#turns.take(retry);
         const hasTurn = turn !== noTurn;
-        const attempt = attempts.begin({
-          protocol,
-          timeoutMs,
-          shardsBefore: turn.shardsBefore,
-          tickets: turn.tickets,
-          heldRanges: turn.heldRanges,
-          hasTurn,
-          proposed: turn.leave,
-        });
+        const attempt = ended?.attempt ?? this.#begin(protocol, budget, turn);
         try {
-          if (this.#closed !== null) throw this.#closed;
-          const result = await this.#callbacks.run(attempt, work.run, timeoutMs);
+          const result = await (ended?.outcome ?? this.#runCallback(attempt, work, budget));
           const mayWrite = work.isReadOnly?.() !== true;
           const free = mayWrite && !hasTurn ? this.#turns.whenFree(attempt) : null;
           if (free !== null) await free;
           await work.commit(attempt);
-          return mayWrite && groups !== undefined ? groups.pass(result) : result;
+          if (!mayWrite || this.#deps.groups === undefined) return result;
+          return new Promise((resolve) => this.#pass(resolve, result));
         } catch (error) {
           if (attempt.conflict === null) throw error;
           if (protocol.isolation === 'snapshot') this.#deps.conflicted?.();
           if (retry === null) retry = new Retry(attempt);
           else retry.conflicted(attempt);
-          if (retry.number > attemptsMax) throw attemptsExhausted(retry, attempt.conflict);
+          if (retry.number > budget.attemptsMax) throw attemptsExhausted(retry, attempt.conflict);
         } finally {
           attempt.end();
           turn.leave();
         }
       }
     } finally {
-      this.#permits.release();
-      if (--this.#unfinished === 0) this.#releaseProcess();
+      this.#leave();
     }
   }
 
@@ -104,13 +152,54 @@ export class TransactionRunner implements Transactions {
     this.#callbacks.interrupt(this.#closed);
   }
 
-  #admit(): void {
-    if (this.#unfinished >= limits.transactionsAtOnce + limits.transactionsWaitingMax) {
-      const message = `${this.#unfinished} transactions are unfinished; await some of them first.`;
-      throw new ThemisError('THEMIS_OVERLOADED', message);
-    }
-    if (this.#unfinished++ === 0) this.#releaseProcess = this.#deps.hold();
+  get #isFull(): boolean {
+    return this.#unfinished >= limits.transactionsAtOnce + limits.transactionsWaitingMax;
   }
+
+  /** Resolves when the transaction has a permit; null if it has one at once. */
+  #enter(): Promise<void> | null {
+    if (this.#unfinished++ === 0) this.#releaseProcess = this.#deps.hold();
+    return this.#permits.acquire();
+  }
+
+  #leave(): void {
+    this.#permits.release();
+    if (--this.#unfinished === 0) this.#releaseProcess();
+  }
+
+  #begin(protocol: CommitProtocol, { timeoutMs }: TransactionBudget, turn: Turn): RunningAttempt {
+    return this.#deps.attempts.begin({
+      protocol,
+      timeoutMs,
+      shardsBefore: turn.shardsBefore,
+      tickets: turn.tickets,
+      heldRanges: turn.heldRanges,
+      hasTurn: turn !== noTurn,
+      proposed: turn.leave,
+    });
+  }
+
+  #runCallback<T>(
+    attempt: RunningAttempt,
+    work: TransactionWork<T>,
+    { timeoutMs }: TransactionBudget,
+  ): Promise<T> {
+    if (this.#closed !== null) throw this.#closed;
+    return new Promise((resolve, reject) => {
+      this.#callbacks.run(attempt, work.run, timeoutMs, resolve, reject);
+    });
+  }
+
+  #pass<T>(resolve: (result: T) => void, result: T): void {
+    const { groups } = this.#deps;
+    if (groups === undefined) resolve(result);
+    else groups.pass(resolve, result);
+  }
+}
+
+function overloaded(unfinished: number): ThemisError {
+  const message = `${unfinished} transactions are unfinished; await some of them first.`;
+  return new ThemisError('THEMIS_OVERLOADED', message);
 }
 
 function attemptsExhausted(retry: Retry, cause: ThemisError): ThemisError {

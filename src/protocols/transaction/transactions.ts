@@ -70,6 +70,11 @@ export interface Transactions {
    * THEMIS_DEADLINE_EXCEEDED when `run` took too long. Nothing is written then.
    */
   run<T>(work: TransactionWork<T>, budget: TransactionBudget): Promise<T>;
+  /**
+   * `run` for serializable work whose `commit` adds nothing to the writes of the attempt, so that
+   * the first attempt may propose them itself. Absent where attempts are not local.
+   */
+  runLean?<T>(work: TransactionWork<T>, budget: TransactionBudget): Promise<T>;
   /** Aborts the running attempts, except those that are already committing. */
   close(): void;
 }

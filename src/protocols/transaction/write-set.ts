@@ -1,6 +1,6 @@
 /** Writes of a transaction: the last operation on each key. */
 
-import { type KeyRange, ThemisError } from '../../runtime/base/index.js';
+import { copiedPart, type KeyRange, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { nameOf } from './common/key-span.js';
 import { type OwnCursor, SortedWrites } from './sorted-writes.js';
@@ -83,9 +83,10 @@ export class WriteSet {
 }
 
 function copied(operation: TransactionOperation): TransactionOperation {
-  const key = Buffer.from(operation.key);
+  const key = copiedPart(operation.key, 0, operation.key.length);
   if (operation.type === 'del') return { type: 'del', key };
-  return { type: 'put', key, value: Buffer.from(operation.value), expiresMs: operation.expiresMs };
+  const value = copiedPart(operation.value, 0, operation.value.length);
+  return { type: 'put', key, value, expiresMs: operation.expiresMs };
 }
 
 function bytesOf(operation: TransactionOperation): number {

@@ -1,0 +1,246 @@
+/**
+ * Writes that are proposed within their call act like those of the general path. Each random
+ * program runs on two stores, of which one refuses every immediate write. fast-check prints the seed.
+ */
+import { deepStrictEqual } from 'node:assert';
+import fc from 'fast-check';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { storeOf } from '../../../src/api/database/copied-store.js';
+import { open, type Themis, type Transaction } from '../../../src/index.js';
+import { codeOf, must } from '../../../src/runtime/base/index.js';
+import {
+  findAnomalies,
+  type ListStep,
+  type RecordedTransaction,
+} from '../../../src/tools/checker/index.js';
+import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+
+type Level = Pick<Themis<unknown, string>, 'put' | 'del' | 'batch' | 'clear' | 'getEntry'> &
+  Pick<Themis<unknown, string>, 'putVersioned' | 'transaction'>;
+
+const inlineBytesMax = 1_024;
+const key = fc.nat(2);
+const write = fc.record({
+  kind: fc.constantFrom('put', 'put', 'del', 'batch', 'putVersioned', 'clear'),
+  key,
+  condition: fc.constantFrom('none', 'absent', 'current', 'current', 'stale'),
+  value: fc.constantFrom('small', 'small', 'small', 'timed', 'large'),
+});
+const txCall = fc.record({
+  kind: fc.constantFrom('get', 'get', 'put', 'put', 'del', 'scan', 'update', 'beside', 'throw'),
+  key,
+  write,
+});
+const step = fc.oneof(
+  /** Writes of one key that are not awaited. */
+  fc.record({ key, writes: fc.array(write, { minLength: 1, maxLength: 4 }) }),
+  fc.record({ calls: fc.array(txCall, { maxLength: 6 }) }),
+  fc.record({
+    saves: fc.array(fc.record({ seat: key, isNew: fc.boolean() }), { maxLength: 3 }),
+    key,
+  }),
+);
+const program = fc.record({
+  level: fc.constantFrom('root', 'sublevel', 'tuple', 'ttl'),
+  steps: fc.array(step, { minLength: 4, maxLength: 12 }),
+});
+
+type ValueOf<T> = T extends fc.Arbitrary<infer Value> ? Value : never;
+
+const outcome = (call: Promise<unknown>) =>
+  call.catch((error: Error) => `${codeOf(error)}: ${error.message}`);
+
+async function openSubject(isImmediate: boolean) {
+  const db = await open(temporaryFolder(), { inlineBytesMax, durability: 'buffered' });
+  const immediate = must(storeOf(db).immediate, 'a plain store has immediate writes');
+  const commit = immediate.commit.bind(immediate);
+  const indexes = { seat: { fields: ['seat'], unique: true } } as const;
+  const tickets = await db.collection('tickets', { key: ['id'], indexes });
+  const subject = { db, tickets, watch: db.watch(), proposed: 0 };
+  immediate.commit = (...write) => {
+    const written = isImmediate ? commit(...write) : null;
+    if (written !== null) subject.proposed++;
+    return written;
+  };
+  await subject.watch.started();
+  return subject;
+}
+
+/** Returns the outcomes of all calls, the entries at the end, and the log with its versions. */
+async function run(
+  { db, tickets, watch }: Awaited<ReturnType<typeof openSubject>>,
+  { level: kind, steps }: ValueOf<typeof program>,
+  name: string,
+): Promise<unknown[]> {
+  const options = { tuple: { keyEncoding: 'tuple' }, ttl: { ttlMs: 3_600_000 } }[kind as string];
+  const level = (kind === 'root' ? db : db.sublevel(name, options as object)) as unknown as Level;
+  const keyAt = (at: number) => (kind === 'tuple' ? [name, at] : `${name}-${at}`);
+  const range = { gte: keyAt(0), lte: keyAt(2) };
+  const seen: unknown[] = [];
+  let values = 0;
+
+  const send = (one: ValueOf<typeof write>, at: number, version: number): Promise<unknown> => {
+    const value = `${values++}`.padEnd(one.value === 'large' ? inlineBytesMax + 1 : 0);
+    const ifVersion = { current: version, stale: version + 1_000 }[one.condition as string];
+    const terms = { ifAbsent: one.condition === 'absent', ifVersion };
+    const timed = one.value === 'timed' ? { ...terms, ttlMs: 60_000_000 } : terms;
+    if (one.kind === 'del') return level.del(keyAt(at), terms);
+    if (one.kind === 'clear') return level.clear({ gte: keyAt(at), lte: keyAt(at) });
+    if (one.kind !== 'batch') return level[one.kind](keyAt(at), value, timed);
+    return level.batch([
+      { type: 'put', key: keyAt(at), value, ...timed },
+      { type: 'del', key: keyAt((at + 1) % 3) },
+    ]);
+  };
+  const versionAt = async (at: number) => (await level.getEntry(keyAt(at)))?.version ?? 1;
+
+  const transact = (calls: ValueOf<typeof txCall>[]) => {
+    const done = new Set<object>();
+    return level.transaction(async (tx: Transaction<unknown, string>) => {
+      const read: unknown[] = [];
+      seen.push('run');
+      for (const call of calls) {
+        const own = keyAt(call.key);
+        if (call.kind === 'get') read.push(await tx.get(own));
+        else if (call.kind === 'put') await tx.put(own, `${read.length} ${values++}`);
+        else if (call.kind === 'del') await tx.del(own);
+        else if (call.kind === 'scan') read.push(await tx.values(range).all());
+        else if (call.kind === 'update') read.push(await tx.update(own, (old) => `${old?.length}`));
+        else if (call.kind === 'throw' && call.key === 0) throw new Error(`after ${read}`);
+        else if (call.kind === 'beside' && done.size === 0) {
+          done.add(call);
+          const version = await versionAt(call.key);
+          seen.push(await outcome(send(call.write, call.key, version)));
+        }
+      }
+      return read;
+    });
+  };
+
+  for (const one of steps) {
+    if ('calls' in one) seen.push(await outcome(transact(one.calls)));
+    else if ('writes' in one) {
+      const version = await versionAt(one.key);
+      // The deletes of a clear have no fixed place in the log among later writes.
+      const last = one.writes.findIndex(({ kind }) => kind === 'clear');
+      const writes = last < 0 ? one.writes : one.writes.slice(0, last + 1);
+      seen.push(await Promise.all(writes.map((each) => outcome(send(each, one.key, version)))));
+    } else {
+      const saves = one.saves.map(({ seat, isNew }) => {
+        const ticket = { id: `${name}-${one.key}`, seat: `${name}-${seat}` };
+        return outcome(tickets.put(ticket, { ifAbsent: isNew }).then(() => 'saved'));
+      });
+      seen.push(await Promise.all(saves));
+    }
+  }
+  for (const at of [0, 1, 2]) {
+    const entry = await level.getEntry(keyAt(at));
+    seen.push([entry?.value, entry?.version, entry?.expiresMs !== undefined]);
+  }
+  await db.put('end', name);
+  for (let isEnd = false; !isEnd; ) {
+    const { version, changes } = must((await watch.next()).value, 'the watch is open');
+    seen.push([version, changes.map(({ type, key }) => `${type} ${key}`)]);
+    isEnd = changes[0]?.key === 'end';
+  }
+  return seen;
+}
+
+test('programs have the same results, errors and log with and without immediate writes', async () => {
+  const subjects = await Promise.all([true, false].map(openSubject));
+  let programs = 0;
+  const property = fc.asyncProperty(program, async (one) => {
+    const name = `p${programs++}`;
+    const [immediate, general] = await Promise.all(subjects.map((each) => run(each, one, name)));
+    deepStrictEqual(immediate, general);
+  });
+  try {
+    await fc.assert(property, { numRuns: 30, endOnFailure: true, includeErrorInReport: true });
+    assert.ok((subjects[0]?.proposed ?? 0) > 0, 'writes were immediate');
+  } finally {
+    for (const { db } of subjects) await db.close();
+  }
+});
+
+test('lean and general transactions and conditional writes are serializable together', async () => {
+  const subject = await openSubject(true);
+  await using db = subject.db;
+  const listOf = (text = '[]'): number[] => JSON.parse(text);
+  const call = fc.record({
+    kind: fc.constantFrom('lean', 'lean', 'general', 'conditional'),
+    read: key,
+    written: key,
+    isLarge: fc.nat(9).map((one) => one === 0),
+  });
+  let rounds = 0;
+  const property = fc.asyncProperty(
+    fc.array(call, { minLength: 30, maxLength: 40 }),
+    async (calls) => {
+      const lists = db.sublevel(`lists${rounds++}`);
+      const history: RecordedTransaction[] = [];
+      let time = 0;
+      const append = async (process: number, one: ValueOf<typeof call>): Promise<void> => {
+        const [read, written, invokedAt] = [`${one.read}`, `${one.written}`, time++];
+        let steps: ListStep[] = [];
+        const appended = (list: number[]): string => {
+          steps.push(
+            { f: 'read', key: written, list },
+            { f: 'append', key: written, value: invokedAt },
+          );
+          return JSON.stringify([...list, invokedAt]).padEnd(one.isLarge ? inlineBytesMax + 1 : 0);
+        };
+        const callback = async (tx: Transaction): Promise<void> => {
+          steps = [{ f: 'read', key: read, list: listOf(await tx.get(read)) }];
+          await tx.put(written, appended(listOf(await tx.get(written))));
+        };
+        let outcome: 'committed' | 'aborted' = 'committed';
+        if (one.kind === 'conditional') {
+          const old = await lists.getEntry(written);
+          const terms = { ifVersion: old?.version, ifAbsent: old === undefined };
+          await lists.put(written, appended(listOf(old?.value)), terms).catch((error: unknown) => {
+            assert.is(codeOf(error), 'THEMIS_VERSION_CONFLICT');
+            outcome = 'aborted';
+          });
+        } else {
+          const signal = one.kind === 'general' ? new AbortController().signal : undefined;
+          await lists.transaction(callback, { signal });
+        }
+        history.push({ process, steps, outcome, invokedAt, returnedAt: time++ });
+      };
+      const processes = [0, 1, 2, 3].map(async (process) => {
+        for (const one of calls.filter((_, at) => at % 4 === process)) await append(process, one);
+      });
+      await Promise.all(processes);
+      deepStrictEqual(findAnomalies(history), []);
+    },
+  );
+  await fc.assert(property, { numRuns: 10, endOnFailure: true, includeErrorInReport: true });
+});
+
+test('sublevels, tuple keys, TTLs, versions and collections have immediate writes', async () => {
+  const subject = await openSubject(true);
+  await using db = subject.db;
+  const levels = [{}, { keyEncoding: 'tuple' }, { ttlMs: 3_600_000 }].map((options, at) => {
+    return db.sublevel<unknown, string>(`s${at}`, options as object);
+  });
+  // The first version reads the floor.
+  await db.putVersioned('floor', '');
+  for (const [at, level] of levels.entries()) {
+    const key = at === 1 ? ['a', 1] : 'a';
+    await level.put(key, '');
+    const before = subject.proposed;
+    const version = await level.putVersioned(key, '1');
+    await level.put(key, '2', { ifVersion: version });
+    await level.transaction(async (tx) => tx.put(key, `${await tx.get(key)}3`));
+    await level.del(key);
+    await level.put(key, '4', { ifAbsent: true });
+    assert.is(subject.proposed - before, 4);
+  }
+  await subject.tickets.put({ id: 1, seat: 1 });
+  const before = subject.proposed;
+  await subject.tickets.put({ id: 1, seat: 1 });
+  assert.is(subject.proposed - before, 1);
+});
+
+test.run();
