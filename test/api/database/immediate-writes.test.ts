@@ -1,6 +1,6 @@
 /**
  * Writes that are proposed within their call act like those of the general path. Each random
- * program runs on two stores, of which one refuses every immediate write. fast-check prints the seed.
+ * program runs on two stores, and one refuses every immediate write. fast-check prints the seed.
  */
 import { deepStrictEqual } from 'node:assert';
 import fc from 'fast-check';
@@ -74,7 +74,8 @@ async function run(
   name: string,
 ): Promise<unknown[]> {
   const options = { tuple: { keyEncoding: 'tuple' }, ttl: { ttlMs: 3_600_000 } }[kind as string];
-  const level = (kind === 'root' ? db : db.sublevel(name, options as object)) as unknown as Level;
+  const named: object = kind === 'root' ? db : db.sublevel(name, options as object);
+  const level = named as Level;
   const keyAt = (at: number) => (kind === 'tuple' ? [name, at] : `${name}-${at}`);
   const range = { gte: keyAt(0), lte: keyAt(2) };
   const seen: unknown[] = [];
@@ -147,7 +148,7 @@ async function run(
   return seen;
 }
 
-test('programs have the same results, errors and log with and without immediate writes', async () => {
+test('results, errors and logs are the same with and without immediate writes', async () => {
   const subjects = await Promise.all([true, false].map(openSubject));
   let programs = 0;
   const property = fc.asyncProperty(program, async (one) => {
