@@ -150,7 +150,7 @@ function shardText(report: ShardHealthReport): string {
   const parts: string[] = [];
   if (documentsDegraded > 0) parts.push(`${countText(documentsDegraded)} ${of} lack fragments`);
   if (documentsUnrecoverable > 0) {
-    parts.push(`${countText(documentsUnrecoverable)} ${of} are lost`);
+    parts.push(`${countText(documentsUnrecoverable)} ${of} are unreadable`);
   }
   return `${status}: ${parts.length === 0 ? 'all are whole' : parts.join(', ')}`;
 }

@@ -208,7 +208,10 @@ test('status finds lost values without a repair', async () => {
   await put(data, 'a');
   for (const device of [0, 1, 2]) fs.rmSync(`${data}/device-${device}/volumes/00000001.volume`);
   const before = digestsIn(data);
-  assert.match((await runCli(['status', '--dir', data], { cwd: root })).out, '1 of 1 are lost');
+  assert.match(
+    (await runCli(['status', '--dir', data], { cwd: root })).out,
+    '1 of 1 are unreadable',
+  );
   assert.equal(digestsIn(data), before);
 });
 
