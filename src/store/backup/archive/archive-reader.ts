@@ -4,13 +4,13 @@ import { isThemisError, type KeyRange, must, ThemisError } from '../../../runtim
 import { archiveLocationOf, limits } from '../../../runtime/config/index.js';
 import type { EventRecorder } from '../../../runtime/events/index.js';
 import { nodeClock, nodeRuntime, spooledObjects } from '../../../runtime/io/index.js';
-import { joinedIds, type Lineage } from '../lineage.js';
+import { joinedIds } from '../lineage.js';
 import type { BeforeFinish, RestoreSource } from '../restore-source.js';
 import { ArchiveObjects, accessTo, noArchive, readSecret } from './archive-objects.js';
 import { listNotes } from './large-values.js';
 import { ArchiveMoment, type ReplayListener } from './moment.js';
 import { handOver, seemsRunning } from './ownership.js';
-import { type ArchiveHeader, readHead } from './segments.js';
+import { readHead } from './segments.js';
 import {
   type ArchiveContents,
   type ArchiveSpan,
@@ -145,7 +145,8 @@ export async function restorePointAt(
   if (chosenMs !== null && alike.length > 1) {
     warnings.push('A clock was set back, so the archive has this time twice; this is the later.');
   }
-  const lineage = async () => lineageAt(moment, head.header);
+  const ids = joinedIds([head.header.owner], head.header.fenced.toReversed());
+  const lineage = async () => ({ ids, loss: moment.loss, isComplete: true });
   const isRunning = seemsRunning(head, clock.wallMs(), limits.archiveOverdueMs);
   return {
     timeMs: moment.timeMs,
@@ -161,10 +162,4 @@ export async function restorePointAt(
     },
     close,
   };
-}
-
-/** A loss is no command of the log, so only a later base lacks the lost keys. */
-function lineageAt({ base }: ArchiveMoment, { owner, fenced }: ArchiveHeader): Lineage {
-  const ids = joinedIds([owner], fenced.toReversed());
-  return { ids, loss: base.loss ?? null, isComplete: true };
 }

@@ -63,6 +63,8 @@ export class ArchiveMoment {
   gapEndMs: number | null = null;
   /** Whether the log passed to a restored store, whose large values have other manifests. */
   followsRestore = false;
+  /** See LineageRecord. A loss is no command of the log: only a base or a restore brings one. */
+  loss: string | null;
   readonly base: BaseDescriptor;
   readonly #archive: ArchiveObjects;
   readonly #log: SortedLog;
@@ -72,6 +74,7 @@ export class ArchiveMoment {
     this.base = base;
     this.#log = log;
     this.timeMs = base.timeMs;
+    this.loss = base.loss ?? null;
     this.position = { segment: base.segment, end: 0, chainBytes: base.chainBytes };
   }
 
@@ -167,7 +170,10 @@ export class ArchiveMoment {
       const { number, header, commands, fingerprint } = segment;
       if (number === previous.number + 1) requireLink(archive, previous.fingerprint, segment);
       previous = { number, fingerprint };
-      this.followsRestore ||= header.restored?.segment === number;
+      if (header.restored?.segment === number) {
+        this.followsRestore = true;
+        this.loss = header.restored.loss ?? this.loss;
+      }
       if (number < span.first) {
         const skip = route.skips.find((one) => one.segment === number);
         await this.#log.add(commands.subarray(0, skip?.end));

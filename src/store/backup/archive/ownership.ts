@@ -2,6 +2,7 @@
 import { must, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { versionFloorKey } from '../../../storage/state/index.js';
+import { readLineage } from '../restore-source.js';
 import { type ArchiveObjects, archiveAway, noArchive } from './archive-objects.js';
 import { beginHistories } from './histories.js';
 import type { ArchiveMoment } from './moment.js';
@@ -133,6 +134,7 @@ export async function handOver(archive: ArchiveObjects, handover: Handover): Pro
   const owner = must(logs.storeId, 'a restored store has an id');
   const shards = await beginHistories(logs, archive.id, handover.head.number);
   const floor = (await heir.get(versionFloorKey))?.toString('base64') ?? null;
+  const { loss } = await readLineage(heir);
   const commands = lost.length === 0 ? [] : [commandOf(lost.map((key) => ({ type: 'del', key })))];
   const end = commands[0]?.length ?? 0;
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
@@ -156,7 +158,7 @@ export async function handOver(archive: ArchiveObjects, handover: Handover): Pro
       check: null,
       unused: undefined,
       fenced: former.filter((id) => id !== owner).slice(-fencedMax),
-      restored: { timeMs: moment.timeMs, segment: number + 1 },
+      restored: { timeMs: moment.timeMs, segment: number + 1, loss },
       moments: [{ timeMs: course.timeMs, end }],
       chainBytes: moment.position.chainBytes + end,
     };

@@ -24,8 +24,11 @@ export interface ArchiveHeader extends Timeline {
   readonly fenced: readonly string[];
   /**
    * The last restore that took over the archive: the restored time, and the segment that it wrote.
+   * `loss` is that of the restored store (LineageRecord), and absent in 0.4.0 and earlier.
    */
-  readonly restored?: { readonly timeMs: number; readonly segment: number } | undefined;
+  readonly restored?:
+    | { readonly timeMs: number; readonly segment: number; readonly loss?: string | null }
+    | undefined;
   /** A random id for each ArchiveWriter. `term` is the metadata leader's term in a cluster. */
   readonly writer: string;
   readonly term: number;

@@ -21,6 +21,25 @@ import { bytes, codeFrom, inFolder, Stepped, small, stateAt } from './archived.j
 const newest = { atMs: null, range: null, takesOver: false };
 const hourMs = 3_600_000;
 
+test('a restore inherits the loss of an earlier restore that has left a value out', () =>
+  inFolder(async (at) => {
+    const archive = at('archive');
+    const stepped = await Stepped.open(at('db'), { archive }, {}, Date.now() - 3_000);
+    await stepped.store.put(bytes('big'), Buffer.alloc(MiB, 1));
+    await stepped.step();
+    await stepped.close();
+    for (const name of fs.readdirSync(`${archive}/values`)) fs.rmSync(`${archive}/values/${name}`);
+    const lossOfNewest = async () => {
+      const { source } = await restorePointAt(await openArchive(archive), newest);
+      return (await source.lineage()).loss;
+    };
+    assert.is(await lossOfNewest(), null);
+    const takeover = { ...newest, takesOver: true };
+    const { source, beforeFinish } = await restorePointAt(await openArchive(archive), takeover);
+    await restoreFrom(source, at('new'), { store: small, beforeFinish, onLost: () => undefined });
+    assert.type(await lossOfNewest(), 'string');
+  }));
+
 test('a damaged large value is named, can be left out, and is mended after the next base', () =>
   inFolder(async (at) => {
     const archive = at('archive');
