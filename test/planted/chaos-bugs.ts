@@ -413,6 +413,14 @@ const scans: readonly ChaosBug[] = [
     words: 'no-faults',
     checks: ['scans'],
   },
+  {
+    name: 'chaos: a scan with a snapshot overlooks the writes that the state lacks',
+    file: 'src/storage/state/apply/pending-order.js',
+    find: 'return selection.finish();',
+    replace: 'return { ...selection.finish(), offsets: [] };',
+    words: 'no-faults',
+    checks: ['scans'],
+  },
 ];
 
 const pages: readonly ChaosBug[] = [

@@ -31,7 +31,7 @@ export const momentBugs: readonly PlantedBug[] = [
   {
     name: 'a leader reads a range that was written after the version of its caller',
     file: 'src/cluster/replica/shards/replica-service.js',
-    find: `recentWrites.isUnchanged(version, reads)`,
+    find: `recentWrites.isUnchanged(since.version, reads)`,
     replace: `true`,
     test,
     expects: 'a scan shows no write without one that was acknowledged before its call',

@@ -3,6 +3,7 @@ import type { PlantedBug } from './run-planted.js';
 
 const memory = 'test/store/core/backend/backend-memory.test.js';
 const newest = 'test/api/database/newest-ranges.test.js';
+const pending = 'test/storage/state/read/pending-cursor.test.js';
 const queries = 'test/modules/collection/one-tick.test.js';
 const order = 'test/storage/tables/level-order.test.js';
 
@@ -70,6 +71,30 @@ export const readBugs: readonly PlantedBug[] = [
     replace: `while (false)`,
     test: newest,
     expects: 'scans and counts of the newest version',
+  },
+  {
+    name: 'a window of pending writes has the oldest write of a key',
+    file: 'src/storage/state/apply/pending-order.js',
+    find: `|| b - a`,
+    replace: `|| a - b`,
+    test: pending,
+    expects: 'reads, counts and seeks equal the model',
+  },
+  {
+    name: 'a cursor over pending writes sees later ones',
+    file: 'src/storage/state/apply/pending-order.js',
+    find: `countUpTo(search.version)`,
+    replace: `size`,
+    test: pending,
+    expects: 'reads, counts and seeks equal the model',
+  },
+  {
+    name: 'a cursor that the state has caught up with starts again',
+    file: 'src/storage/state/read/pending-cursor.js',
+    find: `this.#applied.moveTo(this.#rest);`,
+    replace: ``,
+    test: pending,
+    expects: 'reads, counts and seeks equal the model',
   },
   {
     name: 'a transaction does not track the range of a query',

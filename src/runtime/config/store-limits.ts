@@ -154,6 +154,10 @@ export const applyEagerRecords = 1_024;
 /** The same in bytes: large values take longer to apply, and occupy the ring. */
 export const applyEagerBytes = 256 * KiB;
 export const applyLingerMs = 100;
+/** Writers wait while the state needs longer than this for the writes that it has not applied. */
+export const applyLagMs = 500;
+/** They never wait for fewer bytes than this, which keep both the log and the state at work. */
+export const applyLagBytesMin = 4 * MiB;
 /** Entries of one atomic batch into the applied state. */
 export const applyOperationsMax = 4_096;
 /**
@@ -189,12 +193,15 @@ export const cachedScanEntriesMax = 1_000;
 export const skippedEntriesMax = 4_096;
 /** Entries of a query that is answered within one tick. */
 export const tickEntriesMax = 1_024;
-/** Pending operations that one read of a range sorts. With more, it waits until they are applied. */
+/** Pending operations that one read adds to the overlay. With more, it takes a snapshot. */
 export const overlayStepOperationsMax = 512;
 /** The same for the bytes of all pending operations. */
 export const overlayBytesMax = 512 * KiB;
 /** Conditions, or planned operations, of a write that is checked within its call. */
 export const immediateKeysMax = 256;
+/** Pending writes that a cursor with a snapshot copies at a time. */
+export const pendingWindowWritesMin = 32;
+export const pendingWindowWritesMax = 1_024;
 /** Cursors without a snapshot. The next commit takes one for each. */
 export const unheldCursorsMax = 128;
 /** Initial size of the record cache. */

@@ -611,22 +611,17 @@ async function openRange(replica: ShardReplica, request: RangeRequest): Promise<
 }
 
 function cursorOf(replica: ShardReplica, request: RangeRequest): StoreCursor | null {
-  const { log, store, appliedIndex } = replica;
+  const { log, store } = replica;
   const { range, isAlone, isOneTick } = request;
   const since = isOneTick ? { ballot: log.ballot, version: log.committedIndex } : request.since;
   if (isAlone) return store.iterate(range, log.proposedIndex);
   if (since?.ballot !== log.ballot || since.version > log.committedIndex) return null;
   const { recentWrites } = store.transactionShard;
   const reads = { keys: [], spans: [spanOf(range)] };
-  const isUnchanged = (version: number): boolean => {
-    if (version === log.proposedIndex) return true;
-    return recentWrites.floor <= version && recentWrites.isUnchanged(version, reads);
-  };
-  // Usually the state has applied all writes of the range, and its thread need not be woken.
-  const oldest = Math.min(appliedIndex, since.version);
-  if (isUnchanged(oldest)) return store.iterate(range, log.committedIndex, undefined, oldest);
-  if (oldest === since.version || !isUnchanged(since.version)) return null;
-  return store.iterate(range, log.committedIndex, undefined, since.version);
+  const isUnchanged =
+    since.version === log.proposedIndex ||
+    (recentWrites.floor <= since.version && recentWrites.isUnchanged(since.version, reads));
+  return isUnchanged ? store.iterate(range, log.committedIndex) : null;
 }
 
 interface ServedCallMeterDeps {

@@ -250,7 +250,9 @@ export class Applier {
         await resolveExpiries(this.#store, this.#kernel, gathering.group, gathering.batch);
       }
       gathering.group.sort();
-      if (live.length > 0 || this.#mayReplaceBlob(gathering.group)) {
+      // A snapshot at the batch's last version, or a later one, needs none of its replaced values.
+      const isPinned = (live[0] ?? gathering.index) < gathering.index;
+      if (isPinned || this.#mayReplaceBlob(gathering.group)) {
         await before;
         await this.#history.write(gathering.group, gathering.batch, live);
       } else if (gathering.blobs > 0) {

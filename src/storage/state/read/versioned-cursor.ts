@@ -67,7 +67,12 @@ export class VersionedCursor {
 
   /** Continues at the first key at or after the target (at or before it, in reverse). */
   seek(target: Uint8Array): void {
-    this.#rest = this.#range && intervalFrom(this.#range, target, this.#isReverse);
+    this.moveTo(this.#range && intervalFrom(this.#range, target, this.#isReverse));
+  }
+
+  /** Continues with these keys of its range; null for none. */
+  moveTo(rest: KeyInterval | null): void {
+    this.#rest = rest;
     this.#hasMoved = true;
   }
 

@@ -1,65 +1,113 @@
-/** A cursor over a state and its unapplied writes shows what the state would after applying them. */
+/** A cursor shows exactly its version, however far the state is behind it or gets ahead of it. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { KeyRange } from '../../../../src/runtime/base/index.js';
 import { seededRandom } from '../../../../src/runtime/io/index.js';
-import {
-  operationKinds,
-  type StoreCursor,
-  type StoreEntry,
-  writeOperation,
-} from '../../../../src/storage/state/index.js';
-import { PendingCursor } from '../../../../src/storage/state/read/pending-cursor.js';
-import { ListCursor } from '../../../../src/store/scans/index.js';
+import { type StoreCursor, skipOf } from '../../../../src/storage/state/index.js';
+import { MemoryStores } from '../../../doubles/index.js';
+import { codeOfFailure } from '../../../fixtures/failures.js';
+import { StateUnderTest } from '../state-under-test.js';
 
-const random = seededRandom(1).stream('keys');
-const anyKey = () => Buffer.of(random.below(20));
+const hex = (bytes: unknown) => Buffer.from(bytes as Uint8Array).toString('hex');
 
-function cursorOf(values: ReadonlyMap<number, string>, range: KeyRange): StoreCursor {
-  const entries = [...values]
-    .sort(([a], [b]) => (range.reverse === true ? b - a : a - b))
-    .filter(([key]) => key >= (range.gte?.[0] ?? 0) && key < (range.lt?.[0] ?? 20))
-    .map(([key, value]): StoreEntry => [Buffer.of(key), Buffer.from(value)]);
-  return new ListCursor(entries, range);
+async function openState(): Promise<StateUnderTest> {
+  const state = new StateUnderTest(new MemoryStores(), '/state');
+  await state.open();
+  return state;
 }
 
-async function read(cursor: StoreCursor, count: number): Promise<string[]> {
-  const found: string[] = [];
-  while (found.length < count) {
-    const page = await cursor.nextv(Math.min(count - found.length, 1 + random.below(4)));
-    if (page.length === 0) break;
-    found.push(...page.map(([key, value]) => `${key[0]}: ${value}`));
-  }
-  return found;
+/** Applies commands as a store does, and overwrites their memory as the ring would. */
+async function apply(state: StateUnderTest, upTo: number): Promise<void> {
+  await state.apply(upTo);
+  state.reader.stateApplied(upTo);
+  state.memory.fill(0xaa, 0, state.records[upTo] ?? 0);
 }
 
-test('in both directions, within bounds and after seeks, while the ring is reused', async () => {
-  for (let round = 0; round < 500; round++) {
-    const values = new Map<number, string>();
-    for (let i = random.below(20); i > 0; i--) values.set(random.below(20), 'applied');
-    const range = { ...(round % 3 > 0 && { gte: anyKey(), lt: anyKey() }), reverse: round % 2 > 0 };
-    const applied = cursorOf(values, range);
-    const memory = new Uint8Array(1024);
-    const offsets: number[] = [];
-    for (let i = random.below(20), at = 0; i > 0; i--) {
-      const key = random.below(20);
-      const value = random.below(2) === 0 ? '' : `pending ${i}`;
-      const kind = value === '' ? operationKinds.delete : operationKinds.put;
-      if (value === '') values.delete(key);
-      else values.set(key, value);
-      offsets.push(at);
-      at = writeOperation(memory, at, kind, Buffer.of(key), Buffer.from(value));
+async function runSeed(seed: number): Promise<void> {
+  const random = seededRandom(seed).stream('cursor');
+  const state = await openState();
+  const keys = [40, 700][seed % 2] as number;
+  /** Of two lengths. The state escapes keys that begin with FE or FF. */
+  const anyKey = (number = random.below(keys)) =>
+    Uint8Array.of(0xfd + (number >> 8), (number & 255) >> 1, ...(number % 2 ? [0] : []));
+  const commit = () => {
+    const deletes = [0.1, 0.9][random.below(2)] as number;
+    const changes = Array.from({ length: 1 + random.below(300) }, () => {
+      if (random.chance(deletes)) return { key: anyKey(), value: null };
+      const value = Uint8Array.of(state.committed, random.below(256));
+      // The state's time is 1.
+      return {
+        key: anyKey(),
+        value,
+        ...(random.chance(0.4) && { expiresMs: 1 + random.below(2) }),
+      };
+    });
+    state.commit(changes);
+  };
+  const advance = async () => {
+    if (random.chance(0.2) && state.committed < 30) commit();
+    const applied = state.applier.appliedIndex;
+    if (random.chance(0.15)) await apply(state, Math.min(state.committed, applied + 2));
+  };
+  const read = async (cursor: StoreCursor, count: number) => {
+    const found: string[][] = [];
+    while (found.length < count) {
+      const reading = cursor.nextv(Math.min(count - found.length, 1 + random.below(40)));
+      await advance();
+      const page = await reading;
+      if (page.length === 0) break;
+      found.push(...page.map(([key, value]) => [hex(key), hex(value)]));
+      for (const [key] of page) key.fill(0);
     }
-    const cursor = new PendingCursor({ applied, range, memory, offsets, hasExpired: () => false });
-    memory.fill(0);
-    const model = cursorOf(values, range);
-    for (const count of [3, 30, 2]) {
-      assert.equal(await read(cursor, count), await read(model, count), `round ${round}`);
-      const target = anyKey();
-      cursor.seek(target);
-      model.seek(target);
+    return found;
+  };
+
+  for (let i = 0; i < 12; i++) commit();
+  await apply(state, 3);
+  for (let round = 0; round < 6; round++) {
+    const reverse = random.chance(0.5);
+    const bounds = { gte: anyKey(random.below(keys / 2)), lt: anyKey() };
+    const range: KeyRange = { ...(random.chance(0.6) && bounds), reverse };
+    const expected = state.expectedEntries(range, state.committed);
+    const cursor = state.reader.iteratePending(range, state.committed);
+    const message = `seed ${seed}, round ${round}`;
+    const count = [0, 5, 100, keys][random.below(4)] as number;
+    assert.equal(await read(cursor, count), expected.slice(0, count), message);
+    let counted = Math.min(count, expected.length);
+    for (let more = -1; more !== 0; counted += more) {
+      await advance();
+      more = await skipOf(cursor);
     }
+    assert.is(counted, expected.length, message);
+    const at = random.below(expected.length + 1);
+    const [target] = expected[at] ?? [];
+    if (target !== undefined) {
+      cursor.seek(Buffer.from(target, 'hex'));
+      assert.equal(await read(cursor, keys), expected.slice(at), message);
+    }
+    await cursor.close();
+    assert.is(state.live.count, 0, message);
   }
+}
+
+test('reads, counts and seeks equal the model, while the state and the ring move on', async () => {
+  for (let seed = 1; seed <= 30; seed++) await runSeed(seed);
+});
+
+test('an idle cursor releases its pin when the state has applied its version', async () => {
+  const state = await openState();
+  const key = Uint8Array.of(1);
+  state.commit([{ key, value: Uint8Array.of(1) }]);
+  const cursor = state.reader.iteratePending({}, 1);
+  assert.is(state.live.count, 1);
+  await apply(state, 1);
+  assert.is(state.live.count, 0);
+  state.commit([{ key, value: Uint8Array.of(2) }]);
+  await apply(state, 2);
+  assert.equal((await cursor.nextv(2)).flat().map(hex), ['01', '01']);
+  await cursor.close();
+  await cursor.close();
+  assert.is(await codeOfFailure(cursor.nextv(1)), 'THEMIS_CLOSED');
 });
 
 test.run();

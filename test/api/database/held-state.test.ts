@@ -1,0 +1,90 @@
+/** While the state applies nothing, every read of a range answers, and sees every acknowledged write. */
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { open, typed } from '../../../src/index.js';
+import { StateClient } from '../../../src/store/core/state/state-client.js';
+import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+
+/** More writes in each shard than the reader's overlay takes. */
+const keys = 4_000;
+const keyAt = (number: number) => `key ${10_000 + number}`;
+
+/** Holds every state of this process during `work`. A read that waits for one fails. */
+async function whileHeld(work: () => Promise<void>): Promise<void> {
+  const { prototype } = StateClient;
+  const { commit, applyForRead } = prototype;
+  const held = new Set<StateClient>();
+  prototype.commit = function (this: StateClient, position, index) {
+    held.add(this);
+    this.hold();
+    commit.call(this, position, index);
+  };
+  prototype.applyForRead = () => Promise.reject(new Error('A read waits for the state.'));
+  try {
+    await work();
+  } finally {
+    Object.assign(prototype, { commit, applyForRead });
+    for (const client of held) client.release();
+  }
+}
+
+for (const form of [{}, { shared: true }, { replicas: 3 }, { kernel: 'portable' }] as const) {
+  test(`scans, counts and pages do not wait for the state: ${JSON.stringify(form)}`, async () => {
+    const db = await open(temporaryFolder(), form);
+    const users = await db.collection('users', {
+      schema: typed<{ id: number; age: number }>(),
+      key: ['id'],
+      indexes: { byAge: ['age'] },
+    });
+    const model = new Array<string | undefined>(keys);
+    const put = (from: number, to: number, value: string, options = {}) => {
+      const puts = Array.from({ length: to - from }, (_, at) => {
+        return { type: 'put', key: keyAt(from + at), value } as const;
+      });
+      model.fill(value, from, to);
+      return db.batch(puts, options);
+    };
+    const entries = () => model.flatMap((value, at) => (value ? [[keyAt(at), value]] : []));
+    const range = { gte: keyAt(0), lt: keyAt(keys) };
+    await put(0, 1_000, 'stored');
+    await db.put('other', 'stored');
+    await users.putMany([1, 2, 3].map((id) => ({ id, age: id })));
+    await db.compactRange('a', 'z');
+
+    await whileHeld(async () => {
+      await put(500, keys, 'pending');
+      await put(5, 10, 'expired', { expiresMs: Date.UTC(2000, 0) });
+      await db.transaction(async (tx) => {
+        await tx.del(keyAt(10));
+        await tx.del(keyAt(11));
+      });
+      await db.clear({ gte: keyAt(12), lt: keyAt(600) });
+      model.fill(undefined, 5, 600);
+      await users.put({ id: 1, age: 9 });
+
+      const expected = entries();
+      const snapshot = db.snapshot();
+      const halting = db.iterator(range);
+      const start = await halting.nextv(3);
+      assert.equal(await db.iterator({ gte: 'other', lt: 'p' }).all(), [['other', 'stored']]);
+      assert.equal(await db.iterator({ ...range, limit: 20 }).all(), expected.slice(0, 20));
+      const last = await db.iterator({ ...range, reverse: true, limit: 20 }).all();
+      assert.equal(last.reverse(), expected.slice(-20));
+      assert.is(await db.count(range), expected.length);
+      const { records } = await users.by('byAge').page({ limit: 5 });
+      assert.equal(
+        records.map(({ id, age }) => `${id}: ${age}`),
+        ['2: 2', '3: 3', '1: 9'],
+      );
+
+      await put(0, 700, 'later');
+      assert.equal([...start, ...(await halting.all())], expected);
+      assert.equal(await db.iterator({ ...range, snapshot }).all(), expected);
+      assert.equal(await db.transaction((tx) => tx.iterator(range).all()), entries());
+      await snapshot.close();
+    });
+    await db.close();
+  });
+}
+
+test.run();
