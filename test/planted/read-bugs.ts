@@ -4,6 +4,7 @@ import type { PlantedBug } from './run-planted.js';
 const memory = 'test/store/core/backend/backend-memory.test.js';
 const newest = 'test/api/database/newest-ranges.test.js';
 const pending = 'test/storage/state/read/pending-cursor.test.js';
+const held = 'test/api/database/held-state.test.js';
 const queries = 'test/modules/collection/one-tick.test.js';
 const order = 'test/storage/tables/level-order.test.js';
 
@@ -95,6 +96,22 @@ export const readBugs: readonly PlantedBug[] = [
     replace: ``,
     test: pending,
     expects: 'reads, counts and seeks equal the model',
+  },
+  {
+    name: 'a partial overlay lacks the records that its entries point to',
+    file: 'src/storage/state/read/newest-ranges.js',
+    find: `keys.push(recordKeyOf(join, answer.value(at)));`,
+    replace: `;`,
+    test: held,
+    expects: 'scans, counts and pages do not wait for the state: {}',
+  },
+  {
+    name: 'a page ends with its partial overlay',
+    file: 'src/storage/state/read/newest-ranges.js',
+    find: `left <= 0 || !covered.isCut`,
+    replace: `true`,
+    test: held,
+    expects: 'scans, counts and pages do not wait for the state: {}',
   },
   {
     name: 'a transaction does not track the range of a query',

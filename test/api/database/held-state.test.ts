@@ -2,6 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open, typed } from '../../../src/index.js';
+import { loadLevelCalls } from '../../../src/runtime/kernel/index.js';
 import { StateClient } from '../../../src/store/core/state/state-client.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 
@@ -48,7 +49,8 @@ for (const form of [{}, { shared: true }, { replicas: 3 }, { kernel: 'portable' 
     const range = { gte: keyAt(0), lt: keyAt(keys) };
     await put(0, 1_000, 'stored');
     await db.put('other', 'stored');
-    await users.putMany([1, 2, 3].map((id) => ({ id, age: id })));
+    const ids = Array.from({ length: 100 }, (_, id) => id);
+    await users.putMany(ids.map((id) => ({ id, age: id })));
     await db.compactRange('a', 'z');
 
     await whileHeld(async () => {
@@ -60,7 +62,7 @@ for (const form of [{}, { shared: true }, { replicas: 3 }, { kernel: 'portable' 
       });
       await db.clear({ gte: keyAt(12), lt: keyAt(600) });
       model.fill(undefined, 5, 600);
-      await users.put({ id: 1, age: 9 });
+      await users.putMany(ids.slice(1, 98).map((id) => ({ id, age: 100 + id })));
 
       const expected = entries();
       const snapshot = db.snapshot();
@@ -71,11 +73,23 @@ for (const form of [{}, { shared: true }, { replicas: 3 }, { kernel: 'portable' 
       const last = await db.iterator({ ...range, reverse: true, limit: 20 }).all();
       assert.equal(last.reverse(), expected.slice(-20));
       assert.is(await db.count(range), expected.length);
-      const { records } = await users.by('byAge').page({ limit: 5 });
-      assert.equal(
-        records.map(({ id, age }) => `${id}: ${age}`),
-        ['2: 2', '3: 3', '1: 9'],
-      );
+      const ages = async (options: { gte?: [number]; reverse?: boolean }) => {
+        const { records } = await users.by('byAge').page({ ...options, limit: 4 });
+        return records.map(({ age }) => age);
+      };
+      const attach = db.attachResource.bind(db);
+      let scans = 0;
+      db.attachResource = (resource) => {
+        scans++;
+        attach(resource);
+      };
+      for (let i = 0; i < 40; i++) assert.equal(await ages({ gte: [98] }), [98, 99, 101, 102]);
+      // The first pages may miss the cache of blocks.
+      const hasReader = !('kernel' in form) && loadLevelCalls(undefined) !== null;
+      assert.ok(scans < 30 || !hasReader, `${scans} iterators and snapshots`);
+      assert.equal(await ages({ reverse: true }), [197, 196, 195, 194]);
+      // The deleted entries are more than one window of pending writes.
+      assert.equal(await ages({}), [0, 98, 99, 101]);
 
       await put(0, 700, 'later');
       assert.equal([...start, ...(await halting.all())], expected);

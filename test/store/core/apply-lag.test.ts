@@ -6,6 +6,7 @@ import { limits } from '../../../src/runtime/config/index.js';
 import { ApplyLag } from '../../../src/store/core/apply-lag.js';
 import { Committer } from '../../../src/store/core/committer.js';
 import { ManualClock, memoryTimers } from '../../doubles/index.js';
+import { codeOfFailure } from '../../fixtures/failures.js';
 import { LogInMemory } from './log-in-memory.js';
 
 const commandBytes = 128 * KiB;
@@ -64,7 +65,7 @@ test('a write waits for the lag, but not on a full disk or for the writes of a l
     expiring: () => undefined,
     isStalled: () => isStalled,
   });
-  const put = () => committer.put(Buffer.of(1), Buffer.alloc(commandBytes / 2)).catch(() => null);
+  const put = () => codeOfFailure(committer.put(Buffer.of(1), Buffer.alloc(commandBytes / 2)));
   const ends = {
     applied: () => lag.applied(0, 0),
     'full disk': () => {

@@ -24,6 +24,14 @@ export interface RangeJoin {
   readonly pointerAt: number;
 }
 
+export function recordKeyOf({ prefix, pointerAt }: RangeJoin, pointer: Uint8Array): Buffer {
+  const tailBytes = Math.max(0, pointer.length - pointerAt);
+  const key = Buffer.allocUnsafe(prefix.length + tailBytes);
+  copyBytes(key, 0, prefix, 0, prefix.length);
+  copyBytes(key, prefix.length, pointer, pointerAt, tailBytes);
+  return key;
+}
+
 export interface SliceQuery {
   readonly kind: number;
   readonly from: Uint8Array;

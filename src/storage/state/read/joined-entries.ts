@@ -1,6 +1,6 @@
 /** The answer of a query with a join, as it passes from one process to another. */
-import { copyBytes } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
+import { recordKeyOf } from '../kv/loop-reader.js';
 import { answer, type QueryAnswer } from '../kv/query-memory.js';
 import type { EntryVisitor, StampedJoin, StateQuery } from './newest-ranges.js';
 
@@ -18,14 +18,6 @@ export interface JoinedEntry {
 /** Whether another process may be asked for the answer. */
 export function isJoinQuery(query: StateQuery): query is JoinQuery {
   return query.join !== undefined && query.limit <= limits.tickEntriesMax;
-}
-
-export function recordKeyOf({ prefix, pointerAt }: StampedJoin, pointer: Uint8Array): Buffer {
-  const tailBytes = Math.max(0, pointer.length - pointerAt);
-  const key = Buffer.allocUnsafe(prefix.length + tailBytes);
-  copyBytes(key, 0, prefix, 0, prefix.length);
-  copyBytes(key, prefix.length, pointer, pointerAt, tailBytes);
-  return key;
 }
 
 /** Returns the record if it has the pointer's stamp. */

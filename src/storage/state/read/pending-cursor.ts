@@ -20,8 +20,8 @@
  *   index entry       a put. The record that it points to is read by key, at the same version
  *
  * The ring's memory is reused, so the cursor copies its pending writes. It reads the range in
- * *windows*, each with a bounded number of them. Once the state has applied the version, an ordinary
- * cursor takes over, and the pin is released.
+ * *windows*, each with a bounded number of them. Once the state has applied the version, an
+ * ordinary cursor takes over, and the pin is released.
  */
 
 import {

@@ -3,7 +3,8 @@
  *
  * The state has only whole, committed commands. However far its thread has come, it differs
  * from the committed version only in keys of the pending index. So the overlay over the state is
- * exactly that version, without a snapshot and without waiting for the thread.
+ * exactly that version, without a snapshot and without waiting for the thread. A *partial* overlay
+ * has only some of those keys, and is exact for the others only if they are not pending.
  */
 
 import { copyBytes, ScratchBytes } from '../../../runtime/base/index.js';
@@ -66,6 +67,20 @@ export class PendingOverlay {
     content.operations = committed;
     content.bytes = bytes;
     this.#content = content;
+    return true;
+  }
+
+  /**
+   * Adds these operations to the partial overlay of `owner`, a new object for each partial overlay.
+   * False if that would take too long.
+   */
+  addPart(reader: LoopReader, owner: object, offsets: readonly number[], version: number): boolean {
+    const bytes = offsets.reduce((sum, at) => sum + nextOperation(this.#memory, at) - at, 0);
+    if (offsets.length > limits.overlayStepOperationsMax || bytes > limits.overlayBytesMax)
+      return false;
+    for (const offset of offsets) this.#pack(offset, version);
+    reader.addToOverlay(owner, entries.bytes);
+    entries.clear();
     return true;
   }
 

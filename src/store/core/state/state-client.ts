@@ -180,6 +180,11 @@ export class StateClient {
     this.#watch();
   }
 
+  /** Applies the committed records without waiting for a larger batch. */
+  hurry(): void {
+    this.#driver.wake();
+  }
+
   /** The ring must not fill up while applying waits for a larger batch. */
   ringResized(windowBytes: number): void {
     this.#eagerBytes = Math.min(limits.applyEagerBytes, windowBytes / 4);

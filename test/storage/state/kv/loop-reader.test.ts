@@ -174,6 +174,8 @@ testAddon('the deleted entries before the head of a queue are passed over once',
   const keys = Array.from({ length: 1_000 }, (_, at) => String(keyOf(at)));
   await db.batch(keys.map((key) => ({ type: 'put', key, value: key })));
   await db.batch(keys.slice(1, 900).map((key) => ({ type: 'del', key })));
+  // Waits until the state has the deletes.
+  await db.approximateSize('a', 'z');
   for (let i = 0; i < 10; i++)
     assert.equal(await db.keys({ limit: 2 }).all(), [keys[0], keys[900]]);
   await db.keys({ gt: String(keyOf(0)), lt: String(keyOf(900)) }).all();

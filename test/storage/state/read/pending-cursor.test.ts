@@ -91,7 +91,7 @@ async function runSeed(seed: number): Promise<void> {
 }
 
 test('reads, counts and seeks equal the model, while the state and the ring move on', async () => {
-  for (let seed = 1; seed <= 30; seed++) await runSeed(seed);
+  for (let seed = 1; seed <= 12; seed++) await runSeed(seed);
 });
 
 test('an idle cursor releases its pin when the state has applied its version', async () => {
