@@ -94,7 +94,7 @@ export class VersionedRecords {
         slices.entries(source, form, count, hasExpired),
       );
       const entries = near ?? this.#decodeCurrent(await current.inThread(count), form);
-      if (near !== null && budget.turn !== null) await budget.turn;
+      if (near !== null && budget.turn !== null) await budget.pause();
       if (entries.length > 0) return entries;
     }
     return [];
@@ -108,7 +108,7 @@ export class VersionedRecords {
       const entries = this.#decodeHistory(
         near ?? readEntries(await history.inThread(historyChunk)),
       );
-      if (near !== null && budget.turn !== null) await budget.turn;
+      if (near !== null && budget.turn !== null) await budget.pause();
       if (entries.length > 0) return entries;
     }
     return [];
