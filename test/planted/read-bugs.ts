@@ -114,6 +114,14 @@ export const readBugs: readonly PlantedBug[] = [
     expects: 'scans, counts and pages do not wait for the state: {}',
   },
   {
+    name: 'a lean iterator reads the newest version after a commit',
+    file: 'src/storage/state/read/newest-cursor.js',
+    find: `this.#held === null && !this.#isClosed ? this : undefined`,
+    replace: `this`,
+    test: 'test/api/level/lean-scans.test.js',
+    expects: 'short scans beside writers show one point in time',
+  },
+  {
     name: 'a transaction does not track the range of a query',
     file: 'src/protocols/transaction/transaction-attempt.js',
     find: `begun.spans.push(span);`,

@@ -22,15 +22,20 @@ import {
   asOpen,
   callOptions,
   chainedBatch,
+  directScan,
   entryFormOf,
   forParent,
   forwarded,
   guardCalls,
+  type IteratorOptions,
   isInSyncCall,
   isOptions,
   type KeyOptions,
   type PutStreamOptions,
   type RunningCalls,
+  rootOf,
+  type ScanName,
+  type StoreLevel,
   type StreamOptions,
   versionOfWrite,
   withEncodings,
@@ -317,15 +322,15 @@ export class ThemisSublevel<Parent, K, V>
   }
 
   _iterator(options: object): object {
-    return this.#scan('_iterator', options);
+    return this.#scan('iterator', options);
   }
 
   _keys(options: object): object {
-    return this.#scan('_keys', options);
+    return this.#scan('keys', options);
   }
 
   _values(options: object): object {
-    return this.#scan('_values', options);
+    return this.#scan('values', options);
   }
 
   _chainedBatch(): object {
@@ -359,10 +364,13 @@ export class ThemisSublevel<Parent, K, V>
     else this.#parent.detachResource(this);
   }
 
-  /** abstract-level reads through an iterator of the database, which lacks these encodings. */
-  #scan(method: '_iterator' | '_keys' | '_values', options: object): object {
+  #scan(name: ScanName, options: object): object {
+    const root = rootOf(this) as StoreLevel<unknown, unknown>;
+    const direct = root[directScan](this, name, options as IteratorOptions);
+    if (direct !== null) return direct;
+    // abstract-level reads through an iterator of the database, which lacks these encodings.
     const own = Object.assign(options, { entryForm: entryFormOf(options) });
-    return Reflect.get(Reflect.get(AbstractSublevel, 'prototype'), method).call(this, own);
+    return Reflect.get(Reflect.get(AbstractSublevel, 'prototype'), `_${name}`).call(this, own);
   }
 
   /** The options with which a method of the root database acts on this sublevel. */

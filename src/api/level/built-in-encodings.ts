@@ -5,7 +5,13 @@
  */
 
 import { types } from 'node:util';
-import { bufferOf, invalid, isBytes, keyAbovePrefix, warnOnce } from '../../runtime/base/index.js';
+import {
+  copiedPart,
+  invalid,
+  isBytes,
+  keyAbovePrefix,
+  warnOnce,
+} from '../../runtime/base/index.js';
 import { shown } from './call-options.js';
 import type { AnyLevel } from './levels.js';
 import { decodeTuple, encodeTuple, tuplesFrom } from './tuple-keys.js';
@@ -23,23 +29,21 @@ export interface BuiltInEncoding {
   readonly spanOf: (prefix: unknown) => EncodedSpan;
 }
 
-/** Bounds that were computed from a prefix; every encoding passes them on unchanged. */
-const encodedBounds = new WeakSet<object>();
+/** Marks a bound that was computed from a prefix; every encoding passes it on unchanged. */
+const encodedBound = Symbol('encodedBound');
 
 export function asEncoded(bound: Buffer): Buffer {
-  const own = Buffer.from(bound);
-  encodedBounds.add(own);
-  return own;
+  return Object.defineProperty(copiedPart(bound, 0, bound.length), encodedBound, { value: true });
 }
 
 function isEncoded(data: unknown): data is Buffer {
-  return isBytes(data) && encodedBounds.has(data);
+  return isBytes(data) && encodedBound in data;
 }
 
 /** The keys that begin with these bytes. */
 export function spanFrom(low: Buffer): EncodedSpan {
   const high = keyAbovePrefix(low);
-  return [low, high && bufferOf(high)];
+  return [low, high && copiedPart(high, 0, high.length)];
 }
 
 /** An encoding that stores bytes as they are, and anything else as the string that it stands for. */
@@ -197,7 +201,7 @@ export function addEncodings(level: object, options: LevelEncodings): void {
 
 /** Undefined for an encoding of the application. */
 export function builtInOf(encoding: object): BuiltInEncoding | undefined {
-  return Reflect.get(encoding, origin);
+  return (encoding as { readonly [origin]?: BuiltInEncoding })[origin];
 }
 
 export function isSameEncoding(one: object, other: object): boolean {

@@ -1,7 +1,7 @@
 /**
  * Finds the encodings that decode strings, so that a read needs no Buffer for them. The store's
  * format is `buffer`; the built-in `utf8` and `json` decode it by `toString`, which a string has as
- * well.
+ * well. `tuple` decodes a string with a character for each byte.
  */
 import { AbstractIterator } from 'abstract-level';
 import type { EntryForm, PartForm } from '../../storage/state/index.js';
@@ -41,5 +41,6 @@ export function entryFormOf(options: object): EntryForm {
 }
 
 function partForm(decoder: Decoder): PartForm {
-  return takesStrings(decoder) ? 'string' : 'bytes';
+  if (takesStrings(decoder)) return 'string';
+  return builtInOf(decoder)?.name === 'tuple' ? 'latin1' : 'bytes';
 }

@@ -1,317 +1,299 @@
-/** abstract-level's iterator over a cursor of the store. */
+/**
+ * abstract-level's iterators over a cursor of the store.
+ *
+ * An iterator begins *lean*: `all` and `for await` take entries from memory and close the cursor
+ * without abstract-level, whose promises cost more than a short scan. One rule ends that stage:
+ * anything that cannot be done within the call upgrades the iterator to abstract-level's methods.
+ * They continue on the same cursor and the same prefetched entries.
+ */
 
-import { AbstractIterator, type AbstractLevel } from 'abstract-level';
-import { harmless, ThemisError } from '../../runtime/base/index.js';
-import { limits } from '../../runtime/config/index.js';
-import { kinds, unmeasured } from '../../runtime/slo/index.js';
-import { valueOfKey } from '../../storage/blob/index.js';
+import { AbstractIterator, AbstractKeyIterator, AbstractValueIterator } from 'abstract-level';
+import { builtInOf } from './built-in-encodings.js';
+import { throwCoded, throwWithCaller } from './coded-errors.js';
 import {
-  BlobReference,
-  bytesOfEntry,
-  type EntryForm,
-  type StoreCursor,
-  userTargets,
-} from '../../storage/state/index.js';
-import type { PublicStore } from '../../store/contract/index.js';
-import { PinnedCursor } from '../../store/scans/index.js';
-import { type Decoder, entryFormOf, keyDecoderIn, valueDecoderIn } from './entry-form.js';
-import { EntryTally, type IteratorOptions } from './level-options.js';
-import { onAbort } from './signals.js';
+  type CountingIterator,
+  CursorReader,
+  type CursorScan,
+  type ScanName,
+} from './cursor-reader.js';
+import { keyDecoderIn, valueDecoderIn } from './entry-form.js';
+import type { AnyLevel } from './levels.js';
 
-type EncodedPart = Uint8Array | string | undefined;
-type IteratorEntry = [EncodedPart, EncodedPart, number?];
-type StoredEntry = [EncodedPart, EncodedPart | BlobReference, number?];
-/** abstract-level's type for decoded entries, whatever the encodings. */
-type DecodedEntry = [Uint8Array, Uint8Array];
+export type { ScanName };
 
-/** Entries fetched ahead by `next`. */
-const prefetch = 1000;
+/** Key of the function that completes the errors of an iterator's reads. */
+export const onFailure = Symbol('onFailure');
 
-/** `whole` reads a large value when the iterator returns it. */
-type IteratedStore = Pick<PublicStore, 'pins' | 'whole' | 'calls'>;
+export interface IteratorScan extends CursorScan {
+  /** False if a subclass or tracing may replace methods of the iterator. */
+  readonly isDirect: boolean;
+}
 
-/** `nextv` may return fewer entries than asked for; the addon and the wire take 32 bits. */
-const pageEntriesMax = 2 ** 30;
+interface GeneralIterator extends CountingIterator {
+  next(...args: unknown[]): Promise<unknown>;
+  nextv(size: number, options?: object): Promise<unknown[]>;
+  all(options?: object): Promise<unknown[]>;
+  seek(target: unknown, options?: object): void;
+  close(): Promise<void>;
+  [Symbol.asyncIterator](): AsyncIterableIterator<unknown>;
+}
 
-/**
- * Invariants: entries are returned in the cursor's order, each once; the cursor closes after its
- * last read.
- */
-export class ThemisIterator<Level> extends AbstractIterator<Level, Uint8Array, Uint8Array> {
-  readonly #cursor: PinnedCursor;
-  readonly #keys: boolean;
-  readonly #values: boolean;
-  readonly #largeValues: boolean;
-  readonly #expiries: boolean;
-  readonly #signal: AbortSignal | undefined;
-  readonly #snapshot: IteratorOptions['snapshot'];
-  readonly #tally: IteratorOptions['tally'];
-  readonly #form: EntryForm;
-  readonly #keyDecoder: Decoder;
-  readonly #valueDecoder: Decoder;
-  readonly #store: IteratedStore;
-  /** Copies, since a cursor may seek later, when the caller has reused its buffer. */
-  readonly #targetOf: (target: Uint8Array) => Uint8Array;
-  #cache: StoredEntry[] = [];
-  #at = 0;
-  /** Entries that `for await` took directly, which abstract-level has not counted. */
-  #taken = 0;
-  #first = true;
-  #hasFetched = false;
-  /** The last page hit its byte limit. `nextv` reads on, since its caller asked for a count. */
-  #isPageFull = false;
-  /** A read that is still running after an abort; the cursor closes after it. */
-  #abandoned: Promise<unknown> | null = null;
+type LoopStep = IteratorResult<unknown, void>;
 
-  constructor(db: Level, options: IteratorOptions, cursor: StoreCursor, store: IteratedStore) {
-    super(db, options);
-    const { snapshot, transaction } = options;
-    const kind = transaction === undefined ? 'iterator' : 'transaction';
-    this.#store = store;
-    this.#cursor = new PinnedCursor(cursor, store.pins, { kind, sinceMs: snapshot?.sinceMs });
-    this.#keys = options.keys;
-    this.#values = options.values;
-    this.#largeValues = options.largeValues !== false;
-    this.#expiries = options.expiries === true;
-    this.#signal = options.signal;
-    this.#snapshot = snapshot;
-    this.#tally = options.tally instanceof EntryTally ? options.tally : undefined;
-    const { keys, values } = entryFormOf(options);
-    this.#form = { keys: this.#keys ? keys : 'unused', values: this.#values ? values : 'unused' };
-    this.#keyDecoder = keyDecoderIn(options);
-    this.#valueDecoder = valueDecoderIn(options);
-    this.#targetOf = userTargets(options);
+/** The methods that all three classes of abstract-level inherit. */
+const general: GeneralIterator = Reflect.get(AbstractIterator as object, 'prototype');
+const resolved = Promise.resolve();
+
+type ScanStage =
+  /** abstract-level takes the iterator for open and idle, which it is only in the first of these. */
+  | { readonly kind: 'lean' | 'closed' }
+  /** `all` has its items and has closed the cursor. It resolves after the pause. */
+  | { readonly kind: 'answering'; readonly pause: Promise<void> }
+  /** After an upgrade from `answering`, abstract-level's `all` waits for the pause too. */
+  | { readonly kind: 'general'; readonly pause?: Promise<void>; all?: Promise<unknown> };
+
+const stages = {
+  lean: { kind: 'lean' },
+  closed: { kind: 'closed' },
+  general: { kind: 'general' },
+} as const satisfies Record<string, ScanStage>;
+
+/** A custom decoder must run only once for an entry, and a signal may fire during a pause. */
+function beginsLean({ isDirect, options, cursor }: IteratorScan): boolean {
+  const { signal, snapshot, transaction, expiries, limit } = options;
+  if (!isDirect || cursor.immediate === undefined || limit === 0 || expiries === true) return false;
+  if ((signal ?? snapshot ?? transaction) !== undefined) return false;
+  return (builtInOf(keyDecoderIn(options)) && builtInOf(valueDecoderIn(options))) !== undefined;
+}
+
+/** The state of an iterator. The three classes share it, so that V8 sees one shape. */
+class StagedScan {
+  readonly reader: CursorReader;
+  readonly iterator: GeneralIterator;
+  #stage: ScanStage;
+
+  constructor(iterator: GeneralIterator, scan: IteratorScan) {
+    this.iterator = iterator;
+    this.reader = new CursorReader(iterator, scan);
+    this.#stage = beginsLean(scan) ? stages.lean : stages.general;
   }
 
-  override get count(): number {
-    return super.count + this.#taken;
+  get isLean(): boolean {
+    return this.#stage === stages.lean;
   }
 
-  override [Symbol.asyncIterator](): AsyncGenerator<DecodedEntry, void, unknown> {
-    const entries = new ReadyEntries(super[Symbol.asyncIterator](), () => this.#takeReady());
-    return entries as AsyncIterableIterator<DecodedEntry> as AsyncGenerator<DecodedEntry, void>;
+  get isClosed(): boolean {
+    return this.#stage === stages.closed;
   }
 
-  async _next(): Promise<IteratorEntry | undefined> {
-    const wanted = this.limit - this.count;
-    if (wanted === 0) return undefined;
-    if (this.#hasCached) return this.#entryAt(this.#at++);
-    // Without a limit often only one entry is wanted.
-    const size =
-      this.#first && wanted === Number.POSITIVE_INFINITY ? 1 : Math.min(wanted, prefetch);
-    this.#first = false;
-    this.#cache = await this.#fetch(size);
-    this.#at = 0;
-    return this.#entryAt(this.#at++);
-  }
-
-  _nextv(size: number): Promise<IteratorEntry[]> {
-    if (this.#tally !== undefined && this.limit === Number.POSITIVE_INFINITY)
-      return this.#skip(this.#tally);
-    return this.#page(Math.min(size, this.limit - this.count));
-  }
-
-  async _all(): Promise<IteratorEntry[]> {
-    let all: IteratorEntry[] = [];
-    for (let left = this.limit - this.count; left > 0; ) {
-      const entries = await this.#page(Math.min(left, prefetch));
-      if (entries.length === 0) break;
-      left -= entries.length;
-      if (all.length === 0) all = entries;
-      else all.push(...entries);
+  /** Precedes each call of abstract-level, and brings its state up to date. */
+  upgrade(): void {
+    const stage = this.#stage;
+    if (stage.kind === 'general') return;
+    if (stage.kind === 'answering') {
+      const waiting: ScanStage = { kind: 'general', pause: stage.pause };
+      this.#stage = waiting;
+      waiting.all = general.all.call(this.iterator);
+      return;
     }
-    return all;
+    this.#stage = stages.general;
+    if (stage.kind === 'closed') void general.close.call(this.iterator);
   }
 
-  _seek(target: Uint8Array): void {
-    this.#cache = [];
-    this.#at = 0;
-    this.#first = true;
-    this.#cursor.seek(this.#targetOf(target));
+  /** Null if the iterator must be upgraded. */
+  leanAll(): Promise<unknown[]> | null {
+    const { reader } = this;
+    const reads = this.isLean ? reader.immediate : undefined;
+    const items = reads && reader.takeAll(reads);
+    if (!reads || !items) return null;
+    const pause = reads.pause() ?? resolved;
+    // A cursor that stayed open during the pause would need a snapshot at the next commit.
+    reader.closeNow();
+    this.#stage = { kind: 'answering', pause };
+    return pause.then(() => this.#answer(items)) as Promise<unknown[]>;
   }
 
-  async _close(): Promise<void> {
-    this.#cache = [];
-    if (!this.#hasFetched) return this.#cursor.close().then(() => this.#store.pins.nextTurn());
-    if (this.#abandoned === null) return this.#cursor.close();
-    const db = this.db as AbstractLevel<Uint8Array>;
-    const closing = this.#abandoned.then(() => this.#cursor.close());
-    const closed = closing.catch(harmless('the caller has the abort'));
-    const resource = { close: () => closed, [Symbol.asyncDispose]: () => closed };
-    db.attachResource(resource);
-    void closed.then(() => db.detachResource(resource));
+  /** The items for abstract-level's `all`. */
+  generalAll(): Promise<unknown[]> {
+    const stage = this.#stage;
+    return 'pause' in stage ? stage.pause.then(() => []) : this.reader.all();
   }
 
-  /** An expired iterator returns no prefetched entries. */
-  get #hasCached(): boolean {
-    return this.#at < this.#cache.length && !this.#cursor.hasExpired;
+  /** False if the iterator must be upgraded. */
+  leanClose(): boolean {
+    if (!this.isLean || this.reader.immediate === undefined) return false;
+    this.reader.closeNow();
+    this.#detach();
+    return true;
   }
 
-  /** Decodes the next prefetched entry. Undefined leaves it to `next`, which reports any error. */
-  #takeReady(): DecodedEntry | undefined {
-    if (!this.#hasCached || this.count >= this.limit || this.#signal?.aborted) return undefined;
-    const entry = this.#cache[this.#at] as StoredEntry;
-    if (!isWhole(entry)) return undefined;
-    try {
-      this.#snapshot?.ref();
-      this.#snapshot?.unref();
-      const key = decoded(this.#keyDecoder, entry[0]);
-      entry[1] = decoded(this.#valueDecoder, entry[1]);
-      entry[0] = key;
-    } catch {
-      return undefined;
-    }
-    this.#at++;
-    this.#taken++;
-    return entry as DecodedEntry;
+  #answer(items: unknown[]): unknown[] | Promise<unknown[]> {
+    const stage = this.#stage;
+    this.reader.taken += items.length;
+    if (stage.kind === 'general' && stage.all !== undefined) return stage.all.then(() => items);
+    this.#detach();
+    return items;
   }
 
-  async #page(size: number): Promise<IteratorEntry[]> {
-    this.#first = false;
-    if (size === 0) return [];
-    let entries: StoredEntry[];
-    if (this.#hasCached) {
-      entries = this.#cache.slice(this.#at, this.#at + size);
-      this.#at += entries.length;
-    } else {
-      const count = Math.min(size, pageEntriesMax);
-      entries = await this.#fetch(count);
-      while (this.#isPageFull) {
-        for (const entry of await this.#fetch(count - entries.length)) entries.push(entry);
-      }
-    }
-    return entries.every(isWhole) ? entries : this.#wholeEntries(entries);
-  }
-
-  async #skip(tally: EntryTally): Promise<IteratorEntry[]> {
-    const skipped = await this.#read((cursor) => cursor.skip());
-    this.#checkAborted();
-    if (skipped === 0) return [];
-    tally.unreturned += skipped - 1;
-    return [[undefined, undefined]];
-  }
-
-  /** Returns an inline value without a promise. */
-  #entryAt(at: number): IteratorEntry | undefined | Promise<IteratorEntry> {
-    const entry = this.#cache[at];
-    return entry === undefined || isWhole(entry) ? entry : this.#wholeEntry(entry);
-  }
-
-  async #wholeEntry([key, value, ...expiry]: StoredEntry): Promise<IteratorEntry> {
-    if (!(value instanceof BlobReference)) return [key, value, ...expiry];
-    return [
-      key,
-      await this.#untilAborted(
-        this.#cursor.use(() => valueOfKey(key as Uint8Array | undefined, this.#store.whole(value))),
-      ),
-      ...expiry,
-    ];
-  }
-
-  /** Reads large values sequentially; the caller's count bounds the memory. */
-  async #wholeEntries(entries: StoredEntry[]): Promise<IteratorEntry[]> {
-    const whole: IteratorEntry[] = [];
-    for (const entry of entries) whole.push(await this.#wholeEntry(entry));
-    return whole;
-  }
-
-  #read<T>(read: (cursor: PinnedCursor) => Promise<T>): Promise<T> {
-    this.#checkAborted();
-    this.#hasFetched = true;
-    const calls = this.#store.calls ?? unmeasured;
-    return this.#untilAborted(calls.end(kinds.scan, calls.begin(kinds.scan), read(this.#cursor)));
-  }
-
-  async #fetch(size: number): Promise<StoredEntry[]> {
-    const read = await this.#read((cursor) => cursor.nextIn(this.#form, size));
-    this.#checkAborted();
-    this.#isPageFull =
-      read.length < size &&
-      read.reduce((sum, entry) => sum + bytesOfEntry(entry), 0) >= limits.mergedPageBytes;
-    const entries: StoredEntry[] = read;
-    if (!this.#expiries) for (const entry of entries) if (entry.length > 2) entry.length = 2;
-    if (!this.#keys) for (const entry of entries) entry[0] = undefined;
-    if (!this.#values) for (const entry of entries) entry[1] = undefined;
-    if (!this.#largeValues) for (const entry of entries) if (!isWhole(entry)) entry[1] = undefined;
-    return entries;
-  }
-
-  #untilAborted<T>(read: Promise<T>): Promise<T> {
-    const signal = this.#signal;
-    if (!(signal instanceof AbortSignal)) return read;
-    return new Promise((resolve, reject) => {
-      const stop = onAbort(signal, () => {
-        this.#abandoned = Promise.allSettled([read]);
-        reject(this.#aborted());
-      });
-      read.then(resolve, reject).finally(stop);
-    });
-  }
-
-  #checkAborted(): void {
-    if (this.#signal?.aborted === true) throw this.#aborted();
-  }
-
-  #aborted(): ThemisError {
-    const error = new ThemisError(
-      'LEVEL_ABORTED',
-      'The iterator was aborted.',
-      this.#signal?.reason,
-    );
-    // The name that abstract-level and the web platform use.
-    error.name = 'AbortError';
-    return error;
+  #detach(): void {
+    this.#stage = stages.closed;
+    this.iterator.db.detachResource(this.iterator as never);
   }
 }
 
-function decoded(decoder: Decoder, part: EncodedPart): EncodedPart {
-  return part === undefined ? undefined : (decoder.decode(part as never) as EncodedPart);
+const staged = Symbol('staged');
+
+type ScanClass<Argument> = new (db: AnyLevel, argument: Argument) => GeneralIterator;
+
+/** No private fields: each class would have its own, and their shared code would be slow. */
+function overCursor(Base: unknown): ScanClass<IteratorScan> {
+  return class ThemisIterator extends (Base as ScanClass<object>) {
+    declare readonly [staged]: StagedScan;
+    declare [onFailure]: (error: unknown) => never | Promise<never>;
+
+    constructor(db: AnyLevel, scan: IteratorScan) {
+      super(db, scan.options);
+      this[staged] = new StagedScan(this, scan);
+      this[onFailure] = throwWithCaller;
+    }
+
+    override get count(): number {
+      return super.count + this[staged].reader.taken;
+    }
+
+    override next(...args: unknown[]): Promise<unknown> {
+      this[staged].upgrade();
+      return super.next(...args).catch(this[onFailure]);
+    }
+
+    override nextv(size: number, options?: object): Promise<unknown[]> {
+      this[staged].upgrade();
+      return super
+        .nextv(size, options)
+        .catch(Number.isInteger(size) ? this[onFailure] : throwCoded);
+    }
+
+    override all(options?: object): Promise<unknown[]> {
+      const items = this[staged].leanAll();
+      if (items !== null) return items;
+      this[staged].upgrade();
+      return super.all(options).catch(this[onFailure]);
+    }
+
+    override seek(target: unknown, options?: object): void {
+      this[staged].upgrade();
+      super.seek(target, options);
+    }
+
+    override close(): Promise<void> {
+      if (this[staged].isClosed) return resolved;
+      this[staged].upgrade();
+      return super.close();
+    }
+
+    override [Symbol.asyncIterator](): AsyncIterableIterator<unknown> {
+      return new ReadyItems(this[staged]);
+    }
+
+    _next(): Promise<unknown> {
+      return this[staged].reader.next();
+    }
+
+    _nextv(size: number): Promise<unknown[]> {
+      return this[staged].reader.nextv(size);
+    }
+
+    _all(): Promise<unknown[]> {
+      return this[staged].generalAll();
+    }
+
+    _seek(target: Uint8Array): void {
+      this[staged].reader.seek(target);
+    }
+
+    _close(): Promise<void> {
+      return this[staged].reader.close();
+    }
+  };
 }
 
-function isWhole(entry: StoredEntry): entry is IteratorEntry {
-  return !(entry[1] instanceof BlobReference);
+const classes = {
+  iterator: overCursor(AbstractIterator),
+  keys: overCursor(AbstractKeyIterator),
+  values: overCursor(AbstractValueIterator),
+};
+
+export function cursorIterator(level: object, scan: IteratorScan): object {
+  return new classes[scan.name](level as AnyLevel, scan);
 }
 
-/**
- * Speeds up `for await`: an entry that is already in memory is returned without a generator step.
- */
-class ReadyEntries<T> implements AsyncIterableIterator<T> {
-  readonly #generator: AsyncGenerator<T, void, unknown>;
-  readonly #take: () => T | undefined;
-  /** Steps of the generator that have not settled; later entries must not overtake them. */
+/** Speeds up `for await`: an item that is in memory is returned without a step of the generator. */
+class ReadyItems implements AsyncIterableIterator<unknown> {
+  readonly #scan: StagedScan;
+  /** abstract-level's, from its first step on. */
+  #generator: AsyncGenerator<unknown, void> | null = null;
+  /** Steps of the generator that have not settled; later items must not overtake them. */
   #steps = 0;
-  /** A generator that has not started would not close its iterator on `return`. */
-  #hasStarted = false;
+  #loop: 'new' | 'running' | 'ended' = 'new';
 
-  /** `take` returns the next entry, or undefined to leave it to abstract-level's generator. */
-  constructor(generator: AsyncGenerator<T, void, unknown>, take: () => T | undefined) {
-    this.#generator = generator;
-    this.#take = take;
+  constructor(scan: StagedScan) {
+    this.#scan = scan;
   }
 
-  next(): Promise<IteratorResult<T, void>> {
-    const value = this.#hasStarted && this.#steps === 0 ? this.#take() : undefined;
-    if (value === undefined) return this.#step(this.#generator.next());
+  next(): Promise<LoopStep> {
+    const scan = this.#scan;
+    if (this.#loop === 'ended') return Promise.resolve({ value: undefined, done: true });
+    const isRunning = this.#loop === 'running' && this.#steps === 0;
+    const value = scan.isLean
+      ? scan.reader.takeOrRead()
+      : isRunning
+        ? scan.reader.take()
+        : undefined;
+    if (value === undefined) {
+      const isOver = scan.isLean && scan.reader.isAtEnd && this.#endsLean();
+      return isOver ? this.next() : this.#step((generator) => generator.next());
+    }
+    this.#loop = 'running';
     return Promise.resolve({ value, done: false });
   }
 
-  return(): Promise<IteratorResult<T, void>> {
-    return this.#step(this.#generator.return());
+  return(): Promise<LoopStep> {
+    if (this.#loop === 'running' && this.#endsLean()) return this.next();
+    return this.#leave((generator) => generator.return());
   }
 
-  throw(error: unknown): Promise<IteratorResult<T, void>> {
-    return this.#step(this.#generator.throw(error));
+  throw(error: unknown): Promise<LoopStep> {
+    return this.#leave((generator) => generator.throw(error));
   }
 
   [Symbol.asyncIterator](): this {
     return this;
   }
 
-  async #step(step: Promise<IteratorResult<T, void>>): Promise<IteratorResult<T, void>> {
+  #endsLean(): boolean {
+    if (this.#scan.leanClose()) this.#loop = 'ended';
+    return this.#loop === 'ended';
+  }
+
+  /** A generator that has not started would not close its iterator. */
+  #leave(end: (generator: AsyncGenerator<unknown, void>) => Promise<LoopStep>): Promise<LoopStep> {
+    const mustClose = this.#loop === 'running' && this.#generator === null;
+    this.#loop = 'ended';
+    return mustClose ? this.#scan.iterator.close().then(() => this.#step(end)) : this.#step(end);
+  }
+
+  async #step(
+    step: (generator: AsyncGenerator<unknown, void>) => Promise<LoopStep>,
+  ): Promise<LoopStep> {
+    const { iterator } = this.#scan;
+    this.#generator ??= general[Symbol.asyncIterator].call(iterator) as AsyncGenerator<
+      unknown,
+      void
+    >;
     this.#steps++;
     try {
-      const result = await step;
-      this.#hasStarted = result.done !== true;
+      const result = await step(this.#generator);
+      if (this.#loop !== 'ended') this.#loop = result.done === true ? 'ended' : 'running';
       return result;
     } finally {
       this.#steps--;

@@ -48,6 +48,11 @@ export function parentOf(level: AnyLevel): AnyLevel | null {
   return (level as AnyLevel & { readonly parent: AnyLevel | null }).parent;
 }
 
+/** Of a sublevel, with those of its parents. It is ASCII. */
+export function prefixOf(sublevel: object): string {
+  return (sublevel as { readonly prefix: string }).prefix;
+}
+
 export function rootOf(level: object): unknown {
   return 'db' in level ? level.db : level;
 }

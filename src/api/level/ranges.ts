@@ -1,5 +1,5 @@
 /** The bounds of a caller's range: `prefix`, absent bounds, and the keys that they select. */
-import { invalid, type KeyRange } from '../../runtime/base/index.js';
+import { copyBytes, invalid, type KeyRange } from '../../runtime/base/index.js';
 import { ownRange } from '../../storage/state/index.js';
 import { asEncoded, builtInOf, spanFrom } from './built-in-encodings.js';
 import { isOptions, type OptionsCheck, warnIgnored } from './call-options.js';
@@ -52,7 +52,7 @@ function encodingIn(level: AnyLevel, { keyEncoding }: GivenRange): KeyEncoding {
  */
 export function levelRange<T extends GivenRange>(level: AnyLevel, options: T): T {
   let range = options;
-  for (const name of bounds) {
+  for (const name of hasDoubtfulBound(options) ? bounds : []) {
     if (!(name in options)) continue;
     if (Number.isNaN(options[name])) throw invalid(`${name} is NaN; give a key.`);
     if (!isAbsent(level, options, name)) continue;
@@ -67,9 +67,16 @@ export function levelRange<T extends GivenRange>(level: AnyLevel, options: T): T
   return narrowed(encodingIn(level, options), range) as T;
 }
 
+/** Names each bound, because a lookup by a variable name takes a tenth of a short scan. */
+function hasDoubtfulBound(range: GivenRange): boolean {
+  if (('gte' in range && !range.gte) || ('gt' in range && !range.gt)) return true;
+  return ('lte' in range && !range.lte) || ('lt' in range && !range.lt);
+}
+
 /** Refuses the bounds that select other keys once they are strings: `[1, 2]`, or 9 to 10. */
 function checkOrderIsKept(level: AnyLevel, range: GivenRange): void {
-  const [low, high] = [range.gte ?? range.gt, range.lte ?? range.lt];
+  const low = range.gte ?? range.gt;
+  const high = range.lte ?? range.lt;
   const hasArray = Array.isArray(low) || Array.isArray(high);
   const isAscending = typeof low === 'number' && typeof high === 'number' && low < high;
   if (!hasArray && !(isAscending && String(low) > String(high))) return;
@@ -140,6 +147,29 @@ export function storedRange(level: AnyLevel, range: GivenRange): KeyRange {
   });
 }
 
+/** The encoded range of a sublevel in the keys of the store, as abstract-level computes it. */
+export function prefixedRange(prefix: string, { gte, gt, lte, lt, reverse }: KeyRange): KeyRange {
+  const range: { -readonly [Name in keyof KeyRange]: KeyRange[Name] } = { reverse };
+  if (gte === undefined && gt !== undefined) range.gt = afterPrefix(prefix, gt);
+  else range.gte = afterPrefix(prefix, gte ?? noKey);
+  if (lte !== undefined) range.lte = afterPrefix(prefix, lte);
+  else if (lt !== undefined) range.lt = afterPrefix(prefix, lt);
+  else {
+    range.lte = afterPrefix(prefix, noKey);
+    range.lte[prefix.length - 1] = prefix.charCodeAt(prefix.length - 1) + 1;
+  }
+  return range;
+}
+
+const noKey = new Uint8Array(0);
+
+function afterPrefix(prefix: string, key: Uint8Array): Uint8Array {
+  const bytes = new Uint8Array(prefix.length + key.length);
+  for (let at = 0; at < prefix.length; at++) bytes[at] = prefix.charCodeAt(at);
+  copyBytes(bytes, prefix.length, key, 0, key.length);
+  return bytes;
+}
+
 /** Encodings such as charwise give `undefined` and `null` a place in their order. */
 function isAbsent(level: AnyLevel, options: GivenRange, name: (typeof bounds)[number]): boolean {
   const bound = options[name];
@@ -154,7 +184,8 @@ function isAbsent(level: AnyLevel, options: GivenRange, name: (typeof bounds)[nu
 }
 
 /** Replaces the prefix by bounds, and keeps the caller's bounds where they are narrower. */
-function narrowed(encoding: KeyEncoding, { prefix, ...range }: GivenRange): GivenRange {
+function narrowed(encoding: KeyEncoding, range: GivenRange): GivenRange {
+  const { prefix, gte, gt, lte, lt, ...others } = range;
   if (prefix === undefined || prefix === null || Number.isNaN(prefix)) {
     throw invalid(`prefix is ${prefix}; give the beginning of the keys, or leave the option out.`);
   }
@@ -163,15 +194,13 @@ function narrowed(encoding: KeyEncoding, { prefix, ...range }: GivenRange): Give
     throw invalid('prefix needs a built-in keyEncoding; give the bounds gte and lt.');
   }
   const [low, high] = builtIn.spanOf(prefix);
-  const { gte, gt, lte, lt, ...others } = range;
   const order = (bound: unknown, to: Buffer) => builtIn.encode(bound).compare(to);
-  const lower = gte === undefined ? { gt } : { gte };
-  const upper = lte === undefined ? { lt } : { lte };
   const keepsLower = (gte ?? gt) !== undefined && order(gte ?? gt, low) >= 0;
   const keepsUpper = (lte ?? lt) !== undefined && (high === null || order(lte ?? lt, high) < 0);
-  return {
-    ...others,
-    ...(keepsLower ? lower : { gte: asEncoded(low) }),
-    ...(keepsUpper ? upper : high !== null && { lt: asEncoded(high) }),
-  };
+  const narrow: GivenRange = others;
+  if (!keepsLower) narrow.gte = asEncoded(low);
+  else narrow[gte === undefined ? 'gt' : 'gte'] = gte === undefined ? gt : gte;
+  if (keepsUpper) narrow[lte === undefined ? 'lt' : 'lte'] = lte === undefined ? lt : lte;
+  else if (high !== null) narrow.lt = asEncoded(high);
+  return narrow;
 }

@@ -5,7 +5,7 @@
  * format leaves to applications.
  */
 import { types } from 'node:util';
-import { copiedPart, copyBytes, invalid, isBytes } from '../../runtime/base/index.js';
+import { copiedPart, copyBytes, invalid, isBytes, viewOf } from '../../runtime/base/index.js';
 import { shown } from './call-options.js';
 
 /** A key of the encoding `tuple`. Bytes sort before strings, then numbers, then booleans. */
@@ -37,6 +37,7 @@ const escaped = 0xff;
 /** `encodeTuple` writes here, and returns a copy. */
 let scratch = Buffer.allocUnsafeSlow(1024);
 const double = Buffer.alloc(8);
+const doubleView = viewOf(double);
 
 /** The bytes of a tuple, after those of `start`. Throws THEMIS_CONFIG_INVALID. */
 export function encodeTuple(tuple: unknown, start?: Uint8Array, nulls?: NullOrder): Buffer {
@@ -161,32 +162,72 @@ function flipDouble(isNegative: boolean): void {
   else double[0] = double.readUInt8(0) ^ 0x80;
 }
 
-/** Throws for bytes that are no tuple; its callers report that as LEVEL_DECODE_ERROR. */
-export function decodeTuple(bytes: Buffer, nulls?: NullOrder): (KeyPart | null)[] {
+/**
+ * Takes bytes, or a string with a character for each byte. Throws for bytes that are no tuple; its
+ * callers report that as LEVEL_DECODE_ERROR.
+ */
+export function decodeTuple(encoded: Buffer | string, nulls?: NullOrder): (KeyPart | null)[] {
+  const text = typeof encoded === 'string' ? encoded : encoded.toString('latin1');
   const tuple: (KeyPart | null)[] = [];
-  for (let at = 0; at < bytes.length; ) {
-    const code = bytes.readUInt8(at++);
-    if (code === codes.false || code === codes.true) tuple.push(code === codes.true);
+  for (let at = 0; at < text.length; ) {
+    const code = text.charCodeAt(at++);
+    if (code === codes.string || code === codes.bytes) at = readTerminated(tuple, code, text, at);
     else if (code === codes.double || code === codes.date) {
-      for (let i = 0; i < double.length; i++) double[i] = bytes.readUInt8(at++);
-      flipDouble(double.readUInt8(0) < 0x80);
-      tuple.push(code === codes.date ? new Date(double.readDoubleBE()) : double.readDoubleBE());
-    } else if (code === codes.bytes || code === codes.string) {
-      const content: number[] = [];
-      for (; bytes.readUInt8(at) !== 0 || bytes[at + 1] === escaped; at += bytes[at] ? 1 : 2) {
-        content.push(bytes.readUInt8(at));
-      }
-      at++;
-      tuple.push(code === codes.string ? Buffer.from(content).toString() : Buffer.from(content));
-    } else if (Math.abs(code - codes.zero) <= longIntegerBytes) {
-      const mask = code < codes.zero ? 0xff : 0;
-      let left = Math.abs(code - codes.zero);
-      if (left === longIntegerBytes) left = bytes.readUInt8(at++) ^ mask;
-      let magnitude = 0n;
-      while (left-- > 0) magnitude = (magnitude << 8n) | BigInt(bytes.readUInt8(at++) ^ mask);
-      tuple.push(mask === 0 ? magnitude : -magnitude);
-    } else if (nulls !== undefined && code === nullCodes[nulls]) tuple.push(null);
+      const number = doubleAt(text, at);
+      tuple.push(code === codes.date ? new Date(number) : number);
+      at += double.length;
+    } else if (code === codes.false || code === codes.true) tuple.push(code === codes.true);
+    else if (Math.abs(code - codes.zero) <= longIntegerBytes)
+      at = readInteger(tuple, code, text, at);
+    else if (nulls !== undefined && code === nullCodes[nulls]) tuple.push(null);
     else throw invalid(`The byte ${code} begins no element of a tuple.`);
   }
   return tuple;
+}
+
+/** Each of these functions appends an element, and returns the position after it. */
+function readTerminated(tuple: unknown[], code: number, text: string, from: number): number {
+  let isPlain = code === codes.string;
+  let at = from;
+  for (let byte = byteAt(text, at); ; byte = byteAt(text, ++at)) {
+    if (byte > 0 && byte < 0x80) continue;
+    if (byte === 0 && (at + 1 === text.length || text.charCodeAt(at + 1) !== escaped)) break;
+    isPlain = false;
+    if (byte === 0) at++;
+  }
+  const content = text.slice(from, at);
+  const bytes = isPlain ? null : Buffer.from(content.replaceAll('\0\xff', '\0'), 'latin1');
+  tuple.push(code === codes.string ? (bytes ?? content).toString() : bytes);
+  return at + 1;
+}
+
+function readInteger(tuple: unknown[], code: number, text: string, from: number): number {
+  const mask = code < codes.zero ? 0xff : 0;
+  let at = from;
+  let left = Math.abs(code - codes.zero);
+  if (left === longIntegerBytes) left = byteAt(text, at++) ^ mask;
+  let magnitude = 0n;
+  while (left-- > 0) magnitude = (magnitude << 8n) | BigInt(byteAt(text, at++) ^ mask);
+  tuple.push(mask === 0 ? magnitude : -magnitude);
+  return at;
+}
+
+/** Undoes `flipDouble`. */
+function doubleAt(text: string, at: number): number {
+  const high = wordAt(text, at);
+  const low = wordAt(text, at + 4);
+  const isNegative = high >= 0;
+  doubleView.setInt32(0, isNegative ? ~high : high & 0x7fff_ffff);
+  doubleView.setInt32(4, isNegative ? ~low : low);
+  return doubleView.getFloat64(0);
+}
+
+function wordAt(text: string, at: number): number {
+  const low = (text.charCodeAt(at + 2) << 8) | byteAt(text, at + 3);
+  return (text.charCodeAt(at) << 24) | (text.charCodeAt(at + 1) << 16) | low;
+}
+
+function byteAt(text: string, at: number): number {
+  if (at >= text.length) throw invalid('The last element of a tuple is cut off.');
+  return text.charCodeAt(at);
 }

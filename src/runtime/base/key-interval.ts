@@ -72,7 +72,8 @@ export function keyAfter(key: Uint8Array): Uint8Array {
 export function keyAbovePrefix(prefix: Uint8Array): Uint8Array | null {
   const at = prefix.findLastIndex((byte) => byte < 0xff);
   if (at < 0) return null;
-  const above = Uint8Array.from(prefix.subarray(0, at + 1));
+  const above = new Uint8Array(at + 1);
+  for (let before = 0; before < at; before++) above[before] = prefix[before] as number;
   above[at] = (prefix[at] as number) + 1;
   return above;
 }

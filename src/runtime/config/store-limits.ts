@@ -186,7 +186,7 @@ export const stateOpenFiles = 1_000;
 /** Size of a page of scanned records: a retained value pins up to this much memory. */
 export const rangePageBytes = 8 * KiB;
 /** Scanned values that are decoded at once: a retained string pins up to this much memory. */
-export const pageTextBytes = 1 * KiB;
+export const pageTextBytes = 4 * KiB;
 /** After this many entries, a scan no longer leaves its blocks in the cache. */
 export const cachedScanEntriesMax = 1_000;
 /** Entries that a count reads at a time, where it must read them. */

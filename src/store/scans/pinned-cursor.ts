@@ -4,6 +4,7 @@ import { harmless } from '../../runtime/base/index.js';
 import {
   type EntryForm,
   type FormedEntry,
+  type ImmediateReads,
   nextIn,
   type StoreCursor,
   type StoreEntry,
@@ -32,6 +33,10 @@ export class PinnedCursor implements StoreCursor {
 
   get hasExpired(): boolean {
     return this.#pin.hasExpired;
+  }
+
+  get immediate(): ImmediateReads | undefined {
+    return this.#pin.hasExpired ? undefined : this.#cursor.immediate;
   }
 
   /** One call at a time. */

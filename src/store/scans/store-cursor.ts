@@ -11,6 +11,7 @@ import {
 import {
   type EntryForm,
   type FormedEntry,
+  type ImmediateReads,
   nextIn,
   type StoreCursor,
   type StoreEntry,
@@ -25,6 +26,10 @@ export class HoldingCursor implements StoreCursor {
   constructor(cursor: StoreCursor, release: () => void) {
     this.#cursor = cursor;
     this.#release = release;
+  }
+
+  get immediate(): ImmediateReads | undefined {
+    return this.#cursor.immediate;
   }
 
   nextv(count: number): Promise<StoreEntry[]> {

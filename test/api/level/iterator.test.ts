@@ -2,7 +2,7 @@
 import { AbstractLevel } from 'abstract-level';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ThemisIterator } from '../../../src/api/level/iterator.js';
+import { cursorIterator } from '../../../src/api/level/iterator.js';
 import type { IteratorOptions } from '../../../src/api/level/level-options.js';
 import {
   BlobReference,
@@ -27,9 +27,10 @@ class LevelOverCursor extends AbstractLevel<Uint8Array, Uint8Array, Uint8Array> 
     this.#cursor = cursor;
   }
 
-  _iterator(options: IteratorOptions): ThemisIterator<this> {
+  _iterator(options: IteratorOptions): object {
     const store = { pins: lastingPins(), whole: readBlob };
-    return new ThemisIterator(this, options, this.#cursor, store);
+    const scan = { options, bounds: options, prefixBytes: 0, cursor: this.#cursor, store };
+    return cursorIterator(this, { ...scan, name: 'iterator', isDirect: true });
   }
 }
 

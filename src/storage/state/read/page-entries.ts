@@ -2,10 +2,12 @@
  * Copies entries out of a page of records, in the form that their reader wants. A call of Node's
  * decoder costs as much as the rest of an entry, so short strings do without a call of their own.
  */
+import { isAscii } from 'node:buffer';
+import { viewOf } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { PackedParts } from '../kv/packed-entries.js';
 import { expiryAt, storedValue, valueKinds } from '../records/state-record.js';
-import type { EntryForm, FormedEntry } from '../records/store-cursor.js';
+import type { EntryForm, FormedEntry, PartForm } from '../records/store-cursor.js';
 import type { HasExpired } from '../records/stored-value.js';
 
 /** Longer keys are faster through the decoder. */
@@ -14,64 +16,98 @@ const spelledBytesMax = 40;
 const charCodes = Array.from({ length: spelledBytesMax + 1 }, (_, length) => {
   return Array.from({ length }, () => 0);
 });
+/** In a page that is not all ASCII, a longer string is faster through the decoder than checked. */
+const checkedBytesMax = 256;
 
-/** Invariant: `#text` has one character for each byte of the page from `#textAt` on. */
+/** Invariant: `#text` has one character for each byte of the page from `#textAt` to `#textEnd`. */
 export class PageEntries {
   readonly #page: Buffer;
   readonly #end: number;
-  readonly #form: EntryForm;
+  readonly #keys: PartForm;
+  readonly #values: PartForm;
   readonly #parts: PackedParts;
   #text = '';
   #textAt = 0;
-  /** Set by a character of several bytes, after which offsets in the text would be wrong. */
-  #isWide = false;
+  #textEnd = 0;
+  /** Of the whole page; undefined until a string needs it. */
+  #isAscii: boolean | undefined;
+  #view: DataView | undefined;
 
   /**
-   * Entries are taken in the order of their offsets, and lie before `end`. Values decode faster if
+   * Entries are taken in the order of their offsets, and lie before `end`. Strings decode faster if
    * the bytes between them are ASCII.
    */
   constructor(page: Buffer, end: number, form: EntryForm) {
     this.#page = page;
     this.#end = end;
-    this.#form = form;
+    this.#keys = form.keys;
+    this.#values = form.values;
     this.#parts = new PackedParts(page, end);
   }
 
-  /** A value that expires or is large comes as bytes, and so does its key. */
+  /**
+   * A value that expires or is large comes as bytes, and so does its key. A key is no slice of the
+   * text, or a caller that collects the keys of a long scan would retain all values.
+   */
   entry(kind: number, keyAt: number, keyEnd: number, valueAt: number, end: number): FormedEntry {
-    if (kind === valueKinds.inline) return [this.#key(keyAt, keyEnd), this.#value(valueAt, end)];
+    if (kind === valueKinds.inline) {
+      return [this.#copied(this.#keys, keyAt, keyEnd), this.#sliced(this.#values, valueAt, end)];
+    }
     const key = this.#parts.copy(keyAt, keyEnd);
     const value = storedValue(kind, this.#parts.copy(valueAt, end));
     const expiresMs = expiryAt(kind, this.#page, valueAt);
     return expiresMs === 0 ? [key, value] : [key, value, expiresMs];
   }
 
-  /** A key is no slice of the text: a caller that collects keys would retain all values. */
-  #key(from: number, to: number): Buffer | string {
-    const form = this.#form.keys;
-    if (form !== 'string') return form === 'bytes' ? this.#parts.copy(from, to) : '';
-    return shortAscii(this.#page, from, to) ?? this.#page.toString(undefined, from, to);
+  /** An inline entry of a short scan. Beside a value that is a string, the key is a slice too. */
+  pair(keyAt: number, keyEnd: number, valueAt: number, end: number): FormedEntry {
+    const isBesideText = this.#values === 'string' && 2 * (end - keyAt) <= limits.pageTextBytes;
+    if (isBesideText && end > this.#textEnd) this.#decodeText(keyAt);
+    const key = isBesideText
+      ? this.#sliced(this.#keys, keyAt, keyEnd)
+      : this.#copied(this.#keys, keyAt, keyEnd);
+    return [key, this.#sliced(this.#values, valueAt, end)];
   }
 
-  #value(from: number, to: number): Buffer | string {
-    const form = this.#form.values;
-    if (form !== 'string') return form === 'bytes' ? this.#parts.copy(from, to) : '';
-    if (to > this.#textAt + this.#text.length && !this.#decodeText(from, to)) {
-      return this.#page.toString(undefined, from, to);
+  /** A string that retains no other entry. */
+  #copied(form: PartForm, from: number, to: number): Buffer | string {
+    if (form === 'unused') return '';
+    if (form === 'bytes') return this.#parts.copy(from, to);
+    const page = this.#page;
+    if (form === 'latin1') return spelled(page, from, to, 0xff) ?? page.toString(form, from, to);
+    return spelled(page, from, to, 0x7f) ?? page.toString(undefined, from, to);
+  }
+
+  /** A slice of the text, if the part is short and has a character for each byte. */
+  #sliced(form: PartForm, from: number, to: number): Buffer | string {
+    const isText = form === 'latin1' || (form === 'string' && this.#hasOnlyAscii(from, to));
+    if (!isText) return this.#copied(form, from, to);
+    if (to > this.#textEnd) {
+      if (2 * (to - from) > limits.pageTextBytes) return this.#page.toString('latin1', from, to);
+      this.#decodeText(from);
     }
     return this.#text.slice(from - this.#textAt, to - this.#textAt);
   }
 
-  /** Decodes a value together with the next ones; false if it must be decoded alone. */
-  #decodeText(from: number, to: number): boolean {
-    if (this.#isWide || 2 * (to - from) > limits.pageTextBytes) return false;
-    const end = Math.min(from + limits.pageTextBytes, this.#end);
-    const text = this.#page.toString(undefined, from, end);
-    this.#isWide = text.length !== end - from;
-    if (this.#isWide) return false;
-    this.#text = text;
+  #decodeText(from: number): void {
     this.#textAt = from;
-    return true;
+    this.#textEnd = Math.min(from + limits.pageTextBytes, this.#end);
+    this.#text = this.#page.toString('latin1', from, this.#textEnd);
+  }
+
+  /** May be false for a long part that is ASCII. */
+  #hasOnlyAscii(from: number, to: number): boolean {
+    const page = this.#page;
+    this.#isAscii ??= isAscii(new Uint8Array(page.buffer, page.byteOffset, this.#end));
+    if (this.#isAscii) return true;
+    if (to - from > checkedBytesMax) return false;
+    this.#view ??= viewOf(page);
+    const view = this.#view;
+    let bits = 0;
+    let at = from;
+    for (; at + 4 <= to; at += 4) bits |= view.getInt32(at, true);
+    for (; at < to; at++) bits |= page[at] as number;
+    return (bits & 0x8080_8080) === 0;
   }
 }
 
@@ -79,12 +115,13 @@ export function isExpired(entry: FormedEntry, hasExpired: HasExpired): boolean {
   return entry.length > 2 && hasExpired(entry[2] as number, entry[0] as Uint8Array);
 }
 
-function shortAscii(bytes: Uint8Array, from: number, to: number): string | undefined {
+/** Undefined for a long string, and for a byte above `codeMax`. */
+function spelled(bytes: Uint8Array, from: number, to: number, codeMax: number): string | undefined {
   if (to - from > spelledBytesMax) return undefined;
   const codes = charCodes[to - from] as number[];
   for (let at = from; at < to; at++) {
     const code = bytes[at] as number;
-    if (code > 0x7f) return undefined;
+    if (code > codeMax) return undefined;
     codes[at - from] = code;
   }
   return String.fromCharCode.apply(null, codes);

@@ -90,11 +90,34 @@ export class RangeSlices {
     const page = new PageEntries(answer.bytes, answer.length, form);
     const entries: FormedEntry[] = [];
     for (let at = 0; at < answer.count; at++) {
-      const keyEnd = answer.keyEnd(at);
-      const entry = page.entry(answer.kind(at), answer.keyAt(at), keyEnd, keyEnd, answer.end(at));
+      const entry = wholeEntry(page, at);
       if (!isExpired(entry, hasExpired)) entries.push(entry);
     }
     return entries;
+  }
+
+  /** `entries` as `ImmediateReads` returns them. */
+  pairs(
+    source: SliceSource,
+    form: EntryForm,
+    limit: number,
+    hasExpired: HasExpired,
+    prefixBytes: number,
+  ): FormedEntry[] | null {
+    if (!this.read(source, queryKinds.records, limit)) return null;
+    const page = new PageEntries(answer.bytes, answer.length, form);
+    const isOver = expiryInAnswer(hasExpired);
+    const { count } = answer;
+    const entries = new Array<FormedEntry>(count);
+    let live = 0;
+    for (let at = 0; at < count; at++) {
+      if (isOver(at)) continue;
+      const keyAt = answer.keyAt(at) + prefixBytes;
+      entries[live++] = answer.isInline(at)
+        ? page.pair(keyAt, answer.keyEnd(at), answer.valueAt(at), answer.end(at))
+        : wholeEntry(page, at);
+    }
+    return live === count ? entries : entries.slice(0, live);
   }
 
   /** Passes over some entries, perhaps none, and returns their number. Null if it gives up. */
@@ -168,6 +191,11 @@ export class RangeSlices {
     this.isDone =
       this.next === null || (hasEnded && compareKeys(this.next, this.#interval.from) < 0);
   }
+}
+
+function wholeEntry(page: PageEntries, at: number): FormedEntry {
+  const keyEnd = answer.keyEnd(at);
+  return page.entry(answer.kind(at), answer.keyAt(at), keyEnd, keyEnd, answer.end(at));
 }
 
 /** Returns a test of whether an entry of the answer has expired. It copies few keys. */

@@ -5,8 +5,11 @@ import { BlobReference, type StoredValue } from './stored-value.js';
 /** `expiresMs` is there only for a value that expires: milliseconds since 1970. */
 export type StoreEntry = [key: Uint8Array, value: StoredValue, expiresMs?: number];
 
-/** How a reader wants keys or values: as bytes, as bytes or a decoded string, or not at all. */
-export type PartForm = 'bytes' | 'string' | 'unused';
+/**
+ * How a reader wants keys or values: as bytes, as a string decoded from UTF-8, as a string with a
+ * character for each byte, or not at all.
+ */
+export type PartForm = 'bytes' | 'string' | 'latin1' | 'unused';
 
 export interface EntryForm {
   readonly keys: PartForm;
@@ -23,7 +26,24 @@ export type FormedEntry = [
   expiresMs?: number,
 ];
 
+/** The reads of a cursor that return without a promise. */
+export interface ImmediateReads {
+  /** Whether the range has no further entries. False may also precede the end. */
+  readonly isDone: boolean;
+  /** Whether reads have blocked the event loop for so long that the next one must `pause`. */
+  readonly mustPause: boolean;
+  /**
+   * Up to `count` further entries, perhaps none; null if memory cannot answer. Unless its value is
+   * large, an entry has no expiry, and its key lacks the first `prefixBytes`.
+   */
+  readNow(form: EntryForm, count: number, prefixBytes: number): FormedEntry[] | null;
+  /** A reader awaits this before it answers. Null unless `mustPause`. */
+  pause(): Promise<void> | null;
+}
+
 export interface StoreCursor {
+  /** Present while the cursor has no snapshot. Its `close` then cannot fail, and needs no wait. */
+  readonly immediate?: ImmediateReads | undefined;
   /** Up to `count` further entries; none only at the end. */
   nextv(count: number): Promise<StoreEntry[]>;
   /** Like `nextv`, but skips allocating the Buffers that `form` does not need. */

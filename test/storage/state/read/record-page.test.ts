@@ -82,7 +82,7 @@ test('short ASCII entries share the calls of the decoder', () => {
     return Buffer.prototype.toString.apply(packed, given);
   };
   new RecordPage(kernel, packed).entries(0xa9c3, () => false, asStrings);
-  assert.is(calls, 20);
+  assert.is(calls, 5);
 });
 
 test.run();
