@@ -1,8 +1,14 @@
-/** Finds the values of an index's fields in a record. */
+/**
+ * Finds the values of an index's fields in a record. A name with a dot is a path, unless the record
+ * has a field of that name. An array or a set stands for each of its elements.
+ */
 import { hasFields } from '../common/index.js';
 
+type FieldRecord = Readonly<Record<string, unknown>>;
+type ValueChange = (value: unknown) => unknown;
+
 /** A record that lacks a field named `constructor` must not inherit it. */
-export function ownField(record: Readonly<Record<string, unknown>>, field: string): unknown {
+export function ownField(record: FieldRecord, field: string): unknown {
   return Object.hasOwn(record, field) ? record[field] : undefined;
 }
 
@@ -14,14 +20,36 @@ export function isPath(field: string): boolean {
   return field.includes('.');
 }
 
-/** The values at a path such as `lines.sku`. An array or a set stands for each of its elements. */
-export function valuesAtPath(record: unknown, path: string): unknown[] {
-  let values = [record];
-  for (const step of path.split('.')) {
-    values = values.flatMap((parent) => {
-      const value = hasFields(parent) ? ownField(parent, step) : undefined;
-      return isList(value) ? [...value] : (value ?? []);
-    });
-  }
+/** The values of a field or a path such as `lines.sku`, without null and undefined. */
+export function fieldValues(record: FieldRecord, field: string): unknown[] {
+  const values: unknown[] = [];
+  const collect = (value: unknown) => {
+    if (value !== null && value !== undefined) values.push(value);
+    return value;
+  };
+  mapField(record, field, (value) => mapElements(value, collect));
   return values;
+}
+
+/** Replaces each value of a field, and copies only what changes. `change` gets a list as a whole. */
+export function mapField(record: FieldRecord, field: string, change: ValueChange): FieldRecord {
+  const steps = Object.hasOwn(record, field) ? [field] : field.split('.');
+  const mapped = (parent: unknown, depth: number): unknown => {
+    const step = steps[depth];
+    if (step === undefined) return change(parent);
+    return mapElements(parent, (one) => {
+      if (!hasFields(one) || !Object.hasOwn(one, step)) return one;
+      const value = mapped(one[step], depth + 1);
+      return value === one[step] ? one : { ...one, [step]: value };
+    });
+  };
+  return mapped(record, 0) as FieldRecord;
+}
+
+export function mapElements(value: unknown, change: ValueChange): unknown {
+  if (!isList(value)) return change(value);
+  const old = [...value];
+  const elements = old.map((one) => change(one));
+  if (elements.every((one, at) => one === old[at])) return value;
+  return Array.isArray(value) ? elements : new Set(elements);
 }

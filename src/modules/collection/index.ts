@@ -6,8 +6,9 @@
 export { partType } from './bound-types.js';
 export { openCollection } from './collection.js';
 export { readDefinitions, unfinishedPasses } from './definition.js';
+export { fieldValues, mapElements, mapField } from './field-paths.js';
 export { collectionOf, isRecordKey, recordJson } from './inspect.js';
-export { keyText } from './layout.js';
+export { checkStorable, keyText } from './layout.js';
 export { Themis, typed } from './method.js';
 export type {
   Collection,

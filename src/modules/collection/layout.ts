@@ -31,7 +31,7 @@ import {
 } from '../../runtime/base/index.js';
 import { recordKeyOf, type StampedJoin, stampedRecord } from '../../storage/state/index.js';
 import { cborEncoding, PageDecoder, unusual } from '../common/index.js';
-import { isList, isPath, ownField, valuesAtPath } from './field-paths.js';
+import { fieldValues, isList, isPath, ownField } from './field-paths.js';
 import { RecordShape, type Revisions, storedCopy } from './record-shape.js';
 
 export type Fields = Readonly<Record<string, unknown>>;
@@ -212,7 +212,7 @@ export class CollectionLayout {
 
   /** The values of a field that the record itself lacks. */
   #nested({ name, hasPaths }: IndexShape, record: Fields, field: string): unknown[] | null {
-    const values = isPath(field) ? valuesAtPath(record, field) : [];
+    const values = isPath(field) ? fieldValues(record, field) : [];
     if (values.length === 0) return null;
     if (hasPaths) return values;
     const message =
@@ -236,6 +236,11 @@ export class CollectionLayout {
   hasStampOf(pointer: Buffer, value: Buffer | undefined): value is Buffer {
     return stampedRecord(this.join, pointer, value) !== null;
   }
+}
+
+/** Throws THEMIS_RECORD_INVALID for a record that no collection with this key can store. */
+export function checkStorable(key: readonly string[], record: Fields): void {
+  new CollectionLayout('', key).stored(record);
 }
 
 function encodedRecord(record: unknown): Buffer {

@@ -2,7 +2,7 @@
 import type { UntypedCollection } from '../../../modules/collection/index.js';
 import { codeOf, isThemisError, MiB, ThemisError, toTagged } from '../../../runtime/base/index.js';
 import { plural } from '../text/units-text.js';
-import type { ImportedFields } from './input/field-values.js';
+import type { ImportedFields } from './input/field-types.js';
 import { isNullWord, nullAdvice } from './input/null-words.js';
 
 export interface ImportedRecord {

@@ -3,10 +3,12 @@
  * created before there is a record that the collection can take, or a whole export.
  */
 import type { Themis } from '../../../api/database/index.js';
-import { encodeTuple } from '../../../api/level/index.js';
-import { type ExportedDefinition, UntypedCollection } from '../../../modules/collection/index.js';
-import { cborEncoding } from '../../../modules/common/index.js';
-import { KiB, MiB, messageOf, ThemisError, usageError } from '../../../runtime/base/index.js';
+import {
+  checkStorable,
+  type ExportedDefinition,
+  UntypedCollection,
+} from '../../../modules/collection/index.js';
+import { ThemisError, usageError } from '../../../runtime/base/index.js';
 import { expiryOf } from '../../../store/writes/index.js';
 import type { CommandContext } from '../common/command.js';
 import { lacksStore } from '../common/with-store.js';
@@ -32,10 +34,6 @@ export interface TargetAccess {
   /** Creates a missing store. */
   readonly openStore: () => Promise<Themis>;
 }
-
-/** The limits of a collection. */
-const recordBytesMax = 1 * MiB;
-const keyBytesMax = 4 * KiB;
 
 /** The target of records that come without a definition. Throws THEMIS_KEY_NOT_FOUND. */
 export async function findTarget({ context, openStore }: TargetAccess): Promise<ImportTarget> {
@@ -79,20 +77,13 @@ export function checkFirstRecord(
   { definition: { key } }: PlannedTarget,
   { record, expiresMs }: ImportedRecord,
 ): void {
-  const refusal = (why: string) => new ThemisError('THEMIS_RECORD_INVALID', `the record ${why}`);
   const lacking = key.find((field) => !Object.hasOwn(record, field) || record[field] === null);
   if (lacking !== undefined) {
     const fields = Object.keys(record).slice(0, 20).join(', ') || 'none';
-    throw refusal(`has no value in ${lacking}, a field of the key; its fields are ${fields}`);
+    const why = `has no value in ${lacking}, a field of the key; its fields are ${fields}`;
+    throw new ThemisError('THEMIS_RECORD_INVALID', `the record ${why}`);
   }
-  let keyBytes: number;
-  try {
-    keyBytes = encodeTuple(key.map((field) => record[field])).length;
-  } catch (error) {
-    throw refusal(`cannot be sorted by the values of ${key.join(', ')}. ${messageOf(error)}`);
-  }
-  if (keyBytes > keyBytesMax) throw refusal('has a key of more than 4 KiB');
-  if (cborEncoding.encode(record).length > recordBytesMax) throw refusal('has more than 1 MiB');
+  checkStorable(key, record);
   expiryOf({ expiresMs }, environment.clock);
 }
 

@@ -2,9 +2,13 @@
  * The types of the fields in a collection's key and indexes. Types sort apart, so the string '7'
  * beside the number 7 would be a second record, or an entry that no query finds.
  */
-import { partType, type UntypedCollection } from '../../../modules/collection/index.js';
+import {
+  fieldValues,
+  partType,
+  type UntypedCollection,
+} from '../../../modules/collection/index.js';
 import { isBytes } from '../../../runtime/base/index.js';
-import { fieldValues, type ImportedFields } from './input/field-values.js';
+import type { ImportedFields } from './input/field-types.js';
 
 export interface TypeMismatch {
   readonly field: string;

@@ -1,10 +1,12 @@
 /** Converts text to the types that the user names. It refuses a text that has two readings. */
+import { mapElements, mapField } from '../../../../modules/collection/index.js';
 import { fromTagged, isBytes, isThemisError, usageError } from '../../../../runtime/base/index.js';
 import type { Settings } from '../../common/settings.js';
 import { type DateStyle, parseDate, zoneFormat } from './date-text.js';
-import { type ImportedFields, mapElements, mapField } from './field-values.js';
 import { parseJson } from './json-record.js';
 import { isNullWord, nullAdvice } from './null-words.js';
+
+export type ImportedFields = Readonly<Record<string, unknown>>;
 
 const fieldTypes = ['string', 'number', 'bigint', 'boolean', 'date', 'bytes', 'json'] as const;
 
