@@ -35,6 +35,7 @@ test('every form of a table gives the same records', async () => {
     [`sep=;\nOrders, all;\n\n${csv(';')}\n;\n`],
     [`${csv('|', '|\r')}|`],
     [csv(', ')],
+    [csv(',', '\r\n').replace('\r', '')],
     [csv('~'), '--delimiter ~'],
     ['id\tnote\n01\té€ "}, ;\\n\\\\\n02\t\n', '--quoting backslash'],
     ['id\tnote\n01\té€ "}, ;\\\n\\\\\n02\t\n', '--quoting backslash'],
@@ -88,6 +89,15 @@ test('a cell gets the named type, unless it has two readings', async () => {
     ['"a" 5"', 'string --quoting none', '"a" 5"'],
     ['t', 'boolean', true],
     ['\\x01ff', 'bytes', Buffer.of(1, 255)],
+    ['0xDEADBEEF01', 'bytes --quoting backslash', Buffer.from('deadbeef01', 'hex')],
+    ['test1234', 'bytes --quoting backslash', /--binary-as-hex/],
+    ['AQID\\nBA==', 'base64 --quoting backslash', Buffer.of(1, 2, 3, 4)],
+    ['{"$set":[1,1]}', 'jsonb --quoting none', { $set: [1, 1] }],
+    ['{"$regex":"^a"}', 'json --quoting none', /type jsonb/],
+    ['['.repeat(9_000) + ']'.repeat(9_000), 'jsonb', /line 2/],
+    ['a\r\\nb\r\n', 'string --quoting backslash', 'a\r\nb\r'],
+    ['0001-01-01 00:00:00+00:53:28', 'date', new Date('0000-12-31T23:06:32Z')],
+    ['1880-01-01 00:00:00-00:25:21', 'date', new Date('1880-01-01T00:25:21Z')],
     ['FALSE', 'boolean', false],
     ['[1]', 'json', [1]],
     ['AQ==', 'bytes', Buffer.of(1)],
@@ -109,6 +119,21 @@ test('a cell gets the named type, unless it has two readings', async () => {
   ];
   for (const [cell, type, wanted] of rows)
     await assertValue(`id;v\n1;${cell}`, `--types v:${type}`, wanted);
+});
+
+test('the flags for a dump read any of its tables', async () => {
+  const long = 9007199254740993n;
+  const rows: [input: string, flags: string, wanted: object][] = [
+    ['id\nSmith, J\n', '--quoting backslash --decimal point', { id: 'Smith, J' }],
+    ['v\tid\na\rb\t1\n', '--quoting backslash', { v: 'a\rb', id: '1' }],
+    ['v\tid\r\na\rb\t1\r\n', '--quoting none', { v: 'a\rb', id: '1' }],
+    [`[{"id":${long},"v":"\\"${long}"}]`, '--types id:bigint', { id: long, v: `"${long}` }],
+    [`{"id":1,"v":[{"n":-${long}}]}`, '--types v.n:bigint', { id: 1, v: [{ n: -long }] }],
+  ];
+  for (const [input, flags, wanted] of rows) {
+    const { err, records } = await imported(input, flags);
+    deepStrictEqual([err, records], ['', [wanted]]);
+  }
 });
 
 test("MongoDB's values arrive as values, or are refused", async () => {
@@ -146,6 +171,8 @@ test('a fault names its line, and the records before it are stored', async () =>
     ['id,v\n1,a\n2,"b\n3,c', /line 3: a quote never ends.*--quoting none/, 1],
     ['id,v\n1,a\n2,5" disk\n3,c', /line 3: a cell with a quote.*--quoting none/, 1],
     ['id\tv\n1\ta\n2\t"b\n3\tc"', /line 3: .*look like rows.*--quoting none/, 1],
+    ['id\tv\tw\n1\t"cut\n2\ta\tb\n3\t5"\tb', /line 2: .*look like rows/, 0],
+    ['{"id":1}\n{"id":9007199254740993}', /line 2: .*bigint with --types/, 1],
     ['id,v\n1,a\n,total', /line 3: the key id is empty/, 1],
     [Buffer.from('id,v\n1,a\n2,é', 'latin1'), /line 3.*--charset/, 1],
     ['[{"id":1},{}]', /line 1, record 2/, 1],
@@ -186,11 +213,14 @@ test('--skip-invalid names a broken line, and stores the lines around it', async
     ['[{"id":"1"},null,{"id":"3"},{"id":"4"}]', 1],
     ['[\n  {"id":"1"},\n  {"id":"2,\n    "v":\n    {"id":"5"}},\n  {"id":"3"},{"id":"4"}]', 3],
     ['id\tv\n1\ta\n2\t"b\n3\tc\n4\t"', 3],
+    ['id,v,w\n1,a,b\n2,"b, c,d\n3,a,b\n4,a,b\n5,a,5"', 3, '--quoting double'],
+    ['id,v\n1,1\n2,"2\n3,3\n4,4\n5,5"', 3, '--types v:number'],
+    ['id\tv\n1\ta\n2\tb\\\n3\tc\n4\td', 3, '--quoting backslash'],
     [table('2,\x81'), 3, '--charset shift_jis'],
   ];
   for (const [text, line, flags = ''] of rows) {
     const outcome = await imported(Buffer.from(text, 'latin1'), `--skip-invalid ${flags}`);
-    const ids = text.endsWith('"') ? ['1', '3'] : ['1', '3', '4'];
+    const ids = text.endsWith('\t"') ? ['1', '3'] : ['1', '3', '4'];
     assert.equal([outcome.exit, outcome.records.map(({ id }) => id)], [1, ids], outcome.err);
     assert.match(outcome.err, new RegExp(`^line ${line}\\b.* refused`));
   }
@@ -198,8 +228,6 @@ test('--skip-invalid names a broken line, and stores the lines around it', async
 
 test('a doubtful cell is stored, and reported unless an option decides', async () => {
   const rows: [input: string, stored: string, note: RegExp, flags: string][] = [
-    ['id,v\n1,"a\n2,b"', 'a\n2,b', /^line 2: .*look like rows/, '--quoting double'],
-    ['id,v\n"1,1","a\n2,b"', 'a\n2,b', /^line 2: .*look like rows/, '--quoting double'],
     ['id\tv\n1\t"Heroes"', 'Heroes', /quotes around v.*--quoting none/, '--quoting double'],
     ['id\tv\n1\tC:\\new', 'C:\\new', /--quoting backslash/, '--quoting none'],
     ['id,v\n1,NULL\n2,NULL', 'NULL', /^line 2 and 1 more: .*--null 'NULL'/, '--null NA'],
@@ -209,6 +237,33 @@ test('a doubtful cell is stored, and reported unless an option decides', async (
     assert.match(plain.err, note);
     assert.equal([plain.exit, plain.records[0]?.['v']], [0, stored]);
     assert.equal([decided.err, decided.records], ['', plain.records]);
+  }
+});
+
+test('a value that may have changed is stored with a warning', async () => {
+  const exported = (line: string) => `{"$collection":{"key":["id"]}}\n${line}\n{"$records":1}`;
+  const large = '{"id":1,"v":41808350290109490}';
+  const merged = /^line 2: .*look like rows/;
+  const rows: [input: string, flags: string, stored: unknown, note: RegExp][] = [
+    ['id,v\n1,"a\n2,b"', '--quoting double', 'a\n2,b', merged],
+    ['id,v\n"1,1","a\n2,b"', '', 'a\n2,b', merged],
+    ['id,u,v\n1,x,"S, J\n2,a,b\nend"', '', 'S, J\n2,a,b\nend', merged],
+    ['v\tid\n"a\nb"\t1', '', 'a\nb', merged],
+    ['id,u,v\n1,x,"a, b\nc, d"', '', 'a, b\nc, d', /^$/],
+    ['id\tv\n1\\\n2\tb', '--quoting backslash', 'b', /look like rows; a backslash/],
+    ['id,v\n1,99999999999999.99', '--types v:number', 99999999999999.98, /v was rounded/],
+    ['id,v\n1,0.10000000000000001', '--types v:number', 0.1, /^$/],
+    ['{"id":1,"v":99999999999999.99}', '', 99999999999999.98, /rounded/],
+    [large, '', Number(41808350290109490n), /^line 1: .*rounded.*bigint/],
+    [large, '--types v:bigint', 41808350290109490n, /^$/],
+    [exported(large), '', Number(41808350290109490n), /^$/],
+    ['id,v\n1,"{""$set"":[1,1]}"', '--types v:json', new Set([1]), /type jsonb/],
+    ['id,v\n1,0x12', '--types v:bytes', Buffer.from('0x12', 'base64'), /as base64/],
+  ];
+  for (const [input, flags, stored, note] of rows) {
+    const { exit, err, records } = await imported(input, flags);
+    assert.ok(note.test(err), `${input}: ${err}`);
+    deepStrictEqual([exit, records.map(({ v }) => v)], [0, [stored]]);
   }
 });
 
@@ -252,6 +307,13 @@ test('a value of another type than its indexed field is reported, in every forma
     assert.is((await imported(input, `--types ${field}:date`, machine)).err, '');
     deepStrictEqual(await stored(), { id: 'new', v });
   }
+});
+
+test('a column of text is named if no stored record shows its type', async () => {
+  const machine = await withCollection({ byV: { fields: ['v'] } });
+  const first = await imported('id,v,w\n1,2,3', '--types id:number', machine);
+  assert.equal(first.err.match(/sorts by \w+/g), ['sorts by v']);
+  assert.is((await imported('id,v,w\n2,2,3', '--types id:number', machine)).err, '');
 });
 
 test('a field may have several types', async () => {

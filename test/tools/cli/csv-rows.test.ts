@@ -2,13 +2,18 @@
 import fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { CsvRows, type Quoting } from '../../../src/tools/cli/collection/input/csv-rows.js';
+import {
+  CsvRows,
+  lineBreakFor,
+  type Quoting,
+} from '../../../src/tools/cli/collection/input/csv-rows.js';
 
 const text = fc.string({ unit: fc.constantFrom(...'a ,"\\\r\n\xe9'), maxLength: 40 });
 const cuts = fc.array(fc.integer({ min: 1, max: 9 }));
 
 function split(input: string, quoting: Quoting, lengths: readonly number[] = []) {
-  const splitter = new CsvRows({ delimiter: ',', isSpaced: false, quoting });
+  const lineBreak = lineBreakFor(quoting, input);
+  const splitter = new CsvRows({ delimiter: ',', isSpaced: false, quoting, lineBreak });
   let from = 0;
   const rows = lengths.flatMap((length) => {
     from += length;
@@ -39,8 +44,8 @@ test('quoted cells come back as they were', () => {
 test('each line of any input is in exactly one row, which has its number', () => {
   const quoting = fc.constantFrom<Quoting>('double', 'none');
   const property = fc.property(text, quoting, cuts, (start, quoting, lengths) => {
-    const lines = (one: string) => one.split(/\r\n?|\n/);
     const input = `${start}a`;
+    const lines = (one: string) => one.split(lineBreakFor(quoting, input));
     const left = lines(input);
     let line = 1;
     for (const row of split(input, quoting, lengths)) {

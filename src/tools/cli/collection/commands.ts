@@ -179,9 +179,10 @@ const importLines = storeCommand(
     summary: 'store records from JSON, CSV or the dump of a database',
     about:
       'Stores an export of Themis or MongoDB, JSON lines, a JSON array, or CSV with a header. A ' +
-      'column is text unless --types names it: string, number, bigint, boolean, date, bytes or ' +
-      'json. Records of the same key are replaced and counted, so it can be repeated. It ends at ' +
-      "the first invalid record. Your program's schema does not check the records.",
+      'column is text unless --types names it: string, number, bigint, boolean, date, bytes, ' +
+      'base64, json or jsonb. Records of the same key are replaced and counted, so it can be ' +
+      "repeated. It ends at the first invalid record. Your program's schema does not check the " +
+      'records.',
     arguments: [
       name,
       { name: 'file', description: 'the records (default: stdin)', isOptional: true },

@@ -42,7 +42,7 @@ export class ImportBatches {
   readonly counts = { records: 0, replaced: 0, refused: 0 };
   readonly #reporting: ImportReporting;
   /** By their text, which names a column but no value, so that their number is bounded. */
-  readonly #doubts = new Map<string, { readonly first: string; others: number }>();
+  readonly #doubts = new Map<string, { readonly first: string; last: string; others: number }>();
   #batch: { collection: UntypedCollection; records: ImportedRecord[]; characters: number } | null =
     null;
 
@@ -76,8 +76,9 @@ export class ImportBatches {
   /** Counts a record that is stored, though the user may have meant it otherwise. */
   doubt(location: string, text: string): void {
     const known = this.#doubts.get(text);
-    if (known === undefined) this.#doubts.set(text, { first: location, others: 0 });
-    else known.others++;
+    if (known === undefined) this.#doubts.set(text, { first: location, last: location, others: 0 });
+    else if (known.last !== location)
+      Object.assign(known, { last: location, others: known.others + 1 });
   }
 
   noteDoubts(): void {

@@ -42,6 +42,9 @@ const jsonStart = /^\s*(?:\[\s*[{\]]|\{\s*["}])/;
 /** Valid CSV has no such line, since it doubles the quotes in a cell. */
 const jsonLine = /^\{ *"[^"\t\n][^\t\n]*\}\r?$/m;
 
+const roundedNumber =
+  'a number was rounded; to keep its digits, give its field the type bigint or string with --types';
+
 export async function run(context: CommandContext): Promise<Answer> {
   const { words, settings, terminal, environment } = context;
   const [, file] = words;
@@ -124,8 +127,14 @@ async function addJson(running: RunningImport, texts: AsyncIterable<TextLine>): 
     lastLine = line.number;
     const parsed = await batches.unlessInvalid(location, () => {
       if (line.kind === 'unreadable') throw usageError(`the line ${line.fault}`);
-      const found = parseRecord(line.text, conversions);
-      return { ...found, record: types.applyTo(found.record), characters: line.text.length };
+      const doubt = (text: string) => batches.doubt(location, text);
+      const found = parseRecord(line.text, conversions, {
+        isKept: (path) => types.takesDigits(path),
+        // The digits of an export identify the number that was stored.
+        onRounded: () => isExport || doubt(roundedNumber),
+      });
+      const record = types.applyTo(found.record, { dialect: null, doubt });
+      return { ...found, record, characters: line.text.length };
     });
     if (parsed?.definition !== undefined) {
       await batches.flush();
@@ -151,13 +160,13 @@ async function addJson(running: RunningImport, texts: AsyncIterable<TextLine>): 
 async function addCsv(running: RunningImport, chunks: InputChunks): Promise<void> {
   const { context, types, batches, note } = running;
   let target = await findTarget(running);
-  let location = '';
+  let location = 'the header';
   const table = await CsvTable.read(chunks, context.settings, {
     key: (target.kind === 'open' ? target.collection : target).definition.key,
-    isConverted: (column) => (types.typeOf(column) ?? 'string') !== 'string',
+    types,
     doubt: (text) => batches.doubt(location, text),
   });
-  const { columns, titleRows, dialect } = table.header;
+  const { columns, titleRows } = table.header;
   const unknown = [...types.unseen].find((field) => !columns.includes(field));
   if (unknown !== undefined)
     throw usageError(`--types names ${unknown}, but the columns are ${columns.join(', ')}`);
@@ -167,12 +176,12 @@ async function addCsv(running: RunningImport, chunks: InputChunks): Promise<void
     throw usageError(
       `a column is text, but the stored records sort by other types; ${typesAdvice(wrong)}`,
     );
+  for (const column of target.kind === 'open' ? target.sortedTypes.withoutValues(textColumns) : [])
+    note(`the collection sorts by ${column}, which is read as text; --types gives it another type`);
   if (titleRows > 0) note(`skipped ${plural(titleRows, 'row')} above the header`);
   for await (const row of table.rows()) {
     location = `line ${row.line}`;
-    const record = await batches.unlessInvalid(location, () =>
-      types.applyTo(table.fields(row), dialect.delimiter),
-    );
+    const record = await batches.unlessInvalid(location, () => table.record(row));
     if (record === null) continue;
     const imported = { location, record, characters: row.text.length, isCsv: true };
     target = await add(running, target, imported, false);

@@ -70,6 +70,11 @@ export class SortedTypes {
     return found;
   }
 
+  /** The sampled columns whose type no stored record shows. */
+  withoutValues(columns: readonly string[]): string[] {
+    return columns.filter((column) => this.#samples.get(column)?.size === 0);
+  }
+
   /** Has `json` after the types of the elements, if the field is a list. */
   async #sample(field: string): Promise<Set<string>> {
     const types = new Set<string>();

@@ -1,7 +1,7 @@
 /** The header of CSV is the first row that names all fields of the key. It decides the delimiter. */
 import { isUtf8 } from 'node:buffer';
 import { usageError } from '../../../../runtime/base/index.js';
-import { type CsvDialect, type CsvRow, CsvRows, type Quoting } from './csv-rows.js';
+import { type CsvDialect, type CsvRow, CsvRows, lineBreakFor, type Quoting } from './csv-rows.js';
 import { charsetAdvice } from './utf8-input.js';
 
 export interface CsvHeader {
@@ -13,7 +13,8 @@ export interface CsvHeader {
   readonly titleRows: number;
 }
 
-const usualDelimiters = [',', ';', '\t', '|'];
+/** A header of one column gets the first. Databases that write no quotes write tabs. */
+const usualDelimiters = { quoted: [',', ';', '\t', '|'], bare: ['\t', ',', ';', '|'] };
 const headerRowMax = 20;
 
 /** `head` is the start of the input, and may end within a row. Throws THEMIS_USAGE. */
@@ -25,9 +26,12 @@ export function findHeader(
 ): CsvHeader {
   if (given !== null && !/^[\t !#-~]$/.test(given))
     throw usageError('--delimiter needs one ASCII character');
-  const tables = (given === null ? usualDelimiters : [given]).map((delimiter) => {
-    const splitter = new CsvRows({ delimiter, isSpaced: delimiter !== ' ', quoting });
-    return { delimiter, rows: [...splitter.split(head.toString('latin1'), true)] };
+  const text = head.toString('latin1');
+  const lineBreak = lineBreakFor(quoting, text);
+  const usual = usualDelimiters[quoting === 'double' ? 'quoted' : 'bare'];
+  const tables = (given === null ? usual : [given]).map((delimiter) => {
+    const splitter = new CsvRows({ delimiter, isSpaced: delimiter !== ' ', quoting, lineBreak });
+    return { delimiter, rows: [...splitter.split(text, true)] };
   });
   for (let titleRows = 0; titleRows < headerRowMax; titleRows++) {
     for (const { delimiter, rows } of tables) {
@@ -37,7 +41,7 @@ export function findHeader(
       // Below a full row, this is a record that happens to have the name of the key.
       const full = Math.max(2, filledCells(row));
       if (rows.slice(0, titleRows).some((title) => filledCells(title) >= full)) continue;
-      const dialect = { delimiter, isSpaced: row.isSpaced, quoting };
+      const dialect = { delimiter, isSpaced: row.isSpaced, quoting, lineBreak };
       return checkedHeader({ dialect, row, columns, titleRows });
     }
   }

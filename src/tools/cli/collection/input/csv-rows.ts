@@ -15,6 +15,7 @@ export interface CsvDialect {
   /** One space after a delimiter is no part of the cell. */
   readonly isSpaced: boolean;
   readonly quoting: Quoting;
+  readonly lineBreak: RegExp;
 }
 
 interface ScannedRow {
@@ -39,7 +40,7 @@ type RowScan =
   | { readonly kind: 'broken'; readonly fault: string }
   | { readonly kind: 'incomplete' };
 
-export const lineBreak = /\r\n?|\n/;
+const anyLineBreak = /\r\n?|\n/;
 export const plainQuotesAdvice = 'if quotes are plain characters, add --quoting none or backslash';
 
 const strayQuote: RowScan = {
@@ -54,11 +55,21 @@ const tooLong: RowScan = {
 const incomplete: RowScan = { kind: 'incomplete' };
 const specialCharacters = { double: '"', none: '', backslash: '\\\\' };
 
+/**
+ * Double quoting puts a carriage return of a value in quotes, so any line break may end a row. The
+ * other formats write it bare, so it ends a row only if it ends the first line in the same way.
+ */
+export function lineBreakFor(quoting: Quoting, start: string): RegExp {
+  const [first] = anyLineBreak.exec(start) ?? [];
+  if (quoting === 'double' || first === '\r') return anyLineBreak;
+  return first === '\r\n' ? /\r?\n/ : /\n/;
+}
+
 export class CsvRows {
   readonly #dialect: CsvDialect;
   readonly #faultOfLines: (row: CsvRow) => string | null;
   readonly #cellEnd: RegExp;
-  readonly #lineEnd = /[\r\n]/g;
+  readonly #lineEnd: RegExp;
   /** The input from the start of the next row. */
   #text = '';
   #line = 1;
@@ -72,7 +83,12 @@ export class CsvRows {
     this.#dialect = dialect;
     this.#faultOfLines = faultOfLines;
     const delimiter = `\\x${Buffer.from(dialect.delimiter).toString('hex')}`;
-    this.#cellEnd = new RegExp(`[${delimiter}\\r\\n${specialCharacters[dialect.quoting]}]`, 'g');
+    const { source } = dialect.lineBreak;
+    this.#cellEnd = new RegExp(
+      `[${delimiter}${specialCharacters[dialect.quoting]}]|${source}`,
+      'g',
+    );
+    this.#lineEnd = new RegExp(source, 'g');
   }
 
   *split(chunk: string, isLast: boolean): Generator<CsvRow> {
@@ -96,7 +112,7 @@ export class CsvRows {
         continue;
       }
       const row = { ...scan.row, line: this.#line, text: text.slice(from, scan.end), fault: null };
-      const lines = row.text.split(lineBreak).length;
+      const lines = row.text.split(this.#dialect.lineBreak).length;
       const fault = lines === 1 ? null : this.#faultOfLines(row);
       yield fault === null ? row : this.#broken(text, from, fault);
       if (fault !== null) continue;
@@ -146,10 +162,10 @@ export class CsvRows {
   }
 }
 
-/** The index of the next character that the global pattern matches, or else the text's length. */
+/** The index of the next match of the global pattern, or else the text's length. */
 function find(pattern: RegExp, text: string, from: number): number {
   pattern.lastIndex = from;
-  return pattern.test(text) ? pattern.lastIndex - 1 : text.length;
+  return pattern.exec(text)?.index ?? text.length;
 }
 
 function afterBreak(text: string, at: number): number {

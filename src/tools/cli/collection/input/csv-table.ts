@@ -1,17 +1,21 @@
-/** Turns the rows of CSV into fields of strings and nulls, as spreadsheets and databases mean them. */
-import { bufferOf, usageError } from '../../../../runtime/base/index.js';
+/**
+ * Turns the rows of CSV into records, as spreadsheets and databases mean them.
+ *
+ * Invariant: a cell never swallows a line that is a row of this table without a warning or a
+ * refusal. If this file refuses such a span, it refuses only the first line.
+ */
+import { bufferOf, isThemisError, usageError } from '../../../../runtime/base/index.js';
 import type { Settings } from '../../common/settings.js';
 import { type CsvHeader, decodedCell, findHeader } from './csv-header.js';
-import { type CsvRow, CsvRows, lineBreak, plainQuotesAdvice, type Quoting } from './csv-rows.js';
+import { type CsvRow, CsvRows, plainQuotesAdvice, type Quoting } from './csv-rows.js';
+import type { Doubt, FieldTypes, ImportedFields } from './field-types.js';
 import { isNullWord, nullAdvice } from './null-words.js';
 import { type InputChunks, peek } from './utf8-input.js';
 
 interface CsvReading {
   readonly key: readonly string[];
-  /** Whether a column is converted from text, so that quotes cannot make its cell a string. */
-  readonly isConverted: (column: string) => boolean;
-  /** Receives what the user may have meant otherwise. */
-  readonly doubt: (text: string) => void;
+  readonly types: FieldTypes;
+  readonly doubt: Doubt;
 }
 
 /** Databases write these without quoting, and a spreadsheet's cell seldom contains one. */
@@ -26,13 +30,14 @@ const escapes: Readonly<Record<string, string>> = {
   v: '\v',
   Z: '\x1a',
 };
-const mergedRows = `a quoted cell spans lines that look like rows; ${plainQuotesAdvice}, else --quoting double`;
+const mergedRows = 'a cell spans lines that look like rows';
 
 export class CsvTable {
   readonly header: CsvHeader;
   readonly #chunks: InputChunks;
   readonly #reading: CsvReading;
-  readonly #isQuotingGiven: boolean;
+  /** For a row that may have several lines by mistake. */
+  readonly #linesAdvice: string;
   /** Null without `--null`. */
   readonly #nulls: readonly string[] | null;
   /** The user has named no quoting, and the file may have none. */
@@ -55,20 +60,23 @@ export class CsvTable {
     this.header = header;
     this.#chunks = chunks;
     this.#reading = reading;
-    this.#isQuotingGiven = settings.text('quoting') !== null;
+    this.#linesAdvice =
+      header.dialect.quoting === 'backslash'
+        ? 'a backslash at the end of a line continues it; if it is a plain character, use --quoting none'
+        : plainQuotesAdvice;
     this.#nulls = settings.text('null')?.split(',') ?? null;
     this.#mayLackQuoting =
-      !this.#isQuotingGiven &&
+      settings.text('quoting') === null &&
       dumpDelimiters.includes(header.dialect.delimiter) &&
       header.row.quoted.length === 0;
+    if (this.#swallowsRow(header.row)) reading.doubt(`${mergedRows}; ${this.#linesAdvice}`);
   }
 
   /** The rows below the header, except empty ones. */
   async *rows(): AsyncGenerator<CsvRow> {
     const { dialect, row: header } = this.header;
     const splitter = new CsvRows(dialect, (row) => {
-      const isMerged = this.#looksMerged(row) && (this.#mayLackQuoting || !this.#fits(row.cells));
-      return isMerged && row.line > header.line ? mergedRows : null;
+      return row.line > header.line ? this.#faultOfLines(row) : null;
     });
     const dataRows = function* (chunk: string, isLast: boolean) {
       for (const row of splitter.split(chunk, isLast)) {
@@ -81,39 +89,54 @@ export class CsvTable {
     yield* dataRows('', true);
   }
 
-  /** Throws THEMIS_USAGE for a broken row, or one that does not fit the header. */
-  fields(row: CsvRow): Record<string, string | null> {
-    const { columns } = this.header;
+  /** Throws THEMIS_USAGE for a broken row, or one that does not fit the header or the types. */
+  record(row: CsvRow, doubt = this.#reading.doubt): ImportedFields {
+    const { columns, dialect } = this.header;
     const { cells, fault } = row;
     if (fault !== null) throw usageError(fault);
-    if (!this.#fits(cells)) {
-      const lines = row.text.split(lineBreak).length;
-      const what = lines === 1 ? 'this row' : `this row of ${lines} lines`;
-      throw usageError(`the header has ${columns.length} cells, and ${what} has ${cells.length}`);
-    }
+    if (!this.#fits(cells.length))
+      throw usageError(`the header has ${columns.length} cells, and this row has ${cells.length}`);
     if (cells.every((cell, at) => decodedCell(cell).trim() === columns[at]))
       throw usageError('the row repeats the header');
     const fields = cells.flatMap((_, at) => {
       const name = columns[at] as string;
-      const value = this.#value(row, at, name);
+      const value = this.#value(row, at, name, doubt);
       const isEmpty = (value ?? '').trim() === '';
       if (name === '' && !isEmpty)
         throw usageError(`column ${at + 1} has a value; give it a name in the header`);
       if (isEmpty && this.#reading.key.includes(name)) throw usageError(`the key ${name} is empty`);
       return name === '' ? [] : [[name, value] as const];
     });
-    if (!this.#isQuotingGiven && this.#looksMerged(row)) this.#reading.doubt(mergedRows);
-    return Object.fromEntries(fields);
+    if (this.#swallowsRow(row)) doubt(`${mergedRows}; ${this.#linesAdvice}`);
+    return this.#reading.types.applyTo(Object.fromEntries(fields), { dialect, doubt });
   }
 
-  #value({ cells, quoted }: CsvRow, at: number, column: string): string | null {
-    const { isConverted, doubt } = this.#reading;
+  /** Null if the lines are one row. */
+  #faultOfLines(row: CsvRow): string | null {
+    const { cells } = row;
+    if (this.#fits(cells.length) && !this.#swallowsRow(row)) return null;
+    const { delimiter, lineBreak } = this.header.dialect;
+    if (this.#mayLackQuoting && this.#fits(cells.length) && cells.join('').includes(delimiter))
+      return `${mergedRows}; ${plainQuotesAdvice}, else --quoting double`;
+    try {
+      this.record(row, () => {});
+      return null;
+    } catch (error) {
+      if (!isThemisError(error)) throw error;
+      const last = row.line + row.text.split(lineBreak).length - 1;
+      return `${error.message} (up to line ${last}); ${this.#linesAdvice}`;
+    }
+  }
+
+  #value({ cells, quoted }: CsvRow, at: number, column: string, doubt: Doubt): string | null {
+    // Quotes cannot make a string of a cell that has another type.
+    const isConverted = (this.#reading.types.typeOf(column) ?? 'string') !== 'string';
     const cell = decodedCell(cells[at] as string);
     const isQuoted = quoted.includes(at);
-    if (this.#nulls?.includes(cell) && (!isQuoted || isConverted(column))) return null;
+    if (this.#nulls?.includes(cell) && (!isQuoted || isConverted)) return null;
     const isEscaped = this.header.dialect.quoting === 'backslash';
     if (isEscaped && cell === '\\N') return null;
-    if (this.#nulls === null && !isQuoted && isNullWord(cell) && !isConverted(column))
+    if (this.#nulls === null && !isQuoted && isNullWord(cell) && !isConverted)
       doubt(`${column} has the string ${cell}; ${nullAdvice(cell)}`);
     if (isEscaped) return cell.replace(/\\(.)/gs, (_, next: string) => escapes[next] ?? next);
     if (!this.#mayLackQuoting) return cell;
@@ -125,23 +148,21 @@ export class CsvTable {
   }
 
   /** Unnamed columns at the end may be missing. */
-  #fits({ length }: readonly string[]): boolean {
+  #fits(length: number): boolean {
     const { columns } = this.header;
     return length > columns.findLastIndex((name) => name !== '') && length <= columns.length;
   }
 
-  /** Whether quotes join lines of which the first and the last could be rows of their own. */
-  #looksMerged({ text, cells, quoted }: CsvRow): boolean {
-    const outerLines = (whole = '') => {
-      const lines = whole.split(lineBreak);
-      const outer = lines.length === 1 ? [] : [lines[0], lines.at(-1)];
-      return outer.map((line = '') => line.split(this.header.dialect.delimiter));
-    };
-    if (!this.#fits(cells)) return outerLines(text).filter((line) => this.#fits(line)).length === 2;
-    // Other cells of those lines may have delimiters in quotes.
-    return quoted.some((at) => {
-      const [first, last] = outerLines(cells[at]);
-      return first?.length === cells.length - at && last?.length === at + 1;
+  /** Whether a line that begins within a cell has as many cells as a row. */
+  #swallowsRow({ text, cells }: CsvRow): boolean {
+    const { delimiter, lineBreak } = this.header.dialect;
+    if (!lineBreak.test(text)) return false;
+    return cells.some((cell, at) => {
+      const lines = cell.split(lineBreak).slice(1);
+      return lines.some((line, number) => {
+        const cellsBehind = number === lines.length - 1 ? cells.length - at - 1 : 0;
+        return this.#fits(line.split(delimiter).length + cellsBehind);
+      });
     });
   }
 }

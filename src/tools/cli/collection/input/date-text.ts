@@ -10,7 +10,8 @@ export interface DateStyle {
 
 const dayMs = 86_400_000;
 const dayAndTime = /^(\d{1,4})[-/.](\d\d?)[-/.](\d{1,4})(?:(?:T|,?\s+)(.+))?$/;
-const timeOfDay = /^(\d\d?)(:\d\d(?::\d\d(?:\.\d+)?)?)\s*([AP]M)?\s*(Z|UTC|[+-]\d\d(?::?\d\d)?)?$/;
+const timeOfDay =
+  /^(\d\d?)(:\d\d(?::\d\d(?:\.\d+)?)?)\s*([AP]M)?\s*(Z|UTC|[+-]\d\d(?::?\d\d|:\d\d:[0-5]\d)?)?$/;
 
 /** Throws THEMIS_USAGE. */
 export function zoneFormat(timeZone: string): Intl.DateTimeFormat {
@@ -30,11 +31,15 @@ export function parseDate(text: string, { order, zone }: DateStyle): Date {
   }
   const hours = half === undefined ? hour : (Number(hour) % 12) + (half === 'PM' ? 12 : 0);
   const day = yearFirst(first, second, third, order).map(twoDigits).join('-');
-  const suffix = offset === undefined || offset === 'UTC' ? 'Z' : offset;
+  const suffix = offset === undefined || offset === 'UTC' ? 'Z' : offset.slice(0, 6);
   const date = parseIsoDate(`${day}T${twoDigits(hours)}${rest}${suffix}`);
   if (date === null || (half !== undefined && Number(hour) > 12))
     throw usageError('there is no such day or time');
-  if (offset !== undefined) return date;
+  if (offset !== undefined) {
+    // PostgreSQL writes the offset of a local mean time with its seconds.
+    const seconds = Number(offset.slice(7)) * (offset.startsWith('-') ? -1 : 1);
+    return new Date(date.getTime() - seconds * 1000);
+  }
   if (zone !== null) return inZone(date.getTime(), zone);
   if (time === undefined) return date;
   throw usageError('add an offset such as Z, or import with --time-zone');

@@ -1,14 +1,36 @@
 /** Converts text to the types that the user names. It refuses a text that has two readings. */
+import { isDeepStrictEqual } from 'node:util';
 import { mapElements, mapField } from '../../../../modules/collection/index.js';
-import { fromTagged, isBytes, isThemisError, usageError } from '../../../../runtime/base/index.js';
+import { isBytes, isThemisError, usageError } from '../../../../runtime/base/index.js';
 import type { Settings } from '../../common/settings.js';
+import type { CsvDialect } from './csv-rows.js';
 import { type DateStyle, parseDate, zoneFormat } from './date-text.js';
-import { parseJson } from './json-record.js';
+import { parseJson, parsePlainJson } from './json-record.js';
 import { isNullWord, nullAdvice } from './null-words.js';
+import { isWhole, keepsDigits } from './number-digits.js';
 
 export type ImportedFields = Readonly<Record<string, unknown>>;
 
-const fieldTypes = ['string', 'number', 'bigint', 'boolean', 'date', 'bytes', 'json'] as const;
+/** Receives what the user may have meant otherwise. The text has no value of a record. */
+export type Doubt = (text: string) => void;
+
+interface TextSource {
+  /** Null unless the text is a cell of CSV. */
+  readonly dialect: CsvDialect | null;
+  readonly doubt: Doubt;
+}
+
+const fieldTypes = [
+  'string',
+  'number',
+  'bigint',
+  'boolean',
+  'date',
+  'bytes',
+  'base64',
+  'json',
+  'jsonb',
+] as const;
 
 type FieldType = (typeof fieldTypes)[number];
 
@@ -17,6 +39,7 @@ interface TextStyle extends DateStyle {
 }
 
 const plainStyle: TextStyle = { decimal: null, order: null, zone: null };
+const plainSource: TextSource = { dialect: null, doubt: () => {} };
 
 export class FieldTypes {
   /** The named fields that no record has had so far. */
@@ -36,7 +59,8 @@ export class FieldTypes {
     const decimal = settings.text('decimal');
     const order = settings.text('dateOrder');
     const zone = settings.text('timeZone');
-    if (types.length === 0 && (decimal ?? order ?? zone) !== null) {
+    // The flags for a dump have --decimal point, whichever columns its table has.
+    if (types.length === 0 && (decimal === 'comma' || (order ?? zone) !== null)) {
       throw usageError(
         '--decimal, --date-order and --time-zone apply to the fields of --types; name some',
       );
@@ -58,14 +82,20 @@ export class FieldTypes {
     return this.#types.get(field);
   }
 
-  /** `delimiter` is that of the record's CSV file, and null for JSON. Throws THEMIS_USAGE. */
-  applyTo(given: ImportedFields, delimiter: string | null = null): ImportedFields {
+  /** Whether the type of a field has room for any number of digits. */
+  takesDigits(field: string): boolean {
+    const type = this.#types.get(field);
+    return type === 'bigint' || type === 'string';
+  }
+
+  /** Throws THEMIS_USAGE. */
+  applyTo(given: ImportedFields, source: TextSource): ImportedFields {
     let record = given;
     for (const [field, type] of this.#types) {
-      const converted = (value: unknown) => this.convert(field, type, value, delimiter);
+      const converted = (value: unknown) => this.convert(field, type, value, source);
       record = mapField(record, field, (value) => {
         this.unseen.delete(field);
-        return type === 'json' ? converted(value) : mapElements(value, converted);
+        return isJson(type) ? converted(value) : mapElements(value, converted);
       });
     }
     return record;
@@ -76,7 +106,7 @@ export class FieldTypes {
     field: string,
     type: FieldType,
     value: unknown,
-    delimiter: string | null = null,
+    { dialect, doubt } = plainSource,
   ): unknown {
     if (value === null || value === undefined || hasType(value, type)) return value;
     if (typeof value === 'object') throw usageError(`${field} cannot be converted to a ${type}`);
@@ -84,36 +114,38 @@ export class FieldTypes {
     try {
       if (text === '') return null;
       // A number of JSON has a decimal point, whichever the strings have.
-      return parseAs(
-        type,
-        text,
-        typeof value === 'string' ? this.#style : plainStyle,
-        delimiter ?? ',',
-      );
+      const style = typeof value === 'string' ? this.#style : plainStyle;
+      return parseAs(type, text, style, { dialect, doubt: (what) => doubt(`${field} ${what}`) });
     } catch (error) {
       if (!isThemisError(error)) throw error;
-      const advice = delimiter !== null && isNullWord(text) ? nullAdvice(text) : error.message;
+      const advice = dialect !== null && isNullWord(text) ? nullAdvice(text) : error.message;
       throw usageError(`${field} is ${JSON.stringify(text.slice(0, 60))}: ${advice}`);
     }
   }
 }
 
-function hasType(value: unknown, type: FieldType): boolean {
-  if (type === 'json') return typeof value !== 'string';
-  if (type === 'date') return value instanceof Date;
-  return type === 'bytes' ? isBytes(value) : typeof value === type;
+function isJson(type: FieldType): boolean {
+  return type === 'json' || type === 'jsonb';
 }
 
-function parseAs(type: FieldType, text: string, style: TextStyle, delimiter: string): unknown {
+function hasType(value: unknown, type: FieldType): boolean {
+  if (isJson(type)) return typeof value !== 'string';
+  if (type === 'date') return value instanceof Date;
+  return type === 'bytes' || type === 'base64' ? isBytes(value) : typeof value === type;
+}
+
+function parseAs(type: FieldType, text: string, style: TextStyle, source: TextSource): unknown {
+  const delimiter = source.dialect?.delimiter ?? ',';
   switch (type) {
     case 'string':
       return text;
     case 'number':
       if (/^[+-]?inf(?:inity)?$/i.test(text)) return text.startsWith('-') ? -Infinity : Infinity;
-      return text === 'NaN' ? Number.NaN : exactNumber(plainNumber(text, style.decimal, delimiter));
+      if (text === 'NaN') return Number.NaN;
+      return parseNumber(plainNumber(text, style.decimal, delimiter), source.doubt);
     case 'bigint': {
       const digits = plainNumber(text, style.decimal, delimiter);
-      if (/^[+-]?\d+$/.test(digits)) return BigInt(digits);
+      if (isWhole(digits)) return BigInt(digits);
       throw usageError('give a whole number with all of its digits');
     }
     case 'boolean':
@@ -123,34 +155,65 @@ function parseAs(type: FieldType, text: string, style: TextStyle, delimiter: str
     case 'date':
       return parseDate(text, style);
     case 'bytes':
-      // PostgreSQL's spelling.
-      if (/^\\x[\da-f]*$/i.test(text) && text.length % 2 === 0)
-        return Buffer.from(text.slice(2), 'hex');
-      return fromTagged({ $bytes: text });
+      return parseBytes(text, source);
+    case 'base64':
+      return parseBase64(text);
     case 'json':
-      return parseJson(text);
+    case 'jsonb':
+      return parseJsonCell(type, text, source.doubt);
   }
 }
 
-/**
- * Beyond 2^53, a measure such as 5.97e24 must come back with the digits that it has. A whole number
- * of that size may be an id, whose neighbours would become equal.
- */
-function exactNumber(text: string): number {
+/** A whole number beyond 2^53 may be an id, whose neighbours would become equal. */
+function parseNumber(text: string, doubt: Doubt): number {
   const number = Number(text);
-  if (number !== 0 && Math.abs(number) <= Number.MAX_SAFE_INTEGER) return number;
-  if (/^[+-]?\d{16,}$/.test(text) && number !== 0)
+  const isInRange = number !== 0 && Math.abs(number) <= Number.MAX_SAFE_INTEGER;
+  if (isWhole(text) && !Number.isSafeInteger(number))
     throw usageError('a number would lose digits; use the type bigint or string');
-  const digits = significantDigits(text);
-  const rounded = number.toPrecision(Math.min(Math.max(digits.length, 1), 100));
-  // The shortest digits that identify a number are not always the nearest.
-  const isExact = [rounded, String(number)].some((one) => significantDigits(one) === digits);
-  if (isExact) return number;
-  throw usageError('a number would lose digits; use the type string');
+  if (keepsDigits(text)) return number;
+  if (!isInRange) throw usageError('a number would lose digits; use the type string');
+  doubt('was rounded to the digits of a number; the type string keeps them all');
+  return number;
 }
 
-function significantDigits(text: string): string {
-  return /[1-9](?:\d*[1-9])?/.exec(text.replace(/e.*|\./gi, ''))?.[0] ?? '';
+/** PostgreSQL writes `\x`, and MySQL `0x` or else the raw bytes, which may look like base64. */
+function parseBytes(text: string, { dialect, doubt }: TextSource): Buffer {
+  const isDump = dialect?.quoting === 'backslash';
+  const isHex = /^[\\0]x[\da-f]*$/i.test(text) && text.length % 2 === 0;
+  if (isHex && (isDump || text.startsWith('\\'))) return Buffer.from(text.slice(2), 'hex');
+  if (isDump) throw usageError('dump it with mysql --binary-as-hex, or give the type base64');
+  const bytes = parseBase64(text);
+  if (isHex) doubt('was read as base64; if it is hexadecimal, write \\x in place of 0x');
+  return bytes;
+}
+
+/** Databases break its lines. */
+function parseBase64(wrapped: string): Buffer {
+  const text = wrapped.replace(/\r?\n/g, '');
+  const bytes = Buffer.from(text, 'base64');
+  if (bytes.toString('base64') === text) return bytes;
+  throw usageError('that is no base64');
+}
+
+function parseJsonCell(type: 'json' | 'jsonb', text: string, doubt: Doubt): unknown {
+  let isRounded = false;
+  const long = {
+    isKept: () => false,
+    onRounded: () => {
+      isRounded = true;
+    },
+  };
+  const plain = parsePlainJson(text, long);
+  if (isRounded) doubt('has a number that was rounded; the type string keeps all digits');
+  if (type === 'jsonb') return plain;
+  const advice = 'if its names with $ are plain fields, give the type jsonb';
+  try {
+    const value = parseJson(text);
+    if (!isDeepStrictEqual(value, plain)) doubt(`was read as Extended JSON; ${advice}`);
+    return value;
+  } catch (error) {
+    throw isThemisError(error) ? usageError(`${error.message}; ${advice}`) : error;
+  }
 }
 
 /** The number as JavaScript writes it. Only a known decimal mark allows groups of thousands. */

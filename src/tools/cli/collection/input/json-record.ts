@@ -1,6 +1,7 @@
 /** Parses a record from tagged JSON, or from MongoDB's Extended JSON of versions 1 and 2. */
 import type { ExportedDefinition } from '../../../../modules/collection/index.js';
 import { fromTagged, messageOf, toTagged, usageError } from '../../../../runtime/base/index.js';
+import { isWhole, keepsDigits } from './number-digits.js';
 
 type JsonObject = Readonly<Record<string, unknown>>;
 
@@ -12,14 +13,26 @@ export interface ParsedRecord {
   readonly total: unknown;
 }
 
+/** For the numbers of JSON that have more digits than those of JavaScript. */
+export interface LongNumbers {
+  /** Whether the field at a path takes them as strings. */
+  readonly isKept: (path: string) => boolean;
+  readonly onRounded: () => void;
+}
+
+const noneKept: LongNumbers = { isKept: () => false, onRounded: () => {} };
 const mongoTag =
   /^\$(?:oid|uuid|symbol|number(?:Int|Long|Double|Decimal)|binary|regex|regularExpression|timestamp|minKey|maxKey|code|dbPointer)$/;
 /** Above the depth of any record with its tags, and far below that of the stack. */
 const depthMax = 256;
 
 /** Adds a sentence to `conversions` for each type that MongoDB has and JavaScript lacks. */
-export function parseRecord(text: string, conversions = new Set<string>()): ParsedRecord {
-  const json = parseExactly(text);
+export function parseRecord(
+  text: string,
+  conversions = new Set<string>(),
+  long = noneKept,
+): ParsedRecord {
+  const json = parsePlainJson(text, long);
   if (!isObject(json)) throw usageError('a record is a JSON object, such as {"id": 7}');
   const { $collection, $records, $expiresMs, ...fields } = json;
   return {
@@ -31,27 +44,59 @@ export function parseRecord(text: string, conversions = new Set<string>()): Pars
 }
 
 export function parseJson(text: string): unknown {
-  return fromTagged(retagged(parseExactly(text), new Set(), 0));
+  return fromTagged(retagged(parsePlainJson(text, noneKept), new Set(), 0));
 }
 
-function parseExactly(text: string): unknown {
-  checkIntegers(text);
+/** Knows no tags. Throws THEMIS_USAGE. */
+export function parsePlainJson(text: string, long: LongNumbers): unknown {
+  let json: unknown;
   try {
-    return JSON.parse(text);
+    json = JSON.parse(text);
   } catch (error) {
     throw usageError(`that is no JSON (${messageOf(error)})`);
   }
+  const quoted = withLongNumbersQuoted(text);
+  return quoted === text ? json : withLongNumbers(json, JSON.parse(quoted), [], long);
 }
 
-/** `JSON.parse` rounds a long integer, and two ids could become one. */
-function checkIntegers(text: string): void {
-  if (!/\d{16}/.test(text)) return;
-  const bare = text.replace(/\\./g, '').replace(/"[^"]*"/g, '');
-  for (const [digits] of bare.matchAll(/(?<![\d.])\d{16,}(?![\d.eE])/g)) {
-    if (String(Number(digits)) === digits) continue;
-    const advice = `write it as {"$bigint": "${digits}"}, or run mongoexport --jsonFormat=canonical`;
-    throw usageError(`${digits} is too long for a number; ${advice}`);
+/** `JSON.parse` would round them. Takes valid JSON. */
+function withLongNumbersQuoted(text: string): string {
+  if (!/\d[\d.]{15}|\de[+-]?\d{3}/i.test(text)) return text;
+  let isInString = false;
+  return text.replace(/\\.|"|-?\d[\d.e+-]*/gi, (token) => {
+    if (token === '"') isInString = !isInString;
+    return isInString || token === '"' || isHarmless(token) ? token : `"${token}"`;
+  });
+}
+
+function isHarmless(number: string): boolean {
+  return isWhole(number) ? Number.isSafeInteger(Number(number)) : keepsDigits(number);
+}
+
+/** `quoted` is `json` with a string in place of each long number. Null in `path` is an array. */
+function withLongNumbers(
+  json: unknown,
+  quoted: unknown,
+  path: readonly (string | null)[],
+  long: LongNumbers,
+): unknown {
+  if (path.length > depthMax) throw usageError('the JSON is nested too deeply');
+  const inner = (value: unknown, at: string | number) => {
+    const step = typeof at === 'string' ? at : null;
+    return withLongNumbers(value, Object(quoted)[at], [...path, step], long);
+  };
+  if (Array.isArray(json)) return json.map(inner);
+  if (isObject(json))
+    return Object.fromEntries(Object.entries(json).map(([name, one]) => [name, inner(one, name)]));
+  if (typeof json !== 'number' || typeof quoted !== 'string') return json;
+  if (long.isKept(path.filter((step) => step !== null).join('.'))) return quoted;
+  // Two ids could become one. But JavaScript itself writes a large number with rounded digits.
+  if (isWhole(quoted) && String(json) !== quoted) {
+    const advice = `write it as {"$bigint": "${quoted}"}, or give a field of the record the type bigint with --types`;
+    throw usageError(`${quoted} is too long for a number; ${advice}`);
   }
+  if (!keepsDigits(quoted)) long.onRounded();
+  return json;
 }
 
 function isObject(json: unknown): json is JsonObject {

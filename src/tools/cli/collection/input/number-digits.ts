@@ -1,0 +1,21 @@
+/** Decides whether a number of JavaScript has the value that a text states. */
+
+/** A measure must come back with the digits that it has. A whole number must be exact. */
+export function keepsDigits(text: string): boolean {
+  const number = Number(text);
+  if (!Number.isFinite(number)) return false;
+  if (isWhole(text)) return BigInt(text) === BigInt(number);
+  const digits = significantDigits(text);
+  // The shortest digits that identify a number are not always the nearest.
+  if (significantDigits(String(number)) === digits) return true;
+  const rounded = number.toPrecision(Math.min(Math.max(digits.length, 1), 100));
+  return significantDigits(rounded) === digits;
+}
+
+export function isWhole(text: string): boolean {
+  return /^[+-]?\d+$/.test(text);
+}
+
+function significantDigits(text: string): string {
+  return /[1-9](?:\d*[1-9])?/.exec(text.replace(/e.*|\./gi, ''))?.[0] ?? '';
+}
