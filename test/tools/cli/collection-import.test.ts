@@ -230,7 +230,7 @@ test('a doubtful cell is stored, and reported unless an option decides', async (
   const rows: [input: string, stored: string, note: RegExp, flags: string][] = [
     ['id\tv\n1\t"Heroes"', 'Heroes', /quotes around v.*--quoting none/, '--quoting double'],
     ['id\tv\n1\tC:\\new', 'C:\\new', /--quoting backslash/, '--quoting none'],
-    ['id,v\n1,NULL\n2,NULL', 'NULL', /^line 2 and 1 more: .*--null 'NULL'/, '--null NA'],
+    ['id,v\n1,NULL\n2,NULL', 'NULL', /^line 2, line 3: .*--null 'NULL'/, '--null NA'],
   ];
   for (const [input, stored, note, flags] of rows) {
     const [plain, decided] = [await imported(input), await imported(input, flags)];

@@ -25,6 +25,7 @@ const batchRecords = 500;
 const batchCharacters = 1 * MiB;
 /** A repeated import replaces every record. */
 const replacedNotesMax = 10;
+const doubtLocationsMax = 10;
 
 /** The faults of one record. */
 const refusalCodes = [
@@ -42,7 +43,7 @@ export class ImportBatches {
   readonly counts = { records: 0, replaced: 0, refused: 0 };
   readonly #reporting: ImportReporting;
   /** By their text, which names a column but no value, so that their number is bounded. */
-  readonly #doubts = new Map<string, { readonly first: string; last: string; others: number }>();
+  readonly #doubts = new Map<string, { named: string[]; last: string; others: number }>();
   #batch: { collection: UntypedCollection; records: ImportedRecord[]; characters: number } | null =
     null;
 
@@ -75,15 +76,19 @@ export class ImportBatches {
 
   /** Counts a record that is stored, though the user may have meant it otherwise. */
   doubt(location: string, text: string): void {
-    const known = this.#doubts.get(text);
-    if (known === undefined) this.#doubts.set(text, { first: location, last: location, others: 0 });
-    else if (known.last !== location)
-      Object.assign(known, { last: location, others: known.others + 1 });
+    const known = this.#doubts.get(text) ?? { named: [], last: '', others: 0 };
+    this.#doubts.set(text, known);
+    if (known.last === location) return;
+    known.last = location;
+    if (known.named.length < doubtLocationsMax) known.named.push(location);
+    else known.others++;
   }
 
   noteDoubts(): void {
-    for (const [text, { first, others }] of this.#doubts)
-      this.#reporting.note(`${first}${others === 0 ? '' : ` and ${others} more`}: ${text}`);
+    for (const [text, { named, others }] of this.#doubts)
+      this.#reporting.note(
+        `${named.join(', ')}${others === 0 ? '' : ` and ${others} more`}: ${text}`,
+      );
   }
 
   async add(collection: UntypedCollection, record: ImportedRecord): Promise<void> {
