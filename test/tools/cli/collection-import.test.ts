@@ -254,6 +254,7 @@ test('a value that may have changed is stored with a warning', async () => {
     ['id,v\n1,99999999999999.99', '--types v:number', 99999999999999.98, /v was rounded/],
     ['id,v\n1,0.10000000000000001', '--types v:number', 0.1, /^$/],
     ['{"id":1,"v":99999999999999.99}', '', 99999999999999.98, /rounded/],
+    ['{"id":1,"v":19.989999999999998436}', '', 19.99, /^$/],
     [large, '', Number(41808350290109490n), /^line 1: .*rounded.*bigint/],
     [large, '--types v:bigint', 41808350290109490n, /^$/],
     [exported(large), '', Number(41808350290109490n), /^$/],

@@ -8,6 +8,9 @@ export function keepsDigits(text: string): boolean {
   const digits = significantDigits(text);
   // The shortest digits that identify a number are not always the nearest.
   if (significantDigits(String(number)) === digits) return true;
+  // SQLite writes 20 digits of a number, and cuts off the rest.
+  const all = significantDigits(number.toPrecision(100));
+  if (digits.length > 17 && all.startsWith(digits)) return true;
   const rounded = number.toPrecision(Math.min(Math.max(digits.length, 1), 100));
   return significantDigits(rounded) === digits;
 }
