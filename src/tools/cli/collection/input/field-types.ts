@@ -180,6 +180,7 @@ function parseNumber(text: string, doubt: Doubt): number {
 function parseBytes(text: string, { dialect, doubt }: TextSource): Buffer {
   const isDump = dialect?.quoting === 'backslash';
   const isHex = /^[\\0]x[\da-f]*$/i.test(text) && text.length % 2 === 0;
+  if (text === '0x') doubt('has 0x, which MySQL may write for null too; it was read as no bytes');
   if (isHex && (isDump || text.startsWith('\\'))) return Buffer.from(text.slice(2), 'hex');
   if (isDump) throw usageError('dump it with mysql --binary-as-hex, or give the type base64');
   const bytes = parseBase64(text);
