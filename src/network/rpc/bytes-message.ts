@@ -5,7 +5,6 @@
 
 import { ThemisError } from '../../runtime/base/index.js';
 import { BodyWriter } from '../../runtime/codec/index.js';
-import { type FramePort, noListener } from '../../runtime/io/index.js';
 
 /** Field 1, length-delimited. */
 const tag = 0x0a;
@@ -20,6 +19,20 @@ export function encodeBytesMessage(parts: readonly Uint8Array[]): Uint8Array {
     message.blob(part);
   }
   return message.view();
+}
+
+/** The bytes before the only part of a message: the tag, and the length as a varint. */
+export function partHeadBytes(length: number): number {
+  return 1 + Math.ceil((32 - Math.clz32(length | 1)) / 7);
+}
+
+/** Writes those bytes at `start`. */
+export function writePartHead(into: Uint8Array, start: number, length: number): void {
+  let at = start;
+  let rest = length;
+  into[at++] = tag;
+  for (; rest >= 0x80; rest >>>= 7) into[at++] = (rest & 0x7f) | 0x80;
+  into[at] = rest;
 }
 
 /** Views of the message. Throws THEMIS_MESSAGE_INVALID for anything else in it. */
@@ -44,38 +57,4 @@ export function decodeBytesMessage(message: Uint8Array): Uint8Array[] {
 
 function invalid(): ThemisError {
   return new ThemisError('THEMIS_MESSAGE_INVALID', 'A message holds something other than frames.');
-}
-
-/** The frames of a session over the messages of a call; the same at both ends. */
-export class FrameMessages implements FramePort {
-  readonly #messages: FramePort;
-  listener = noListener;
-
-  constructor(messages: FramePort) {
-    this.#messages = messages;
-    messages.listener = {
-      received: (message) => {
-        for (const frame of decodeBytesMessage(message)) this.listener.received(frame);
-      },
-      drained: () => this.listener.drained(),
-      fellSilent: (error) => this.listener.fellSilent?.(error) === true,
-      ended: (error) => this.listener.ended(error),
-    };
-  }
-
-  send(frame: Uint8Array): boolean {
-    return this.#messages.send(encodeBytesMessage([frame]));
-  }
-
-  pause(): void {
-    this.#messages.pause();
-  }
-
-  resume(): void {
-    this.#messages.resume();
-  }
-
-  end(): void {
-    this.#messages.end();
-  }
 }

@@ -35,6 +35,8 @@ export interface ServerStream {
   listener: ServerStreamListener;
   /** Longer messages end the call. */
   messageBytesMax: number;
+  /** The call is a session: `send` takes a frame, and the carrier makes a message of it. */
+  carriesFrames: boolean;
   /** Notifies the client that its call was accepted, before the first message. */
   accept(): void;
   /** False when the caller should wait for `drained`. The bytes must not change any more. */

@@ -10,6 +10,7 @@
 import { malformed, messageOf, type ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { ByteSocket, Timers } from '../../../runtime/io/index.js';
+import { partHeadBytes, writePartHead } from '../bytes-message.js';
 import type { CallHeaders, CallStatus } from '../server-stream.js';
 
 /** The protocol's name in TLS negotiation (ALPN). */
@@ -155,19 +156,35 @@ export class RecordWriter {
 
   /** The caller must not modify `body` afterwards. */
   write(kind: number, body: Uint8Array = empty): void {
-    const socket = this.#socket;
     if (!this.#isCorked) {
       this.#isCorked = true;
-      socket.cork();
+      this.#socket.cork();
       this.#timers.defer(this.#flush);
     }
+    this.#write(kind, 0, body);
+  }
+
+  /**
+   * Writes a session's frame as a message, in this tick: the frame has gathered the calls of
+   * a tick. The caller must not modify `frame` afterwards.
+   */
+  writeFrame(frame: Uint8Array): void {
+    if (!this.#isCorked) this.#socket.cork();
+    this.#write(recordKinds.message, partHeadBytes(frame.length), frame);
+    if (!this.#isCorked) this.#socket.uncork();
+  }
+
+  /** With `partBytes`, the record is a message whose only part is `body`. */
+  #write(kind: number, partBytes: number, body: Uint8Array): void {
     const isCopied = body.length <= copiedBytesMax;
-    const first = Buffer.allocUnsafe(headBytes + (isCopied ? body.length : 0));
+    const bodyAt = headBytes + partBytes;
+    const first = Buffer.allocUnsafe(bodyAt + (isCopied ? body.length : 0));
     first[0] = kind;
-    first.writeUInt32BE(body.length, 1);
-    if (isCopied) first.set(body, headBytes);
-    socket.write(first);
-    if (!isCopied) socket.write(body);
+    first.writeUInt32BE(partBytes + body.length, 1);
+    if (partBytes > 0) writePartHead(first, headBytes, body.length);
+    if (isCopied) first.set(body, bodyAt);
+    this.#socket.write(first);
+    if (!isCopied) this.#socket.write(body);
   }
 
   readonly #flush = (): void => {

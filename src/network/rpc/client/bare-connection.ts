@@ -78,7 +78,8 @@ export class BareClientConnection implements ClientConnection, RecordTaker {
   }
 
   send(message: Uint8Array): boolean {
-    this.#writer.write(recordKinds.message, message);
+    if (this.#call?.carriesFrames === true) this.#writer.writeFrame(message);
+    else this.#writer.write(recordKinds.message, message);
     return this.#writer.hasRoom;
   }
 

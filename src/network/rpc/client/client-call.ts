@@ -14,6 +14,7 @@ import {
   type TimerHandle,
   type Timers,
 } from '../../../runtime/io/index.js';
+import { decodeBytesMessage } from '../bytes-message.js';
 import type { CallHeaders } from '../server-stream.js';
 
 /** Carries one call at a time. */
@@ -42,6 +43,8 @@ type ClientCallState =
 
 export class ClientCall implements FramePort {
   readonly headers: CallHeaders;
+  /** See ServerStream. The listener receives frames, too. */
+  readonly carriesFrames: boolean;
   #state: ClientCallState = { kind: 'waiting', messages: [], bytes: 0 };
   #isHalfClosed = false;
   #isPaused = false;
@@ -54,8 +57,9 @@ export class ClientCall implements FramePort {
   /** Called when the call is cancelled while it waits for a connection. */
   abandoned = (): void => undefined;
 
-  constructor(headers: CallHeaders) {
+  constructor(headers: CallHeaders, carriesFrames = false) {
     this.headers = headers;
+    this.carriesFrames = carriesFrames;
   }
 
   expireAfter(timeoutMs: number, timers: Timers): void {
@@ -116,7 +120,9 @@ export class ClientCall implements FramePort {
 
   receive(message: Buffer): void {
     try {
-      if (this.#state.kind === 'open') this.listener.received(message);
+      if (this.#state.kind !== 'open') return;
+      if (!this.carriesFrames) this.listener.received(message);
+      else for (const frame of decodeBytesMessage(message)) this.listener.received(frame);
     } catch (error) {
       this.cancel(unreadable(error));
     }

@@ -13,6 +13,7 @@ import {
 import { bufferOf, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { TimerHandle, Timers } from '../../../runtime/io/index.js';
+import { encodeBytesMessage } from '../bytes-message.js';
 import { detailsHeader, errorOf } from '../error-status.js';
 import { statusCodes } from '../status-codes.js';
 import {
@@ -104,7 +105,9 @@ export class GrpcClientConnection implements ClientConnection {
   }
 
   send(message: Uint8Array): boolean {
-    return this.#open?.stream.write(message) ?? false;
+    if (this.#open === null) return false;
+    const { call, stream } = this.#open;
+    return stream.write(call.carriesFrames ? encodeBytesMessage([message]) : message);
   }
 
   halfClose(): void {

@@ -4,7 +4,6 @@
  */
 import { limits } from '../../../runtime/config/index.js';
 import type { FramePort } from '../../../runtime/io/index.js';
-import { FrameMessages } from '../bytes-message.js';
 import type { ClientTls } from '../credentials.js';
 import { ShardingServiceDefinition } from '../generated/themis/v1/sharding.js';
 import { timeoutText } from '../server/grpc-timeout.js';
@@ -100,8 +99,11 @@ export class RpcChannel {
 
   /** Opens a session, which carries frames. It ends with an error if the peer is unreachable. */
   openSession(start?: string): FramePort {
-    const { methods } = ShardingServiceDefinition;
-    return new FrameMessages(this.openStream(ShardingServiceDefinition, methods.session, start));
+    const { fullName, methods } = ShardingServiceDefinition;
+    const path = `/${fullName}/${methods.session.name}`;
+    const call = new ClientCall({ ':path': path, [startHeader]: start }, true);
+    this.#begin(call);
+    return call;
   }
 
   /** Opens a bidirectional stream of messages. `start` identifies the calling node's process. */

@@ -160,8 +160,13 @@ export class BareServerConnection implements ServerConnection, RecordTaker {
       peer: this.#deps.peer,
       listener: unheard,
       messageBytesMax: limits.rpcMessageBytesMax,
+      carriesFrames: false,
       accept: () => isOpen() && this.#write(recordKinds.accepted),
-      send: (message) => isOpen() && this.#write(recordKinds.message, message),
+      send: (message) => {
+        if (!isOpen()) return false;
+        if (stream.carriesFrames) return this.#writeFrame(message);
+        return this.#write(recordKinds.message, message);
+      },
       pause: () => isOpen() && this.#pause(true),
       resume: () => isOpen() && this.#pause(false),
       finish: (status) => {
@@ -186,6 +191,13 @@ export class BareServerConnection implements ServerConnection, RecordTaker {
     if (this.#phase === 'ended') return false;
     this.#hasWritten = true;
     this.#writer.write(kind, body);
+    return this.#writer.hasRoom;
+  }
+
+  #writeFrame(frame: Uint8Array): boolean {
+    if (this.#phase === 'ended') return false;
+    this.#hasWritten = true;
+    this.#writer.writeFrame(frame);
     return this.#writer.hasRoom;
   }
 

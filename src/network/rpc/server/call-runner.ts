@@ -10,6 +10,7 @@ import {
   type Timers,
   type Timing,
 } from '../../../runtime/io/index.js';
+import { decodeBytesMessage } from '../bytes-message.js';
 import { statusOf } from '../error-status.js';
 import type { CallStatus, ServerStream, ServerStreamListener } from '../server-stream.js';
 import { timeoutMsOf } from './grpc-timeout.js';
@@ -139,6 +140,7 @@ function start(method: Method, stream: ServerStream, call: ServerCall): void {
     return;
   }
   stream.messageBytesMax = method.messageBytesMax;
+  stream.carriesFrames = method.carriesFrames === true;
   stream.accept();
   const port = new StreamPort(stream, call);
   stream.listener = port;
@@ -183,7 +185,8 @@ class StreamPort implements FramePort, ServerStreamListener {
 
   message(bytes: Buffer): void {
     this.#call.received();
-    this.listener.received(bytes);
+    if (!this.#stream.carriesFrames) this.listener.received(bytes);
+    else for (const frame of decodeBytesMessage(bytes)) this.listener.received(frame);
   }
 
   halfClosed(): void {

@@ -4,6 +4,7 @@ import { Metadata, type ServerInterceptingCallInterface } from '@grpc/grpc-js';
 import { bufferOf } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { headBytes, tooLong } from '../bare/records.js';
+import { encodeBytesMessage } from '../bytes-message.js';
 import { detailsHeader } from '../error-status.js';
 import type { CallHeaders, CallStatus, Peer, ServerStream } from '../server-stream.js';
 import type { Roster } from './roster.js';
@@ -26,6 +27,7 @@ export class GrpcStream implements ServerStream {
   /** Index in the connection's Roster. */
   place = -1;
   messageBytesMax = limits.rpcMessageBytesMax;
+  carriesFrames = false;
   #hasEnded = false;
   #isPaused = false;
   #isReading = false;
@@ -63,8 +65,9 @@ export class GrpcStream implements ServerStream {
     this.#call.sendMetadata(new Metadata());
   }
 
-  send(message: Uint8Array): boolean {
+  send(sent: Uint8Array): boolean {
     if (this.#hasEnded) return false;
+    const message = this.carriesFrames ? encodeBytesMessage([sent]) : sent;
     const bytes = headBytes + message.length;
     this.#waitingBytes += bytes;
     this.#call.sendMessage(message, () => {

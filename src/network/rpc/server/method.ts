@@ -17,6 +17,8 @@ export type Method = { readonly path: string } & (
   | {
       readonly kind: 'port';
       readonly messageBytesMax: number;
+      /** The port carries the frames inside the messages. */
+      readonly carriesFrames?: true;
       run(port: FramePort, call: ServerCall): void;
     }
 );
@@ -91,7 +93,7 @@ export function port(
   { name }: { readonly name: string },
   handle: (port: FramePort, call: ServerCall) => void,
   messageBytesMax = limits.rpcMessageBytesMax,
-): Method {
+): MethodOf<'port'> {
   return { kind: 'port', path: `/${service.fullName}/${name}`, messageBytesMax, run: handle };
 }
 

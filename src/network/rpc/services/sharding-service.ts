@@ -1,6 +1,5 @@
 /** ShardingService: reads and writes of any gRPC client, and sessions of our own. */
 import type { FramePort } from '../../../runtime/io/index.js';
-import { FrameMessages } from '../bytes-message.js';
 import {
   type BatchRequest,
   type DeleteRequest,
@@ -42,8 +41,9 @@ export function shardingService(handlers: ShardingHandlers): Method[] {
     list(service, methods.scan, (request, call) => handlers.scan(request, call)),
     feed(service, methods.watch, (request, call) => handlers.watch(request, call)),
     unary(service, methods.status, (_, call) => handlers.status(call)),
-    port(service, methods.session, (messages, call) => {
-      handlers.session(new FrameMessages(messages), call);
-    }),
+    {
+      ...port(service, methods.session, (frames, call) => handlers.session(frames, call)),
+      carriesFrames: true,
+    },
   ];
 }

@@ -1,0 +1,23 @@
+/** A session's frame on `themis/1`. */
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { RecordWriter, recordKinds } from '../../../src/network/rpc/bare/records.js';
+import { encodeBytesMessage } from '../../../src/network/rpc/bytes-message.js';
+import { BusyLoop } from '../resilience/busy-loop.js';
+import { FedSocket, record } from './records-by-hand.js';
+
+test('a frame leaves in its tick, as the message that gRPC would carry', () => {
+  for (const length of [0, 1, 127, 128, 2_048, 2_049, 16_383, 16_384, 2 ** 21 - 1, 2 ** 21]) {
+    const frame = Buffer.alloc(length, 7);
+    const socket = new FedSocket();
+    let sent = Buffer.alloc(0);
+    socket.uncork = () => {
+      sent = Buffer.concat(socket.written);
+    };
+    new RecordWriter(socket, new BusyLoop().timers).writeFrame(frame);
+    const expected = record(recordKinds.message, Buffer.from(encodeBytesMessage([frame])));
+    assert.ok(sent.equals(expected), `${length} bytes`);
+  }
+});
+
+test.run();
