@@ -1,12 +1,8 @@
 /** Options of a batch are defaults. Those that exclude each other are replaced as a pair. */
+import { type OperationOption, optionPairs } from './call-table.js';
 import { optionsOf } from './levels.js';
 
-const pairs = [
-  ['ttlMs', 'expiresMs'],
-  ['ifAbsent', 'ifVersion'],
-] as const;
-
-type PairedOptions = { readonly [Name in (typeof pairs)[number][number]]?: unknown };
+type PairedOptions = { readonly [Name in OperationOption]?: unknown };
 
 /**
  * An operation that sets one option of a pair overrides the batch's default for both. An explicit
@@ -18,7 +14,7 @@ export function overDefaults<T extends object>(
 ): readonly T[] {
   const defaults = optionsOf<PairedOptions>(options);
   let result = operations;
-  for (const [first, second] of pairs) {
+  for (const [first, second] of optionPairs) {
     const isSet = (one: PairedOptions) => one[first] !== undefined || one[second] !== undefined;
     if (!isSet(defaults) || !Array.isArray(operations)) continue;
     const none = { [first]: undefined, [second]: undefined };

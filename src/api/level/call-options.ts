@@ -43,19 +43,20 @@ type NameRule =
 
 /** Bounds the cache of one row; further unknown names are examined at each call. */
 const namesMax = 256;
-/** abstract-level ignores inherited options, and without one of these a call would do more. */
-const narrowing = ['prefix', 'gte', 'gt', 'lte', 'lt', 'limit', 'ifVersion', 'ifAbsent', 'lease'];
 const noOptions = Object.freeze({});
 
 /** Invariant: `#rules` has every name of the row. */
 export class OptionsCheck {
   readonly #row: CallRow;
+  readonly #narrowing: readonly string[];
   readonly #suggested: readonly string[];
   readonly #rules = new Map<string, NameRule>();
 
-  constructor(row: CallRow) {
+  /** `narrowing`: options that must not be inherited. */
+  constructor(row: CallRow, narrowing: readonly string[]) {
     const { takes, passes = [], refuses = {}, warns = {} } = row;
     this.#row = row;
+    this.#narrowing = narrowing;
     this.#suggested = Object.keys(takes).filter((name) => name !== 'transaction');
     for (const name of passes) this.#rules.set(name, { kind: 'free' });
     for (const [name, rule] of Object.entries(takes)) {
@@ -84,7 +85,7 @@ export class OptionsCheck {
 
   /** `check` for an operation of a batch, whose shape the batch checks. */
   checkFields(options: object, isHooked: boolean): void {
-    if (typeof options === 'object' && options !== null) checkOwn(options);
+    if (typeof options === 'object' && options !== null) checkOwn(options, this.#narrowing);
     for (const name in options) {
       const rule = this.#ruleOf(name);
       if (rule.kind === 'free' || rule.kind === 'unknown') continue;
@@ -144,7 +145,7 @@ export class OptionsCheck {
   }
 }
 
-function checkOwn(options: object): void {
+function checkOwn(options: object, narrowing: readonly string[]): void {
   if (Object.getPrototypeOf(options) === Object.prototype) return;
   const isOwn = (name: string) => Object.prototype.propertyIsEnumerable.call(options, name);
   const name = narrowing.find((one) => Reflect.get(options, one) !== undefined && !isOwn(one));

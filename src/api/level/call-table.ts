@@ -1,6 +1,7 @@
 /**
  * The options of every method of a database, a sublevel and a transaction: those that it takes,
- * and those that it refuses. `OptionsCheck.check` applies a row.
+ * and those that it refuses. `OptionsCheck.check` applies a row. Code that copies or tests the
+ * options of a write takes their names from here.
  */
 import { type CallRow, OptionsCheck, type ValueRule } from './call-options.js';
 
@@ -31,8 +32,18 @@ function refusing(advice: string, ...names: string[]): Record<string, string> {
 }
 
 const ofKeys = named('keyEncoding', 'valueEncoding', 'signal', 'sublevel');
-const lifetime = ['ttlMs', 'expiresMs'];
-const conditions = ['ifAbsent', 'ifVersion'];
+const lifetime = ['ttlMs', 'expiresMs'] as const;
+const conditions = ['ifAbsent', 'ifVersion'] as const;
+
+/** The options of one operation of a write. The two of a pair exclude each other. */
+export const optionPairs = [lifetime, conditions] as const;
+export const operationOptions = optionPairs.flat();
+export type OperationOption = (typeof operationOptions)[number];
+/** With `satisfies`, a copy of the options does not compile until it has a new one, too. */
+export type EachOption<Name extends OperationOption> = Record<Name, unknown> &
+  Record<string, unknown>;
+export type DelOption = Exclude<OperationOption, (typeof lifetime)[number]>;
+
 const bounds = named('prefix', 'gte', 'gt', 'lt', 'lte');
 
 const ofReads = {
@@ -45,7 +56,17 @@ const ofReads = {
   },
 } satisfies CallRow['takes'];
 
-const ofWrites = { ...ofKeys, ...named(...lifetime, ...conditions, 'lease') };
+const ofWrites = { ...ofKeys, ...named(...operationOptions, 'lease') };
+
+/** abstract-level has applied these before a write reaches the store. */
+const appliedOptions = ['keyEncoding', 'valueEncoding', 'sublevel'];
+/** A write with one of these cannot take the short way of a plain put or del. */
+export const storeWriteOptions = Object.keys(ofWrites).filter(
+  (name) => !appliedOptions.includes(name),
+);
+
+/** abstract-level ignores inherited options, and without one of these a call would do more. */
+const narrowing = [...Object.keys(bounds), 'limit', ...conditions, 'lease'];
 
 const ofRanges = {
   ...ofReads,
@@ -166,7 +187,7 @@ const rows = {
     example: '{ timeoutMs: 30_000 }',
     refuses: {
       ...noSnapshot,
-      ...refusing('give it to the calls of tx', ...lifetime, ...conditions),
+      ...refusing('give it to the calls of tx', ...operationOptions),
       ...refusing('give it to the calls of tx', 'sublevel', 'keyEncoding', 'valueEncoding'),
       ...refusing('give it to the calls of tx', 'prefix'),
     },
@@ -202,5 +223,5 @@ const rows = {
 } satisfies Record<string, CallRow>;
 
 export const callOptions = Object.fromEntries(
-  Object.entries(rows).map(([call, row]) => [call, new OptionsCheck(row)]),
+  Object.entries(rows).map(([call, row]) => [call, new OptionsCheck(row, narrowing)]),
 ) as Readonly<Record<keyof typeof rows, OptionsCheck>>;

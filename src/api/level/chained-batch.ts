@@ -5,6 +5,7 @@ import { invalid } from '../../runtime/base/index.js';
 import type { Lifetime } from '../../store/writes/index.js';
 import { overDefaults } from './batch-defaults.js';
 import { isSameEncoding } from './built-in-encodings.js';
+import type { DelOption, EachOption } from './call-table.js';
 import { callOptions } from './call-table.js';
 import type { EncodedOperation } from './checked-write.js';
 import { coded } from './coded-errors.js';
@@ -93,7 +94,9 @@ class ChainedBatch extends Batch {
     this.#checkEncoded(options);
     const { ttlMs, expiresMs, ifVersion, ifAbsent } = options;
     const conditions =
-      ifVersion === undefined && ifAbsent === undefined ? null : { ifVersion, ifAbsent };
+      ifVersion === undefined && ifAbsent === undefined
+        ? null
+        : ({ ifVersion, ifAbsent } satisfies EachOption<DelOption>);
     const lifetime = ttlMs === undefined && expiresMs === undefined ? null : { ttlMs, expiresMs };
     if (conditions === null && lifetime === null) return this.db._batch(this.#operations, options);
     const operations = overDefaults(this.#operations, conditions ?? {}).map((operation, at) => {

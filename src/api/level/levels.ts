@@ -2,6 +2,7 @@
 
 import { AbstractLevel, type Transcoder } from 'abstract-level';
 import { bufferOf, invalid, isBytes, ThemisError, utf8Bytes } from '../../runtime/base/index.js';
+import { operationOptions } from './call-table.js';
 import { foreignSublevel } from './checked-write.js';
 import { coded } from './coded-errors.js';
 import type { SignalOptions } from './signals.js';
@@ -147,13 +148,7 @@ export function forParent(options: object): object {
   return Object.fromEntries(kept.map((name) => [name, Reflect.get(options, name)]));
 }
 
-const ofOwnOperations: readonly PropertyKey[] = [
-  'ifVersion',
-  'ifAbsent',
-  'ttlMs',
-  'expiresMs',
-  'sublevel',
-];
+const ofOwnOperations: readonly PropertyKey[] = [...operationOptions, 'sublevel'];
 
 /** Whether `level` is `outer`, or lies below it. */
 export function isWithin(level: AnyLevel | null, outer: AnyLevel): boolean {
