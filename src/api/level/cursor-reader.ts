@@ -58,7 +58,8 @@ const unpausedSlices = 2;
  * the private API of abstract-level does. Both kinds continue where the other has stopped.
  *
  * Invariants: entries are returned in the cursor's order, each once; the cursor closes after its
- * last read; a cached key has the sublevel's prefix only beside a large value.
+ * last read; the cache has no more entries than the limit allows; a cached key has the sublevel's
+ * prefix only beside a large value.
  */
 export class CursorReader {
   /** Items that were returned past abstract-level, which has not counted them. */
@@ -118,7 +119,7 @@ export class CursorReader {
   /** The next prefetched item. Undefined leaves it to `next`, which reports any error. */
   take(): unknown {
     const { signal, snapshot } = this.#options;
-    if (!this.#hasCached || this.#wanted === 0 || signal?.aborted) return undefined;
+    if (!this.#hasCached || signal?.aborted) return undefined;
     const entry = this.#cache[this.#at] as StoredEntry;
     if (!isWhole(entry)) return undefined;
     let item: unknown;
@@ -251,6 +252,8 @@ export class CursorReader {
 
   #decodeCached(): unknown[] | null {
     const entries = this.#at === 0 ? this.#cache : this.#cache.slice(this.#at);
+    const isText = this.#name === 'iterator' && (this.#keyDecoder ?? this.#valueDecoder) === null;
+    if (isText && entries.every(isStrings)) return entries;
     if (!entries.every(isWhole)) return null;
     const items: unknown[] = entries;
     let at = 0;
@@ -334,17 +337,18 @@ export class CursorReader {
     if (this.#prefixBytes > 0) {
       for (const entry of entries) if (isWhole(entry)) entry[0] = this.#unprefixed(entry[0]);
     }
+    if (this.#options.expiries !== true) {
+      for (const entry of entries) if (entry.length > 2) entry.length = 2;
+    }
     this.#dropUnused(entries);
     return entries;
   }
 
   #dropUnused(entries: StoredEntry[]): void {
     const { keys, values } = this.#form;
-    const { expiries, largeValues } = this.#options;
+    if (keys === 'unused') for (const entry of entries) entry[0] = undefined;
+    if (values !== 'unused' && this.#options.largeValues !== false) return;
     for (const entry of entries) {
-      if (expiries !== true && entry.length > 2) entry.length = 2;
-      if (keys === 'unused') entry[0] = undefined;
-      if (values !== 'unused' && largeValues !== false) continue;
       if (!isWhole(entry)) entry[0] = this.#unprefixed(entry[0]);
       if (values === 'unused' || !isWhole(entry)) entry[1] = undefined;
     }
@@ -390,6 +394,10 @@ function decoded(decoder: Decoder | null, part: EncodedPart): EncodedPart {
   if (part === undefined) return undefined;
   if (decoder === null) return typeof part === 'string' ? part : part.toString();
   return decoder.decode(part as never) as EncodedPart;
+}
+
+function isStrings(entry: StoredEntry): boolean {
+  return typeof entry[0] === 'string' && typeof entry[1] === 'string';
 }
 
 function isWhole(entry: StoredEntry): entry is WholeEntry {

@@ -25,6 +25,7 @@ export class PageEntries {
   readonly #end: number;
   readonly #keys: PartForm;
   readonly #values: PartForm;
+  readonly #hasStrings: boolean;
   readonly #parts: PackedParts;
   #text = '';
   #textAt = 0;
@@ -42,6 +43,7 @@ export class PageEntries {
     this.#end = end;
     this.#keys = form.keys;
     this.#values = form.values;
+    this.#hasStrings = form.keys === 'string' && form.values === 'string';
     this.#parts = new PackedParts(page, end);
   }
 
@@ -61,6 +63,14 @@ export class PageEntries {
 
   /** An inline entry of a short scan. Beside a value that is a string, the key is a slice too. */
   pair(keyAt: number, keyEnd: number, valueAt: number, end: number): FormedEntry {
+    const text = this.#text;
+    const textAt = this.#textAt;
+    if (end <= this.#textEnd && this.#isAscii === true && this.#hasStrings) {
+      return [
+        text.slice(keyAt - textAt, keyEnd - textAt),
+        text.slice(valueAt - textAt, end - textAt),
+      ];
+    }
     const isBesideText = this.#values === 'string' && 2 * (end - keyAt) <= limits.pageTextBytes;
     if (isBesideText && end > this.#textEnd) this.#decodeText(keyAt);
     const key = isBesideText

@@ -17,6 +17,7 @@ import {
 } from '../kv/loop-reader.js';
 import { answer, queryKinds, queryStops } from '../kv/query-memory.js';
 import { toStoredKey, userKeysEnd } from '../records/state-key.js';
+import { valueKinds } from '../records/state-record.js';
 import type { EntryForm, FormedEntry } from '../records/store-cursor.js';
 import type { HasExpired } from '../records/stored-value.js';
 import { costOfNs, costOfPacked, costs, type LoopBudget } from './loop-budget.js';
@@ -111,11 +112,15 @@ export class RangeSlices {
     const entries = new Array<FormedEntry>(count);
     let live = 0;
     for (let at = 0; at < count; at++) {
-      if (isOver(at)) continue;
       const keyAt = answer.keyAt(at) + prefixBytes;
-      entries[live++] = answer.isInline(at)
-        ? page.pair(keyAt, answer.keyEnd(at), answer.valueAt(at), answer.end(at))
-        : wholeEntry(page, at);
+      const keyEnd = answer.keyEnd(at);
+      if (answer.kind(at) === valueKinds.inline) {
+        entries[live++] = page.pair(keyAt, keyEnd, keyEnd, answer.end(at));
+      } else if (!isOver(at)) {
+        entries[live++] = answer.isInline(at)
+          ? page.pair(keyAt, keyEnd, answer.valueAt(at), answer.end(at))
+          : (wholeEntry(page, at).slice(0, 2) as FormedEntry);
+      }
     }
     return live === count ? entries : entries.slice(0, live);
   }

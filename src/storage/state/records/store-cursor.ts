@@ -33,8 +33,8 @@ export interface ImmediateReads {
   /** Whether reads have blocked the event loop for so long that the next one must `pause`. */
   readonly mustPause: boolean;
   /**
-   * Up to `count` further entries, perhaps none; null if memory cannot answer. Unless its value is
-   * large, an entry has no expiry, and its key lacks the first `prefixBytes`.
+   * Up to `count` further entries, perhaps none; null if memory cannot answer. An entry has no
+   * expiry. Its key lacks the first `prefixBytes`, unless its value is large.
    */
   readNow(form: EntryForm, count: number, prefixBytes: number): FormedEntry[] | null;
   /** A reader awaits this before it answers. Null unless `mustPause`. */
