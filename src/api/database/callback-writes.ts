@@ -47,9 +47,9 @@ import {
   levelIn,
   noFences,
   type OptionsCheck,
-  storedKey,
+  ownStoredKey,
+  ownStoredValue,
   storedRange,
-  storedValue,
   versionConflict,
   type WriteConditions,
   type WriteEvents,
@@ -171,14 +171,15 @@ export class CallbackWrites {
     if (this.#isFinished || this.#written !== null || !this.isIdle) return false;
     if (isHooked(level)) return false;
     try {
-      const stored = storedKey(level, key);
+      const stored = ownStoredKey(level, key);
       checkUserKey(stored);
       checkKey(stored);
-      if (type === 'del') this.#attempt.write([{ type, key: stored }]);
+      if (type === 'del') this.#attempt.write([{ type, key: stored }], 'stable');
       else {
         const ttlMs = defaultTtl(level);
         const expiresMs = ttlMs === undefined ? undefined : expiryOf({ ttlMs }, this.#clock);
-        this.#attempt.write([{ type, key: stored, value: storedValue(level, value), expiresMs }]);
+        const bytes = ownStoredValue(level, value);
+        this.#attempt.write([{ type, key: stored, value: bytes, expiresMs }], 'stable');
       }
       return true;
     } catch {

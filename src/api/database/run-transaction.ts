@@ -5,10 +5,12 @@ import { checkFence, fenceWrite } from '../../protocols/leases/index.js';
 import {
   type Attempt,
   commitProtocols,
+  defaultBudget,
   defaultProtocol,
   type Isolation,
   type ProtocolName,
   readingWork,
+  type TransactionBudget,
   type TransactionOperation,
   type TransactionWork,
 } from '../../protocols/transaction/index.js';
@@ -124,24 +126,34 @@ class RunningTransaction<K, V, T> {
 
   result(): Promise<T> {
     const { signal } = this.#terms;
-    const ended = (result: T): T => {
-      try {
-        this.#writes?.committed();
-        return result;
-      } finally {
-        this.#runs.end();
-      }
-    };
-    const failed = (error: unknown): never => {
-      this.#runs.end();
-      throw error;
-    };
+    const ended = (result: T): T => this.#ended(result);
+    if (signal === undefined) {
+      const again = (error: unknown) => this.#again(error, false).then(ended, this.#failed);
+      return this.#startWhenSet().then(ended, again);
+    }
     const committed = abortable(signal, (sending) => {
       this.#sending = sending;
-      const started = this.#store.expiryClock?.whenSet()?.then(() => this.#start());
-      return (started ?? this.#start()).catch((error: unknown) => this.#again(error, false));
+      return this.#startWhenSet().catch((error: unknown) => this.#again(error, false));
     });
-    return committed.then(ended, failed);
+    return committed.then(ended, this.#failed);
+  }
+
+  #ended(result: T): T {
+    try {
+      this.#writes?.committed();
+      return result;
+    } finally {
+      this.#runs.end();
+    }
+  }
+
+  readonly #failed = (error: unknown): never => {
+    this.#runs.end();
+    throw error;
+  };
+
+  #startWhenSet(): Promise<T> {
+    return this.#store.expiryClock?.whenSet()?.then(() => this.#start()) ?? this.#start();
   }
 
   #start(): Promise<T> {
@@ -160,7 +172,7 @@ class RunningTransaction<K, V, T> {
   }
 
   /** Runs the transaction again if a clear has refused its commit; throws any other error. */
-  #again(error: unknown, wasRetried: boolean): Promise<T> {
+  async #again(error: unknown, wasRetried: boolean): Promise<T> {
     if (this.#runs.count >= this.#terms.budget.attemptsMax) throw error;
     const retried = this.#store.order.retry(error, () => this.#start(), wasRetried);
     return retried.catch((next: unknown) => this.#again(next, true));
@@ -230,13 +242,29 @@ export function readEntry<K, V>(
   return runOwnTransaction(transactions, readingWork(run));
 }
 
-type TransactionTerms = ReturnType<typeof checkedCall>;
+interface TransactionTerms extends Pick<TransactionOptions, 'signal' | 'lease'> {
+  readonly budget: TransactionBudget;
+  readonly protocol: ProtocolName;
+}
+
+/** The options of a call that has none. They need no copy and no check. */
+export const noOptions: TransactionOptions = Object.freeze({});
+const defaultTerms: TransactionTerms = {
+  budget: defaultBudget,
+  protocol: defaultProtocol,
+  signal: undefined,
+  lease: undefined,
+};
 
 /** Throws THEMIS_CONFIG_INVALID. */
-function checkedCall<K, V, T>({ callback, options: given }: TransactionCall<K, V, T>) {
+function checkedCall<K, V, T>({
+  callback,
+  options: given,
+}: TransactionCall<K, V, T>): TransactionTerms {
   if (typeof callback !== 'function') {
     throw invalid('The first argument of transaction() is a function that gets the transaction.');
   }
+  if (given === noOptions) return defaultTerms;
   const updated: SoleUpdate | undefined = Reflect.get(callback, soleUpdate);
   const options =
     updated === undefined

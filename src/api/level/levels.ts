@@ -1,7 +1,15 @@
 /** A database and its sublevels: finds the level that a call names, and encodes its keys. */
 
 import { AbstractLevel, type Transcoder } from 'abstract-level';
-import { bufferOf, invalid, isBytes, ThemisError, utf8Bytes } from '../../runtime/base/index.js';
+import {
+  bufferOf,
+  copiedPart,
+  copyBytes,
+  invalid,
+  isBytes,
+  ThemisError,
+  utf8Bytes,
+} from '../../runtime/base/index.js';
 import { operationOptions } from './call-table.js';
 import { foreignSublevel } from './checked-write.js';
 import { coded } from './coded-errors.js';
@@ -95,8 +103,26 @@ function encodedBytes(
   encoding: { encode(data: never): unknown },
   data: unknown,
 ): Uint8Array {
-  const isUtf8 = typeof data === 'string' && encoding === level.keyEncoding('utf8');
-  return isUtf8 ? utf8Bytes(data) : bytesOf(encoding.encode(data as never));
+  return isUtf8(level, encoding, data) ? utf8Bytes(data) : bytesOf(encoding.encode(data as never));
+}
+
+function isUtf8(level: AnyLevel, encoding: object, data: unknown): data is string {
+  return typeof data === 'string' && encoding === level.keyEncoding('utf8');
+}
+
+/** `storedKey` in bytes that neither the caller nor an encoding can change. */
+export function ownStoredKey(level: AnyLevel, key: unknown): Uint8Array {
+  const stored = storedKey(level, key);
+  const isNew = parentOf(level) !== null || isUtf8(level, level.keyEncoding(), key);
+  return isNew ? stored : copiedPart(stored, 0, stored.length);
+}
+
+/** The same for `storedValue`. */
+export function ownStoredValue(level: AnyLevel, value: unknown): Uint8Array {
+  const stored = storedValue(level, value);
+  return isUtf8(level, level.valueEncoding(), value)
+    ? stored
+    : copiedPart(stored, 0, stored.length);
 }
 
 /** Whether a prewrite hook or a listener of `write` would see a write of this level. */
@@ -117,9 +143,17 @@ export function isHooked(level: AnyLevel | null): boolean {
   return hasHook || level.listenerCount('write') > 0 || isHooked(parentOf(level));
 }
 
+const noKey = Buffer.alloc(0);
+
 /** `isLocal`: with the prefix of this level only, as its parent takes the key. */
 export function prefixed(level: AnyLevel, key: Uint8Array, isLocal = false): Uint8Array {
-  return level.prefixKey(bufferOf(key), 'buffer', isLocal);
+  if (parentOf(level) === null) return level.prefixKey(bufferOf(key), 'buffer', isLocal);
+  // For short keys, two loops beat the `Buffer.concat` of `prefixKey`.
+  const prefix = level.prefixKey(noKey, 'buffer', isLocal);
+  const whole = Buffer.allocUnsafe(prefix.length + key.length);
+  copyBytes(whole, 0, prefix, 0, prefix.length);
+  copyBytes(whole, prefix.length, key, 0, key.length);
+  return whole;
 }
 
 /** Throws LEVEL_INVALID_KEY or LEVEL_INVALID_VALUE, as abstract-level's methods do. */

@@ -128,7 +128,8 @@ function writeString(at: number, string: string): number {
     if (/\p{Surrogate}/u.test(string)) throw noElement(string);
     return writeTerminated(at, codes.string, Buffer.from(string));
   }
-  return scratch.writeUInt8(0, at + 1 + string.length);
+  scratch[at + 1 + string.length] = 0;
+  return at + 2 + string.length;
 }
 
 function writeTerminated(start: number, code: number, content: Uint8Array): number {
@@ -158,8 +159,8 @@ function writeInteger(start: number, integer: bigint): number {
 
 /** Makes doubles sort as bytes: inverts all bits of a negative one, and the sign of any other. */
 function flipDouble(isNegative: boolean): void {
-  if (isNegative) for (const [at, byte] of double.entries()) double[at] = ~byte;
-  else double[0] = double.readUInt8(0) ^ 0x80;
+  if (!isNegative) double[0] = (double[0] as number) ^ 0x80;
+  else for (let at = 0; at < double.length; at++) double[at] = ~(double[at] as number);
 }
 
 /**

@@ -58,11 +58,25 @@ export class JobStore {
     slots: readonly JobSlot[] = [],
   ): Promise<(JobState | undefined)[]> {
     const states = tx.in(this.states);
-    const texts = await states.getMany(ids.flatMap((id): JobStateKey[] => [[id], [id, 'stop']]));
+    // The step that wrote a slot `run` has deleted any removed job with that id. So a job that is
+    // still in such a slot needs no read of the second key, which is absent and therefore uncached.
+    const stopKeys = (some: readonly string[]) => some.map((id): JobStateKey => [id, 'stop']);
+    const unclaimed = ids.filter((_, at) => slots[at]?.[0] !== 'run');
+    const texts = await states.getMany([
+      ...ids.map((id): JobStateKey => [id]),
+      ...stopKeys(unclaimed),
+    ]);
+    const stops = new Map(unclaimed.map((id, at) => [id, texts[ids.length + at]]));
+    const parsed = ids.map((_, at) => parseState(texts[at], slots[at]));
+    const moved = ids.filter(
+      (id, at) => !stops.has(id) && !(parsed[at]?.slot[0] === 'run' && parsed[at].claim),
+    );
+    const later = moved.length === 0 ? [] : await states.getMany(stopKeys(moved));
+    for (const [at, id] of moved.entries()) stops.set(id, later[at]);
     const found: (JobState | undefined)[] = [];
     for (const [at, id] of ids.entries()) {
-      const state = parseState(texts[2 * at], slots[at]);
-      const removed = parseState(texts[2 * at + 1]);
+      const state = parsed[at];
+      const removed = parseState(stops.get(id));
       if (state && removed) {
         await Promise.all([states.del([id, 'stop']), tx.in(this.slots).del(removed.slot)]);
       }

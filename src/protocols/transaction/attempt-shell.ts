@@ -16,7 +16,7 @@ import type { HeldExpiries } from './common/write-check.js';
 import { ScanStarts } from './scan-starts.js';
 import { TransactionCursor, type TransactionCursorDeps } from './transaction-cursor.js';
 import type { Attempt } from './transactions.js';
-import { type TransactionOperation, WriteSet } from './write-set.js';
+import { copied, type TransactionOperation, WriteSet } from './write-set.js';
 
 export interface AttemptDeps {
   readonly protocol: CommitProtocol;
@@ -102,10 +102,10 @@ export abstract class AttemptShell implements Attempt {
     return isWritten ? this.writes.expiryOf(name) : this.#expiries?.get(name);
   }
 
-  write(operations: readonly TransactionOperation[]): void {
+  write(operations: readonly TransactionOperation[], bytes?: 'stable'): void {
     this.checkCallback();
     for (const operation of operations) {
-      this.writes.add(operation);
+      this.writes.add(bytes === 'stable' ? operation : copied(operation));
       if (operation.type === 'put') this.#starts?.put(nameOf(operation.key));
     }
   }

@@ -27,7 +27,8 @@ export interface Attempt {
   iterate(range: KeyRange): StoreCursor;
   /** Local attempts only: see `PublicStore.query`. */
   query?(query: StateQuery, visitor: EntryVisitor): boolean | Promise<boolean>;
-  write(operations: readonly TransactionOperation[]): void;
+  /** Copies the bytes, unless they are `stable`: nobody changes them afterwards. */
+  write(operations: readonly TransactionOperation[], bytes?: 'stable'): void;
   /** The keys and ranges that it has read or written, by shard. */
   touched?(): Map<number, Reads>;
   /**

@@ -15,7 +15,7 @@ export type TransactionOperation =
     }
   | { readonly type: 'del'; readonly key: Uint8Array };
 
-/** Invariant: the set owns copies of all keys and values, and `#bytes` is their total length. */
+/** Invariant: nobody changes the keys and values of the set, and `#bytes` is their total length. */
 export class WriteSet {
   readonly #operations = new Map<string, TransactionOperation>();
   #bytes = 0;
@@ -26,13 +26,12 @@ export class WriteSet {
     return this.#operations.keys();
   }
 
-  /** Copies the bytes. Throws THEMIS_BATCH_TOO_LARGE. */
+  /** Keeps the bytes. Throws THEMIS_BATCH_TOO_LARGE. */
   add(operation: TransactionOperation): void {
     const name = nameOf(operation.key);
-    const own = copied(operation);
     const before = this.#operations.get(name);
-    this.#bytes += bytesOf(own) - (before === undefined ? 0 : bytesOf(before));
-    this.#operations.set(name, own);
+    this.#bytes += bytesOf(operation) - (before === undefined ? 0 : bytesOf(before));
+    this.#operations.set(name, operation);
     this.#order?.unsorted.add(name);
     const isFew = this.#operations.size <= limits.batchOperationsMax;
     if (isFew && this.#bytes <= limits.transactionBytesMax) return;
@@ -82,7 +81,7 @@ export class WriteSet {
   }
 }
 
-function copied(operation: TransactionOperation): TransactionOperation {
+export function copied(operation: TransactionOperation): TransactionOperation {
   const key = copiedPart(operation.key, 0, operation.key.length);
   if (operation.type === 'del') return { type: 'del', key };
   const value = copiedPart(operation.value, 0, operation.value.length);
