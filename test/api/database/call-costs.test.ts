@@ -29,6 +29,17 @@ async function fill(level: object, keyAt: (at: number) => unknown): Promise<void
   await (level as Themis).batch(puts);
 }
 
+/** The transfers of a round have no key in common. */
+function transfers(level: object, keyAt: (at: number) => unknown): Call {
+  return (n) =>
+    (level as Themis<unknown, string>).transaction(async (tx) => {
+      const [from, to] = [keyAt(2 * n), keyAt(2 * n + 1)];
+      const [first, second] = [await tx.get(from), await tx.get(to)];
+      await tx.put(from, `${second}`);
+      await tx.put(to, `${first}`);
+    });
+}
+
 async function visit(items: AsyncIterable<unknown>): Promise<void> {
   for await (const _ of items);
 }
@@ -41,6 +52,35 @@ const rows: readonly CostRow[] = [
     promises: 3.5,
     bytes: 1_500,
     prepare: (db) => (n) => db.put(`p${n % 900}`, value),
+  },
+  {
+    name: 'a put with ifAbsent',
+    promises: 8,
+    bytes: 6_500,
+    prepare: (db) => (n) => db.put(`a${n}`, value, { ifAbsent: true }),
+  },
+  { name: 'a transfer', promises: 25, bytes: 19_000, prepare: (db) => transfers(db, keyOf) },
+  {
+    name: 'a transfer in a sublevel with tuples and a TTL',
+    promises: 25,
+    bytes: 24_000,
+    async prepare(db) {
+      const level = db.sublevel('s', { keyEncoding: 'tuple', ttlMs: 1e9 });
+      await fill(level, (at) => ['user', at]);
+      return transfers(level, (n) => ['user', n % 900]);
+    },
+  },
+  {
+    name: 'a save with two indexes',
+    promises: 9,
+    bytes: 26_000,
+    async prepare(db) {
+      const orders = await db.collection('orders', {
+        key: ['id'],
+        indexes: { byCustomer: ['customer', 'placed'], byStatus: ['status', 'placed'] },
+      });
+      return (n) => orders.put({ id: n % 900, customer: n % 99, status: n % 7, placed: n });
+    },
   },
   {
     name: 'a scan of 10',
