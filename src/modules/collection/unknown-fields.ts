@@ -1,9 +1,9 @@
 /**
  * The nested fields of a record that a schema strips, because a later release has added them.
- * An update keeps such a field if its function returns the stored value. The function may move,
- * add and remove the elements of an array, so a field is recognized by its value, not by its index.
+ * An update keeps such a field if its function returns the stored value. The function may move an
+ * object, also to another list, so a field is recognized by its name and value, not by its path.
  */
-import { inspect, isDeepStrictEqual } from 'node:util';
+import { inspect, isDeepStrictEqual, types } from 'node:util';
 import { copyOfData, hasFields } from '../common/index.js';
 import { ownField } from './field-paths.js';
 import type { Fields } from './layout.js';
@@ -29,9 +29,9 @@ export function unknownFields(
   output: Fields,
 ): { stored: NestedField[]; kept: NestedField[] } {
   const ofStored = strippedFields(stored, base, []);
-  const paths = new Set(ofStored.map(pathName));
+  const names = new Set(ofStored.map(({ path }) => path.at(-1)));
   const values = new Set(ofStored.map(nameWithValue));
-  const given = strippedFields(input, output, []).filter((one) => paths.has(pathName(one)));
+  const given = strippedFields(input, output, []).filter(({ path }) => names.has(path.at(-1)));
   // The rule of top-level fields refuses a changed value, so it has to see those fields whole.
   const tops = new Set(given.map(({ path }) => path[0]));
   for (const one of given) if (!values.has(nameWithValue(one))) tops.delete(one.path[0]);
@@ -39,19 +39,22 @@ export function unknownFields(
   return { stored: ofStored.filter(isSetAside), kept: given.filter(isSetAside) };
 }
 
-function pathName({ path }: NestedField): string {
-  return JSON.stringify(path.map((step) => (typeof step === 'number' ? null : step)));
+function nameWithValue({ path, value }: NestedField): string {
+  return inspect([path.at(-1), value], inFull);
 }
 
-function nameWithValue(field: NestedField): string {
-  return pathName(field) + inspect(field.value, inFull);
+/** The elements of an array or a set, or the values of a map; a number in a path counts these. */
+function elementsOf(value: unknown): readonly unknown[] | null {
+  if (Array.isArray(value)) return value;
+  return types.isMap(value) || types.isSet(value) ? [...value.values()] : null;
 }
 
 function strippedFields(input: unknown, output: unknown, path: NestedField['path']): NestedField[] {
-  if (Array.isArray(input) && Array.isArray(output) && input.length === output.length) {
+  const [given, results] = [elementsOf(input), elementsOf(output)];
+  if (given !== null && given.length === results?.length) {
     // A schema that sorts or converts the elements leaves it open which one has which field.
-    if (!input.every((one, at) => agreeInCommonFields(one, output[at]))) return [];
-    return input.flatMap((one, at) => strippedFields(one, output[at], [...path, at]));
+    if (!agreeInCommonFields(given, results)) return [];
+    return given.flatMap((one, at) => strippedFields(one, results[at], [...path, at]));
   }
   if (!hasFields(input) || !hasFields(output)) return [];
   return Object.entries(input).flatMap(([field, value]) => {
@@ -62,8 +65,9 @@ function strippedFields(input: unknown, output: unknown, path: NestedField['path
 }
 
 function agreeInCommonFields(input: unknown, output: unknown): boolean {
-  if (Array.isArray(input) && Array.isArray(output))
-    return input.every((one, at) => agreeInCommonFields(one, output[at]));
+  const [given, results] = [elementsOf(input), elementsOf(output)];
+  if (given !== null && results !== null)
+    return given.every((one, at) => agreeInCommonFields(one, results[at]));
   if (!hasFields(input) || !hasFields(output)) return isDeepStrictEqual(input, output);
   return Object.entries(input).every(([field, value]) => {
     const result = ownField(output, field);
@@ -86,8 +90,13 @@ function edited(
 ): Fields {
   if (fields.length === 0) return record;
   const copy = copyOfData(record);
+  const lists = new Map<unknown, unknown>();
+  const childOf = (one: unknown, step: string | number): unknown => {
+    if (!lists.has(one)) lists.set(one, elementsOf(one) ?? one);
+    return Object(lists.get(one))[step];
+  };
   for (const { path, value } of fields) {
-    const parent = path.slice(0, -1).reduce<unknown>((one, step) => Object(one)[step], copy);
+    const parent = path.slice(0, -1).reduce(childOf, copy);
     edit(Object(parent), path.at(-1) as string, value);
   }
   return copy;

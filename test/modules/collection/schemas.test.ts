@@ -1,4 +1,5 @@
 /** The rule of `update` for schemas that alter stored values, and the sample of an opening. */
+import { deepStrictEqual } from 'node:assert';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { z } from 'zod';
@@ -83,6 +84,8 @@ test('an update keeps the nested fields that its schema strips', async () => {
     { a: '2', added: 2 },
   ];
   const sorted = z.array(part).transform((all) => all.toSorted((x, y) => x.a.localeCompare(y.a)));
+  const lists = z.object({ from: z.array(part), to: z.array(part) });
+  const mapOf = (value: object) => new Map([[1, value]]);
   const either = z.union([z.object({ a: z.literal('1'), added: z.number() }), part]);
   const rows: [field: z.ZodType, stored: unknown, given: unknown, wanted: unknown][] = [
     [part, one, { ...one, a: ' x' }, { a: 'x', added: 1 }],
@@ -91,11 +94,14 @@ test('an update keeps the nested fields that its schema strips', async () => {
     [z.object({ part }), { part: one }, { part: { ...one, a: 'x' } }, { part: { ...one, a: 'x' } }],
     [z.array(part), [one, two], [two, { a: 'x' }, one], [two, { a: 'x' }, one]],
     [z.array(part), [one, two], [{ ...two, a: 'x' }], [{ ...two, a: 'x' }]],
+    [lists, { from: [one, two], to: [] }, { from: [two], to: [one] }, { from: [two], to: [one] }],
+    [z.map(z.number(), part), mapOf(one), mapOf({ ...one, a: 'x' }), mapOf({ ...one, a: 'x' })],
+    [z.set(part), new Set([one]), new Set([one, { a: 'x' }]), new Set([one, { a: 'x' }])],
     [sorted, [one, two], [two, one], refusal],
     [either, one, { ...one, a: 'x' }, { a: 'x' }],
   ];
   for (const [at, [schema, stored, field, wanted]] of rows.entries())
-    assert.equal(await fieldAfter(withField(schema), stored, { field }), wanted, `row ${at}`);
+    deepStrictEqual(await fieldAfter(withField(schema), stored, { field }), wanted, `row ${at}`);
 });
 
 test('an update derives no field from a value that was transformed twice', async () => {
