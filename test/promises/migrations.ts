@@ -341,25 +341,33 @@ export const migrations: Topic = {
     assert.is((await people.get([0]))?.cents, 100);
   },
 
-  'a computed field that reads itself gets the given value': async ({ db, prefix }) => {
+  'a computed field that reads itself is refused, and erases nothing': async ({ db, prefix }) => {
     const hooks = [
       ({ role }: Person) => role?.toLowerCase(),
       ({ id, ...rest }: Person) => rest.role?.toLowerCase(),
       (person: Person) => (structuredClone(person).role ?? 'none').toLowerCase(),
     ];
-    for (const [at, role] of hooks.entries()) {
-      const name = `${prefix}-${at}`;
-      await (await openPeople(db, name)).put({ id: 1, cents: 1, role: 'Admin' });
-      const people = await openPeople(db, name, { computed: { role }, migrations: { 1: raise } });
-      await people.put({ id: 2, cents: 1, role: 'Guest' });
-      await people.update([2], raise);
-      const { records } = await people.page();
-      assert.equal(
-        records.map((one) => one.role),
-        ['admin', 'guest'],
-        `hook ${at}`,
-      );
+    const person = { id: 1, cents: 1, role: 'Admin' };
+    const old = await openPeople(db, prefix);
+    await old.put(person);
+    for (const role of hooks) {
+      const empty = await openPeople(db, `${prefix}-new`, { computed: { role } });
+      await refused(misfit, empty.put(person));
+      for (const numbered of [{}, { 1: raise }, { 1: roles }])
+        await refused(misfit, openPeople(db, prefix, { computed: { role }, migrations: numbered }));
+      assert.equal([await old.get([1]), await empty.count()], [person, 0]);
     }
+  },
+
+  'an update may pass on the value of a computed field': async ({ db, prefix }) => {
+    const computed = { role: ({ role, cents }: Person) => role ?? `${cents} cents` };
+    const people = await openPeople(db, prefix, { computed });
+    await people.put({ id: 1, cents: 1 });
+    assert.is((await people.update([1], raise))?.role, '2 cents');
+    await refused(
+      misfit,
+      people.update([1], (person) => ({ ...person, role: 'by hand' })),
+    );
   },
 
   'a computed field of the whole record does not read its earlier value': async ({
@@ -369,7 +377,8 @@ export const migrations: Topic = {
     const computed = { role: (person: Person) => Object.values(person).join() };
     const people = await openPeople(db, prefix, { computed });
     await people.put({ id: 1, cents: 1 });
-    assert.is((await people.update([1], raise))?.role, '1,2');
+    await people.put({ id: 1, cents: 2, role: '1,1' });
+    assert.is((await people.get([1]))?.role, '1,2');
   },
 
   'a migration that would miss the values of a computed field is refused': async ({

@@ -192,7 +192,7 @@ const records = `
   await rehearsed.count();
   const stamped = await db.collection('a',
     { schema: typed<{ id: number; at: Date }>(), key: ['id'], computed: { at: () => new Date() } });
-  await stamped.putMany([{ id: 1 }, { id: 2, at: new Date() }]);
+  await stamped.put({ id: 1 });
 
   type Post = { id: string; author?: { mail: string }; replies: Post[] }
     & ({ kind: 'review'; stars: number } | { kind: 'photo'; url: string });

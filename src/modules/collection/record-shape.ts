@@ -22,7 +22,7 @@ export interface Revisions {
 
 /** A record has two bytes for its revision. */
 const revisionMax = 0xffff;
-/** A migration that is random passes for a reader of a field in at most one trial of four. */
+/** A function that is random passes for a reader of a field in at most one trial of four. */
 const readTrials = 16;
 
 export class RecordShape implements Revisions {
@@ -56,25 +56,23 @@ export class RecordShape implements Revisions {
    * migration may change its argument. Throws THEMIS_RECORD_INVALID.
    */
   migrated(read: () => PlainRecord, revision: number): PlainRecord {
+    const run = (stored: PlainRecord, added: PlainRecord): PlainRecord => {
+      const { record, kept } = this.#afterSteps(stored, revision, added);
+      return this.#computing({ ...record, ...added }, (field, compute, sources) => {
+        try {
+          return compute(sources, kept[field]);
+        } catch (cause) {
+          const message = `The computed field ${field} threw for a record: ${messageOf(cause)}.`;
+          throw new ThemisError('THEMIS_RECORD_INVALID', message, cause, { fields: [field] });
+        }
+      });
+    };
     const stored = read();
-    const before = this.#computedValuesIn(stored);
-    const { record, kept } = this.#afterSteps(stored, revision, {});
-    const result = this.#computing(record, kept, (field, compute, sources) => {
-      try {
-        return compute(sources, kept[field]);
-      } catch (cause) {
-        const message = `The computed field ${field} threw for a record: ${messageOf(cause)}.`;
-        throw new ThemisError('THEMIS_RECORD_INVALID', message, cause, { fields: [field] });
-      }
-    });
-    for (const [field, value] of Object.entries(before)) {
-      if (isDeepStrictEqual(value, result[field])) continue;
-      const run = (added: PlainRecord) => this.#afterSteps(read(), revision, added).record;
-      let trials = 0;
-      while (trials < readTrials && readsByName({ [field]: value }, run({}), run)) trials++;
-      if (trials < readTrials) continue;
-      const message = `A migration reads a copy of a record: ${readByMigration(field)}.`;
-      throw new ThemisError('THEMIS_RECORD_INVALID', message, undefined, { fields: [field] });
+    const values = this.#computedValuesIn(stored);
+    const result = run(stored, {});
+    for (const [field, value] of Object.entries(values)) {
+      if (!isDeepStrictEqual(value, result[field]))
+        refuseMissedRead(field, value, (added) => run(read(), added));
     }
     return result;
   }
@@ -114,72 +112,70 @@ export class RecordShape implements Revisions {
     return copy;
   }
 
-  /** `given` is the caller's record, and `checked` the schema's output for it. */
-  withComputed(checked: unknown, given: unknown): unknown {
-    if (!hasFields(checked)) return checked;
-    return this.#computing(checked, Object(given), (_, compute, sources) =>
-      compute(sources, undefined),
-    );
+  /**
+   * `given` is the caller's record, `checked` the schema's output for it, and `readOld` returns the
+   * record that an update has changed. Throws THEMIS_RECORD_INVALID.
+   */
+  withComputed(checked: unknown, given: unknown, readOld?: () => unknown): unknown {
+    if (this.computed.length === 0 || !hasFields(checked)) return checked;
+    const run = (added: PlainRecord): PlainRecord => {
+      const record = Object.assign(this.withoutComputed(checked) as PlainRecord, added);
+      return this.#computing(record, (_, compute, sources) => compute(sources, undefined));
+    };
+    const result = run({});
+    for (const field of this.computed) {
+      const value = ownField(checked, field) ?? ownField(Object(given), field);
+      if (value === undefined || isDeepStrictEqual(value, result[field])) continue;
+      // A value that the update has only passed on was computed, not given.
+      if (readOld && isDeepStrictEqual(value, ownField(Object(readOld()), field))) continue;
+      refuseMissedRead(field, value, run);
+    }
+    return result;
   }
 
-  /**
-   * A function can read the given value of a computed field by its name, so a hook such as
-   * `email: (user) => user.email.trim()` works. The value is not enumerable: a function of the
-   * whole record, such as a hash, must not depend on its own earlier result.
-   */
+  /** Sets the fields in `record`, in their order. */
   #computing(
-    checked: PlainRecord,
-    given: PlainRecord,
+    record: Record<string, unknown>,
     run: (field: string, compute: ComputeField, sources: PlainRecord) => unknown,
   ): PlainRecord {
-    if (this.computed.length === 0) return checked;
-    const record = this.withoutComputed(checked) as Record<string, unknown>;
-    const values = this.#computedValuesIn(given);
-    for (const [field, value] of Object.entries(values))
-      Object.defineProperty(record, field, { value, configurable: true });
-    for (const [field, compute] of this.#computed) {
-      let value = run(field, compute, record);
-      if (Object.hasOwn(values, field)) {
-        const own = { [field]: values[field] };
-        const rerun = (added: PlainRecord) => ({
-          value: run(field, compute, { ...record, ...added }),
-        });
-        if (!isDeepStrictEqual(value, own[field]) && readsByName(own, { value }, rerun))
-          ({ value } = rerun(own));
-        Reflect.deleteProperty(record, field);
-      }
-      record[field] = value;
-    }
+    for (const [field, compute] of this.#computed) record[field] = run(field, compute, record);
     return record;
   }
 }
 
 /**
- * Whether a function reads a hidden field from a copy of its record, as `({ id, ...rest }) =>
- * rest.email` does, and so has missed the value. Such a function has another result with the field,
- * but the same with the value under another name. A function of all fields, or of the time, has
- * another result in both runs.
+ * The program's functions get a record without its computed fields. Before the value of such a field
+ * is discarded, this refuses a program that has tried to read it. A getter could not tell: a function
+ * may read a copy, as `({ id, ...rest }) => rest.email` does.
+ *
+ * `run` calls the functions with further fields. A reader has another result with the field, but the
+ * same with the value under another name. A function of all fields, or of the time, has another
+ * result in both runs.
  */
-function readsByName(
-  hidden: PlainRecord,
-  result: PlainRecord,
+function refuseMissedRead(
+  field: string,
+  value: unknown,
   run: (added: PlainRecord) => PlainRecord,
-): boolean {
-  const changedBy = (added: PlainRecord): string[] => {
-    try {
-      const other = run(added);
-      return Object.keys({ ...result, ...other }).filter(
-        (field) => !isDeepStrictEqual(result[field], other[field]),
-      );
-    } catch {
-      return Object.keys(result);
-    }
-  };
-  const byName = changedBy(hidden);
-  if (byName.length === 0) return false;
-  const renamed = Object.entries(hidden).map(([field, value]) => [`${field}?`, value]);
-  const byValue = changedBy(Object.fromEntries(renamed));
-  return byName.some((field) => !byValue.includes(field));
+): void {
+  for (let trial = 0; trial < readTrials; trial++) {
+    const result = run({});
+    const changedBy = (name: string): string[] => {
+      try {
+        const other = run({ [name]: value });
+        const fields = Object.keys({ ...result, ...other });
+        return fields.filter((one) => !isDeepStrictEqual(result[one], other[one]));
+      } catch {
+        return Object.keys(result);
+      }
+    };
+    const byName = changedBy(field);
+    const byValue = byName.length === 0 ? [] : changedBy(`${field}?`);
+    if (byName.every((one) => byValue.includes(one))) return;
+  }
+  const message =
+    `A function reads ${field} before it is computed, and would lose its value. ` +
+    `Compute a field of another name, or convert ${field} in the schema.`;
+  throw new ThemisError('THEMIS_RECORD_INVALID', message, undefined, { fields: [field] });
 }
 
 export function withDefaults(record: PlainRecord, defaults: PlainRecord): PlainRecord {
@@ -196,7 +192,7 @@ export function withDefaults(record: PlainRecord, defaults: PlainRecord): PlainR
 function readByMigration(field: string): string {
   return (
     `${field} is computed only after the last migration; ` +
-    'use its sources, or move its values in an earlier release'
+    'use its sources, or compute a field of another name'
   );
 }
 

@@ -110,9 +110,7 @@ export type WithComputed<T, Computed> = [keyof Computed] extends [never] ? T : T
 /** A write may leave out the computed fields, also if the type of the schema has them. */
 export type WithoutComputed<Input, Computed> = [keyof Computed & keyof Input] extends [never]
   ? Input
-  : { [Field in keyof Input as Exclude<Field, keyof Computed>]: Input[Field] } & {
-      [Field in keyof Input as Extract<Field, keyof Computed>]?: Input[Field];
-    };
+  : { [Field in keyof Input as Exclude<Field, keyof Computed>]: Input[Field] };
 
 export interface CollectionOptions<T, Key, Indexes, Input, Computed = unknown>
   extends SignalOptions {
@@ -122,7 +120,7 @@ export interface CollectionOptions<T, Key, Indexes, Input, Computed = unknown>
   readonly key: Key;
   /** Indexes by name. The store keeps one that is left out here, until `dropIndex`. */
   readonly indexes?: Indexes;
-  /** Fields that every write sets. The schema and the migrations get the record without them. */
+  /** Fields that every write sets. The schema and the functions get the record without them. */
   readonly computed?: ComputedFields<T, Computed>;
   /** Changes of the stored records, numbered from 1 without gaps. Each record gets each once. */
   readonly migrations?: Readonly<Record<number, Migration>>;
