@@ -144,12 +144,12 @@ export class RecordShape implements Revisions {
 }
 
 /**
- * The program's functions get a record without its computed fields. Before the value of such a field
- * is discarded, this refuses a program that has tried to read it. A getter could not tell: a function
- * may read a copy, as `({ id, ...rest }) => rest.email` does.
+ * The program's functions get a record without its computed fields. Before the value of such a
+ * field is discarded, this refuses a program that has tried to read it. A getter could not tell:
+ * a function may read a copy, as `({ id, ...rest }) => rest.email` does.
  *
- * `run` calls the functions with further fields. A reader has another result with the field, but the
- * same with the value under another name. A function of all fields, or of the time, has another
+ * `run` calls the functions with further fields. A reader has another result with the field, but
+ * the same with the value under another name. A function of all fields, or of the time, has another
  * result in both runs.
  */
 function refuseMissedRead(
