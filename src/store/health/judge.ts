@@ -171,7 +171,8 @@ function lostKeys({ nodes }: ClusterReport): string[] {
   const leaders = replicas.filter(({ role, hasLostKeys }) => role === 'leader' && hasLostKeys);
   const numbers = [...new Set(leaders.map(({ group }) => group))].sort((a, b) => a - b);
   if (numbers.length === 0) return [];
-  return [`No replica can give some damaged keys of ${groupsName(numbers)}. ${keysInEvents}`];
+  const lost = `No replica can give some damaged keys of ${groupsName(numbers)}.`;
+  return [`${lost} ${keysInEvents} Waiting does not help: see docs/run/RECOVERY.md.`];
 }
 
 /** Keys that a leader cannot read, although a repair may still give them back. */
