@@ -230,9 +230,16 @@ export class UntypedCollection {
     });
   }
 
-  /** Stores all records or none. Resolves with the key of each, and whether it replaced a record. */
+  /**
+   * Stores the records in one transaction. Resolves with the key of each, and whether it replaces a
+   * record. A record with `ifAbsent` that would replace one is left out.
+   */
   async put(
-    records: readonly { readonly record: Fields; readonly expiresMs?: number | undefined }[],
+    records: readonly {
+      readonly record: Fields;
+      readonly expiresMs?: number | undefined;
+      readonly ifAbsent?: boolean;
+    }[],
     terms: ChangeTerms = {},
   ): Promise<{ key: Buffer; replaces: boolean }[]> {
     const layout = this.#layout;
@@ -247,20 +254,23 @@ export class UntypedCollection {
       return { ...layout.stored(defaults.reduce(withDefaults, record)), expiresMs };
     });
     const keys = changes.map(({ key }) => key);
-    const olds = await this.#db.transaction(
+    return await this.#db.transaction(
       async (tx) => {
-        const values = await tx.getMany(keys, asBuffers);
-        await writeChanges(tx, layout, changes, terms);
-        return values;
+        const olds = await tx.getMany(keys, asBuffers);
+        const written = new Set<string>();
+        const results = keys.map((key, at) => {
+          const replaces = olds[at] !== undefined || written.has(latin1(key));
+          written.add(latin1(key));
+          return { key, replaces };
+        });
+        const allowed = changes.filter(
+          (_, at) => !(records[at]?.ifAbsent && results[at]?.replaces),
+        );
+        await writeChanges(tx, layout, allowed, terms);
+        return results;
       },
       { signal: this.#signal },
     );
-    const written = new Set<string>();
-    return keys.map((key, at) => {
-      const replaces = olds[at] !== undefined || written.has(latin1(key));
-      written.add(latin1(key));
-      return { key, replaces };
-    });
   }
 
   /**

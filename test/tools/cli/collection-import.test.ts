@@ -92,6 +92,10 @@ test('a cell gets the named type, unless it has two readings', async () => {
     ['0xDEADBEEF01', 'bytes --quoting backslash', Buffer.from('deadbeef01', 'hex')],
     ['test1234', 'bytes --quoting backslash', /--binary-as-hex/],
     ['AQID\\nBA==', 'base64 --quoting backslash', Buffer.of(1, 2, 3, 4)],
+    ['', 'base64 --quoting backslash --null NULL', Buffer.of()],
+    ['""', 'base64 --null=', Buffer.of()],
+    ['', 'base64 --null=', null],
+    ['[9007199254740993]', 'jsonb', /too long for a number; put it in quotes/],
     ['{"$set":[1,1]}', 'jsonb --quoting none', { $set: [1, 1] }],
     ['{"$regex":"^a"}', 'json --quoting none', /type jsonb/],
     ['['.repeat(9_000) + ']'.repeat(9_000), 'jsonb', /line 2/],
@@ -170,8 +174,8 @@ test('a fault names its line, and the records before it are stored', async () =>
     ['id,v\r\n1,"a\r\nb"\r\n2,a,b', /line 4.*3/, 1],
     ['id,v\n1,a\n2,"b\n3,c', /line 3: a quote never ends.*--quoting none/, 1],
     ['id,v\n1,a\n2,5" disk\n3,c', /line 3: a cell with a quote.*--quoting none/, 1],
-    ['id\tv\n1\ta\n2\t"b\n3\tc"', /line 3: .*look like rows.*--quoting none/, 1],
-    ['id\tv\tw\n1\t"cut\n2\ta\tb\n3\t5"\tb', /line 2: .*look like rows/, 0],
+    ['id\tv\n1\ta\n2\t"b\n3\tc"', /line 3 to line 4: .*look like rows.*--quoting none/, 1],
+    ['id\tv\tw\n1\t"cut\n2\ta\tb\n3\t5"\tb', /line 2 to line 4: .*look like rows/, 0],
     ['{"id":1}\n{"id":9007199254740993}', /line 2: .*bigint with --types/, 1],
     ['id,v\n1,a\n,total', /line 3: the key id is empty/, 1],
     [Buffer.from('id,v\n1,a\n2,é', 'latin1'), /line 3.*--charset/, 1],
@@ -212,17 +216,39 @@ test('--skip-invalid names a broken line, and stores the lines around it', async
     [`[log] connected\n${lines('')}`, 1],
     ['[{"id":"1"},null,{"id":"3"},{"id":"4"}]', 1],
     ['[\n  {"id":"1"},\n  {"id":"2,\n    "v":\n    {"id":"5"}},\n  {"id":"3"},{"id":"4"}]', 3],
-    ['id\tv\n1\ta\n2\t"b\n3\tc\n4\t"', 3],
     ['id,v,w\n1,a,b\n2,"b, c,d\n3,a,b\n4,a,b\n5,a,5"', 3, '--quoting double'],
-    ['id,v\n1,1\n2,"2\n3,3\n4,4\n5,5"', 3, '--types v:number'],
     ['id\tv\n1\ta\n2\tb\\\n3\tc\n4\td', 3, '--quoting backslash'],
     [table('2,\x81'), 3, '--charset shift_jis'],
   ];
   for (const [text, line, flags = ''] of rows) {
     const outcome = await imported(Buffer.from(text, 'latin1'), `--skip-invalid ${flags}`);
-    const ids = text.endsWith('\t"') ? ['1', '3'] : ['1', '3', '4'];
+    const ids = ['1', '3', '4'];
     assert.equal([outcome.exit, outcome.records.map(({ id }) => id)], [1, ids], outcome.err);
     assert.match(outcome.err, new RegExp(`^line ${line}\\b.* refused`));
+  }
+});
+
+test('the text of a refused row never replaces a record', async () => {
+  const inner = '\n1,fake,\n7,inner,\n';
+  const recovered =
+    /^line 3 refused.*\nline 4 refused: it would replace \["1"\].*line 5.*may be text/s;
+  const rows: [row: string, ids: string, note: RegExp][] = [
+    [`2,"a${inner}b",never`, '1 3', /^line 3 to line 6 refused: d is "never"[^\n]*\nstored/],
+    [`,"a${inner}b",`, '1 3', /^line 3 to line 6 refused: the key id is empty/],
+    [`2,"a${inner}b",,`, '1 3 7', recovered],
+    [`2,"a${inner}b"c,`, '1 3 7', recovered],
+    [`2",a,"${inner}b"`, '1 3 7', recovered],
+    [`2,"a${inner}`, '1 3 7', recovered],
+    ['2,"a\nb",,\n3,old,', '1 3', /line 6 replaced \["3"\]/],
+  ];
+  for (const [row, ids, note] of rows) {
+    const input = `id,v,d\n1,real,\n${row}\n3,c,\n`;
+    const { exit, err, records } = await imported(input, '--types d:date --skip-invalid');
+    assert.ok(note.test(err), `${input}: ${err}`);
+    assert.equal(
+      [exit, records.map(({ id }) => id).join(' '), records[0]?.['v']],
+      [1, ids, 'real'],
+    );
   }
 });
 
@@ -243,7 +269,8 @@ test('a doubtful cell is stored, and reported unless an option decides', async (
 test('a value that may have changed is stored with a warning', async () => {
   const exported = (line: string) => `{"$collection":{"key":["id"]}}\n${line}\n{"$records":1}`;
   const large = '{"id":1,"v":41808350290109490}';
-  const merged = /^line 2: .*look like rows/;
+  const merged = /^line 2 to line \d: .*look like rows/;
+  const berlin = '--types v:date --time-zone Europe/Berlin';
   const rows: [input: string, flags: string, stored: unknown, note: RegExp][] = [
     ['id,v\n1,"a\n2,b"', '--quoting double', 'a\n2,b', merged],
     ['id,v\n"1,1","a\n2,b"', '', 'a\n2,b', merged],
@@ -260,6 +287,12 @@ test('a value that may have changed is stored with a warning', async () => {
     [exported(large), '', Number(41808350290109490n), /^$/],
     ['id,v\n1,"{""$set"":[1,1]}"', '--types v:json', new Set([1]), /type jsonb/],
     ['id,v\n1,0x12', '--types v:bytes', Buffer.from('0x12', 'base64'), /as base64/],
+    ['id,v\n1,DEADBEEF', '--types v:bytes', Buffer.from('DEADBEEF', 'base64'), /as base64/],
+    ['id,v\n1,1970-01-01 00:00:00.123999Z', berlin, new Date(123), /v was cut/],
+    ['id,v\n1,1970-01-01 01:00:00.123000', berlin, new Date(123), /^$/],
+    ['id,v\n1,2030-03-31 02:30', berlin, new Date('2030-03-31T01:30Z'), /skips/],
+    ['id,v\n1,2030-10-27 02:30', berlin, new Date('2030-10-27T00:30Z'), /repeats/],
+    ['id,v\n1,a\n\n"",""\n" ", \n', '', 'a', /^line 4, line 5: skipped/],
   ];
   for (const [input, flags, stored, note] of rows) {
     const { exit, err, records } = await imported(input, flags);

@@ -1,6 +1,13 @@
 /** Stores the records of an import in their order, and reports those that it replaces or refuses. */
 import type { UntypedCollection } from '../../../modules/collection/index.js';
-import { codeOf, isThemisError, MiB, ThemisError, toTagged } from '../../../runtime/base/index.js';
+import {
+  codeOf,
+  isThemisError,
+  MiB,
+  ThemisError,
+  toTagged,
+  usageError,
+} from '../../../runtime/base/index.js';
 import { plural } from '../text/units-text.js';
 import type { ImportedFields } from './input/field-types.js';
 import { isNullWord, nullAdvice } from './input/null-words.js';
@@ -13,6 +20,8 @@ export interface ImportedRecord {
   /** Its length in the input. */
   readonly characters: number;
   readonly isCsv?: boolean;
+  /** For a line that may be the text of a cell: it is refused if its key has a record. */
+  readonly ifAbsent?: boolean;
 }
 
 interface ImportReporting {
@@ -108,24 +117,35 @@ export class ImportBatches {
 
   /** Halves a refused batch until it has found the record. */
   async #store(collection: UntypedCollection, records: readonly ImportedRecord[]): Promise<void> {
-    const { note, onStored } = this.#reporting;
+    let results: { replaces: boolean }[];
     try {
-      for (const [at, { replaces }] of (await collection.put(records)).entries()) {
-        if (!replaces || ++this.counts.replaced > replacedNotesMax) continue;
-        const { location, record } = records[at] as ImportedRecord;
-        const key = collection.definition.key.map((field) => record[field]);
-        note(`${location} replaced ${JSON.stringify(toTagged(key))}`);
-      }
-      this.counts.records += records.length;
-      onStored(this.counts.records);
+      results = await collection.put(records);
     } catch (error) {
       if (records.length === 1 || !splittingCodes.includes(String(codeOf(error)))) {
         const first = records[0] as ImportedRecord;
         return this.#refuse(first.location, withNullAdvice(error, collection, first));
       }
       await this.#store(collection, records.slice(0, records.length >> 1));
-      await this.#store(collection, records.slice(records.length >> 1));
+      return await this.#store(collection, records.slice(records.length >> 1));
     }
+    for (const [at, imported] of records.entries()) {
+      if (results[at]?.replaces) this.#countTaken(collection, imported);
+      else this.counts.records++;
+    }
+    this.#reporting.onStored(this.counts.records);
+  }
+
+  #countTaken({ definition }: UntypedCollection, imported: ImportedRecord): void {
+    const { location, record, ifAbsent } = imported;
+    const key = () => JSON.stringify(toTagged(definition.key.map((field) => record[field])));
+    if (ifAbsent) {
+      const reason = 'the line may be text in a cell of a broken row above; fix that row';
+      this.#refuse(location, usageError(`it would replace ${key()}, but ${reason}`));
+      return;
+    }
+    this.counts.records++;
+    if (++this.counts.replaced <= replacedNotesMax)
+      this.#reporting.note(`${location} replaced ${key()}`);
   }
 
   #refuse(location: string, error: unknown): void {

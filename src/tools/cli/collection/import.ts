@@ -26,7 +26,7 @@ import {
 } from './import-target.js';
 import { CsvTable } from './input/csv-table.js';
 import { FieldTypes } from './input/field-types.js';
-import { parseRecord } from './input/json-record.js';
+import { longIntegerAdvice, parseRecord } from './input/json-record.js';
 import { jsonTexts } from './input/json-texts.js';
 import { asUtf8, type InputChunks, peek, recordTextBytesMax } from './input/utf8-input.js';
 import type { TypeMismatch } from './sorted-types.js';
@@ -130,6 +130,7 @@ async function addJson(running: RunningImport, texts: AsyncIterable<TextLine>): 
       const doubt = (text: string) => batches.doubt(location, text);
       const found = parseRecord(line.text, conversions, {
         isKept: (path) => types.takesDigits(path),
+        advice: longIntegerAdvice,
         // The digits of an export identify the number that was stored.
         onRounded: () => isExport || doubt(roundedNumber),
       });
@@ -180,10 +181,11 @@ async function addCsv(running: RunningImport, chunks: InputChunks): Promise<void
     note(`the collection sorts by ${column}, which is read as text; --types gives it another type`);
   if (titleRows > 0) note(`skipped ${plural(titleRows, 'row')} above the header`);
   for await (const row of table.rows()) {
-    location = `line ${row.line}`;
+    location = `line ${row.line}${row.lastLine > row.line ? ` to line ${row.lastLine}` : ''}`;
     const record = await batches.unlessInvalid(location, () => table.record(row));
     if (record === null) continue;
-    const imported = { location, record, characters: row.text.length, isCsv: true };
+    const characters = row.text.length;
+    const imported = { location, record, characters, isCsv: true, ifAbsent: row.isRecovered };
     target = await add(running, target, imported, false);
   }
 }

@@ -2,8 +2,10 @@
  * Splits delimited text into rows of cells. The text has one character for each byte, so that the
  * caller finds invalid UTF-8.
  *
- * Invariant: a broken row costs only its first line. A stray quote may have made it span sound
- * rows, so the next row begins in the line after it.
+ * Invariants:
+ * - Lines that are well-formed and fit the header are one row, whatever their cells contain.
+ * - Any other span of lines is broken, and costs only its first line, since a stray quote may have
+ *   joined sound rows. Its other lines may also be the text of a cell, so their rows are marked.
  */
 import { recordTextBytesMax } from './utf8-input.js';
 
@@ -29,29 +31,39 @@ interface ScannedRow {
 
 export interface CsvRow extends Readonly<ScannedRow> {
   readonly line: number;
+  readonly lastLine: number;
+  /** The row begins within the span of a broken row. */
+  readonly isRecovered: boolean;
   /** The row as the input has it, without its last line break. */
   readonly text: string;
   /** Null for a sound row. A broken row has what has arrived of its first line, split plainly. */
   readonly fault: string | null;
 }
 
+interface TableShape {
+  /** The rows up to this line are not judged. */
+  readonly headerLine: number;
+  /** Judges each well-formed row of several lines. Null if it fits the header. */
+  readonly faultOfLines: (row: CsvRow) => string | null;
+}
+
+/** The `end` of a broken span is infinite if it is unknown. */
 type RowScan =
   | { readonly kind: 'row'; readonly row: ScannedRow; readonly end: number }
-  | { readonly kind: 'broken'; readonly fault: string }
+  | { readonly kind: 'broken'; readonly fault: string; readonly end: number }
   | { readonly kind: 'incomplete' };
 
 const anyLineBreak = /\r\n?|\n/;
 export const plainQuotesAdvice = 'if quotes are plain characters, add --quoting none or backslash';
 
-const strayQuote: RowScan = {
-  kind: 'broken',
-  fault: `a cell with a quote must be in quotes, and double its own; ${plainQuotesAdvice}`,
-};
-const openQuote: RowScan = { kind: 'broken', fault: `a quote never ends; ${plainQuotesAdvice}` };
+const strayQuote = `a cell with a quote must be in quotes, and double its own; ${plainQuotesAdvice}`;
+const openQuote = `a quote never ends; ${plainQuotesAdvice}`;
 const tooLong: RowScan = {
   kind: 'broken',
   fault: `the row has more than ${recordTextBytesMax} bytes`,
+  end: Infinity,
 };
+const anyShape: TableShape = { headerLine: 0, faultOfLines: () => null };
 const incomplete: RowScan = { kind: 'incomplete' };
 const specialCharacters = { double: '"', none: '', backslash: '\\\\' };
 
@@ -67,7 +79,7 @@ export function lineBreakFor(quoting: Quoting, start: string): RegExp {
 
 export class CsvRows {
   readonly #dialect: CsvDialect;
-  readonly #faultOfLines: (row: CsvRow) => string | null;
+  readonly #shape: TableShape;
   readonly #cellEnd: RegExp;
   readonly #lineEnd: RegExp;
   /** The input from the start of the next row. */
@@ -77,11 +89,12 @@ export class CsvRows {
   #awaited = 0;
   /** The text begins within the first line of a broken row. */
   #isSkipping = false;
+  /** The last line that a broken row has spanned. */
+  #brokenUpTo = 0;
 
-  /** `faultOfLines` judges each row of several lines. */
-  constructor(dialect: CsvDialect, faultOfLines: (row: CsvRow) => string | null = () => null) {
+  constructor(dialect: CsvDialect, shape = anyShape) {
     this.#dialect = dialect;
-    this.#faultOfLines = faultOfLines;
+    this.#shape = shape;
     const delimiter = `\\x${Buffer.from(dialect.delimiter).toString('hex')}`;
     const { source } = dialect.lineBreak;
     this.#cellEnd = new RegExp(
@@ -108,46 +121,67 @@ export class CsvRows {
       if (scan.kind === 'incomplete' && text.length - from > recordTextBytesMax) scan = tooLong;
       if (scan.kind === 'incomplete') break;
       if (scan.kind === 'broken') {
-        yield this.#broken(text, from, scan.fault);
+        yield this.#broken(text, from, scan.end, scan.fault);
         continue;
       }
-      const row = { ...scan.row, line: this.#line, text: text.slice(from, scan.end), fault: null };
-      const lines = row.text.split(this.#dialect.lineBreak).length;
-      const fault = lines === 1 ? null : this.#faultOfLines(row);
-      yield fault === null ? row : this.#broken(text, from, fault);
+      const row = this.#row(scan.row, text.slice(from, scan.end), null);
+      const isJudged = row.lastLine > row.line && row.line > this.#shape.headerLine;
+      const fault = isJudged ? this.#shape.faultOfLines(row) : null;
+      yield fault === null ? row : this.#broken(text, from, scan.end, fault);
       if (fault !== null) continue;
-      this.#line += lines;
+      this.#line = row.lastLine + 1;
       from = afterBreak(text, scan.end);
     }
     this.#text = this.#text.slice(from);
     this.#awaited = Math.min(2 * this.#text.length, recordTextBytesMax + 1);
   }
 
-  #broken(input: string, from: number, fault: string): CsvRow {
+  #row(scanned: ScannedRow, text: string, fault: string | null): CsvRow {
+    const line = this.#line;
+    const isRecovered = line <= this.#brokenUpTo;
+    return { ...scanned, line, lastLine: this.#lastLine(text), isRecovered, text, fault };
+  }
+
+  #lastLine(span: string): number {
+    return this.#line + span.split(this.#dialect.lineBreak).length - 1;
+  }
+
+  #broken(input: string, from: number, end: number, fault: string): CsvRow {
     const text = input.slice(from, find(this.#lineEnd, input, from));
     const cells = text.split(this.#dialect.delimiter);
+    const row = this.#row({ cells, quoted: [], isSpaced: false }, text, fault);
+    const last = end === Infinity ? end : this.#lastLine(input.slice(from, end));
+    if (row.line > this.#shape.headerLine) this.#brokenUpTo = Math.max(this.#brokenUpTo, last);
     this.#isSkipping = true;
-    return { line: this.#line++, text, fault, cells, quoted: [], isSpaced: false };
+    this.#line++;
+    return row;
   }
 
   #scan(text: string, from: number, isLast: boolean): RowScan {
     const { delimiter, isSpaced, quoting } = this.#dialect;
     const row: ScannedRow = { cells: [], quoted: [], isSpaced: true };
+    let fault: string | null = null;
     for (let start = from; ; ) {
       let end: number;
       if (quoting === 'double' && text[start] === '"') {
         end = afterClosingQuote(text, start);
-        if (end < 0) return isLast ? openQuote : incomplete;
+        if (end < 0 && !isLast) return incomplete;
+        if (end < 0) return { kind: 'broken', fault: fault ?? openQuote, end: Infinity };
         row.quoted.push(row.cells.length);
         row.cells.push(text.slice(start + 1, end - 1).replaceAll('""', '"'));
       } else {
         end = this.#plainCellEnd(text, start);
         row.cells.push(text.slice(start, end));
       }
-      const next = text[end];
-      if (next === undefined) return isLast ? { kind: 'row', row, end } : incomplete;
-      if (next === '\r' || next === '\n') return { kind: 'row', row, end };
-      if (next !== delimiter) return strayQuote;
+      while (end < text.length && !`${delimiter}\r\n`.includes(text.charAt(end))) {
+        fault = strayQuote;
+        // The scan goes on to find the end of the span. Within a span, that would take quadratic time.
+        if (this.#line <= this.#brokenUpTo) return { kind: 'broken', fault, end };
+        end = this.#plainCellEnd(text, end + 1);
+      }
+      if (end === text.length && !isLast) return incomplete;
+      if (text[end] !== delimiter)
+        return fault === null ? { kind: 'row', row, end } : { kind: 'broken', fault, end };
       const hasSpace = text[end + 1] === ' ';
       row.isSpaced &&= hasSpace;
       start = end + (isSpaced && hasSpace ? 2 : 1);

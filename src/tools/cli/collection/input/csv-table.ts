@@ -2,13 +2,13 @@
  * Turns the rows of CSV into records, as spreadsheets and databases mean them.
  *
  * Invariant: a cell never swallows a line that is a row of this table without a warning or a
- * refusal. If this file refuses such a span, it refuses only the first line.
+ * refusal.
  */
-import { bufferOf, isThemisError, usageError } from '../../../../runtime/base/index.js';
+import { bufferOf, usageError } from '../../../../runtime/base/index.js';
 import type { Settings } from '../../common/settings.js';
 import { type CsvHeader, decodedCell, findHeader } from './csv-header.js';
 import { type CsvRow, CsvRows, plainQuotesAdvice, type Quoting } from './csv-rows.js';
-import type { Doubt, FieldTypes, ImportedFields } from './field-types.js';
+import { type Doubt, type FieldTypes, type ImportedFields, isTextType } from './field-types.js';
 import { isNullWord, nullAdvice } from './null-words.js';
 import { type InputChunks, peek } from './utf8-input.js';
 
@@ -72,30 +72,42 @@ export class CsvTable {
     if (this.#swallowsRow(header.row)) reading.doubt(`${mergedRows}; ${this.#linesAdvice}`);
   }
 
-  /** The rows below the header, except empty ones. */
+  /** The rows below the header, except empty lines. */
   async *rows(): AsyncGenerator<CsvRow> {
     const { dialect, row: header } = this.header;
-    const splitter = new CsvRows(dialect, (row) => {
-      return row.line > header.line ? this.#faultOfLines(row) : null;
+    const splitter = new CsvRows(dialect, {
+      headerLine: header.lastLine,
+      faultOfLines: ({ cells, lastLine }) => {
+        const fault = this.#faultOfLength(cells.length);
+        return fault && `${fault} (up to line ${lastLine}); ${this.#linesAdvice}`;
+      },
     });
     const dataRows = function* (chunk: string, isLast: boolean) {
-      for (const row of splitter.split(chunk, isLast)) {
-        const isEmpty = row.fault === null && row.cells.every((cell) => /^[ \t]*$/.test(cell));
-        if (row.line > header.line && !isEmpty) yield row;
-      }
+      for (const row of splitter.split(chunk, isLast))
+        if (row.line > header.line && row.text !== '') yield row;
     };
     for await (const chunk of this.#chunks)
       yield* dataRows(bufferOf(chunk).toString('latin1'), false);
     yield* dataRows('', true);
   }
 
-  /** Throws THEMIS_USAGE for a broken row, or one that does not fit the header or the types. */
-  record(row: CsvRow, doubt = this.#reading.doubt): ImportedFields {
+  /**
+   * Null for a row of empty cells. Throws THEMIS_USAGE for a broken row, or one that does not fit
+   * the header or the types.
+   */
+  record(row: CsvRow): ImportedFields | null {
     const { columns, dialect } = this.header;
-    const { cells, fault } = row;
+    const { doubt } = this.#reading;
+    const { cells } = row;
+    if (row.fault === null && cells.every((cell) => /^[ \t]*$/.test(cell))) {
+      doubt('skipped, since all cells are empty');
+      return null;
+    }
+    const fault = row.fault ?? this.#faultOfLength(cells.length);
     if (fault !== null) throw usageError(fault);
-    if (!this.#fits(cells.length))
-      throw usageError(`the header has ${columns.length} cells, and this row has ${cells.length}`);
+    const swallowsRow = this.#swallowsRow(row);
+    if (swallowsRow && this.#mayLackQuoting && cells.join('').includes(dialect.delimiter))
+      throw usageError(`${mergedRows}; ${plainQuotesAdvice}, else --quoting double`);
     if (cells.every((cell, at) => decodedCell(cell).trim() === columns[at]))
       throw usageError('the row repeats the header');
     const fields = cells.flatMap((_, at) => {
@@ -107,36 +119,26 @@ export class CsvTable {
       if (isEmpty && this.#reading.key.includes(name)) throw usageError(`the key ${name} is empty`);
       return name === '' ? [] : [[name, value] as const];
     });
-    if (this.#swallowsRow(row)) doubt(`${mergedRows}; ${this.#linesAdvice}`);
-    return this.#reading.types.applyTo(Object.fromEntries(fields), { dialect, doubt });
+    const record = this.#reading.types.applyTo(Object.fromEntries(fields), { dialect, doubt });
+    if (swallowsRow) doubt(`${mergedRows}; ${this.#linesAdvice}`);
+    if (row.isRecovered) doubt('read as a row, but may be text in a cell of a broken row above');
+    return record;
   }
 
-  /** Null if the lines are one row. */
-  #faultOfLines(row: CsvRow): string | null {
-    const { cells } = row;
-    if (this.#fits(cells.length) && !this.#swallowsRow(row)) return null;
-    const { delimiter, lineBreak } = this.header.dialect;
-    if (this.#mayLackQuoting && this.#fits(cells.length) && cells.join('').includes(delimiter))
-      return `${mergedRows}; ${plainQuotesAdvice}, else --quoting double`;
-    try {
-      this.record(row, () => {});
-      return null;
-    } catch (error) {
-      if (!isThemisError(error)) throw error;
-      const last = row.line + row.text.split(lineBreak).length - 1;
-      return `${error.message} (up to line ${last}); ${this.#linesAdvice}`;
-    }
+  #faultOfLength(length: number): string | null {
+    if (this.#fits(length)) return null;
+    return `the header has ${this.header.columns.length} cells, and this row has ${length}`;
   }
 
   #value({ cells, quoted }: CsvRow, at: number, column: string, doubt: Doubt): string | null {
-    // Quotes cannot make a string of a cell that has another type.
-    const isConverted = (this.#reading.types.typeOf(column) ?? 'string') !== 'string';
+    // The word for null is no value of the other types, so quotes cannot make it one.
+    const isText = isTextType(this.#reading.types.typeOf(column) ?? 'string');
     const cell = decodedCell(cells[at] as string);
     const isQuoted = quoted.includes(at);
-    if (this.#nulls?.includes(cell) && (!isQuoted || isConverted)) return null;
+    if (this.#nulls?.includes(cell) && !(isQuoted && isText)) return null;
     const isEscaped = this.header.dialect.quoting === 'backslash';
     if (isEscaped && cell === '\\N') return null;
-    if (this.#nulls === null && !isQuoted && isNullWord(cell) && !isConverted)
+    if (this.#nulls === null && !isQuoted && isNullWord(cell) && isText)
       doubt(`${column} has the string ${cell}; ${nullAdvice(cell)}`);
     if (isEscaped) return cell.replace(/\\(.)/gs, (_, next: string) => escapes[next] ?? next);
     if (!this.#mayLackQuoting) return cell;

@@ -23,7 +23,11 @@ export function zoneFormat(timeZone: string): Intl.DateTimeFormat {
 }
 
 /** Without a zone, a day alone is its midnight in UTC. Throws THEMIS_USAGE. */
-export function parseDate(text: string, { order, zone }: DateStyle): Date {
+export function parseDate(
+  text: string,
+  { order, zone }: DateStyle,
+  doubt: (text: string) => void,
+): Date {
   const [, first = '', second = '', third = '', time] = dayAndTime.exec(text.toUpperCase()) ?? [];
   const [, hour, rest, half, offset] = timeOfDay.exec(time ?? '0:00') ?? [];
   if (hour === undefined || (first.length !== 4 && third.length !== 4)) {
@@ -35,12 +39,14 @@ export function parseDate(text: string, { order, zone }: DateStyle): Date {
   const date = parseIsoDate(`${day}T${twoDigits(hours)}${rest}${suffix}`);
   if (date === null || (half !== undefined && Number(hour) > 12))
     throw usageError('there is no such day or time');
+  if (/\.\d{3}0*[1-9]/.test(rest ?? ''))
+    doubt('was cut to the milliseconds of a date; the type string keeps all digits');
   if (offset !== undefined) {
     // PostgreSQL writes the offset of a local mean time with its seconds.
     const seconds = Number(offset.slice(7)) * (offset.startsWith('-') ? -1 : 1);
     return new Date(date.getTime() - seconds * 1000);
   }
-  if (zone !== null) return inZone(date.getTime(), zone);
+  if (zone !== null) return inZone(date.getTime(), zone, doubt);
   if (time === undefined) return date;
   throw usageError('add an offset such as Z, or import with --time-zone');
 }
@@ -57,13 +63,15 @@ function twoDigits(number: string | number): string {
 }
 
 /** As in Temporal, a time that the zone repeats or skips takes the offset from before the change. */
-function inZone(localMs: number, zone: Intl.DateTimeFormat): Date {
+function inZone(localMs: number, zone: Intl.DateTimeFormat, doubt: (text: string) => void): Date {
   const before = offsetAt(localMs - dayMs, zone);
   const after = offsetAt(localMs + dayMs, zone);
-  const fitting = [before, after].find(
+  const fitting = [...new Set([before, after])].filter(
     (offsetMs) => offsetAt(localMs - offsetMs, zone) === offsetMs,
   );
-  return new Date(localMs - (fitting ?? before));
+  if (fitting.length === 0) doubt('has a time that --time-zone skips; it was moved forward');
+  if (fitting.length === 2) doubt('has a time that --time-zone repeats; the earlier was taken');
+  return new Date(localMs - (fitting[0] ?? before));
 }
 
 function offsetAt(ms: number, zone: Intl.DateTimeFormat): number {

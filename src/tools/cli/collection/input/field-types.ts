@@ -101,7 +101,7 @@ export class FieldTypes {
     return record;
   }
 
-  /** An empty text is null, except as a string. Throws THEMIS_USAGE. */
+  /** An empty text is null, except as a string or base64. Throws THEMIS_USAGE. */
   convert(
     field: string,
     type: FieldType,
@@ -112,7 +112,7 @@ export class FieldTypes {
     if (typeof value === 'object') throw usageError(`${field} cannot be converted to a ${type}`);
     const text = String(value).trim();
     try {
-      if (text === '') return null;
+      if (text === '' && !isTextType(type)) return null;
       // A number of JSON has a decimal point, whichever the strings have.
       const style = typeof value === 'string' ? this.#style : plainStyle;
       return parseAs(type, text, style, { dialect, doubt: (what) => doubt(`${field} ${what}`) });
@@ -122,6 +122,11 @@ export class FieldTypes {
       throw usageError(`${field} is ${JSON.stringify(text.slice(0, 60))}: ${advice}`);
     }
   }
+}
+
+/** Whether the empty text and `NULL` are values of the type. */
+export function isTextType(type: FieldType): boolean {
+  return type === 'string' || type === 'base64';
 }
 
 function isJson(type: FieldType): boolean {
@@ -153,7 +158,7 @@ function parseAs(type: FieldType, text: string, style: TextStyle, source: TextSo
       if (/^(?:false|f|no|0)$/i.test(text)) return false;
       throw usageError('give true or false, t or f, yes or no, 1 or 0');
     case 'date':
-      return parseDate(text, style);
+      return parseDate(text, style, source.doubt);
     case 'bytes':
       return parseBytes(text, source);
     case 'base64':
@@ -180,11 +185,13 @@ function parseNumber(text: string, doubt: Doubt): number {
 function parseBytes(text: string, { dialect, doubt }: TextSource): Buffer {
   const isDump = dialect?.quoting === 'backslash';
   const isHex = /^[\\0]x[\da-f]*$/i.test(text) && text.length % 2 === 0;
-  if (text === '0x') doubt('has 0x, which MySQL may write for null too; it was read as no bytes');
+  if (text === '0x')
+    doubt('has 0x, which was read as no bytes; MySQL may write null so, but not with TO_BASE64');
   if (isHex && (isDump || text.startsWith('\\'))) return Buffer.from(text.slice(2), 'hex');
   if (isDump) throw usageError('dump it with mysql --binary-as-hex, or give the type base64');
   const bytes = parseBase64(text);
-  if (isHex) doubt('was read as base64; if it is hexadecimal, write \\x in place of 0x');
+  if (/^(?:0x)?[\da-f]+$/i.test(text))
+    doubt('was read as base64; if it is hexadecimal, write \\x and the digits');
   return bytes;
 }
 
@@ -203,6 +210,7 @@ function parseJsonCell(type: 'json' | 'jsonb', text: string, doubt: Doubt): unkn
     onRounded: () => {
       isRounded = true;
     },
+    advice: () => 'put it in quotes, or give the type string to keep the JSON as text',
   };
   const plain = parsePlainJson(text, long);
   if (isRounded) doubt('has a number that was rounded; the type string keeps all digits');

@@ -18,9 +18,19 @@ export interface LongNumbers {
   /** Whether the field at a path takes them as strings. */
   readonly isKept: (path: string) => boolean;
   readonly onRounded: () => void;
+  /** The way out for an integer that is refused. */
+  readonly advice: (digits: string) => string;
 }
 
-const noneKept: LongNumbers = { isKept: () => false, onRounded: () => {} };
+export function longIntegerAdvice(digits: string): string {
+  return `write it as {"$bigint": "${digits}"}, or give a field of the record the type bigint with --types`;
+}
+
+const noneKept: LongNumbers = {
+  isKept: () => false,
+  onRounded: () => {},
+  advice: longIntegerAdvice,
+};
 const mongoTag =
   /^\$(?:oid|uuid|symbol|number(?:Int|Long|Double|Decimal)|binary|regex|regularExpression|timestamp|minKey|maxKey|code|dbPointer)$/;
 /** Above the depth of any record with its tags, and far below that of the stack. */
@@ -91,10 +101,8 @@ function withLongNumbers(
   if (typeof json !== 'number' || typeof quoted !== 'string') return json;
   if (long.isKept(path.filter((step) => step !== null).join('.'))) return quoted;
   // Two ids could become one. But JavaScript itself writes a large number with rounded digits.
-  if (isWhole(quoted) && String(json) !== quoted) {
-    const advice = `write it as {"$bigint": "${quoted}"}, or give a field of the record the type bigint with --types`;
-    throw usageError(`${quoted} is too long for a number; ${advice}`);
-  }
+  if (isWhole(quoted) && String(json) !== quoted)
+    throw usageError(`${quoted} is too long for a number; ${long.advice(quoted)}`);
   if (!keepsDigits(quoted)) long.onRounded();
   return json;
 }
