@@ -274,7 +274,7 @@ test('a command fixes the record that has stopped a migration', async () => {
     const onMigration = () => old.put({ shop: 7n, id: 299, cents: 0.5 });
     return await db.collection('orders', { key, migrations, onMigration }).then(String, String);
   });
-  const [, word] = /Its key is (.*)\./.exec(message) ?? [];
+  const [, word] = /Its key is (\S+)\./.exec(message) ?? [];
   const fixed = (id: number) => `{"shop":{"$bigint":"7"},"id":${id},"cents":4}`;
   assert.match((await run(machine, ['status'])).out, /unfinished +orders: migration 1/);
   await assertSteps(machine, [
