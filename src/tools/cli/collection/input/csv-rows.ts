@@ -175,7 +175,7 @@ export class CsvRows {
       }
       while (end < text.length && !`${delimiter}\r\n`.includes(text.charAt(end))) {
         fault = strayQuote;
-        // The scan goes on to find the end of the span. Within a span, that would take quadratic time.
+        // The scan goes on to the end of the span. Within a span, that would take quadratic time.
         if (this.#line <= this.#brokenUpTo) return { kind: 'broken', fault, end };
         end = this.#plainCellEnd(text, end + 1);
       }
