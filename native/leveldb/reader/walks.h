@@ -124,7 +124,9 @@ class RunWalk {
 
   bool step() {
     at_ += direction_;
-    return at_ != end_ || next_block();
+    if (at_ == end_ && !next_block()) return false;
+    prefetch_long_value();
+    return true;
   }
 
   SplitKey key() const { return block_->key(at_); }
@@ -150,6 +152,21 @@ class RunWalk {
   bool give_up() {
     sources_.effort.give_up();
     return false;
+  }
+
+  // The value arrives while the merge's caller verifies and copies the previous one. The 64 bytes
+  // after it have the next key. For short values, the prefetch in `head` is far enough ahead.
+  void prefetch_long_value() const {
+    constexpr size_t kBytesMin = 192, kBytesMax = 2048;
+    const Slice value = found().value;
+    if (value.size() >= kBytesMin) prefetch(value.data(), std::min(value.size() + 64, kBytesMax));
+  }
+
+  // Blocks lie anywhere in memory, so the processor does not foresee the next one.
+  void prefetch_next_block() const {
+    const auto [leaf, at] = path_[depth_ - 1];
+    const uint32_t next = at + direction_;
+    if (next < leaf->node.count() && leaf->child(next) != nullptr) prefetch(leaf->child(next), 256);
   }
 
   // Indexes are unsigned, so one comparison finds both ends.
@@ -201,6 +218,7 @@ class RunWalk {
     if (next == nullptr || !sources_.effort.may_go_on()) return false;
     if (next->newest_sequence() > sources_.sequence || !follows(*next)) return give_up();
     block_ = next;
+    prefetch_next_block();
     const int low = next->lower_bound(range_.from).at;
     const int high = next->lower_bound(range_.to).at;
     at_ = range_.is_reverse ? high - 1 : low;
