@@ -12,11 +12,10 @@ import type { RangeSlices } from './range-slices.js';
 export class SnapshotRange {
   readonly #snapshot: KeyValueSnapshot;
   readonly #slices: RangeSlices;
-  readonly #budget: LoopBudget | null;
+  readonly #budget: LoopBudget;
   #iterator: KeyValueIterator | null = null;
 
-  /** `budget` is for a store in memory, whose iterator answers without a turn of the loop. */
-  constructor(snapshot: KeyValueSnapshot, slices: RangeSlices, budget: LoopBudget | null) {
+  constructor(snapshot: KeyValueSnapshot, slices: RangeSlices, budget: LoopBudget) {
     this.#snapshot = snapshot;
     this.#slices = slices;
     this.#budget = budget;
@@ -37,7 +36,11 @@ export class SnapshotRange {
     this.#iterator ??= this.#snapshot.iterate(this.#slices.rest);
     const packed = await nextPacked(this.#iterator, count);
     this.#slices.isDone = packed.length === 0;
-    return this.#budget?.spend(costOfValue(packed), packed) ?? packed;
+    // The loop decodes the entries, and a store in memory answers without a turn of the loop.
+    // Readers that resumed from threads outside the groups would overdraw the budget again.
+    this.#budget.charge(costOfValue(packed));
+    if (this.#budget.turn !== null) await this.#budget.pause();
+    return packed;
   }
 
   /** Like `inThread`, but lets the event loop try again, which counts many times as fast. */

@@ -22,7 +22,6 @@ export interface VersionedCursorDeps extends SliceContext {
   readonly live: LiveSnapshots;
   readonly range: KeyRange;
   readonly version: number;
-  readonly isInMemory: boolean;
   /** Called with the error of a failed read. */
   readonly failed: (error: unknown) => void;
   readonly hasExpired: HasExpired;
@@ -104,11 +103,10 @@ export class VersionedCursor {
   }
 
   #open(interval: KeyInterval): VersionedRecords {
-    const { kernel, version, hasExpired, budget, cache, isInMemory } = this.#deps;
+    const { kernel, version, hasExpired, budget, cache } = this.#deps;
     return new VersionedRecords({
       budget,
       cache,
-      isInMemory,
       snapshot: this.#snapshot,
       kernel,
       interval,

@@ -33,7 +33,6 @@ export interface VersionedRecordsDeps extends SliceContext {
   readonly interval: KeyInterval;
   readonly isReverse: boolean;
   readonly version: number;
-  readonly isInMemory: boolean;
   /** Whether the snapshot may have history that the version needs. */
   readonly hasHistory: boolean;
   readonly hasExpired: HasExpired;
@@ -48,8 +47,7 @@ export class VersionedRecords {
   #historyAhead: VersionedEntry[] = [];
 
   constructor(deps: VersionedRecordsDeps) {
-    const { snapshot, interval, isReverse, version, hasHistory } = deps;
-    const budget = deps.isInMemory ? deps.budget : null;
+    const { snapshot, interval, isReverse, version, hasHistory, budget } = deps;
     const { from, to } = interval;
     const open = (stored: StoredInterval) =>
       new SnapshotRange(snapshot, new RangeSlices(deps, stored, isReverse, version), budget);

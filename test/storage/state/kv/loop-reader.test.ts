@@ -63,7 +63,7 @@ async function drain(
 ) {
   const context = { budget: new LoopBudget(async () => undefined), cache: new ReadCache(0) };
   const slices = new RangeSlices(context, range, range.reverse === true, 0);
-  const rest = new SnapshotRange(snapshot, slices, null);
+  const rest = new SnapshotRange(snapshot, slices, context.budget);
   const all: string[] = [];
   let peeked = 0;
   const slice = () => rest.onLoop((_, source) => slices.read(source, queryKinds.stored, count));

@@ -3,6 +3,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { LoopBudget } from '../../../../src/storage/state/read/loop-budget.js';
+import { SnapshotRange } from '../../../../src/storage/state/read/snapshot-range.js';
 
 for (const cost of [40, 600, 1_500]) {
   test(`64 readers of ranges at ${cost} units take turns, and overdraw no budget`, async () => {
@@ -34,6 +35,22 @@ test('readers that read no more all resume in the next turn', async () => {
   });
   await Promise.all(pauses);
   assert.is(turns, 1);
+});
+
+test('readers that a thread has answered resume in groups, too', async () => {
+  const budget = new LoopBudget(() => nextTurn());
+  const iterator = { nextPacked: async () => Buffer.alloc(128 * 600) };
+  const snapshot = { iterate: () => iterator } as never;
+  let overdrawn = 0;
+  const reader = async (): Promise<void> => {
+    await nextTurn();
+    await new SnapshotRange(snapshot, {} as never, budget).inThread(100);
+    if (budget.isOverdrawn) overdrawn++;
+    budget.charge(600);
+    await budget.pause();
+  };
+  await Promise.all(Array.from({ length: 64 }, reader));
+  assert.is(overdrawn, 0);
 });
 
 test.run();
