@@ -109,7 +109,8 @@ class StagedScan {
     const pause = reads.pause() ?? resolved;
     // A cursor that stayed open during the pause would need a snapshot at the next commit.
     reader.closeNow();
-    this.#stage = { kind: 'answering', pause };
+    if (pause !== resolved) delayClose(this.iterator.db, pause);
+    this.#detach({ kind: 'answering', pause });
     return pause.then(() => this.#answer(items)) as Promise<unknown[]>;
   }
 
@@ -123,7 +124,7 @@ class StagedScan {
   leanClose(): boolean {
     if (!this.isLean || this.reader.immediate === undefined) return false;
     this.reader.closeNow();
-    this.#detach();
+    this.#detach(stages.closed);
     return true;
   }
 
@@ -131,14 +132,30 @@ class StagedScan {
     const stage = this.#stage;
     this.reader.taken += items.length;
     if (stage.kind === 'general' && stage.all !== undefined) return stage.all.then(() => items);
-    this.#detach();
+    this.#stage = stages.closed;
     return items;
   }
 
-  #detach(): void {
-    this.#stage = stages.closed;
+  #detach(stage: ScanStage): void {
+    this.#stage = stage;
     this.iterator.db.detachResource(this.iterator as never);
   }
+}
+
+/** The latest pause that the close of each level waits for. */
+const awaitedPauses = new WeakMap<AnyLevel, Promise<void>>();
+
+/**
+ * Attaches one resource for all scans of a pause. The iterators must not stay attached themselves:
+ * the discarded tables of a Set keep their entries until a full collection, so V8 would move every
+ * iterator to the old generation.
+ */
+function delayClose(level: AnyLevel, pause: Promise<void>): void {
+  if (awaitedPauses.get(level) === pause) return;
+  awaitedPauses.set(level, pause);
+  const resource = { close: () => pause, [Symbol.asyncDispose]: () => pause };
+  level.attachResource(resource);
+  void pause.then(() => level.detachResource(resource));
 }
 
 const staged = Symbol('staged');
