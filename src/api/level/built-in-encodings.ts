@@ -25,15 +25,16 @@ export interface BuiltInEncoding {
   readonly format: 'buffer';
   readonly encode: (data: unknown) => Buffer;
   readonly decode: (bytes: Buffer) => unknown;
-  /** The keys that begin with a prefix. */
+  /** The keys that begin with a prefix. The bounds are new Buffers. */
   readonly spanOf: (prefix: unknown) => EncodedSpan;
 }
 
 /** Marks a bound that was computed from a prefix; every encoding passes it on unchanged. */
 const encodedBound = Symbol('encodedBound');
 
+/** Takes a bound of `spanOf`. */
 export function asEncoded(bound: Buffer): Buffer {
-  return Object.defineProperty(copiedPart(bound, 0, bound.length), encodedBound, { value: true });
+  return Object.defineProperty(bound, encodedBound, { value: true });
 }
 
 function isEncoded(data: unknown): data is Buffer {
@@ -64,7 +65,9 @@ function raw(
           "'tuple' or 'json'). A sublevel does not inherit the encodings of its parent.";
     throw invalid(`The encoding ${name.split('+')[0]} would destroy ${shown(data)}. ${advice}`);
   };
-  return { name, format: 'buffer', encode, decode, spanOf: (prefix) => spanFrom(encode(prefix)) };
+  const spanOf = (prefix: unknown): EncodedSpan =>
+    spanFrom(typeof prefix === 'string' ? parse(prefix) : Buffer.from(encode(prefix)));
+  return { name, format: 'buffer', encode, decode, spanOf };
 }
 
 /** Whether `String` keeps the content: true for a number, and for an id or a URL with `toString`. */

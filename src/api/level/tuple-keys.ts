@@ -36,7 +36,8 @@ const escaped = 0xff;
 
 /** `encodeTuple` writes here, and returns a copy. */
 let scratch = Buffer.allocUnsafeSlow(1024);
-const double = Buffer.alloc(8);
+const doubleBytes = 8;
+const double = Buffer.alloc(doubleBytes);
 const doubleView = viewOf(double);
 
 /** The bytes of a tuple, after those of `start`. Throws THEMIS_CONFIG_INVALID. */
@@ -163,31 +164,41 @@ function flipDouble(isNegative: boolean): void {
   else for (let at = 0; at < double.length; at++) double[at] = ~(double[at] as number);
 }
 
+/** Of the latest tuple. An array that grows by `push` would get room for 17 elements. */
+let expectedLength = 0;
+/** The position after the element that was read last. */
+let readEnd = 0;
+
 /**
  * Takes bytes, or a string with a character for each byte. Throws for bytes that are no tuple; its
  * callers report that as LEVEL_DECODE_ERROR.
  */
 export function decodeTuple(encoded: Buffer | string, nulls?: NullOrder): (KeyPart | null)[] {
   const text = typeof encoded === 'string' ? encoded : encoded.toString('latin1');
-  const tuple: (KeyPart | null)[] = [];
-  for (let at = 0; at < text.length; ) {
-    const code = text.charCodeAt(at++);
-    if (code === codes.string || code === codes.bytes) at = readTerminated(tuple, code, text, at);
-    else if (code === codes.double || code === codes.date) {
-      const number = doubleAt(text, at);
-      tuple.push(code === codes.date ? new Date(number) : number);
-      at += double.length;
-    } else if (code === codes.false || code === codes.true) tuple.push(code === codes.true);
-    else if (Math.abs(code - codes.zero) <= longIntegerBytes)
-      at = readInteger(tuple, code, text, at);
-    else if (nulls !== undefined && code === nullCodes[nulls]) tuple.push(null);
-    else throw invalid(`The byte ${code} begins no element of a tuple.`);
-  }
+  const tuple = new Array<KeyPart | null>(expectedLength);
+  let length = 0;
+  for (let at = 0; at < text.length; at = readEnd) tuple[length++] = readElement(text, at, nulls);
+  if (length < expectedLength) tuple.length = length;
+  expectedLength = length;
   return tuple;
 }
 
-/** Each of these functions appends an element, and returns the position after it. */
-function readTerminated(tuple: unknown[], code: number, text: string, from: number): number {
+function readElement(text: string, at: number, nulls: NullOrder | undefined): KeyPart | null {
+  const code = text.charCodeAt(at);
+  if (code === codes.string || code === codes.bytes) return readTerminated(code, text, at + 1);
+  if (code === codes.double || code === codes.date) {
+    const number = doubleAt(text, at + 1);
+    readEnd = at + 1 + doubleBytes;
+    return code === codes.date ? new Date(number) : number;
+  }
+  if (Math.abs(code - codes.zero) <= longIntegerBytes) return readInteger(code, text, at + 1);
+  readEnd = at + 1;
+  if (code === codes.false || code === codes.true) return code === codes.true;
+  if (nulls !== undefined && code === nullCodes[nulls]) return null;
+  throw invalid(`The byte ${code} begins no element of a tuple.`);
+}
+
+function readTerminated(code: number, text: string, from: number): string | Buffer {
   let isPlain = code === codes.string;
   let at = from;
   for (let byte = byteAt(text, at); ; byte = byteAt(text, ++at)) {
@@ -196,21 +207,22 @@ function readTerminated(tuple: unknown[], code: number, text: string, from: numb
     isPlain = false;
     if (byte === 0) at++;
   }
+  readEnd = at + 1;
   const content = text.slice(from, at);
-  const bytes = isPlain ? null : Buffer.from(content.replaceAll('\0\xff', '\0'), 'latin1');
-  tuple.push(code === codes.string ? (bytes ?? content).toString() : bytes);
-  return at + 1;
+  if (isPlain) return content;
+  const bytes = Buffer.from(content.replaceAll('\0\xff', '\0'), 'latin1');
+  return code === codes.string ? bytes.toString() : bytes;
 }
 
-function readInteger(tuple: unknown[], code: number, text: string, from: number): number {
+function readInteger(code: number, text: string, from: number): bigint {
   const mask = code < codes.zero ? 0xff : 0;
   let at = from;
   let left = Math.abs(code - codes.zero);
   if (left === longIntegerBytes) left = byteAt(text, at++) ^ mask;
   let magnitude = 0n;
   while (left-- > 0) magnitude = (magnitude << 8n) | BigInt(byteAt(text, at++) ^ mask);
-  tuple.push(mask === 0 ? magnitude : -magnitude);
-  return at;
+  readEnd = at;
+  return mask === 0 ? magnitude : -magnitude;
 }
 
 /** Undoes `flipDouble`. */
@@ -220,7 +232,9 @@ function doubleAt(text: string, at: number): number {
   const isNegative = high >= 0;
   doubleView.setInt32(0, isNegative ? ~high : high & 0x7fff_ffff);
   doubleView.setInt32(4, isNegative ? ~low : low);
-  return doubleView.getFloat64(0);
+  const number = doubleView.getFloat64(0);
+  // V8 stores a small integer in the array itself, and any other number in an object.
+  return (number | 0) === number && number !== 0 ? number | 0 : number;
 }
 
 function wordAt(text: string, at: number): number {

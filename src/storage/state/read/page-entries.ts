@@ -39,11 +39,12 @@ export class PageEntries {
    * the bytes between them are ASCII.
    */
   constructor(page: Buffer, end: number, form: EntryForm) {
+    const { keys } = form;
     this.#page = page;
     this.#end = end;
-    this.#keys = form.keys;
+    this.#keys = keys;
     this.#values = form.values;
-    this.#hasStrings = form.keys === 'string' && form.values === 'string';
+    this.#hasStrings = form.values === 'string' && (keys === 'string' || keys === 'latin1');
     this.#parts = new PackedParts(page, end);
   }
 
@@ -65,7 +66,7 @@ export class PageEntries {
   pair(keyAt: number, keyEnd: number, valueAt: number, end: number): FormedEntry {
     const text = this.#text;
     const textAt = this.#textAt;
-    if (end <= this.#textEnd && this.#isAscii === true && this.#hasStrings) {
+    if (end <= this.#textEnd && this.#isText(keyAt, valueAt, end)) {
       return [
         text.slice(keyAt - textAt, keyEnd - textAt),
         text.slice(valueAt - textAt, end - textAt),
@@ -77,6 +78,13 @@ export class PageEntries {
       ? this.#sliced(this.#keys, keyAt, keyEnd)
       : this.#copied(this.#keys, keyAt, keyEnd);
     return [key, this.#sliced(this.#values, valueAt, end)];
+  }
+
+  /** Whether both parts of an entry are strings with a character for each byte. */
+  #isText(keyAt: number, valueAt: number, end: number): boolean {
+    if (!this.#hasStrings) return false;
+    if (this.#isAscii === true) return true;
+    return this.#hasOnlyAscii(this.#keys === 'latin1' ? valueAt : keyAt, end);
   }
 
   /** A string that retains no other entry. */
@@ -115,6 +123,10 @@ export class PageEntries {
     const view = this.#view;
     let bits = 0;
     let at = from;
+    for (; at + 16 <= to; at += 16) {
+      bits |= view.getInt32(at, true) | view.getInt32(at + 4, true);
+      bits |= view.getInt32(at + 8, true) | view.getInt32(at + 12, true);
+    }
     for (; at + 4 <= to; at += 4) bits |= view.getInt32(at, true);
     for (; at < to; at++) bits |= page[at] as number;
     return (bits & 0x8080_8080) === 0;
