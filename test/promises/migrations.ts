@@ -345,6 +345,8 @@ export const migrations: Topic = {
     const hooks = [
       ({ role }: Person) => role?.toLowerCase(),
       ({ id, ...rest }: Person) => rest.role?.toLowerCase(),
+      ({ role }: Person) => role ?? `${Math.random()}`,
+      ({ id, ...rest }: Person) => rest.role ?? `${Math.random()}`,
       (person: Person) => (structuredClone(person).role ?? 'none').toLowerCase(),
     ];
     const person = { id: 1, cents: 1, role: 'Admin' };
@@ -357,17 +359,6 @@ export const migrations: Topic = {
         await refused(misfit, openPeople(db, prefix, { computed: { role }, migrations: numbered }));
       assert.equal([await old.get([1]), await empty.count()], [person, 0]);
     }
-  },
-
-  'an update may pass on the value of a computed field': async ({ db, prefix }) => {
-    const computed = { role: ({ role, cents }: Person) => role ?? `${cents} cents` };
-    const people = await openPeople(db, prefix, { computed });
-    await people.put({ id: 1, cents: 1 });
-    assert.is((await people.update([1], raise))?.role, '2 cents');
-    await refused(
-      misfit,
-      people.update([1], (person) => ({ ...person, role: 'by hand' })),
-    );
   },
 
   'a computed field of the whole record does not read its earlier value': async ({

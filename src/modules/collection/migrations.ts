@@ -142,7 +142,8 @@ function checkComputedAsBefore(
   );
   if (field === undefined) return;
   const advice =
-    'Add the migration (record) => record for a new formula, or keep a time by its second argument.';
+    'To replace the stored values, add the migration (record) => record. To keep them, compute ' +
+    'a field of another name, or return the second argument.';
   throw invalidRecord(`would get another ${field} from a migration of defaults. ${advice}`, [
     field,
   ]);

@@ -1,7 +1,7 @@
 /** The shape that a program gives its records beyond their schema: migrations and computed fields. */
 import { isDeepStrictEqual } from 'node:util';
 import { shown } from '../../api/level/index.js';
-import { invalid, messageOf, ThemisError } from '../../runtime/base/index.js';
+import { invalid, isThemisError, messageOf, ThemisError } from '../../runtime/base/index.js';
 import { cborEncoding, copyOfData, hasFields, optionsAmong } from '../common/index.js';
 import { ownField } from './field-paths.js';
 
@@ -58,10 +58,11 @@ export class RecordShape implements Revisions {
   migrated(read: () => PlainRecord, revision: number): PlainRecord {
     const run = (stored: PlainRecord, added: PlainRecord): PlainRecord => {
       const { record, kept } = this.#afterSteps(stored, revision, added);
-      return this.#computing({ ...record, ...added }, (field, compute, sources) => {
+      return this.#computing({ ...record }, kept, added, (field, compute, sources) => {
         try {
           return compute(sources, kept[field]);
         } catch (cause) {
+          if (isThemisError(cause, 'THEMIS_RECORD_INVALID')) throw cause;
           const message = `The computed field ${field} threw for a record: ${messageOf(cause)}.`;
           throw new ThemisError('THEMIS_RECORD_INVALID', message, cause, { fields: [field] });
         }
@@ -70,10 +71,7 @@ export class RecordShape implements Revisions {
     const stored = read();
     const values = this.#computedValuesIn(stored);
     const result = run(stored, {});
-    for (const [field, value] of Object.entries(values)) {
-      if (!isDeepStrictEqual(value, result[field]))
-        refuseMissedRead(field, value, (added) => run(read(), added));
-    }
+    refuseMissedReads(values, result, (added) => run(read(), added));
     return result;
   }
 
@@ -86,7 +84,8 @@ export class RecordShape implements Revisions {
       if (step.kind === 'defaults') record = withDefaults(given, step.defaults);
       else {
         const hidden = this.computed.filter((field) => !Object.hasOwn(added, field));
-        record = { ...changed(Object.assign(hiding(hidden, given), added), step.change, number) };
+        const argument = Object.assign(hiding(hidden, given, readByMigration), added);
+        record = { ...changed(argument, step.change, number) };
       }
       for (const field of this.computed) {
         if (step.kind === 'function') kept[field] = record[field] ?? kept[field];
@@ -112,70 +111,75 @@ export class RecordShape implements Revisions {
     return copy;
   }
 
-  /**
-   * `given` is the caller's record, `checked` the schema's output for it, and `readOld` returns the
-   * record that an update has changed. Throws THEMIS_RECORD_INVALID.
-   */
-  withComputed(checked: unknown, given: unknown, readOld?: () => unknown): unknown {
+  /** `checked` is the schema's output for the caller's record. Throws THEMIS_RECORD_INVALID. */
+  withComputed(checked: unknown, given: unknown): unknown {
     if (this.computed.length === 0 || !hasFields(checked)) return checked;
-    const run = (added: PlainRecord): PlainRecord => {
-      const record = Object.assign(this.withoutComputed(checked) as PlainRecord, added);
-      return this.#computing(record, (_, compute, sources) => compute(sources, undefined));
+    const values = { ...this.#computedValuesIn(checked), ...this.#computedValuesIn(Object(given)) };
+    const run = (record: unknown, added: PlainRecord): PlainRecord => {
+      const sources = this.withoutComputed(record) as PlainRecord;
+      return this.#computing(sources, values, added, (_, compute) => compute(sources, undefined));
     };
-    const result = run({});
-    for (const field of this.computed) {
-      const value = ownField(checked, field) ?? ownField(Object(given), field);
-      if (value === undefined || isDeepStrictEqual(value, result[field])) continue;
-      // A value that the update has only passed on was computed, not given.
-      if (readOld && isDeepStrictEqual(value, ownField(Object(readOld()), field))) continue;
-      refuseMissedRead(field, value, run);
-    }
+    const result = run(checked, {});
+    refuseMissedReads(values, result, (added) => run(copyOfData(checked), added));
     return result;
   }
 
-  /** Sets the fields in `record`, in their order. */
+  /** Sets the fields in `record`, in their order. A read of one of the replaced `values` throws. */
   #computing(
     record: Record<string, unknown>,
+    values: PlainRecord,
+    added: PlainRecord,
     run: (field: string, compute: ComputeField, sources: PlainRecord) => unknown,
   ): PlainRecord {
+    const hidden = this.computed.filter((field) => ownField(values, field) !== undefined);
+    Object.assign(hiding(hidden, record, readByComputed), added);
     for (const [field, compute] of this.#computed) record[field] = run(field, compute, record);
     return record;
   }
 }
 
 /**
- * The program's functions get a record without its computed fields. Before the value of such a
- * field is discarded, this refuses a program that has tried to read it. A getter could not tell:
- * a function may read a copy, as `({ id, ...rest }) => rest.email` does.
- *
- * `run` calls the functions with further fields. A reader has another result with the field, but
- * the same with the value under another name. A function of all fields, or of the time, has another
- * result in both runs.
+ * `hiding` cannot see a read from a copy of the record, as in `({ id, ...rest }) => rest.email`.
+ * So before `result` replaces one of the `values`, the program's functions run again with it.
  */
-function refuseMissedRead(
+function refuseMissedReads(
+  values: PlainRecord,
+  result: PlainRecord,
+  run: (added: PlainRecord) => PlainRecord,
+): void {
+  for (const [field, value] of Object.entries(values)) {
+    if (isDeepStrictEqual(value, result[field])) continue;
+    let trials = 0;
+    while (trials < readTrials && seemsToRead(field, value, run)) trials++;
+    if (trials === readTrials) throw readByComputed(field);
+  }
+}
+
+/**
+ * A reader has another result with the field, but the same with its value under another name. A
+ * function of all fields, or of the time, has another result in both runs. A reader with a random
+ * fallback has that too, but returns the value.
+ */
+function seemsToRead(
   field: string,
   value: unknown,
   run: (added: PlainRecord) => PlainRecord,
-): void {
-  for (let trial = 0; trial < readTrials; trial++) {
-    const result = run({});
-    const changedBy = (name: string): string[] => {
-      try {
-        const other = run({ [name]: value });
-        const fields = Object.keys({ ...result, ...other });
-        return fields.filter((one) => !isDeepStrictEqual(result[one], other[one]));
-      } catch {
-        return Object.keys(result);
-      }
-    };
-    const byName = changedBy(field);
-    const byValue = byName.length === 0 ? [] : changedBy(`${field}?`);
-    if (byName.every((one) => byValue.includes(one))) return;
-  }
-  const message =
-    `A function reads ${field} before it is computed, and would lose its value. ` +
-    `Compute a field of another name, or convert ${field} in the schema.`;
-  throw new ThemisError('THEMIS_RECORD_INVALID', message, undefined, { fields: [field] });
+): boolean {
+  const resultWith = (name: string): PlainRecord => {
+    try {
+      return run({ [name]: copyOfData(value) });
+    } catch {
+      return {};
+    }
+  };
+  const [without, byName] = [run({}), resultWith(field)];
+  const changes = Object.keys({ ...without, ...byName }).filter(
+    (one) => !isDeepStrictEqual(without[one], byName[one]),
+  );
+  if (changes.length === 0) return false;
+  if (changes.includes(field) && isDeepStrictEqual(byName[field], value)) return true;
+  const renamed = resultWith(`${field}?`);
+  return changes.some((one) => isDeepStrictEqual(without[one], renamed[one]));
 }
 
 export function withDefaults(record: PlainRecord, defaults: PlainRecord): PlainRecord {
@@ -189,20 +193,29 @@ export function withDefaults(record: PlainRecord, defaults: PlainRecord): PlainR
 }
 
 /** The stored value depends on the releases that a record has skipped, and a migration must not. */
-function readByMigration(field: string): string {
-  return (
-    `${field} is computed only after the last migration; ` +
-    'use its sources, or compute a field of another name'
-  );
+function readByMigration(field: string): ThemisError {
+  const advice = 'use its sources, or compute a field of another name';
+  return invalid(`${field} is computed only after the last migration; ${advice}`);
+}
+
+function readByComputed(field: string): ThemisError {
+  const message =
+    `${field} is read before it is computed, which would discard its value; ` +
+    `compute a field of another name, or convert ${field} in the schema.`;
+  return new ThemisError('THEMIS_RECORD_INVALID', message, undefined, { fields: [field] });
 }
 
 /** Makes a read of each field throw, until the field is set. */
-function hiding(fields: readonly string[], record: PlainRecord): PlainRecord {
+function hiding(
+  fields: readonly string[],
+  record: PlainRecord,
+  refusal: (field: string) => ThemisError,
+): PlainRecord {
   for (const field of fields) {
     Object.defineProperty(record, field, {
       configurable: true,
       get: () => {
-        throw invalid(readByMigration(field));
+        throw refusal(field);
       },
       set: (value) =>
         Object.defineProperty(record, field, { value, enumerable: true, writable: true }),

@@ -14,6 +14,7 @@
  *   would alter its own result again                    cents * 100, hash   keeps the field
  *   gives a result that follows the update's changes    a search key        stores the result
  *   gives a result that follows the field alone         a new trim          keeps the field
+ *   does so for a part that the update leaves alone     a nested fallback   keeps the part
  *   derives it from a field that is kept                a total of cents    keeps the field
  *
  * It refuses anything else, and a change of a field that it would have to keep. Nested fields that
@@ -46,7 +47,11 @@ export async function outputOfUpdate(
   const stored: Fields = Object(readStored());
   const input: Fields = { ...Object(given) };
   const output: Fields = Object(checked);
-  if (alteredFields({ stored, input, output }).length === 0) return checked;
+  // A new field may have an object that the update has moved there.
+  const mayBeStored = (field: string) =>
+    Object.hasOwn(stored, field) || typeof input[field] === 'object';
+  if (Object.keys(input).every((one) => !mayBeStored(one) || hasAllOf(output[one], input[one])))
+    return checked;
   const base = await resultFor(schema, copyOfData(stored));
   const unknown = unknownFields(stored, base, input, output);
   const known = {
@@ -56,24 +61,38 @@ export async function outputOfUpdate(
   return withFields(await resultOfRule({ schema, ...known, output, base }), unknown.kept);
 }
 
-function alteredFields({
-  stored,
-  input,
-  output,
-}: Pick<CheckedUpdate, 'stored' | 'input' | 'output'>): string[] {
-  return Object.keys(stored).filter((field) => !hasAllOf(output[field], input[field]));
-}
-
 async function resultOfRule(update: CheckedUpdate): Promise<Fields> {
-  const { stored, output } = update;
+  const { stored, input, output, base } = update;
   const kept: string[] = [];
-  for (const field of alteredFields(update)) {
+  const result = { ...output };
+  for (const field of Object.keys(stored)) {
+    if (hasAllOf(output[field], input[field])) continue;
     const verdict = await verdictOn(field, update);
     if (verdict === 'refuse') throw wouldAlter(field);
     if (verdict === 'keep') kept.push(field);
+    if (verdict === 'merge')
+      result[field] = withUntouched(stored[field], input[field], base?.[field], output[field]);
   }
   kept.push(...(await derivedFrom(kept, update)));
-  return { ...output, ...Object.fromEntries(kept.map((field) => [field, stored[field]])) };
+  return { ...result, ...Object.fromEntries(kept.map((field) => [field, stored[field]])) };
+}
+
+/**
+ * `output`, with each stored part for which the update has changed neither the value nor the
+ * schema's result. A list is one part, since the schema may sort it.
+ */
+function withUntouched(stored: unknown, input: unknown, base: unknown, output: unknown): unknown {
+  const part = (name: string) =>
+    withUntouched(
+      Object(stored)[name],
+      Object(input)[name],
+      Object(base)[name],
+      Object(output)[name],
+    );
+  if (hasFields(output) && hasFields(input))
+    return Object.fromEntries(Object.keys(output).map((name) => [name, part(name)]));
+  const isAsStored = stored !== undefined && isDeepStrictEqual(input, stored);
+  return isAsStored && isDeepStrictEqual(output, base) ? stored : output;
 }
 
 function wouldAlter(field: string): Error {
@@ -134,7 +153,7 @@ function beforeFactor(stored: unknown, result: unknown): unknown {
 async function verdictOn(
   field: string,
   update: CheckedUpdate,
-): Promise<'store' | 'keep' | 'refuse'> {
+): Promise<'store' | 'merge' | 'keep' | 'refuse'> {
   const { schema, stored, input, output, base } = update;
   const result = output[field];
   const isUntouched = isDeepStrictEqual(input[field], stored[field]);
@@ -163,7 +182,7 @@ async function verdictOn(
   // A clock that has advanced since the first run shows in the next run, too.
   if (isClock && (isFinal || !(await givesResult(input)))) return 'store';
   if (!isFinal) return kept;
-  if (kept === 'refuse') return 'store';
+  if (kept === 'refuse') return 'merge';
   const { [field]: _, ...others } = input;
   // With two values only, a flag that is parsed from a string equals its default by chance.
   return typeof result !== 'boolean' && (await givesResult(others)) ? 'refuse' : 'keep';

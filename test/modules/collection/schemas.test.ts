@@ -85,6 +85,7 @@ test('an update keeps the nested fields that its schema strips', async () => {
   ];
   const sorted = z.array(part).transform((all) => all.toSorted((x, y) => x.a.localeCompare(y.a)));
   const lists = z.object({ from: z.array(part), to: z.array(part) });
+  const lenient = part.extend({ b: z.literal('old').catch('old') });
   const mapOf = (value: object) => new Map([[1, value]]);
   const either = z.union([z.object({ a: z.literal('1'), added: z.number() }), part]);
   const rows: [field: z.ZodType, stored: unknown, given: unknown, wanted: unknown][] = [
@@ -97,6 +98,7 @@ test('an update keeps the nested fields that its schema strips', async () => {
     [lists, { from: [one, two], to: [] }, { from: [two], to: [one] }, { from: [two], to: [one] }],
     [z.map(z.number(), part), mapOf(one), mapOf({ ...one, a: 'x' }), mapOf({ ...one, a: 'x' })],
     [z.set(part), new Set([one]), new Set([one, { a: 'x' }]), new Set([one, { a: 'x' }])],
+    [lenient, { ...one, b: 'new' }, { ...one, a: 'x', b: 'new' }, { ...one, a: 'x', b: 'new' }],
     [sorted, [one, two], [two, one], refusal],
     [either, one, { ...one, a: 'x' }, { a: 'x' }],
   ];
