@@ -180,6 +180,7 @@ test('a fault names its line, and the records before it are stored', async () =>
     ['id,v\n1,a\n,total', /line 3: the key id is empty/, 1],
     [Buffer.from('id,v\n1,a\n2,é', 'latin1'), /line 3.*--charset/, 1],
     ['[{"id":1},{}]', /line 1, record 2/, 1],
+    ['{"id":1,"":{"id":"\\"id\\":}"}}\n{"id":2,"v":"","id":3}', /line 2: .*"id" stands twice/, 1],
     ['id,v,v\n1,a,b', /two columns/, 0],
     ['ID,v\n1,a', /header that names id/, 0],
     ['ID,language\n1,en\n2,id\n3,de', /header that names id/, 0],

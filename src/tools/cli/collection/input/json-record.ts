@@ -44,6 +44,7 @@ export function parseRecord(
 ): ParsedRecord {
   const json = parsePlainJson(text, long);
   if (!isObject(json)) throw usageError('a record is a JSON object, such as {"id": 7}');
+  refuseRepeatedField(text);
   const { $collection, $records, $expiresMs, ...fields } = json;
   return {
     record: Object(fromTagged(retagged(fields, conversions, 0))),
@@ -51,6 +52,23 @@ export function parseRecord(
     definition: $collection as ExportedDefinition | undefined,
     total: $records,
   };
+}
+
+/** `JSON.parse` keeps the last value, and a join in SQL repeats names. Takes a valid object. */
+function refuseRepeatedField(text: string): void {
+  const names = new Set<string>();
+  let [depth, stringAt, stringEnd] = [0, -1, 0];
+  for (const { 0: token, index } of text.matchAll(/\\.|["{}:]/g)) {
+    if (stringAt >= stringEnd) {
+      if (token === '"') stringEnd = index + 1;
+    } else if (token === '"') stringAt = index;
+    else if (token !== ':') depth += token === '{' ? 1 : -1;
+    else if (depth === 1) {
+      const name = text.slice(stringAt, stringEnd);
+      if (names.has(name)) throw usageError(`the field ${name} stands twice; rename one of them`);
+      names.add(name);
+    }
+  }
 }
 
 export function parseJson(text: string): unknown {
