@@ -1,7 +1,7 @@
 /** Creates or fills a store from a backup, after verifying the whole backup. */
 
 import { randomUUID } from 'node:crypto';
-import { harmless, invalid, type KeyRange, ThemisError } from '../../runtime/base/index.js';
+import { invalid, type KeyRange, ThemisError } from '../../runtime/base/index.js';
 import {
   archiveOptionNames,
   type ThemisOptions,
@@ -15,14 +15,12 @@ import {
   wholePath,
 } from '../../runtime/io/index.js';
 import {
+  asBackupIfOne,
   type BackupOptions,
   type BackupReport,
   type BeforeFinish,
-  CopiedValues,
   descriptorName,
   fillStore,
-  idsOf,
-  joinedIds,
   lossId,
   Pace,
   type RestoreSource,
@@ -95,7 +93,7 @@ async function restoreClosed<K, V>(
   const store = await openAnyStore(closed, { keepsExpired: true });
   try {
     refuseHalfRestored(await unlessDamaged(unfinishedRestore(store)));
-    const source = withBackupOwner(sourceOfStore(store, location));
+    const source = asBackupIfOne(nodeBackgroundFiles(), sourceOfStore(store, location));
     const omissions = await source.omissions();
     const report = await withOwnErrors(options, (guarded) => {
       return restoreFrom(source, into, { ...guarded, space: store.space });
@@ -107,18 +105,6 @@ async function restoreClosed<K, V>(
   } finally {
     await store.close();
   }
-}
-
-/** A backup by 0.4.0 has the id of its store only in its file `backup`. */
-function withBackupOwner(source: RestoreSource): RestoreSource {
-  const lineage = async () => {
-    const own = await source.lineage();
-    const owner = await CopiedValues.ownerOf(nodeBackgroundFiles(), source.location).catch(
-      harmless('a restore needs only the store, and an update reports the damaged file'),
-    );
-    return { ...own, ids: joinedIds(own.ids, owner ? idsOf(owner) : []) };
-  };
-  return { ...source, lineage };
 }
 
 /**

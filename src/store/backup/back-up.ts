@@ -22,15 +22,21 @@ import { isShortOfSpace, releaseReserve } from '../../storage/wal/index.js';
 import { refuseHalfRestored, unfinishedRestore } from '../contract/index.js';
 import { givingUp, takeOverFolder } from '../core/index.js';
 import type { SnapshotPin } from '../scans/index.js';
-import { BackupFolder, checkFolder, workFolderFor } from './backup-folder.js';
+import {
+  BackupFolder,
+  type BackupFolderOptions,
+  checkFolder,
+  workFolderFor,
+} from './backup-folder.js';
 import { liveBytesAfter } from './backup-size.js';
 import { backupName } from './copied-values.js';
 import { type BackupPorts, type BackupTarget, Copy, diskIsFull, type WrittenCopy } from './copy.js';
-import { idsOf, joinedIds, type LineageRecord } from './lineage.js';
+import type { Lineage } from './lineage.js';
 import { type BackupOptions, type MirrorProgress, Pace } from './pace.js';
 import { withTotals } from './progress-totals.js';
 import {
   abortableSource,
+  asBackupIfOne,
   type CopiedStore,
   checkSource,
   dataRange,
@@ -91,7 +97,8 @@ async function backUpOnce(
   const held = new HeldSource(store);
   try {
     refuseHalfRestored(await pace.wait(unlessDamaged(unfinishedRestore(store, held.version))));
-    const source = abortableSource(sourceOfStore(store, location, held.version), pace);
+    const whole = asBackupIfOne(ports.files, sourceOfStore(store, location, held.version));
+    const source = abortableSource(whole, pace);
     const plan = { source, target, pace, onLost, isBackup: true };
     return await copyTo(ports, plan, () => held.release());
   } finally {
@@ -156,14 +163,12 @@ async function copyTo(
     place = await BackupFolder.take(where, ports.files);
     const own = replaces ? target : withDevicesIn(place.store, target);
     const copy = new Copy(ports, place.store, own, plan.pace);
-    const { earlierOwner } = place;
-    const ids = joinedIds(lineage.ids, earlierOwner === null ? [] : idsOf(earlierOwner));
-    const recorded = { ids, loss: lineage.loss };
-    const how = { isBackup: replaces, replacesBackup: earlierOwner !== null, onLost: plan.onLost };
-    const written = await copy.write(source, { ...how, lineage: recorded });
+    const replacesBackup = place.start === 'earlier';
+    const how = { isBackup: replaces, replacesBackup, onLost: plan.onLost, lineage };
+    const written = await copy.write(source, how);
     copied();
     const committedIndex = await copy.verify(written.counts);
-    const verified = { copy, written, committedIndex, lineage: recorded };
+    const verified = { copy, written, committedIndex, lineage };
     if (replaces) await completeBackup(ports, plan, place, verified);
     else fileSystem.unlink(`${place.store}/${backupName}`);
     // Also before the renames, since a crash after them leaves a complete store.
@@ -180,7 +185,7 @@ async function copyTo(
     const failure = systemFailure(`The copy to ${folder}`, error);
     const work = workFolderFor(where);
     if (fileSystem.stat(work) === null) throw failure;
-    throw unfinished(failure, fileSystem, folder, work);
+    throw unfinished(failure, where, work);
   } finally {
     await place?.release();
   }
@@ -190,10 +195,13 @@ interface VerifiedCopy {
   readonly copy: Copy;
   readonly written: WrittenCopy;
   readonly committedIndex: number;
-  readonly lineage: LineageRecord;
+  readonly lineage: Lineage;
 }
 
-/** Marks the copy as complete, and rewrites it if it has outgrown its data: see backup-size.ts. */
+/**
+ * Marks the copy as complete, and rewrites it if it has outgrown its data: see backup-size.ts.
+ * A new backup that continues a leftover is always rewritten, since it may hold erased values.
+ */
 async function completeBackup(
   ports: BackupPorts,
   plan: CopyPlan,
@@ -204,12 +212,17 @@ async function completeBackup(
   const diskBytes = await trimmedBytes(ports.fileSystem, place.store);
   const liveBytes = liveBytesAfter(written.copied.liveBytes, written.removedBytes, diskBytes);
   await written.copied.complete({ committedIndex, lineage, liveBytes });
-  if (liveBytes !== null) return;
+  const isLeftover = place.start === 'leftover';
+  if (liveBytes !== null && !isLeftover) return;
   try {
     await rewrite(ports, plan, place.rewritten, verified);
   } catch (error) {
     await removeFolder(place.rewritten);
     if (!isThemisError(systemFailure('The rewrite', error), 'THEMIS_DISK_FULL')) throw error;
+    if (isLeftover) {
+      await place.discardStore();
+      throw error;
+    }
     // A large backup is better than none. The next call tries again.
     await trimmedBytes(ports.fileSystem, place.store);
     return;
@@ -268,7 +281,8 @@ export class HeldSource {
 }
 
 /** Appends advice on how to continue or abandon the copy. */
-function unfinished(error: unknown, fileSystem: FileSystem, folder: string, work: string): unknown {
+function unfinished(error: unknown, where: BackupFolderOptions, work: string): unknown {
+  const { fileSystem, folder, replaces } = where;
   if (!isThemisError(error) || error.code === 'THEMIS_FOLDER_INVALID') return error;
   // Another call may be working there.
   if (error.code === 'LEVEL_LOCKED') return error;
@@ -281,5 +295,11 @@ function unfinished(error: unknown, fileSystem: FileSystem, folder: string, work
   const isFull = error.code === 'THEMIS_DISK_FULL' && isShortOfSpace(fileSystem, work, 2);
   const message = isFull ? diskIsFull(folder) : error.message;
   const cause = error.code === 'THEMIS_ABORTED' ? error.cause : error;
-  return new ThemisError(error.code, `${message} ${next}`, cause);
+  const isUpdate = replaces && fileSystem.stat(`${folder}/${backupName}`) !== null;
+  const smaller =
+    isFull && isUpdate
+      ? ' An update needs more space than a new backup. If you cannot make room, give up, back up ' +
+        'into a new folder, and then delete this one.'
+      : '';
+  return new ThemisError(error.code, `${message} ${next}${smaller}`, cause);
 }

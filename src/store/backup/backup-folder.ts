@@ -35,7 +35,7 @@ import {
   workName,
 } from '../core/index.js';
 import { backupName, CopiedValues } from './copied-values.js';
-import { type BackupOwner, idsOf, isRelated, type Lineage, precedesLoss } from './lineage.js';
+import { type Lineage, relationOf } from './lineage.js';
 
 export interface BackupFolderOptions {
   readonly fileSystem: FileSystem;
@@ -44,7 +44,7 @@ export interface BackupFolderOptions {
   readonly folder: string;
   /** Whether an earlier backup is replaced; otherwise the folder must be new or empty. */
   readonly replaces: boolean;
-  /** If given, a backup that is replaced must fit this lineage. */
+  /** If given, a backup that is replaced must be a past state of this lineage. */
   readonly lineage?: Lineage | undefined;
 }
 
@@ -52,8 +52,11 @@ export class BackupFolder {
   readonly store: string;
   /** The next call removes it. */
   readonly rewritten: string;
-  /** Null if the folder has no backup yet. */
-  earlierOwner: BackupOwner | null = null;
+  /**
+   * `store` begins empty, as a copy of the earlier backup, or as the `leftover` of an interrupted
+   * call while the folder has no backup.
+   */
+  start: 'empty' | 'earlier' | 'leftover' = 'empty';
   readonly #options: BackupFolderOptions;
   readonly #files: BackgroundFiles;
   readonly #work: string;
@@ -99,6 +102,14 @@ export class BackupFolder {
     await removeFolder(replaced);
   }
 
+  /** The next call begins with an empty copy. */
+  async discardStore(): Promise<void> {
+    const discarded = `${this.#work}/copying`;
+    await removeFolder(discarded);
+    this.#options.fileSystem.rename(this.store, discarded);
+    await removeFolder(discarded);
+  }
+
   /** Renames the complete copy, and removes the previous one. */
   async finish(): Promise<void> {
     const { fileSystem, folder } = this.#options;
@@ -128,9 +139,11 @@ export class BackupFolder {
       if (fileSystem.stat(folder) === null) fileSystem.rename(this.#earlier, folder);
       else await this.#removeEarlier();
     }
+    if (fileSystem.stat(this.store) !== null) this.start = 'leftover';
     if (fileSystem.stat(`${folder}/${backupName}`) === null) return;
     this.#locks.push(await acquireFolderLock(folder));
-    this.earlierOwner = await refuseOtherLineage(this.#options, this.#files);
+    await refuseOtherLineage(this.#options, this.#files);
+    this.start = 'earlier';
     if (fileSystem.stat(`${this.store}/${backupName}`) === null) await this.#copyEarlier();
   }
 
@@ -257,22 +270,26 @@ export function checkFolder({ fileSystem, source, folder, replaces }: BackupFold
   throw invalid(folder, `has "${first}", and is no backup`);
 }
 
-/** A wrong path, a store that has started empty, or a loss must not cost the only copy of a key. */
+/** A wrong path, a stale or restored store, or a loss must not cost the only copy of a key. */
 async function refuseOtherLineage(
-  { fileSystem, folder, replaces, lineage }: BackupFolderOptions,
+  { folder, replaces, lineage }: BackupFolderOptions,
   files: BackgroundFiles,
-): Promise<BackupOwner | null> {
-  if (!replaces || lineage === undefined || fileSystem.stat(`${folder}/${backupName}`) === null)
-    return null;
-  const owner = await CopiedValues.ownerOf(files, folder);
-  if (!isRelated(lineage, owner)) {
-    const [earlier, own] = [idsOf(owner)[0], lineage.ids[0]];
-    throw invalid(folder, `holds the backup of the store ${earlier}, and this is the store ${own}`);
+): Promise<void> {
+  if (!replaces || lineage === undefined) return;
+  const earlier = (await CopiedValues.find(files, folder))?.lineage;
+  if (earlier === undefined) return;
+  const relation = relationOf(earlier, lineage);
+  if (relation === 'past') return;
+  if (relation === 'unrelated') {
+    const [other, own] = [earlier.stores[0]?.id, lineage.stores[0]?.id];
+    throw invalid(folder, `holds the backup of the store ${other}, and this is the store ${own}`);
   }
-  if (!precedesLoss(lineage, owner)) return owner;
-  const message =
-    `${folder} may have the last copy of data that this store has lost, or that its restore left ` +
-    'out. Keep that backup, and back up into a new folder.';
+  const what =
+    relation === 'other loss' && lineage.loss !== null
+      ? 'data that this store has lost, or that its restore left out'
+      : 'writes that this store lacks: it is an older copy, or was restored from an earlier point';
+  const advice = 'Keep that backup, and back up into a new folder.';
+  const message = `${folder} may have the last copy of ${what}. ${advice}`;
   throw new ThemisError('THEMIS_FOLDER_INVALID', message);
 }
 

@@ -4,7 +4,7 @@
  *
  *   {"themis":"backup","format":1}
  *   {"store":"9f86d081884c7d659a2feaa0c55ad015"}    the oldest id of the lineage, which 0.4.0 reads
- *   {"lineage":["3c1f...","9f86..."],"loss":null}   see lineage.ts; up to 0.4.0 there is none
+ *   {"lineage":{"stores":[...],...}}                see lineage.ts; up to 0.4.0 there is none
  *   {"blob":4294967297,"from":"0100000001000000a1b2c3d4e5f60718"}     a line for each copy
  *   {"liveBytes":52428800,"at":1234}     see backup-size.ts; null once an update removes an entry
  *   {"complete":1234}                    the last line of a complete one, null while it changes
@@ -19,7 +19,7 @@ import { messageOf, ThemisError } from '../../runtime/base/index.js';
 import type { BackgroundFiles } from '../../runtime/io/index.js';
 import { type BlobReference, blobOffset } from '../../storage/state/index.js';
 import type { LiveBytes } from './backup-size.js';
-import type { BackupOwner, LineageRecord } from './lineage.js';
+import type { Lineage } from './lineage.js';
 
 const format = 1;
 const header = { themis: 'backup', format };
@@ -31,7 +31,7 @@ const identityBytes = 16;
 
 export interface Completion {
   readonly committedIndex: number;
-  readonly lineage: LineageRecord;
+  readonly lineage: Lineage;
   readonly liveBytes: number | null;
 }
 
@@ -45,7 +45,7 @@ export class CopiedValues {
   /** A crash has cut off the last line, which a new line must not continue. */
   #isTorn = false;
   #completeAt: number | null = null;
-  #owner: BackupOwner = { kind: 'unknown' };
+  #lineage: Lineage = { stores: [], loss: null, isComplete: true };
   #liveBytes: LiveBytes = 'fresh';
 
   private constructor(files: BackgroundFiles, folder: string) {
@@ -60,11 +60,15 @@ export class CopiedValues {
     return copied;
   }
 
-  /** Changes nothing in the folder. Throws as `open`. */
-  static async ownerOf(files: BackgroundFiles, folder: string): Promise<BackupOwner> {
+  /** Changes nothing in the folder. Null if it has no backup. Throws as `open`. */
+  static async find(files: BackgroundFiles, folder: string): Promise<CopiedValues | null> {
     const copied = new CopiedValues(files, folder);
-    await copied.#read();
-    return copied.#owner;
+    return (await copied.#read()) ? copied : null;
+  }
+
+  /** As of the last completion. A backup by 0.4.0 names only the first store that wrote it. */
+  get lineage(): Lineage {
+    return this.#lineage;
   }
 
   /** The committed index at which the backup was completed; null while it is incomplete. */
@@ -119,11 +123,12 @@ export class CopiedValues {
   }
 
   complete({ committedIndex, lineage, liveBytes }: Completion): Promise<void> {
-    const { ids, loss } = lineage;
+    const { stores, loss, isComplete } = lineage;
+    const oldest = stores.at(-1);
     const lines = [
       header,
-      ...(ids.length === 0 ? [] : [{ store: ids.at(-1) }]),
-      { lineage: ids, loss },
+      ...(oldest === undefined ? [] : [{ store: oldest.id }]),
+      { lineage: { stores, loss, isComplete } },
       ...Array.from(this.#sources, ([blob, from]) => ({ blob, from })),
       { liveBytes, at: committedIndex },
       { complete: committedIndex },
@@ -148,7 +153,7 @@ export class CopiedValues {
     let liveAt: string | undefined;
     let complete: string | undefined;
     for (const line of lines) {
-      this.#owner = ownerIn(line, this.#owner);
+      this.#lineage = lineageIn(line, this.#lineage);
       const known = /^\{"blob":(\d+),"from":"([0-9a-f]{32})"\}$/.exec(line);
       if (known !== null) this.#sources.set(Number(known[1]), known[2] as string);
       const live = /^\{"liveBytes":(?:(\d+),"at":(\d+)\}$|null)/.exec(line);
@@ -162,15 +167,18 @@ export class CopiedValues {
   }
 }
 
-const lineageLine = /^\{"lineage":\[("[0-9a-f]+"(,"[0-9a-f]+")*)?\],"loss":(null|"[0-9a-f]+")\}$/;
+const storePattern = String.raw`\{"id":"[0-9a-f]+","position":(null|\[((0|[1-9]\d*)(,(0|[1-9]\d*))*)?\])\}`;
+/** A damaged line is ignored, like any other unknown one. */
+const lineageLine = new RegExp(
+  String.raw`^\{"lineage":\{"stores":\[(${storePattern}(,${storePattern})*)?\],` +
+    String.raw`"loss":(null|"[0-9a-f]+"),"isComplete":(true|false)\}\}$`,
+);
 
-function ownerIn(line: string, before: BackupOwner): BackupOwner {
-  if (lineageLine.test(line)) {
-    const { lineage: ids, loss } = JSON.parse(line) as { lineage: string[]; loss: string | null };
-    return { kind: 'lineage', ids, loss };
-  }
+function lineageIn(line: string, before: Lineage): Lineage {
+  if (lineageLine.test(line)) return (JSON.parse(line) as { lineage: Lineage }).lineage;
   const id = /^\{"store":"([0-9a-f]+)"\}$/.exec(line)?.[1];
-  return id === undefined || before.kind === 'lineage' ? before : { kind: 'named', ids: [id] };
+  if (id === undefined || before.stores.length > 0) return before;
+  return { ...before, stores: [{ id, position: null }] };
 }
 
 function bytesOf(lines: readonly object[], start = ''): Buffer {

@@ -23,7 +23,7 @@ import { diskBytesOf } from './backup-size.js';
 import type { WriteBatch } from './batch-writer.js';
 import { CopiedValues } from './copied-values.js';
 import type { BackupEntry } from './entry-reader.js';
-import { type LineageRecord, lineageWrite } from './lineage.js';
+import { type Lineage, lineageWrite } from './lineage.js';
 import { isCopyOf, Mirror, type Removal, readBack } from './mirror.js';
 import { keyText, Omissions } from './omissions.js';
 import type { BackupOptions, MirrorProgress, Pace } from './pace.js';
@@ -56,7 +56,7 @@ export interface CopyContents {
   readonly isBackup: boolean;
   /** Whether an earlier backup may have the last copy of a lost key. */
   readonly replacesBackup: boolean;
-  readonly lineage: LineageRecord;
+  readonly lineage: Lineage;
   readonly onLost?: BackupOptions['onLost'];
   /** The rewrite of a copy keeps its floor. */
   readonly floor?: Uint8Array;

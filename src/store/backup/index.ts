@@ -34,17 +34,17 @@ export {
   restoreToFolder,
 } from './back-up.js';
 export { refuseUrl } from './backup-folder.js';
-export { CopiedValues } from './copied-values.js';
 export type { BackupPorts } from './copy.js';
 export { EntryReader } from './entry-reader.js';
 export { fillStore } from './fill-store.js';
-export { idsOf, joinedIds, lossId } from './lineage.js';
+export { lossId } from './lineage.js';
 export { lostRangeText } from './omissions.js';
 export { type OutageDeps, repeated } from './outages.js';
 export { type BackupOptions, type BackupProgress, type LostKeyRange, Pace } from './pace.js';
 export { withTotals } from './progress-totals.js';
 export { RestoreClaim } from './restore-claim.js';
 export {
+  asBackupIfOne,
   type BeforeFinish,
   type CopiedStore,
   countEntries,

@@ -1,46 +1,55 @@
 /**
- * The lineage of a store: its id, the ids of the stores from which it was restored, and the last
- * loss of its data. A store may replace a backup only if their lineages share an id. After a loss,
- * the backup must also have that loss: any other backup may have the last copy of the lost keys.
+ * The lineage of a store: the log position that it has reached, the positions at which its data
+ * left its ancestors, and the last loss of that data. A backup has the lineage of its source.
  *
- * A copy has the lineage of its source under `lineageKey`, as JSON, with the newest id first:
+ * A store may replace a backup only if the backup is one of its past states: the lineage of the
+ * store has the backup's writer, at or after the backup's position, and both have the same loss.
+ * Any other backup may have the last copy of a write.
  *
- *   {"ids":["3c1f...","9f86..."],"loss":"5be2..."}    all in hexadecimal; `loss` may be null
+ * A copy has the lineage of its source under `lineageKey`, as JSON:
+ *
+ *   {"stores":[{"id":"3c1f...","position":[0,17,9]}],"loss":"5be2...","isComplete":true}
  */
 import { createHash } from 'node:crypto';
 import type { TransactionOperation } from '../../protocols/transaction/index.js';
-import { eraOf, localKeysStart } from '../../storage/state/index.js';
+import { eraOf, localKeysStart, logIndexesMax } from '../../storage/state/index.js';
 
 export const lineageKey: Uint8Array = Buffer.concat([localKeysStart, Buffer.from('lineage')]);
 
-/** The part of a lineage that a copy records. */
-export interface LineageRecord {
+/** A log index for each group, by its number. Null if a release up to 0.4.0 has not recorded it. */
+export type LogPosition = readonly number[] | null;
+
+export interface StoreState {
   /** Hexadecimal. */
-  readonly ids: readonly string[];
-  /** Identifies the last loss, in hexadecimal. Null if the data has had none. */
-  readonly loss: string | null;
+  readonly id: string;
+  readonly position: LogPosition;
 }
 
-export interface Lineage extends LineageRecord {
+export interface Lineage {
+  /** The store and then its ancestors, newest first. */
+  readonly stores: readonly StoreState[];
+  /** Identifies the last loss, in hexadecimal. Null if the data has had none. */
+  readonly loss: string | null;
   /** False if the store may have further ancestors: releases up to 0.4.0 recorded none. */
   readonly isComplete: boolean;
 }
 
-/** The stores whose data a backup holds. */
-export type BackupOwner =
-  /** A new folder, or a backup by 0.3.0 or earlier. */
-  | { readonly kind: 'unknown' }
-  /** A backup by 0.4.0, which names the first store that wrote it. */
-  | { readonly kind: 'named'; readonly ids: readonly [string] }
-  | ({ readonly kind: 'lineage' } & LineageRecord);
+const storesMax = 64;
 
-const idsMax = 64;
+/** Keeps the first state of each store, for the newest stores and the oldest one. */
+export function joinedStores(...lists: (readonly StoreState[])[]): StoreState[] {
+  const stores = lists.flat().filter(({ id }, at, all) => {
+    return all.findIndex((one) => one.id === id) === at;
+  });
+  stores.splice(storesMax - 1, Math.max(0, stores.length - storesMax));
+  return stores;
+}
 
-/** Keeps the newest ids and the oldest one, which all relatives share. */
-export function joinedIds(...lists: (readonly string[])[]): string[] {
-  const ids = [...new Set(lists.flat())];
-  ids.splice(idsMax - 1, Math.max(0, ids.length - idsMax));
-  return ids;
+/** Takes the versions of shards as their logs count them, without the version floor. */
+export function positionOf(versions: Iterable<readonly [group: number, number]>): number[] {
+  const position: number[] = [];
+  for (const [group, version] of versions) position[group] = version % logIndexesMax;
+  return Array.from(position, (index) => index ?? 0);
 }
 
 /** The records of a store that make its lineage. Each is null if it lies in a lost range. */
@@ -53,9 +62,10 @@ export interface LineageSources {
   readonly discards: readonly Uint8Array[] | null;
 }
 
-export function lineageOf(storeId: string | null, sources: LineageSources): Lineage {
+export function lineageOf(own: StoreState | null, sources: LineageSources): Lineage {
   const { record, floor, discards } = sources;
-  const inherited: LineageRecord = record ? JSON.parse(`${record}`) : { ids: [], loss: null };
+  const unrecorded = { stores: [], loss: null, isComplete: floor === undefined };
+  const inherited: Lineage = record ? JSON.parse(`${record}`) : unrecorded;
   const era = eraOf(floor ?? undefined);
   const ownLosses = [
     ...(era === 0 ? [] : [`era ${era}`]),
@@ -63,9 +73,9 @@ export function lineageOf(storeId: string | null, sources: LineageSources): Line
     ...(record === null || floor === null || discards === null ? ['unreadable'] : []),
   ];
   return {
-    ids: joinedIds(storeId === null ? [] : [storeId], inherited.ids),
+    stores: joinedStores(own === null ? [] : [own], inherited.stores),
     loss: ownLosses.length === 0 ? inherited.loss : lossId([inherited.loss ?? '', ...ownLosses]),
-    isComplete: Boolean(record) || floor === undefined,
+    isComplete: inherited.isComplete,
   };
 }
 
@@ -75,23 +85,31 @@ export function lossId(causes: readonly (string | Uint8Array)[]): string {
   return hash.digest('hex').slice(0, 32);
 }
 
-export function lineageWrite({ ids, loss }: LineageRecord): TransactionOperation {
-  return { type: 'put', key: lineageKey, value: Buffer.from(JSON.stringify({ ids, loss })) };
+export function lineageWrite(lineage: Lineage): TransactionOperation {
+  return { type: 'put', key: lineageKey, value: Buffer.from(JSON.stringify(lineage)) };
 }
 
-export function idsOf(owner: BackupOwner): readonly string[] {
-  return owner.kind === 'unknown' ? [] : owner.ids;
-}
+/**
+ * - `past`: the backup is a past state of the store.
+ * - `unrelated`: the backup is of another store.
+ * - `other loss`: only one of the two has had a loss.
+ * - `ahead`: the backup's writer went on after the store's data left it, or is a later copy.
+ */
+export type BackupRelation = 'past' | 'unrelated' | 'other loss' | 'ahead';
 
-export function isRelated({ ids, isComplete }: Lineage, owner: BackupOwner): boolean {
-  // A process or a node of an early release does not report the id of its store.
-  if (idsOf(owner).length === 0 || ids.length === 0) return true;
-  if (idsOf(owner).some((id) => ids.includes(id))) return true;
+export function relationOf(backup: Lineage, store: Lineage): BackupRelation {
+  const [writer] = backup.stores;
+  const known = store.stores.find(({ id }) => id === writer?.id);
+  // A backup by 0.3.0 or earlier names no store, and a process of such a release reports no id.
+  const isNamed = writer !== undefined && store.stores.length > 0;
   // A store that 0.4.0 has restored continues the backups of its original, whose id it lacks.
-  return owner.kind === 'named' && !isComplete;
-}
-
-/** Whether the backup may have keys or writes that the store has lost. */
-export function precedesLoss({ loss }: Lineage, owner: BackupOwner): boolean {
-  return loss !== null && (owner.kind !== 'lineage' || owner.loss !== loss);
+  const mayDescend = writer?.position === null && !store.isComplete;
+  const isRelated = backup.stores.some(({ id }) => store.stores.some((one) => one.id === id));
+  if (isNamed && !isRelated && !mayDescend) return 'unrelated';
+  if (backup.loss !== store.loss) return 'other loss';
+  if (!isNamed || writer.position === null) return 'past';
+  const isReached = writer.position.every(
+    (index, group) => index <= (known?.position?.[group] ?? -1),
+  );
+  return isReached ? 'past' : 'ahead';
 }

@@ -99,15 +99,19 @@ export class Omissions {
 
   /** Sentences for the report of a restore or an export. */
   get findings(): string[] {
+    // The text of the first range that reaches the reserved keys covers all later ranges.
+    const last = this.#ranges.findIndex(({ to }) => to === null || isReserved(to));
+    const ranges = last === -1 ? this.#ranges : this.#ranges.slice(0, last + 1);
+    const ofShards = ' If that store had shards, only the keys of the damaged ones are missing.';
     const lists = [
-      ['large values', this.#keys.map(keyText), this.#moreKeys],
-      ['keys', this.#ranges.map(lostRangeText), 0],
+      ['large values', this.#keys.map(keyText), this.#moreKeys, ''],
+      ['keys', ranges.map(lostRangeText), 0, ofShards],
     ] as const;
-    return lists.flatMap(([what, names, unnamed]) => {
+    return lists.flatMap(([what, names, unnamed, note]) => {
       if (names.length === 0) return [];
       const more = unnamed + Math.max(0, names.length - namedMax);
       const list = names.slice(0, namedMax).join(', ') + (more === 0 ? '' : ` and ${more} more`);
-      return `The backup lacks ${what} that its store had lost: ${list}.`;
+      return `The backup lacks ${what} that its store had lost: ${list}.${note}`;
     });
   }
 }

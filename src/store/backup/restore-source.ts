@@ -1,12 +1,14 @@
 /** The entries that a backup or a restore copies. */
 
+import { groupOf } from '../../protocols/metadata/index.js';
 import {
   eachInLanes,
+  harmless,
   isThemisError,
   type KeyInterval,
   type KeyRange,
 } from '../../runtime/base/index.js';
-import { nodeClock, nodeTimers } from '../../runtime/io/index.js';
+import { type BackgroundFiles, nodeClock, nodeTimers } from '../../runtime/io/index.js';
 import { chunksOfKey } from '../../storage/blob/index.js';
 import {
   asInternal,
@@ -23,12 +25,20 @@ import {
   userRange,
   versionFloorKey,
 } from '../../storage/state/index.js';
-import type { DataStore, PublicStore } from '../contract/index.js';
+import type { DataStore, PublicStore, StoreStatus } from '../contract/index.js';
 import { AroundLost } from '../scans/index.js';
+import { soleShard } from '../watch/index.js';
 import { checkEntries } from './checked-entries.js';
-import { identityOf } from './copied-values.js';
+import { CopiedValues, identityOf } from './copied-values.js';
 import { EntryReader, type PageListener } from './entry-reader.js';
-import { type Lineage, lineageKey, lineageOf } from './lineage.js';
+import {
+  joinedStores,
+  type Lineage,
+  type LogPosition,
+  lineageKey,
+  lineageOf,
+  positionOf,
+} from './lineage.js';
 import { Omissions } from './omissions.js';
 import { type BackupOptions, type LostKeyRange, type MirrorProgress, Pace } from './pace.js';
 
@@ -66,7 +76,8 @@ export type CopiedStore = Pick<
   | 'acquireForBackup'
   | 'releaseSnapshot'
   | 'watches'
->;
+> &
+  Partial<Pick<PublicStore, 'status'>>;
 
 /**
  * Called with the restored store after the last write, before the restore is marked complete.
@@ -92,20 +103,73 @@ export function sourceOfStore(
     readLarge: (reference) => store.blobs.readStream(reference, {}),
     directTables: snapshot === undefined ? store.directTables?.bind(store) : undefined,
     floorRecord: () => store.get(versionFloorKey, snapshot),
-    lineage: () => readLineage(store, snapshot),
+    lineage: async () => readLineage(store, await readPosition(store, snapshot), snapshot),
     omissions: () => unlessDamaged(Omissions.read(store, snapshot)),
   };
 }
 
 type LineageStore = Pick<PublicStore, 'get' | 'iterate' | 'watches'>;
 
-export async function readLineage(store: LineageStore, snapshot?: number): Promise<Lineage> {
+export async function readLineage(
+  store: LineageStore,
+  position: LogPosition,
+  snapshot?: number,
+): Promise<Lineage> {
   const [record, floor, discards] = await Promise.all([
     unlessDamaged(store.get(lineageKey, snapshot)),
     unlessDamaged(store.get(versionFloorKey, snapshot)),
     unlessDamaged(readDiscards(store, snapshot)),
   ]);
-  return lineageOf(store.watches.storeId, { record, floor, discards });
+  const id = store.watches.storeId;
+  return lineageOf(id === null ? null : { id, position }, { record, floor, discards });
+}
+
+async function readPosition(store: CopiedStore, snapshot?: number): Promise<LogPosition> {
+  const { logs, originalEnds } = store.watches;
+  if (logs === undefined) return positionInStatus(await store.status?.());
+  const start = { range: {}, snapshot, isWanted: () => true, shown: () => undefined };
+  const versions = Array.from(
+    await logs.start(start),
+    ([shard, at]) => [groupOf(shard), at] as const,
+  );
+  return positionOf(versions).map((index, group) =>
+    Math.min(index, originalEnds?.[group] ?? index),
+  );
+}
+
+/** For a store in another process. The position may be later than that of a snapshot. */
+function positionInStatus(status: StoreStatus | undefined): LogPosition {
+  if (status === undefined) return null;
+  if (status.groups === undefined) return positionOf([[groupOf(soleShard), status.committedIndex]]);
+  const shards = status.groups.filter(({ group }) => group > 0);
+  return positionOf(
+    shards.map(({ group, committed, replicas }) => {
+      return [group, Math.max(committed, ...replicas.map(({ commit }) => commit))];
+    }),
+  );
+}
+
+/**
+ * A backup that nobody has written to is a state of the store that made it, so its own id comes
+ * last. A backup by 0.4.0 has the id of that store only in its file `backup`.
+ */
+export function asBackupIfOne(files: BackgroundFiles, source: RestoreSource): RestoreSource {
+  const lineage = async (): Promise<Lineage> => {
+    const own = await source.lineage();
+    const backup = await CopiedValues.find(files, source.location).catch(
+      harmless('a copy needs only the store, and an update reports the damaged file'),
+    );
+    if (!backup) return own;
+    const [self, ...ancestors] = own.stores;
+    const isWritten = self?.position?.some((index) => index > (backup.completeAt ?? 0));
+    const stores = joinedStores(
+      isWritten ? own.stores : ancestors,
+      backup.lineage.stores,
+      own.stores,
+    );
+    return { ...own, stores, isComplete: backup.lineage.isComplete };
+  };
+  return { ...source, lineage };
 }
 
 async function readDiscards(store: LineageStore, snapshot?: number): Promise<Uint8Array[]> {

@@ -27,7 +27,13 @@ export {
 export { ChangeStream } from './change-stream.js';
 export { SpanIndex } from './span-index.js';
 export type { RawChange } from './subscription.js';
-export { positionInvalid, readPosition, shardSplit, type Versions } from './watch-position.js';
+export {
+  positionInvalid,
+  readPosition,
+  shardSplit,
+  soleShard,
+  type Versions,
+} from './watch-position.js';
 export {
   logsOfOne,
   type StartVersions,

@@ -27,6 +27,11 @@ export interface StoreWatches {
   readonly storeId: string | null;
   /** For the archive, which reads whole commands; absent in another process than the store's. */
   readonly logs?: WatchedLogs;
+  /**
+   * In a scratch copy of nodes, which logs elections of its own: the last log index of each group
+   * in the original folders.
+   */
+  readonly originalEnds?: readonly number[] | undefined;
   /** Throws THEMIS_CONFIG_INVALID, THEMIS_REVISION_COMPACTED and THEMIS_ACROSS_SHARDS. */
   open(range: KeyRange, since?: WatchSince): ChangeStream;
 }
@@ -34,6 +39,7 @@ export interface StoreWatches {
 /** Invariant: a group has at most one hub, which leaves the map when it closes. */
 export class Watches implements StoreWatches {
   readonly logs: WatchedLogs;
+  originalEnds: readonly number[] | undefined;
   /** By group, while it has subscriptions. */
   readonly #hubs = new Map<number, ChangeHub>();
   readonly #floorRecords = new Map<number, Promise<Uint8Array | undefined>>();

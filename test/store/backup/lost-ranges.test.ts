@@ -14,12 +14,14 @@ import {
 } from '../../../src/index.js';
 import { codeOf, KiB, MiB, must } from '../../../src/runtime/base/index.js';
 import { loadLevelCalls } from '../../../src/runtime/kernel/index.js';
+import { openArchive, rehearse } from '../../../src/store/backup/index.js';
 import { Omissions } from '../../../src/store/backup/omissions.js';
 import { keyAt, load, valueAt } from '../../crash/large-state.js';
 import { changeFile, tablesOf, wreckTable } from '../../fixtures/table-damage.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 import { useRealTables, useTinyTables } from '../../fixtures/tiny-tables.js';
 import { runCli } from '../../tools/cli/spawn-cli.js';
+import { Stepped, stateAt } from './archive/archived.js';
 
 const withAddon = loadLevelCalls(undefined) === null ? test.skip : test;
 const records = 3_000;
@@ -143,6 +145,31 @@ withAddon('a store that was damaged while it was closed', async () => {
   const ofBackup = { cwd: root, env: { THEMIS_SEGMENT_BYTES: `${64 * MiB}` } };
   const { err } = await runCli(['export', '--dir', join(root, 'backup')], ofBackup);
   assert.match(err, /^note: The backup lacks keys that its store had lost: from "key-/m);
+});
+
+withAddon('after accept-loss the archive gets a new base, and stays sound', async () => {
+  const { root, location } = await soundStore({});
+  const archive = join(root, 'archive');
+  const before = await Stepped.open(location, { archive }, small);
+  await before.archiver.job;
+  await before.step();
+  await before.close();
+  wreck(location);
+  const damaged = await open(location, small);
+  await assert.rejects(damaged.keys().all(), { code: 'THEMIS_RANGE_DAMAGED' });
+  await damaged.close();
+  const healing = { ...small, recovery: 'accept-loss' } as const;
+  const after = await Stepped.open(location, { archive }, healing, before.time.nowMs + 1_000);
+  await after.store.put(Buffer.from('new'), Buffer.from('1'));
+  for (let round = 0; round < 5; round++) {
+    await after.step();
+    await after.archiver.job;
+  }
+  await after.close();
+  const { spans, entries } = await rehearse(await openArchive(archive), () => undefined);
+  assert.equal(spans.flatMap(({ bases }) => bases).length, 2);
+  assert.ok(entries < records, `${entries} entries`);
+  assert.equal(Object.keys(await stateAt(archive, before.time.nowMs)).length, records);
 });
 
 withAddon('a store that finds the damage while it runs', async () => {

@@ -2,16 +2,30 @@
 // long: it makes some hundred backups
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
-import { open, restore, storeOf, type Themis } from '../../../src/api/database/index.js';
+import {
+  backUpStoppedNode,
+  open,
+  restore,
+  storeOf,
+  type Themis,
+} from '../../../src/api/database/index.js';
 import { backupPorts } from '../../../src/api/database/open-any-store.js';
 import { codeOf, KiB, MiB, must, ThemisError } from '../../../src/runtime/base/index.js';
 import type { ThemisOptions } from '../../../src/runtime/config/index.js';
 import { folderBytes } from '../../../src/runtime/io/index.js';
 import { type BackupPorts, backUp } from '../../../src/store/backup/index.js';
-import { joinedIds, lineageKey } from '../../../src/store/backup/lineage.js';
+import { joinedStores, lineageKey } from '../../../src/store/backup/lineage.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 
 const root = temporaryFolder();
@@ -42,11 +56,14 @@ function putAll(db: Themis<string, Buffer>, prefix: string, count: number, value
   return Promise.all(Array.from({ length: count }, (_, at) => db.put(`${prefix}:${at}`, value())));
 }
 
+function removeLines(backup: string, pattern: RegExp): void {
+  const lines = readFileSync(join(backup, 'backup'), 'utf8').split('\n');
+  writeFileSync(join(backup, 'backup'), lines.filter((line) => !pattern.test(line)).join('\n'));
+}
+
 /** Gives the file `backup` the lines that 0.4.0 wrote. */
 function asOf040(backup: string): void {
-  const lines = readFileSync(join(backup, 'backup'), 'utf8').split('\n');
-  const known = lines.filter((line) => !/^\{"(lineage|liveBytes)"/.test(line));
-  writeFileSync(join(backup, 'backup'), known.join('\n'));
+  removeLines(backup, /^\{"(lineage|liveBytes)"/);
 }
 
 type Day = (db: Themis<string, Buffer>, day: number) => Promise<unknown>;
@@ -178,6 +195,8 @@ test('a backup goes on from each form and option with each other one', async () 
     return stores.map((_, night) => stores[(night * (stride + 1)) % stores.length]);
   });
   for (const [name, db] of [...nights, stores[0]].map((night) => must(night, 'a store'))) {
+    // A backup that names no store spares a restore for each night.
+    removeLines(backup, /^\{"(lineage|store)"/);
     await assert.doesNotReject(db.backup(backup), name);
     await assertCopy(backup, db);
   }
@@ -215,21 +234,83 @@ async function assertRefused(db: Themis<string, Buffer>, backup: string): Promis
   assert.deepEqual([statSync(backup).ino, existsSync(`${backup}.themis-new`)], [ino, false]);
 }
 
-test('only the relatives of a store replace its backup', async () => {
+test('a store replaces only the backups of its own past', async () => {
   const [[shop, shopBackup], [blog, monday]] = [await storeWithBackup(), await storeWithBackup()];
-  const [tuesday, own] = [folder(), folder()];
-  await blog.backup(tuesday);
-  const child = await restored(monday, { replicas: 3, durability: 'sync' });
-  await child.backup(own);
-  const [grandchild, sibling] = [await restored(own), await restored(tuesday)];
-  await child.close();
-  const ofClosedStore = await restored(child.location);
-  for (const db of [grandchild, sibling, ofClosedStore, blog]) {
-    for (const backup of [monday, own]) await db.backup(backup);
-    await assertRefused(db, shopBackup);
+  const [tuesday, wednesday] = [folder(), folder()];
+  for (const backup of [tuesday, wednesday]) {
+    await blog.put('post', randomBytes(8));
+    await blog.backup(backup);
   }
-  await assertRefused(shop, own);
-  await Promise.all([shop, blog, grandchild, sibling, ofClosedStore].map((db) => db.close()));
+  const child = await restored(tuesday, { replicas: 3, durability: 'sync' });
+  for (const backup of [wednesday, shopBackup]) await assertRefused(child, backup);
+  await child.put('post', randomBytes(8));
+  await child.backup(monday);
+  for (const db of [shop, blog]) await assertRefused(db, monday);
+  await child.close();
+  const [grandchild, sibling] = [await restored(child.location), await restored(wednesday)];
+  await assertRefused(grandchild, wednesday);
+  await assertRefused(sibling, monday);
+  await grandchild.backup(monday);
+  for (const backup of [tuesday, wednesday]) await sibling.backup(backup);
+  await Promise.all([shop, blog, grandchild, sibling].map((db) => db.close()));
+});
+
+test('the backup of a backup goes on after a rewrite, and after a restore', async () => {
+  const [[db, nightly], offsite] = [await storeWithBackup(), folder()];
+  for (let night = 0; night < 2; night++) {
+    asOf040(nightly);
+    await db.put('post', randomBytes(8));
+    await db.backup(nightly);
+    const copy = await open(nightly, { readOnly: true });
+    await copy.backup(offsite).finally(() => copy.close());
+  }
+  const heir = await restored(nightly);
+  await heir.backup(offsite);
+  await Promise.all([db.close(), heir.close()]);
+});
+
+test('an older copy of a store or a node spares a backup that has one more write', async () => {
+  const [location, stale, backup] = [folder(), folder(), folder()];
+  const options = { replicas: 3, shards: 1, durability: 'sync' } as const;
+  await (await opened(location, options)).close();
+  cpSync(location, stale, { recursive: true });
+  let db = await opened(location, options);
+  await db.put('new', randomBytes(8));
+  await db.backup(backup).finally(() => db.close());
+  const refusal = { code: 'THEMIS_FOLDER_INVALID', message: /writes that this store lacks/ };
+  await assert.rejects(backUpStoppedNode(join(stale, 'node-3'), backup, {}), refusal);
+  db = await open<string, Buffer>(stale, { readOnly: true });
+  await assert.rejects(db.backup(backup), refusal).finally(() => db.close());
+  // A read-only open logs its elections in a scratch copy, which must not get ahead of the store.
+  for (let night = 0; night < 2; night++) {
+    db = await open<string, Buffer>(location, { readOnly: true });
+    await db.backup(backup).finally(() => db.close());
+  }
+  db = await opened(location, options);
+  await db.backup(backup).finally(() => db.close());
+});
+
+test('a new backup has no erased value from an interrupted one', async () => {
+  const [db, backup] = [await opened(folder()), folder()];
+  await putAll(db, 'key', 100, () => randomBytes(10 * KiB));
+  const secret = randomBytes(300);
+  await db.put('ada', secret);
+  const holders = () => {
+    return readdirSync(backup, { recursive: true })
+      .map((name) => join(backup, `${name}`))
+      .filter(
+        (file) => statSync(file).isFile() && readFileSync(file).includes(secret.subarray(99, 130)),
+      );
+  };
+  await db.backup(backup);
+  assert.notDeepEqual(holders(), []);
+  await backUpFailing(db, backup, 'store 2', new ThemisError('THEMIS_IO', 'It fails.'));
+  await db.del('ada');
+  rmSync(backup, { recursive: true });
+  await db.backup(backup);
+  assert.deepEqual(holders(), []);
+  await assertCopy(backup, db);
+  await db.close();
 });
 
 test('stores and backups of 0.4.0 go on, and are protected after one update', async () => {
@@ -237,15 +318,18 @@ test('stores and backups of 0.4.0 go on, and are protected after one update', as
   const unrecorded = await restored(backup);
   await storeOf(unrecorded).write([{ type: 'del', key: lineageKey }]);
   await assertRefused(unrecorded, shopBackup);
+  await unrecorded.close();
   asOf040(backup);
   await assertRefused(shop, backup);
-  for (const db of [unrecorded, blog, unrecorded]) await db.backup(backup);
-  await Promise.all([shop, blog, unrecorded].map((db) => db.close()));
+  const moved = await restored(unrecorded.location);
+  await moved.backup(backup);
+  await assertRefused(blog, backup);
+  await Promise.all([shop, blog, moved].map((db) => db.close()));
 });
 
 test('a long lineage keeps its newest ids and its oldest', () => {
-  const ids = Array.from({ length: 100 }, (_, at) => `${at}`);
-  assert.deepEqual(joinedIds(ids.slice(0, 70), ids), [...ids.slice(0, 63), '99']);
+  const ids = Array.from({ length: 100 }, (_, at) => ({ id: `${at}`, position: [at] }));
+  assert.deepEqual(joinedStores(ids.slice(0, 70), ids), [...ids.slice(0, 63), ids[99]]);
 });
 
 test.run();

@@ -129,6 +129,7 @@ async function openAll(
   if (!options.readOnly) await start.finishRecovery(store);
   // A read-only copy logs entries that the real store lacks, so its watches get their own era.
   await store.watches.fixEra(options.readOnly ? 1 + backend.random.stream('era').u32() : null);
+  store.watches.originalEnds = start.originalEnds;
   // Lag is measured against earlier reports; without one, the first burst of writes would be lag.
   store.health();
   return store;

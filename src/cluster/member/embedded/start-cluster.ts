@@ -23,6 +23,7 @@ import { type PublicStore, skipLostVersions } from '../../../store/contract/inde
 import { type Backend, lostName, memberName, nodeFileName } from '../../../store/core/index.js';
 import {
   canContinue,
+  compareLogs,
   findFork,
   isAway,
   isDamage,
@@ -76,6 +77,8 @@ interface StartAttempt {
 export class ClusterStart {
   /** A sentence for each node that has rejoined empty. */
   readonly rejoins: string[] = [];
+  /** In a read-only copy: the last log index of each group, before any election. */
+  originalEnds: number[] | undefined;
   readonly #deps: ClusterStartDeps;
   readonly #changes = new Waiters();
   readonly #reserves: NodeReserves;
@@ -89,7 +92,7 @@ export class ClusterStart {
 
   /** Resolves when every group has a leader. The caller closes the cluster after a failure. */
   async run(): Promise<void> {
-    const { cluster } = this.#deps;
+    const { backend, cluster, options } = this.#deps;
     const seen = this.#survey();
     await this.#reserves.releaseIfShort();
     const found = this.#orOldCopies(seen);
@@ -101,6 +104,10 @@ export class ClusterStart {
       first !== null && this.#canElect(first)
         ? { attempt: first, missing: found.missing, voters: nodes }
         : await this.#recover(found);
+    if (options.readOnly) {
+      const logs = { backend, nodes: openedOf(attempt.nodes) };
+      this.originalEnds = cluster.numbers.map((group) => compareLogs(logs, group)?.lastIndex ?? 0);
+    }
     attempt.admitted.resolve();
     const lost = missing.filter(({ kind }) => kind === 'lost');
     const joining = await Promise.all(lost.map((node) => this.#rejoin(attempt, node)));
@@ -207,9 +214,7 @@ export class ClusterStart {
   /** Throws THEMIS_FOLDER_FOREIGN for logs that contradict each other. */
   #canElect({ nodes }: StartAttempt): boolean {
     const { backend, cluster, options } = this.#deps;
-    const opened = nodes.flatMap(
-      ({ stage, storage }) => (stage.kind === 'opened' && storage) || [],
-    );
+    const opened = openedOf(nodes);
     const fork = findFork(opened);
     if (fork !== null) throw forkedLogs(fork, (node) => nodeFolder(options.location, node));
     if (2 * opened.length <= this.#manifest.nodes) return false;
@@ -361,4 +366,8 @@ export class ClusterStart {
 function missingOf({ number: node, stage, lostBecause }: LocalNode): MissingNode[] {
   if (stage.kind === 'stopped') return [{ kind: 'away', node, why: messageOf(stage.error) }];
   return lostBecause === null ? [] : [{ kind: 'lost', node, why: lostBecause }];
+}
+
+function openedOf(nodes: readonly LocalNode[]) {
+  return nodes.flatMap(({ stage, storage }) => (stage.kind === 'opened' && storage) || []);
 }

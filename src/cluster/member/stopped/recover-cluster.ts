@@ -65,8 +65,11 @@ export async function readSurvivors<T>(
     const engine: NodeMachine['engine'] = (...given) => readingDevices(machine.engine(...given));
     const survivors = new Survivors({ ...machine, engine }, undo, absentShards);
     const plan = await survivors.open(copies);
+    const ends = plan.groups.map((logs) => logs?.lastIndex ?? 0);
     await survivors.nodes.force(plan.forced);
-    const result = await read(await survivors.serve(plan), plan);
+    const store = await survivors.serve(plan);
+    store.watches.originalEnds = ends;
+    const result = await read(store, plan);
     await undo.run();
     return result;
   } catch (error) {

@@ -4,7 +4,7 @@ import { isThemisError, type KeyRange, must, ThemisError } from '../../../runtim
 import { archiveLocationOf, limits } from '../../../runtime/config/index.js';
 import type { EventRecorder } from '../../../runtime/events/index.js';
 import { nodeClock, nodeRuntime, spooledObjects } from '../../../runtime/io/index.js';
-import { joinedIds } from '../lineage.js';
+import { joinedStores } from '../lineage.js';
 import type { BeforeFinish, RestoreSource } from '../restore-source.js';
 import { ArchiveObjects, accessTo, noArchive, readSecret } from './archive-objects.js';
 import { listNotes } from './large-values.js';
@@ -145,8 +145,14 @@ export async function restorePointAt(
   if (chosenMs !== null && alike.length > 1) {
     warnings.push('A clock was set back, so the archive has this time twice; this is the later.');
   }
-  const ids = joinedIds([head.header.owner], head.header.fenced.toReversed());
-  const lineage = async () => ({ ids, loss: moment.loss, isComplete: true });
+  // An archive of 0.4.0 or earlier has the ids of its owners, and no lineage.
+  const owners = [head.header.owner, ...head.header.fenced.toReversed()];
+  const stores = joinedStores(
+    moment.stores,
+    owners.map((id) => ({ id, position: null })),
+  );
+  const isComplete = moment.base.lineage?.isComplete ?? true;
+  const lineage = async () => ({ stores, loss: moment.loss, isComplete });
   const isRunning = seemsRunning(head, clock.wallMs(), limits.archiveOverdueMs);
   return {
     timeMs: moment.timeMs,

@@ -6,6 +6,7 @@ import {
   type BaseDescriptor,
   expireBefore,
   hashState,
+  lossOf,
   readBase,
   renewBase,
   writeBase,
@@ -53,6 +54,8 @@ export class BaseKeeper {
   readonly #deps: JobDeps;
   /** The base of the newest moment. */
   #newest: BaseDescriptor | null = null;
+  /** The store has accepted a loss since that base. The log has no commands for a loss. */
+  #hasNewLoss = false;
   #expiryAtMs = 0;
   readonly #bornMs: number;
   #failures = 0;
@@ -112,7 +115,7 @@ export class BaseKeeper {
     // An inherited base allows no hash, and lacks the writes of clients during the restore.
     const hasSettled = clock.monotonicMs() - this.#bornMs > limits.archiveInheritedMs;
     if (isInherited(newest, head) && (hasSettled || isWinding)) return 'base';
-    if (chainBytes - newest.chainBytes > bytesMax || isOld) return 'base';
+    if (chainBytes - newest.chainBytes > bytesMax || isOld || this.#hasNewLoss) return 'base';
     const mayExpire = this.#pastRetention(retentionMs).length > 0;
     if (mayExpire && clock.monotonicMs() >= this.#expiryAtMs) return 'expiry';
     if (this.lacking.isDue) return 'retry';
@@ -183,13 +186,17 @@ export class BaseKeeper {
 
   async #base(archive: ArchiveObjects, held: HeldCut, segment: ArchiveSegment): Promise<void> {
     const before = this.routeTo(segment.header) && this.#newest;
+    const lineage = await held.lineage();
     const isSame =
-      before?.chainBytes === segment.header.chainBytes && !isInherited(before, segment);
-    const renewed = isSame ? await renewBase(archive, before, segment) : null;
+      before?.chainBytes === segment.header.chainBytes &&
+      !isInherited(before, segment) &&
+      lossOf(before) === lineage.loss;
+    const renewed = isSame ? await renewBase(archive, { ...before, lineage }, segment) : null;
     const { base, reused } = renewed ?? (await writeBase(archive, held, segment, this.lacking));
     const fromMs = this.bases.at(-1)?.timeMs ?? base.timeMs;
     const { entries, bytes } = base.run;
     this.#newest = base;
+    this.#hasNewLoss = false;
     this.bases = [...this.bases.filter((one) => one.segment < base.segment), base];
     if (renewed === null) {
       this.#deps.shipped(bytes);
@@ -205,7 +212,10 @@ export class BaseKeeper {
     const beganMs = clock.monotonicMs();
     const hash = await hashState(held, timeMs, signal);
     const nextMs = beganMs + (clock.monotonicMs() - beganMs) * checkShare;
-    if (hash !== null) this.#checked = { nextMs, segment, chainBytes, check: { timeMs, hash } };
+    const { loss } = await held.lineage();
+    this.#hasNewLoss = this.#newest !== null && lossOf(this.#newest) !== loss;
+    if (hash !== null && !this.#hasNewLoss)
+      this.#checked = { nextMs, segment, chainBytes, check: { timeMs, hash } };
   }
 }
 

@@ -10,6 +10,7 @@
 import { type CommandOperation, nameOf } from '../../../protocols/transaction/index.js';
 import { inLanes, isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
 import { partialFolder } from '../../../runtime/io/index.js';
+import type { Lineage } from '../lineage.js';
 import { type ArchiveObjects, nullIfCorrupt } from './archive-objects.js';
 import type { LackingValues } from './lacking-values.js';
 import {
@@ -42,8 +43,12 @@ export interface BaseDescriptor extends BaseName {
   readonly run: StoredRun;
   /** See MomentHash. */
   readonly hash: string;
-  /** See LineageRecord. Absent in bases of 0.4.0 and earlier. */
-  readonly loss?: string | null | undefined;
+  /** Absent in bases of 0.4.0 and earlier. */
+  readonly lineage?: Lineage | undefined;
+}
+
+export function lossOf({ lineage }: BaseDescriptor): string | null {
+  return lineage?.loss ?? null;
 }
 
 const removalsAtOnce = 8;
@@ -148,10 +153,13 @@ export async function writeBase(
     }
   }
   const run = await writeRun(archive, `parts/${digitsOf(number)}`, entries());
-  return { base: await describe(archive, last, { run, loss: await held.loss() }, hash), reused };
+  return {
+    base: await describe(archive, last, { run, lineage: await held.lineage() }, hash),
+    reused,
+  };
 }
 
-type BaseContents = Pick<BaseDescriptor, 'run' | 'loss'>;
+type BaseContents = Pick<BaseDescriptor, 'run' | 'lineage'>;
 
 /** Makes unchanged contents the base of `last`, after reading them. Null if they are damaged. */
 export function renewBase(archive: ArchiveObjects, contents: BaseContents, last: ArchiveSegment) {
@@ -173,11 +181,11 @@ export function renewBase(archive: ArchiveObjects, contents: BaseContents, last:
 async function describe(
   archive: ArchiveObjects,
   { number: segment, header, fingerprint }: ArchiveSegment,
-  { run, loss }: BaseContents,
+  { run, lineage }: BaseContents,
   hash: MomentHash,
 ): Promise<BaseDescriptor> {
   const { timeMs, ageMs, chainBytes } = header;
-  const base = { segment, timeMs, ageMs, fingerprint, chainBytes, run, loss, hash: hash.end() };
+  const base = { segment, timeMs, ageMs, fingerprint, chainBytes, run, lineage, hash: hash.end() };
   // The retention of 0.1.0c would remove the parts of an earlier segment.
   const isNew = run.name !== `parts/${digitsOf(segment)}`;
   await archive.write(baseObjectName(base), [Buffer.from(JSON.stringify(base))], { isNew });

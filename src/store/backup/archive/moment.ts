@@ -5,14 +5,16 @@ import type { KeyRange } from '../../../runtime/base/index.js';
 import { assert, bufferOf, isThemisError, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { BlobReference, type StoreCursor, type StoreEntry } from '../../../storage/state/index.js';
+import { joinedStores, positionOf, type StoreState } from '../lineage.js';
 import { Omissions } from '../omissions.js';
 import type { RestoreSource } from '../restore-source.js';
 import { type ArchiveObjects, archiveCorrupt, newBaseAdvice } from './archive-objects.js';
-import { type BaseDescriptor, causeOfFailure, readBase } from './bases.js';
+import { type BaseDescriptor, causeOfFailure, lossOf, readBase } from './bases.js';
 import { keysAmong, keysText, lackingNames, namingKey } from './lacking-values.js';
 import { manifestIn, readValue, valueNameOf } from './large-values.js';
 import { mergedRuns, type Run, readAhead, readRun } from './runs.js';
 import {
+  type ArchiveHeader,
   type ReplayRoute,
   readSegment,
   requireLink,
@@ -63,8 +65,10 @@ export class ArchiveMoment {
   gapEndMs: number | null = null;
   /** Whether the log passed to a restored store, whose large values have other manifests. */
   followsRestore = false;
-  /** See LineageRecord. A loss is no command of the log: only a base or a restore brings one. */
+  /** See Lineage. A loss is no command of the log: only a base or a restore brings one. */
   loss: string | null;
+  /** See Lineage. Within a segment, the position is that of the segment before. */
+  stores: readonly StoreState[];
   readonly base: BaseDescriptor;
   readonly #archive: ArchiveObjects;
   readonly #log: SortedLog;
@@ -74,7 +78,8 @@ export class ArchiveMoment {
     this.base = base;
     this.#log = log;
     this.timeMs = base.timeMs;
-    this.loss = base.loss ?? null;
+    this.loss = lossOf(base);
+    this.stores = base.lineage?.stores ?? [];
     this.position = { segment: base.segment, end: 0, chainBytes: base.chainBytes };
   }
 
@@ -177,6 +182,7 @@ export class ArchiveMoment {
       if (number < span.first) {
         const skip = route.skips.find((one) => one.segment === number);
         await this.#log.add(commands.subarray(0, skip?.end));
+        if (skip === undefined || skip.end >= commands.length) this.#reach(header);
         continue;
       }
       const moment = header.moments.findLast(({ timeMs }) => timeMs <= atMs);
@@ -190,6 +196,7 @@ export class ArchiveMoment {
         [open, openBytes, this.timeMs] = [[], 0, moment.timeMs];
         const chainBytes = header.chainBytes - (commands.length - moment.end);
         this.position = { segment: number, end: moment.end, chainBytes };
+        if (moment === header.moments.at(-1)) this.#reach(header);
       }
       if (header.timeMs >= atMs) return this.#findGap(segment, atMs, later);
       openBytes += commands.length;
@@ -197,6 +204,13 @@ export class ArchiveMoment {
       open.push({ number, start: moment?.end ?? 0, commands: kept });
     }
     throw archiveCorrupt(archive.location, 'its log ends before the restore point');
+  }
+
+  /** Call it once the last moment of a segment is replayed. */
+  #reach({ owner, shards }: ArchiveHeader): void {
+    if (shards.length === 0) return;
+    const position = positionOf(shards.map(({ group, marked }) => [group, marked ?? 0]));
+    this.stores = joinedStores([{ id: owner, position }], this.stores);
   }
 
   #findGap({ header }: WholeSegment, atMs: number, later: readonly number[]): void {

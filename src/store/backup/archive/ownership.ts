@@ -134,7 +134,7 @@ export async function handOver(archive: ArchiveObjects, handover: Handover): Pro
   const owner = must(logs.storeId, 'a restored store has an id');
   const shards = await beginHistories(logs, archive.id, handover.head.number);
   const floor = (await heir.get(versionFloorKey))?.toString('base64') ?? null;
-  const { loss } = await readLineage(heir);
+  const { loss } = await readLineage(heir, null);
   const commands = lost.length === 0 ? [] : [commandOf(lost.map((key) => ({ type: 'del', key })))];
   const end = commands[0]?.length ?? 0;
   for (let attempt = 0; attempt < attemptsMax; attempt++) {

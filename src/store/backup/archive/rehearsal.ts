@@ -7,7 +7,7 @@ import { type CommandOperation, readCommand } from '../../../protocols/transacti
 import { eachInLanes, isThemisError } from '../../../runtime/base/index.js';
 import { isReserved } from '../../../storage/state/index.js';
 import { type ArchiveObjects, archiveCorrupt } from './archive-objects.js';
-import { causeOfFailure, readBase } from './bases.js';
+import { causeOfFailure, lossOf, readBase } from './bases.js';
 import { keysAmong, namingKey } from './lacking-values.js';
 import { isReference, largeAtOnce, readValue, valueNameOf } from './large-values.js';
 import { ArchiveMoment, type MomentChoice } from './moment.js';
@@ -114,7 +114,12 @@ class Rehearsal {
     if (base.segment >= span.first) await restore(fromMs, await readBase(this.#archive, base));
     const isChecked = check !== null && check.timeMs > fromMs;
     if (isChecked && check.timeMs < (next?.timeMs ?? Infinity)) await restore(check.timeMs, check);
-    await restore(next?.timeMs ?? span.toMs, next ? await readBase(this.#archive, next) : null);
+    const [own, later] = [
+      await readBase(this.#archive, base),
+      next && (await readBase(this.#archive, next)),
+    ];
+    // The log has no commands for an accepted loss, so it does not lead to the base after one.
+    await restore(next?.timeMs ?? span.toMs, later && lossOf(later) === lossOf(own) ? later : null);
   }
 
   async #restore(choice: MomentChoice, expected: StateCheck | null): Promise<void> {

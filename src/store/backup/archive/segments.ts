@@ -24,7 +24,7 @@ export interface ArchiveHeader extends Timeline {
   readonly fenced: readonly string[];
   /**
    * The last restore that took over the archive: the restored time, and the segment that it wrote.
-   * `loss` is that of the restored store (LineageRecord), and absent in 0.4.0 and earlier.
+   * `loss` is that of the restored store (lineage.ts), and absent in 0.4.0 and earlier.
    */
   readonly restored?:
     | { readonly timeMs: number; readonly segment: number; readonly loss?: string | null }

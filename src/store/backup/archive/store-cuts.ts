@@ -14,6 +14,7 @@ import {
 import { type PublicStore, refuseHalfRestored, unfinishedRestore } from '../../contract/index.js';
 import { type ChangePage, ChangePageBuilder, type WatchedLogs } from '../../watch/index.js';
 import { EntryReader } from '../entry-reader.js';
+import { type Lineage, positionOf } from '../lineage.js';
 import { dataRange, readLineage } from '../restore-source.js';
 import type { LogHistory } from './history.js';
 import { LogPages } from './log-pages.js';
@@ -145,9 +146,8 @@ export class HeldCut {
     return { type: 'del', key };
   }
 
-  /** The last loss of the store's data: see LineageRecord. */
-  async loss(): Promise<string | null> {
-    return (await readLineage(this.#store, this.#snapshot)).loss;
+  lineage(): Promise<Lineage> {
+    return readLineage(this.#store, positionOf(this.cut.versions), this.#snapshot);
   }
 
   readLarge(manifest: Uint8Array): AsyncIterable<Buffer> {

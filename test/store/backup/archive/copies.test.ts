@@ -4,9 +4,11 @@ import { cpSync, renameSync, rmSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open, restore, restoreFrom } from '../../../../src/api/database/index.js';
+import { backupPorts } from '../../../../src/api/database/open-any-store.js';
 import { KiB, MiB, ThemisError } from '../../../../src/runtime/base/index.js';
 import { probeKeysStart } from '../../../../src/storage/state/index.js';
 import {
+  backUp,
   openArchive,
   releaseArchive,
   restorePointAt,
@@ -296,6 +298,30 @@ test('a recovery that accepts a loss goes on, and fences those that it gave up',
     assert.ok(loss !== null);
     assert.is((await point.source.lineage()).loss, loss, 'a restored store inherits the loss');
     await point.close();
+  }));
+
+test('a store from the archive replaces only the backups up to its restore point', () =>
+  inFolder(async (at) => {
+    const archive = at('archive');
+    const db = await Stepped.open(at('db'), { archive });
+    const times: number[] = [];
+    for (const day of ['monday', 'tuesday']) {
+      await db.store.put(bytes('n'), bytes(day));
+      const source = { store: db.store, location: at('db') };
+      await backUp(backupPorts(), source, { folder: at(day), options: {} }, {});
+      times.push(await db.step());
+    }
+    await db.close();
+    const outcomes: unknown[] = [];
+    for (const atMs of times) {
+      const choice = { atMs: atMs - 1, range: null, takesOver: false };
+      const point = await restorePointAt(await openArchive(archive), choice);
+      await restoreFrom(point.source, at(`${atMs}`), {}).finally(point.close);
+      const heir = await open(at(`${atMs}`));
+      outcomes.push(await codeFrom(heir.backup(at('tuesday'))));
+      await heir.close();
+    }
+    assert.equal(outcomes, ['THEMIS_FOLDER_INVALID', 'ok']);
   }));
 
 test('after a takeover, the newest moment is the one that was restored', () =>
