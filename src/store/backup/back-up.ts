@@ -298,8 +298,8 @@ function unfinished(error: unknown, where: BackupFolderOptions, work: string): u
   const isUpdate = replaces && fileSystem.stat(`${folder}/${backupName}`) !== null;
   const smaller =
     isFull && isUpdate
-      ? ' An update needs more space than a new backup. If you cannot make room, give up, back up ' +
-        'into a new folder, and then delete this one.'
+      ? ' An update needs more space than a new backup. If you cannot make room, give up, ' +
+        'back up into a new folder, and then delete this one.'
       : '';
   return new ThemisError(error.code, `${message} ${next}${smaller}`, cause);
 }

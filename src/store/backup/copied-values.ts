@@ -167,7 +167,8 @@ export class CopiedValues {
   }
 }
 
-const storePattern = String.raw`\{"id":"[0-9a-f]+","position":(null|\[((0|[1-9]\d*)(,(0|[1-9]\d*))*)?\])\}`;
+const positionPattern = String.raw`(null|\[((0|[1-9]\d*)(,(0|[1-9]\d*))*)?\])`;
+const storePattern = String.raw`\{"id":"[0-9a-f]+","position":${positionPattern}\}`;
 /** A damaged line is ignored, like any other unknown one. */
 const lineageLine = new RegExp(
   String.raw`^\{"lineage":\{"stores":\[(${storePattern}(,${storePattern})*)?\],` +

@@ -236,7 +236,7 @@ test('a restored store owns its devices, and continues a backup unlike a new one
   assert.not(await keepsValues(copy));
   assert.is((await backUp(copy)).deleted, 1);
   assert.is(await backUp(`${root}/new`).catch(codeOf), 'THEMIS_FOLDER_INVALID');
-  assert.is((await backUp(data)).written, 1);
+  assert.is(await backUp(data).catch(codeOf), 'THEMIS_FOLDER_INVALID');
 });
 
 test('a restore refuses devices outside its option store', async () => {

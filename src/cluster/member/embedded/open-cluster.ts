@@ -83,9 +83,8 @@ async function openAll(
   undo.add(() => cluster.close());
   const telemetry = nodeTelemetry(manifest.groups, backend, 'database');
   countRepairs(backend.events, telemetry.arena);
-  const machine = machineOf(backends, options);
-  const deps = { options, backend, machine, network, telemetry, cluster, manifest, findings };
-  const start = new ClusterStart(deps);
+  const deps = { options, backend, network, telemetry, cluster, manifest, findings };
+  const start = new ClusterStart({ ...deps, machine: machineOf(backends, options) });
   await start.run();
   if (isManifestLost && !options.readOnly) recordNewManifest(backend, options);
   const pins = createPins(backend, options, telemetry.metrics);

@@ -4,13 +4,13 @@ import { isThemisError, type KeyRange, must, ThemisError } from '../../../runtim
 import { archiveLocationOf, limits } from '../../../runtime/config/index.js';
 import type { EventRecorder } from '../../../runtime/events/index.js';
 import { nodeClock, nodeRuntime, spooledObjects } from '../../../runtime/io/index.js';
-import { joinedStores } from '../lineage.js';
+import { joinedStores, type Lineage } from '../lineage.js';
 import type { BeforeFinish, RestoreSource } from '../restore-source.js';
 import { ArchiveObjects, accessTo, noArchive, readSecret } from './archive-objects.js';
 import { listNotes } from './large-values.js';
 import { ArchiveMoment, type ReplayListener } from './moment.js';
 import { handOver, seemsRunning } from './ownership.js';
-import { readHead } from './segments.js';
+import { type ArchiveHeader, readHead } from './segments.js';
 import {
   type ArchiveContents,
   type ArchiveSpan,
@@ -145,14 +145,7 @@ export async function restorePointAt(
   if (chosenMs !== null && alike.length > 1) {
     warnings.push('A clock was set back, so the archive has this time twice; this is the later.');
   }
-  // An archive of 0.4.0 or earlier has the ids of its owners, and no lineage.
-  const owners = [head.header.owner, ...head.header.fenced.toReversed()];
-  const stores = joinedStores(
-    moment.stores,
-    owners.map((id) => ({ id, position: null })),
-  );
-  const isComplete = moment.base.lineage?.isComplete ?? true;
-  const lineage = async () => ({ stores, loss: moment.loss, isComplete });
+  const lineage = async () => lineageAt(moment, head.header);
   const isRunning = seemsRunning(head, clock.wallMs(), limits.archiveOverdueMs);
   return {
     timeMs: moment.timeMs,
@@ -168,4 +161,11 @@ export async function restorePointAt(
     },
     close,
   };
+}
+
+/** An archive of 0.4.0 or earlier has the ids of its owners, and no lineage. */
+function lineageAt({ stores, loss, base }: ArchiveMoment, head: ArchiveHeader): Lineage {
+  const owners = [head.owner, ...head.fenced.toReversed()].map((id) => ({ id, position: null }));
+  const isComplete = base.lineage?.isComplete ?? true;
+  return { stores: joinedStores(stores, owners), loss, isComplete };
 }
