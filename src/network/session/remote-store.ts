@@ -85,6 +85,7 @@ export class RemoteStore implements PublicStore {
   readonly #joins = new JoinTries();
   readonly #snapshots = new Map<number, RemoteReadSnapshot>();
   readonly transactions: Transactions;
+  readonly writeIfAtOwner: PublicStore['writeIfAtOwner'];
   readonly unfinished: UnfinishedTransactions;
   readonly arbitration: LeaseArbitration;
   readonly sagaMeter = new ReportedSagas(silentSagaMeter, nodeTimers(), (events) => {
@@ -123,6 +124,7 @@ export class RemoteStore implements PublicStore {
     this.#link = link;
     this.order = link.order;
     this.transactions = link.transactions;
+    this.writeIfAtOwner = link.writeIfAtOwner;
     this.arbitration = remoteArbiter((call) => link.ask(({ caller }) => call(caller)), 0);
     this.unfinished = remoteUnfinished(
       (options) => this.#ask('unfinished', options),

@@ -1,13 +1,15 @@
 /** Answers the calls of another process with the store that this one has open. */
 
 import { addSagaCounts } from '../../protocols/saga/index.js';
+import type { TransactionOperation, VersionRead } from '../../protocols/transaction/index.js';
 import { ThemisError, Waiters } from '../../runtime/base/index.js';
 import { type FramePort, nodeTimers, packageVersion } from '../../runtime/io/index.js';
+import { kinds, unmeasured } from '../../runtime/slo/index.js';
 import type { RepairJob } from '../../storage/blob/index.js';
 import { BlobReference, JoinedCopies, omittedValues } from '../../storage/state/index.js';
 import type { PublicStore, ScanPoint } from '../../store/contract/index.js';
 import { pinnedChunks } from '../../store/scans/index.js';
-import { StreamSource } from '../../store/writes/index.js';
+import { keysOf, StreamSource } from '../../store/writes/index.js';
 import { Answerer, type Handlers, type Resource } from '../frames/index.js';
 import { handlersOf } from './calls/binding.js';
 import { methods } from './calls/table.js';
@@ -47,6 +49,7 @@ export function serveStore(
     ...storeHandlers(served, calls),
     ...valueHandlers(served, calls),
     ...handlersOf({
+      writeIf: (conditions, operations) => writeIfAtOnce(store, conditions, operations),
       countSagas: (counts) => addSagaCounts(store.sagaMeter, counts),
       ask: ({ name, argument }) => {
         if (!Object.hasOwn(questions, name)) refuse(methods.ask.number);
@@ -73,6 +76,21 @@ function refuse(method: number): never {
   const advice = 'use the themis command of that version, or restart it with this one';
   const text = `the process that has the store runs Themis ${packageVersion()}, which has no call ${method}`;
   throw new ThemisError('THEMIS_MESSAGE_INVALID', `${text}; ${advice}`);
+}
+
+/** See `methods.writeIf`. It counts as the transaction that it replaces. */
+async function writeIfAtOnce(
+  { immediate, order, calls = unmeasured }: PublicStore,
+  conditions: readonly VersionRead[],
+  operations: readonly TransactionOperation[],
+): Promise<number | null> {
+  if (immediate === undefined) return null;
+  const beganMs = calls.begin(kinds.transaction);
+  const isNext = order.isNext(keysOf(operations));
+  const written = isNext ? immediate.writeIf(conditions, operations) : null;
+  if (written === null) return 0;
+  await calls.end(kinds.transaction, beganMs, written);
+  return 1;
 }
 
 /** A whole store as one shard. Its reads are those of the only replica. */

@@ -27,3 +27,8 @@ export interface ImmediateWrites {
   /** The caller has validated its reads in this tick. The first of them expires at `expiresMs`. */
   commit(operations: readonly TransactionOperation[], expiresMs: number): Promise<void> | null;
 }
+
+export type WriteIfAtOwner = (
+  conditions: readonly VersionRead[],
+  operations: readonly TransactionOperation[],
+) => Promise<boolean>;

@@ -100,6 +100,7 @@ const expected: Partial<Record<keyof typeof methods, string>> = {
   endAttemptForVersion: '<a> <b>',
   joinRanges: '{gte:<a> lt:<z> reverse:true} {gte:<r> lt:<s>} <a>',
   join: '{gte:<a> lt:<z>} {gte:<r> lt:<s>} <a>',
+  writeIf: '<absent>',
 };
 
 test('a row lists the keys, ranges and shared names in its arguments', () => {

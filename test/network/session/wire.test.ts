@@ -412,6 +412,10 @@ test('every call and its answer have the recorded bytes, and arrive as sent', as
     'progress of the archive': () => node.archiveProgress(),
     ...joinSteps,
     'a step of an erasure': () => node.erase({ step: 'begin' }),
+    'a conditional write at the owner': () => {
+      const put = { type: 'put', key: b('absent'), value: b('1') } as const;
+      return caller.call(methods.writeIf, [{ key: put.key, version: 0 }], [put]);
+    },
     'named values': () => shard.namedValues([1, 200]),
   };
   const release = holdProcess();

@@ -155,6 +155,7 @@ export const operationsOrAbort = argument(orNull(c.operations), (all) => {
 export const operationsWithManifests = argument(c.operationsWithManifests, operationTargets);
 
 // Commits.
+export const conditions = argument(t.conditions, (all) => all.map(({ key }) => keyTarget(key)));
 export const trackRequest = argument(tracked.trackRequest, ({ keys, span }) => {
   return [...keys.map(keyTarget), ...(span === null ? [] : [spanTarget(span)])];
 });

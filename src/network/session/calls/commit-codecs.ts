@@ -71,9 +71,12 @@ export const budget = fields({ timeoutMs: varint, attemptsMax: varint });
 const keysAndSpans = { keys: listOf(keyName), spans: listOf(keySpan) };
 export const turnKeys = fields<Reads>(keysAndSpans);
 
+/** Keys with the versions that a write expects; 0 for no value. */
+export const conditions = listOf(fields({ key: bytes, version: varint }));
+
 /** A leader of feature level 0 records no writes, so each read names the version that it saw. */
 const untrackedFields = {
-  keys: listOf(fields({ key: bytes, version: varint })),
+  keys: conditions,
   ranges: listOf(fields({ span: keySpan, version: varint })),
 };
 

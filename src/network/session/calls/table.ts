@@ -208,6 +208,8 @@ export const methods = {
   put: row(40, owner, [a.keyView, payload], done, isWrite),
   delete: row(41, owner, [a.lastKeyView], done, isWrite),
   write: row(42, owner, [a.operations], done, isWrite),
+  /** `ImmediateWrites.writeIf`. Answers 1 if it has written, 0 if not, null if it never will. */
+  writeIf: row(54, owner, [a.conditions, a.operations], aNumberOrNull, { ...isWrite, since: 6 }),
   clear: row(43, owner, [plain(c.countLimit), point, range], done, isWrite),
   has: row(44, owner, [point, a.lastKeyView], c.yesOrNo),
   /** Answers null if memory cannot. */
