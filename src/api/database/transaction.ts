@@ -39,6 +39,7 @@ import {
   optionsOf,
   ownLevel,
   ownOptions,
+  ownStoredKey,
   rangeQuery,
   type SignalOptions,
   StoreLevel,
@@ -348,9 +349,9 @@ export class Transaction<K = string, V = string> {
     const options = optionsOf(given);
     if ((options.signal ?? options.sublevel) !== undefined) return far;
     try {
-      const stored = storedKey(level as AnyLevel, key, options.keyEncoding);
+      const stored = ownStoredKey(level as AnyLevel, key, options.keyEncoding);
       checkUserKey(stored);
-      const value = attempt.getNear(stored);
+      const value = attempt.getNear(stored, 'stable');
       if (value === far || value === undefined) return value;
       return level.valueEncoding(options.valueEncoding as 'utf8').decode(value) as V;
     } catch {

@@ -111,9 +111,10 @@ function isUtf8(level: AnyLevel, encoding: object, data: unknown): data is strin
 }
 
 /** `storedKey` in bytes that neither the caller nor an encoding can change. */
-export function ownStoredKey(level: AnyLevel, key: unknown): Uint8Array {
-  const stored = storedKey(level, key);
-  const isNew = parentOf(level) !== null || isUtf8(level, level.keyEncoding(), key);
+export function ownStoredKey(level: AnyLevel, key: unknown, keyEncoding?: unknown): Uint8Array {
+  const stored = storedKey(level, key, keyEncoding);
+  const isNew =
+    parentOf(level) !== null || isUtf8(level, level.keyEncoding(keyEncoding as 'utf8'), key);
   return isNew ? stored : copiedPart(stored, 0, stored.length);
 }
 

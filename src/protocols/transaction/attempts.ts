@@ -4,18 +4,27 @@ import { staysWithShard } from '../../storage/state/index.js';
 import type { AttemptDeps, AttemptShell } from './attempt-shell.js';
 import { nameOf } from './common/key-span.js';
 import type { Reads } from './common/recent-writes.js';
+import type { Attempt } from './transactions.js';
 import type { TransactionOperation } from './write-set.js';
 
 /** The runner's view of an attempt. */
-export interface RunningAttempt extends AttemptShell {
+export interface RunningAttempt extends AttemptShell, Pick<Attempt, 'getNear' | 'query'> {
+  commit: Attempt['commit'];
   /** Resolves when a retry would not meet the same locks; null when it can start at once. */
   readonly unlocked: Promise<unknown> | null;
   /** The keys and ranges that it has read or written, by shard. */
   touched(): Map<number, Reads>;
   /** The store's wall time at its reads; 0 without any. */
   readonly readAtMs: number;
-  /** Local attempts only: whether no write has changed its reads. Ignores locks and expiries. */
-  readonly isCurrent?: boolean;
+  /** Local attempts only: takes over the reads that a lean attempt has made at this version. */
+  adopt?(version: number, reads: readonly LeanRead[]): void;
+}
+
+export interface LeanRead {
+  readonly key: Uint8Array;
+  readonly hash: number;
+  /** Of the value; 0 for never. */
+  readonly expiresMs: number;
 }
 
 /** A reservation of keys at a shard leader: see participant/leader-turns.ts. */

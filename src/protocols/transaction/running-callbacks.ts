@@ -30,6 +30,7 @@ export class RunningCallbacks {
     timeoutMs: number,
     resolve: (result: T) => void,
     reject: (error: unknown) => void,
+    elapsedMs = 0,
   ): void {
     const index = this.#free.pop() ?? this.#running.length;
     assert((this.#running[index] ?? null) === null, 'a free index has no callback');
@@ -53,7 +54,8 @@ export class RunningCallbacks {
       // The error may stem from uncommitted or inconsistent reads, so validate them first.
       else attempt.commit([]).then(() => fail(error), fail);
     };
-    const timer = this.#timers.after(timeoutMs, () => interrupt(outOfTime(timeoutMs)));
+    const leftMs = Math.max(0, timeoutMs - Math.floor(elapsedMs));
+    const timer = this.#timers.after(leftMs, () => interrupt(outOfTime(timeoutMs)));
     // Register first: the callback may close the store synchronously.
     this.#running[index] = interrupt;
     try {

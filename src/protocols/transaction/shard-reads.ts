@@ -17,11 +17,11 @@ export class ShardReads implements Reads {
   /** Whether reads outside of transactions see the version that this attempt reads. */
   #hasTakenEffect: boolean;
 
-  constructor(number: number, shard: TransactionShard) {
+  constructor(number: number, shard: TransactionShard, version?: number) {
     this.number = number;
     this.shard = shard;
     this.#ballot = shard.ballot;
-    this.#reader = shard.beginTransaction();
+    this.#reader = shard.beginTransaction(version);
     this.#hasTakenEffect = this.#reader.version <= shard.committedVersion;
   }
 

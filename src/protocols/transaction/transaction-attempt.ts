@@ -26,6 +26,7 @@ import {
 } from '../../storage/state/index.js';
 import { type AttemptDeps, AttemptShell, noDeadlines } from './attempt-shell.js';
 import {
+  type LeanRead,
   noSingleVersion,
   type RunningAttempt,
   writeConflict,
@@ -77,10 +78,16 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
     return this.#wallMs;
   }
 
-  get isCurrent(): boolean {
-    if (this.conflict !== null || this.hasEnded) return false;
-    for (const reads of this.#begun) if (!reads.isUnchanged(reads)) return false;
-    return true;
+  adopt(version: number, reads: readonly LeanRead[]): void {
+    const shard = this.#shards.open(onlyShard);
+    assert(!(shard instanceof Promise), 'the shard of a plain store is always open');
+    const begun = this.#beginAt(onlyShard, shard, version);
+    for (const { key, expiresMs } of reads) {
+      this.#track(begun, nameOf(key));
+      // The callback has seen the value, and its later reads could find others expired with it.
+      if (expiresMs !== 0 && expiresMs <= this.#wallMs) this.#conflicted();
+      else this.#hasExpired(expiresMs, key);
+    }
   }
 
   touched(): Map<number, Reads> {
@@ -383,7 +390,7 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
     return beginning;
   }
 
-  #beginAt(number: number, shard: TransactionShard): ShardReads {
+  #beginAt(number: number, shard: TransactionShard, version?: number): ShardReads {
     this.checkOpen();
     // Keeps the reads of all shards consistent with this instant.
     if (this.#begun.length > 0) this.#checkTogether(this.#begun);
@@ -393,7 +400,7 @@ export class TransactionAttempt extends AttemptShell implements RunningAttempt {
       if (this.firstExpiryMs <= this.#wallMs) throw this.#conflicted();
     }
     assert(this.#begunAt(number) === undefined, 'an attempt reads one version of a shard');
-    const reads = new ShardReads(number, shard);
+    const reads = new ShardReads(number, shard, version);
     this.#begun.push(reads);
     // Among short-lived values, `precede` would come too late in every run.
     const isOrdered = this.#begun.length > 1 || this.#deps.heldRanges.size > 0;

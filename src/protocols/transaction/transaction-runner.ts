@@ -8,21 +8,20 @@
  *
  * Only `attempt.conflict` decides on a retry, because a callback may catch or replace any error.
  *
- * In a plain store the first attempt is *lean*: it runs outside of that loop, and proposes its
- * writes in the tick in which its callback ends. If it cannot, for whatever reason, the loop takes
- * over the same attempt at step 3.
+ * In a plain store the first attempt begins *lean*, outside of that loop (lean-transactions.ts). If
+ * it is upgraded, the loop takes it over at step 2.
  */
 import { ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Timers } from '../../runtime/io/index.js';
 import type { Attempts, RunningAttempt } from './attempts.js';
 import { type CommitProtocol, commitProtocols, defaultProtocol } from './commit-protocol.js';
+import { type LeanStore, LeanTransactions, type UpgradedRun } from './lean-transactions.js';
 import type { ResultGroups } from './result-groups.js';
 import { noTurn, Retry, RetryTurns, type Turn } from './retry-turns.js';
 import { RunningCallbacks } from './running-callbacks.js';
 import { TransactionPermits } from './transaction-permits.js';
 import type { TransactionBudget, Transactions, TransactionWork } from './transactions.js';
-import type { TransactionOperation } from './write-set.js';
 
 export interface TransactionRunnerDeps {
   readonly attempts: Attempts;
@@ -31,18 +30,10 @@ export interface TransactionRunnerDeps {
   readonly hold: () => () => void;
   /** Absent in clusters, where more groups of results would cost more consensus rounds. */
   readonly groups?: ResultGroups;
-  /** Only in a plain store; see `ImmediateWrites.commit`. */
-  readonly immediate?: {
-    commit(operations: readonly TransactionOperation[], expiresMs: number): Promise<void> | null;
-  };
+  /** Only in a plain store. */
+  readonly lean?: LeanStore | undefined;
   /** Called when an attempt under snapshot isolation conflicts. */
   readonly conflicted?: (() => void) | undefined;
-}
-
-/** A lean attempt whose callback has ended, and which has not committed. */
-interface EndedAttempt<T> {
-  readonly attempt: RunningAttempt;
-  readonly outcome: Promise<T>;
 }
 
 /** Invariant: the runner keeps the process alive exactly while a transaction is unfinished. */
@@ -51,6 +42,7 @@ export class TransactionRunner implements Transactions {
   readonly #permits = new TransactionPermits();
   readonly #turns: RetryTurns;
   readonly #callbacks: RunningCallbacks;
+  readonly #lean: LeanTransactions | undefined;
   #unfinished = 0;
   #releaseProcess: () => void = () => undefined;
   #closed: ThemisError | null = null;
@@ -59,6 +51,14 @@ export class TransactionRunner implements Transactions {
     this.#deps = deps;
     this.#turns = new RetryTurns(deps.attempts, deps.timers, this.#permits);
     this.#callbacks = new RunningCallbacks(deps.timers);
+    this.#lean =
+      deps.lean &&
+      new LeanTransactions(deps.lean, {
+        begin: (work, budget) => this.#begin(protocolOf(work), budget, noTurn),
+        resume: (work, budget, run) => this.#runAttempts(work, budget, null, run),
+        leave: () => this.#leave(),
+        pass: (resolve, result) => this.#pass(resolve, result),
+      });
   }
 
   /** Whether a retry has a turn on one of these keys, which other commits must respect. */
@@ -72,57 +72,30 @@ export class TransactionRunner implements Transactions {
   }
 
   runLean<T>(work: TransactionWork<T>, budget: TransactionBudget): Promise<T> {
-    const { immediate } = this.#deps;
-    if (immediate === undefined || this.#isFull || this.#closed !== null) {
+    if (this.#lean === undefined || this.#isFull || this.#closed !== null) {
       return this.run(work, budget);
     }
     const permitted = this.#enter();
     if (permitted !== null) return this.#runAttempts(work, budget, permitted, null);
-    const attempt = this.#begin(commitProtocols[work.protocol ?? defaultProtocol], budget, noTurn);
-    return new Promise((resolve, reject) => {
-      const upgrade = (outcome: Promise<T>): void => {
-        this.#runAttempts(work, budget, null, { attempt, outcome }).then(resolve, reject);
-      };
-      const returned = (result: T): void => {
-        const committed =
-          attempt.isCurrent === true
-            ? immediate.commit(attempt.operations, attempt.firstExpiryMs)
-            : null;
-        if (committed === null) upgrade(Promise.resolve(result));
-        committed?.then(
-          () => {
-            attempt.end();
-            this.#leave();
-            this.#pass(resolve, result);
-          },
-          (error: unknown) => {
-            attempt.end();
-            this.#leave();
-            reject(error);
-          },
-        );
-      };
-      const threw = (error: unknown): void => upgrade(Promise.reject(error));
-      this.#callbacks.run(attempt, work.run, budget.timeoutMs, returned, threw);
-    });
+    return this.#lean.run(work, budget);
   }
 
   async #runAttempts<T>(
     work: TransactionWork<T>,
     budget: TransactionBudget,
     permitted: Promise<void> | null,
-    first: EndedAttempt<T> | null,
+    first: UpgradedRun<T> | null,
   ): Promise<T> {
     if (permitted !== null) await permitted;
-    const protocol = commitProtocols[work.protocol ?? defaultProtocol];
+    const protocol = protocolOf(work);
     let retry: Retry | null = null;
     try {
-      for (let ended = first; ; ended = null) {
+      for (let upgraded = first; ; upgraded = null) {
         const turn: Turn = retry === null ? noTurn : await this.#turns.take(retry);
         const hasTurn = turn !== noTurn;
-        const attempt = ended?.attempt ?? this.#begin(protocol, budget, turn);
+        const attempt = upgraded?.attempt ?? this.#begin(protocol, budget, turn);
         try {
-          const result = await (ended?.outcome ?? this.#runCallback(attempt, work, budget));
+          const result = await this.#runCallback(attempt, work, budget, upgraded);
           const mayWrite = work.isReadOnly?.() !== true;
           const free = mayWrite && !hasTurn ? this.#turns.whenFree(attempt) : null;
           if (free !== null) await free;
@@ -148,6 +121,7 @@ export class TransactionRunner implements Transactions {
   /** Aborts the running attempts, except those whose commit is already proposed. */
   close(): void {
     const message = 'The database was closed during the transaction; nothing was written.';
+    this.#lean?.upgradeAll();
     this.#closed = new ThemisError('THEMIS_CLOSED', message);
     this.#callbacks.interrupt(this.#closed);
   }
@@ -183,10 +157,12 @@ export class TransactionRunner implements Transactions {
     attempt: RunningAttempt,
     work: TransactionWork<T>,
     { timeoutMs }: TransactionBudget,
+    upgraded: UpgradedRun<T> | null,
   ): Promise<T> {
     if (this.#closed !== null) throw this.#closed;
+    const run = upgraded === null ? work.run : () => upgraded.outcome;
     return new Promise((resolve, reject) => {
-      this.#callbacks.run(attempt, work.run, timeoutMs, resolve, reject);
+      this.#callbacks.run(attempt, run, timeoutMs, resolve, reject, upgraded?.elapsedMs);
     });
   }
 
@@ -195,6 +171,10 @@ export class TransactionRunner implements Transactions {
     if (groups === undefined) resolve(result);
     else groups.pass(resolve, result);
   }
+}
+
+function protocolOf({ protocol = defaultProtocol }: TransactionWork<unknown>): CommitProtocol {
+  return commitProtocols[protocol];
 }
 
 function overloaded(unfinished: number): ThemisError {

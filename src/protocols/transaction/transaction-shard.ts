@@ -39,8 +39,8 @@ export interface TransactionShard {
    * was committed.
    */
   term(): Promise<{ readonly version: number; readonly sinceMs: number }>;
-  /** Records writes from now on, until `recentWrites.end`. */
-  beginTransaction(): Reader;
+  /** Records writes until `recentWrites.end`: from now on, or after a version of this tick. */
+  beginTransaction(version?: number): Reader;
   /**
    * The newest values, proposed or committed. A write made after such a read commits only if the
    * values read commit, because the log keeps their order; a read-only caller must `confirm`. A key

@@ -18,7 +18,7 @@ export interface Attempt {
   /** With `keysOnly`, a value may be `omittedValue`. */
   getMany(keys: readonly Uint8Array[], keysOnly?: boolean): Promise<(Buffer | undefined)[]>;
   /** Local attempts only: the value if it is in memory, else `far`, which means "use `get`". */
-  getNear?(key: Uint8Array): Buffer | undefined | typeof far;
+  getNear?(key: Uint8Array, bytes?: 'stable'): Buffer | undefined | typeof far;
   /** Version of the stored value, 0 for none; this transaction's own writes have none yet. */
   versionOf(key: Uint8Array): Promise<number>;
   /** Expiry of the value last read or written; undefined for never. */

@@ -88,6 +88,6 @@ export function copied(operation: TransactionOperation): TransactionOperation {
   return { type: 'put', key, value, expiresMs: operation.expiresMs };
 }
 
-function bytesOf(operation: TransactionOperation): number {
+export function bytesOf(operation: TransactionOperation): number {
   return operation.key.length + (operation.type === 'del' ? 0 : operation.value.length);
 }

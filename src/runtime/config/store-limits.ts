@@ -199,6 +199,9 @@ export const overlayStepOperationsMax = 512;
 export const overlayBytesMax = 512 * KiB;
 /** Conditions, or planned operations, of a write that is checked within its call. */
 export const immediateKeysMax = 256;
+/** Reads, and writes, of a lean attempt. It searches its writes linearly. */
+export const leanKeysMax = 512;
+export const leanBytesMax = MiB;
 /** Pending writes that a cursor with a snapshot copies at a time. */
 export const pendingWindowWritesMin = 32;
 export const pendingWindowWritesMax = 1_024;

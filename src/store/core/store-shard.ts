@@ -169,8 +169,22 @@ export class StoreShard implements TransactionShard {
     return this.#deps.committer.recentWrites;
   }
 
-  beginTransaction(): Reader {
-    return this.#deps.committer.beginTransaction();
+  beginTransaction(version?: number): Reader {
+    return this.#deps.committer.beginTransaction(version);
+  }
+
+  isUnwritten(key: Uint8Array, hash: number, version: number): boolean {
+    const { log, pending } = this.#deps;
+    return version === log.proposedIndex || pending.isUnwritten(key, hash, version);
+  }
+
+  getLean(key: Uint8Array, hash: number, hasExpired: HasExpired): Buffer | undefined | typeof far {
+    if (this.locks.areHeld) return far;
+    const { reader, log, metrics } = this.#deps;
+    const value = reader.getLean(key, hash, log.proposedIndex, hasExpired);
+    if (value === far || value instanceof BlobReference) return far;
+    metrics.operations.get.inc();
+    return value;
   }
 
   getMany(

@@ -13,6 +13,7 @@
  */
 import { assert } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
+import type { PendingIndex, PendingWrite } from '../../../storage/state/index.js';
 import { isInSpans, joined, type KeySpan, nameOf, overlaps } from './key-span.js';
 
 export interface Reads {
@@ -27,6 +28,8 @@ export interface Reader {
   /** Number of these transactions that are still open. */
   open: number;
 }
+
+type PendingWrites = Pick<PendingIndex, 'releasedVersion' | 'writesBetween'>;
 
 /** Ranges in which values expired with the commit of `version`. */
 interface ExpiredRanges {
@@ -85,6 +88,38 @@ export class RecentWrites {
     const reader = { version, open: 1 };
     this.#readers.push(reader);
     return reader;
+  }
+
+  /**
+   * `begin` at an earlier version. `pending` supplies the writes since then that were not recorded.
+   * If it has dropped some, the transaction has to retry.
+   */
+  beginEarlier(version: number, pending: PendingWrites): Reader {
+    const recordedAfter = this.#readers[0]?.version ?? Number.POSITIVE_INFINITY;
+    const lost = Math.min(pending.releasedVersion, recordedAfter);
+    if (lost > version) this.#droppedVersion = Math.max(this.#droppedVersion, lost);
+    const after = Math.max(version, this.#droppedVersion);
+    if (after < recordedAfter) this.#prepend(pending.writesBetween(after, recordedAfter));
+    const at = this.#readers.findLastIndex((reader) => reader.version <= version);
+    const same = this.#readers[at];
+    const reader = same?.version === version ? same : { version, open: 0 };
+    if (reader !== same) this.#readers.splice(at + 1, 0, reader);
+    reader.open++;
+    return reader;
+  }
+
+  /** The next `add` restores the bound of the memory. */
+  #prepend(writes: readonly PendingWrite[]): void {
+    if (writes.length === 0) return;
+    const names = writes.map(({ key, version }) => {
+      const name = nameOf(key);
+      this.#newest.set(name, Math.max(version, this.#newest.get(name) ?? 0));
+      this.#bytes += name.length + entryBytes;
+      return name;
+    });
+    this.#keys = names.concat(this.#keys.slice(this.#first));
+    this.#versions = writes.map(({ version }) => version).concat(this.#versions.slice(this.#first));
+    this.#first = 0;
   }
 
   /** To be called once for each `begin`. */
