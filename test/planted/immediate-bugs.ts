@@ -4,15 +4,37 @@ import type { PlantedBug } from './run-planted.js';
 const file = 'src/store/core/immediate-writer.js';
 const test = 'test/api/database/immediate-writes.test.js';
 const history = { test, expects: 'are serializable together' };
+const collision = { test, expects: 'even below another key with its hash' };
 const programs = { test, expects: 'with and without immediate writes' };
 
 export const immediateBugs: readonly PlantedBug[] = [
   {
     name: 'immediate: a lean transaction does not validate its reads',
-    file: 'src/protocols/transaction/transaction-runner.js',
-    find: 'attempt.isCurrent === true',
-    replace: 'attempt.conflict === null',
+    file: 'src/protocols/transaction/lean-transactions.js',
+    find: 'this.isLean && this.isCurrent',
+    replace: 'this.isLean',
     ...history,
+  },
+  {
+    name: 'immediate: an upgraded transaction misses the writes before its upgrade',
+    file: 'src/protocols/transaction/common/recent-writes.js',
+    find: 'after < recordedAfter',
+    replace: 'false',
+    ...collision,
+  },
+  {
+    name: 'immediate: a lean transaction takes its own write for that of a key with the same hash',
+    file: 'src/protocols/transaction/lean-attempt.js',
+    find: 'isSame(this.#writes[at].key, key)',
+    replace: 'true',
+    ...history,
+  },
+  {
+    name: 'immediate: a write hides an earlier write with the same hash from a lean transaction',
+    file: 'src/storage/state/apply/pending-index.js',
+    find: 'slot === none || this.#versions[slot] <= version',
+    replace: 'slot !== this.#heads[hash & this.#mask] || this.#versions[slot] <= version',
+    ...collision,
   },
   {
     name: 'immediate: a condition holds for any version',

@@ -1,14 +1,17 @@
 /**
  * Writes that are proposed within their call act like those of the general path. Each random
- * program runs on two stores, and one refuses every immediate write. fast-check prints the seed.
+ * program runs on two stores, and one has neither immediate writes nor lean attempts. fast-check
+ * prints the seed.
  */
 import { deepStrictEqual } from 'node:assert';
+import { setImmediate } from 'node:timers/promises';
 import fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { storeOf } from '../../../src/api/database/copied-store.js';
 import { open, type Themis, type Transaction } from '../../../src/index.js';
 import { codeOf, must } from '../../../src/runtime/base/index.js';
+import { hashBytes } from '../../../src/storage/state/index.js';
 import {
   findAnomalies,
   type ListStep,
@@ -28,7 +31,10 @@ const write = fc.record({
   value: fc.constantFrom('small', 'small', 'small', 'timed', 'large'),
 });
 const txCall = fc.record({
-  kind: fc.constantFrom('get', 'get', 'put', 'put', 'del', 'scan', 'update', 'beside', 'throw'),
+  kind: fc.oneof(
+    fc.constantFrom('get', 'get', 'getMany', 'put', 'put', 'del', 'batch', 'update', 'unawaited'),
+    fc.constantFrom('get', 'put', 'scan', 'getEntry', 'pause', 'beside', 'throw'),
+  ),
   key,
   write,
 });
@@ -58,6 +64,7 @@ async function openSubject(isImmediate: boolean) {
   const indexes = { seat: { fields: ['seat'], unique: true } } as const;
   const tickets = await db.collection('tickets', { key: ['id'], indexes });
   const subject = { db, tickets, watch: db.watch(), proposed: 0 };
+  if (!isImmediate) Object.assign(storeOf(db).transactions, { runLean: undefined });
   immediate.commit = (...write) => {
     const written = isImmediate ? commit(...write) : null;
     if (written !== null) subject.proposed++;
@@ -98,7 +105,8 @@ async function run(
 
   const transact = (calls: ValueOf<typeof txCall>[]) => {
     const done = new Set<object>();
-    return level.transaction(async (tx: Transaction<unknown, string>) => {
+    let unawaited: Promise<unknown> | undefined;
+    const committed = level.transaction(async (tx: Transaction<unknown, string>) => {
       const read: unknown[] = [];
       seen.push('run');
       for (const call of calls) {
@@ -106,6 +114,17 @@ async function run(
         if (call.kind === 'get') read.push(await tx.get(own));
         else if (call.kind === 'put') await tx.put(own, `${read.length} ${values++}`);
         else if (call.kind === 'del') await tx.del(own);
+        else if (call.kind === 'getMany') read.push(await tx.getMany([own, keyAt(0)]));
+        else if (call.kind === 'batch') {
+          const value = `${values++}`.padEnd(call.write.value === 'large' ? inlineBytesMax + 1 : 0);
+          const ttlMs = call.write.value === 'timed' ? 60_000_000 : undefined;
+          await tx.batch([
+            { type: 'put', key: own, value, ttlMs },
+            { type: 'del', key: keyAt(0) },
+          ]);
+        } else if (call.kind === 'getEntry') read.push((await tx.getEntry(own))?.version);
+        else if (call.kind === 'pause') await setImmediate();
+        else if (call.kind === 'unawaited') unawaited ??= outcome(level.put(own, `${values++}`));
         else if (call.kind === 'scan') read.push(await tx.values(range).all());
         else if (call.kind === 'update') read.push(await tx.update(own, (old) => `${old?.length}`));
         else if (call.kind === 'throw' && call.key === 0) throw new Error(`after ${read}`);
@@ -117,6 +136,7 @@ async function run(
       }
       return read;
     });
+    return committed.finally(() => unawaited);
   };
 
   for (const one of steps) {
@@ -164,25 +184,41 @@ test('results, errors and logs are the same with and without immediate writes', 
   }
 });
 
+/** Two starts of keys. With the same four further characters, the keys have the same hash. */
+function collidingStarts(): string[] {
+  const byHash = new Map<number, string>();
+  for (let at = 0; ; at++) {
+    const start = (Math.imul(at, 0x9e3779b1) >>> 0).toString(16).padStart(8, '0');
+    const hash = hashBytes(Buffer.from(`${start}0000`), 0, 12);
+    const other = byHash.get(hash);
+    if (other !== undefined) return [other, start];
+    byHash.set(hash, start);
+  }
+}
+
 test('lean and general transactions and conditional writes are serializable together', async () => {
   const subject = await openSubject(true);
   await using db = subject.db;
   const listOf = (text = '[]'): number[] => JSON.parse(text);
   const call = fc.record({
-    kind: fc.constantFrom('lean', 'lean', 'general', 'conditional'),
+    kind: fc.constantFrom('lean', 'lean', 'lean', 'upgraded', 'paused', 'general', 'conditional'),
+    /** Microtasks after the reads, in which other transactions commit. */
+    delay: fc.nat(12),
     read: key,
     written: key,
     isLarge: fc.nat(9).map((one) => one === 0),
   });
-  let rounds = 0;
+  const starts = [...collidingStarts(), 'other'];
+  let rounds = 1_000;
   const property = fc.asyncProperty(
     fc.array(call, { minLength: 30, maxLength: 40 }),
     async (calls) => {
-      const lists = db.sublevel(`lists${rounds++}`);
+      const round = rounds++;
+      const keyAt = (at: number) => `${starts[at]}${round}`;
       const history: RecordedTransaction[] = [];
       let time = 0;
       const append = async (process: number, one: ValueOf<typeof call>): Promise<void> => {
-        const [read, written, invokedAt] = [`${one.read}`, `${one.written}`, time++];
+        const [read, written, invokedAt] = [keyAt(one.read), keyAt(one.written), time++];
         let steps: ListStep[] = [];
         const appended = (list: number[]): string => {
           steps.push(
@@ -193,19 +229,24 @@ test('lean and general transactions and conditional writes are serializable toge
         };
         const callback = async (tx: Transaction): Promise<void> => {
           steps = [{ f: 'read', key: read, list: listOf(await tx.get(read)) }];
-          await tx.put(written, appended(listOf(await tx.get(written))));
+          const old = listOf(await tx.get(written));
+          for (let left = one.delay; left > 0; left--) await null;
+          if (one.kind === 'upgraded') await tx.has(written);
+          if (one.kind === 'paused') await setImmediate();
+          await tx.put(written, appended(old));
+          steps.push({ f: 'read', key: read, list: listOf(await tx.get(read)) });
         };
         let outcome: 'committed' | 'aborted' = 'committed';
         if (one.kind === 'conditional') {
-          const old = await lists.getEntry(written);
+          const old = await db.getEntry(written);
           const terms = { ifVersion: old?.version, ifAbsent: old === undefined };
-          await lists.put(written, appended(listOf(old?.value)), terms).catch((error: unknown) => {
+          await db.put(written, appended(listOf(old?.value)), terms).catch((error: unknown) => {
             assert.is(codeOf(error), 'THEMIS_VERSION_CONFLICT');
             outcome = 'aborted';
           });
         } else {
           const signal = one.kind === 'general' ? new AbortController().signal : undefined;
-          await lists.transaction(callback, { signal });
+          await db.transaction(callback, { signal });
         }
         history.push({ process, steps, outcome, invokedAt, returnedAt: time++ });
       };
@@ -216,7 +257,28 @@ test('lean and general transactions and conditional writes are serializable toge
       deepStrictEqual(findAnomalies(history), []);
     },
   );
-  await fc.assert(property, { numRuns: 10, endOnFailure: true, includeErrorInReport: true });
+  await fc.assert(property, { numRuns: 30, endOnFailure: true, includeErrorInReport: true });
+});
+
+test('a write of the same tick conflicts, even below another key with its hash', async () => {
+  await using db = await open(temporaryFolder(), { durability: 'buffered' });
+  const [own = '', twin = ''] = collidingStarts().map((start) => `${start}0000`);
+  for (const isUpgraded of [false, true]) {
+    for (const written of [[twin], [own, twin]]) {
+      await db.put(own, '');
+      let runs = 0;
+      let beside: Promise<unknown> | undefined;
+      await db.transaction(async (tx) => {
+        runs++;
+        await tx.get(own);
+        beside ??= Promise.all(written.map((key) => db.put(key, 'beside')));
+        if (isUpgraded) await beside;
+        await tx.put('result', '');
+      });
+      await beside;
+      assert.is(runs, written.length);
+    }
+  }
 });
 
 test('sublevels, tuple keys, TTLs, versions and collections have immediate writes', async () => {
@@ -234,9 +296,14 @@ test('sublevels, tuple keys, TTLs, versions and collections have immediate write
     const version = await level.putVersioned(key, '1');
     await level.put(key, '2', { ifVersion: version });
     await level.transaction(async (tx) => tx.put(key, `${await tx.get(key)}3`));
+    await db.transaction(async (tx) => {
+      const [value] = await tx.in(level).getMany([key]);
+      await tx.in(level).batch([{ type: 'put', key, value: `${value}` }]);
+    });
+    await level.update(key, (old) => `${old}`);
     await level.del(key);
     await level.put(key, '4', { ifAbsent: true });
-    assert.is(subject.proposed - before, 4);
+    assert.is(subject.proposed - before, 6);
   }
   await subject.tickets.put({ id: 1, seat: 1 });
   const before = subject.proposed;
