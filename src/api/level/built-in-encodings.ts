@@ -5,16 +5,19 @@
  */
 
 import { types } from 'node:util';
+import type { AbstractLevel } from 'abstract-level';
 import {
   copiedPart,
   invalid,
   isBytes,
   keyAbovePrefix,
+  utf8Bytes,
   warnOnce,
 } from '../../runtime/base/index.js';
 import { shown } from './call-options.js';
-import type { AnyLevel } from './levels.js';
 import { decodeTuple, encodeTuple, tuplesFrom } from './tuple-keys.js';
+
+type EncodingLevel = AbstractLevel<Uint8Array, unknown, unknown>;
 
 /** The encoded keys [low, high); null is no bound. */
 export type EncodedSpan = readonly [low: Buffer, high: Buffer | null];
@@ -100,7 +103,7 @@ function encodeJson(data: unknown): Buffer {
   const isLost = text === undefined || (text === 'null' && typeof data === 'number');
   // The search is needed only where the text shows an empty object.
   const lost = isLost ? data : text.includes('{}') ? emptiedIn(data) : null;
-  if (!isLost && lost === null) return Buffer.from(text);
+  if (!isLost && lost === null) return utf8Bytes(text);
   const advice = types.isPromise(lost)
     ? 'Await it first.'
     : 'Convert it, or give a keyEncoding or valueEncoding of your own.';
@@ -187,12 +190,12 @@ const origin = Symbol('builtInEncoding');
 export function addEncodings(level: object, options: LevelEncodings): void {
   const custom = customNames(options ?? {});
   // abstract-level registers an encoding under its name when it first gets the object.
-  const register = (encoding: unknown) => (level as AnyLevel).keyEncoding(encoding as 'utf8');
+  const register = (encoding: unknown) => (level as EncodingLevel).keyEncoding(encoding as 'utf8');
   for (const [name, encoding] of builtIn) {
     if (!custom.includes(name)) Reflect.set(register(encoding), origin, encoding);
   }
   for (const option of ['keyEncoding', 'valueEncoding'] as const) {
-    const own = (level as AnyLevel)[option]();
+    const own = (level as EncodingLevel)[option]();
     if (Reflect.get(own, 'encode') === warningUtf8[option].encode) Reflect.set(own, origin, utf8);
   }
   for (const [alias, name] of aliases) {
@@ -215,7 +218,10 @@ export function isSameEncoding(one: object, other: object): boolean {
  * The options of a sublevel. If it names no encoding while its parent has one, it gets a `utf8`
  * that warns when a number or the like becomes a string: the program expects it to inherit.
  */
-export function withWarningDefaults<T extends LevelEncodings>(parent: AnyLevel, options: T): T {
+export function withWarningDefaults<T extends LevelEncodings>(
+  parent: EncodingLevel,
+  options: T,
+): T {
   const own = { ...options };
   for (const option of ['keyEncoding', 'valueEncoding'] as const) {
     const inherited = parent[option]();

@@ -10,10 +10,12 @@ import {
   ThemisError,
   utf8Bytes,
 } from '../../runtime/base/index.js';
+import { builtInOf } from './built-in-encodings.js';
 import { operationOptions } from './call-table.js';
 import { foreignSublevel } from './checked-write.js';
 import { coded } from './coded-errors.js';
 import type { SignalOptions } from './signals.js';
+import { encodeTuple } from './tuple-keys.js';
 
 export type AnyLevel = AbstractLevel<Uint8Array, unknown, unknown>;
 
@@ -87,7 +89,10 @@ export function asOpen<T>(call: () => T): T {
 export function storedKey(level: AnyLevel, key: unknown, keyEncoding?: unknown): Uint8Array {
   try {
     const encoding = level.keyEncoding(keyEncoding as 'utf8');
-    return prefixed(level, encodedBytes(level, encoding, present(key, 'key')));
+    if (Array.isArray(key) && builtInOf(encoding)?.name === 'tuple') {
+      return encodeTuple(key, level.prefixKey(noBytes, 'buffer'));
+    }
+    return prefixed(level, encodedBytes(encoding, present(key, 'key')));
   } catch (error) {
     throw coded(error);
   }
@@ -95,35 +100,35 @@ export function storedKey(level: AnyLevel, key: unknown, keyEncoding?: unknown):
 
 /** A value in the level's encoding. Throws LEVEL_INVALID_VALUE and the errors of the encoding. */
 export function storedValue(level: AnyLevel, value: unknown): Uint8Array {
-  return encodedBytes(level, level.valueEncoding(), present(value, 'value'));
+  return encodedBytes(level.valueEncoding(), present(value, 'value'));
 }
 
-function encodedBytes(
-  level: AnyLevel,
-  encoding: { encode(data: never): unknown },
-  data: unknown,
-): Uint8Array {
-  return isUtf8(level, encoding, data) ? utf8Bytes(data) : bytesOf(encoding.encode(data as never));
+function encodedBytes(encoding: { encode(data: never): unknown }, data: unknown): Uint8Array {
+  if (typeof data !== 'string' || builtInOf(encoding)?.name !== 'utf8+buffer') {
+    return bytesOf(encoding.encode(data as never));
+  }
+  // An empty Buffer is not cut from the pool, so it costs more than a short one.
+  return data === '' ? noBytes : utf8Bytes(data);
 }
 
-function isUtf8(level: AnyLevel, encoding: object, data: unknown): data is string {
-  return typeof data === 'string' && encoding === level.keyEncoding('utf8');
+/** Whether the encoding returns bytes that nobody else has. */
+function encodesAnew(encoding: object, data: unknown): boolean {
+  return builtInOf(encoding) !== undefined && !ArrayBuffer.isView(data);
 }
 
 /** `storedKey` in bytes that neither the caller nor an encoding can change. */
 export function ownStoredKey(level: AnyLevel, key: unknown, keyEncoding?: unknown): Uint8Array {
   const stored = storedKey(level, key, keyEncoding);
   const isNew =
-    parentOf(level) !== null || isUtf8(level, level.keyEncoding(keyEncoding as 'utf8'), key);
+    parentOf(level) !== null || encodesAnew(level.keyEncoding(keyEncoding as 'utf8'), key);
   return isNew ? stored : copiedPart(stored, 0, stored.length);
 }
 
 /** The same for `storedValue`. */
 export function ownStoredValue(level: AnyLevel, value: unknown): Uint8Array {
-  const stored = storedValue(level, value);
-  return isUtf8(level, level.valueEncoding(), value)
-    ? stored
-    : copiedPart(stored, 0, stored.length);
+  const encoding = level.valueEncoding();
+  const stored = encodedBytes(encoding, present(value, 'value'));
+  return encodesAnew(encoding, value) ? stored : copiedPart(stored, 0, stored.length);
 }
 
 /** Whether a prewrite hook or a listener of `write` would see a write of this level. */
@@ -144,13 +149,13 @@ export function isHooked(level: AnyLevel | null): boolean {
   return hasHook || level.listenerCount('write') > 0 || isHooked(parentOf(level));
 }
 
-const noKey = Buffer.alloc(0);
+const noBytes = Buffer.alloc(0);
 
 /** `isLocal`: with the prefix of this level only, as its parent takes the key. */
 export function prefixed(level: AnyLevel, key: Uint8Array, isLocal = false): Uint8Array {
   if (parentOf(level) === null) return level.prefixKey(bufferOf(key), 'buffer', isLocal);
   // For short keys, two loops beat the `Buffer.concat` of `prefixKey`.
-  const prefix = level.prefixKey(noKey, 'buffer', isLocal);
+  const prefix = level.prefixKey(noBytes, 'buffer', isLocal);
   const whole = Buffer.allocUnsafe(prefix.length + key.length);
   copyBytes(whole, 0, prefix, 0, prefix.length);
   copyBytes(whole, prefix.length, key, 0, key.length);
