@@ -40,8 +40,9 @@ export class CallbackRuns {
     });
   }
 
-  run<T>(callback: () => T): T {
-    return this.#guard === null ? callback() : this.#guard.run(callback);
+  run<Tx, T>(scope: CallbackScope, callback: (tx: Tx) => T, tx: Tx): T {
+    if (this.#guard === null) return scope.run(callback, tx);
+    return this.#guard.run(() => scope.run(callback, tx));
   }
 
   end(): void {

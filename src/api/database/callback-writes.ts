@@ -219,7 +219,7 @@ export class CallbackWrites {
   }
 
   /** Passes on the result of the callback when all writes are accepted, or throws. */
-  readonly finish = <T>(result: T): T | Promise<T> => {
+  finish<T>(result: T): T | Promise<T> {
     if (this.#pending > 0 && this.#failure === null) {
       this.#onNonePending ??= new Waiters();
       return this.#onNonePending.wait().then(() => this.finish(result));
@@ -227,7 +227,7 @@ export class CallbackWrites {
     this.#isFinished = true;
     if (this.#failure !== null) throw this.#failure.error;
     return this.fences.length === 0 ? result : this.#readFences().then(() => result);
-  };
+  }
 
   /** Makes the whole transaction depend on a lease. Throws THEMIS_FENCED. */
   fenceAll(fence: Fence): Promise<void> {
@@ -245,6 +245,7 @@ export class CallbackWrites {
 
   /** Emits the events `clear`, and one event `write` at each level, after the commit. */
   committed(): void {
+    if (this.#clearEvents === null && this.#writeEvents === null) return;
     for (const [level, options] of this.#clearEvents ?? []) level.emit('clear', options);
     for (const [level, operations] of this.#writeEvents ?? []) {
       if (operations.length > 0) level.emit('write', operations);

@@ -8,13 +8,14 @@ import {
   defaultBudget,
   defaultProtocol,
   type Isolation,
+  type LeanWork,
   type ProtocolName,
   readingWork,
   type TransactionBudget,
   type TransactionOperation,
   type TransactionWork,
 } from '../../protocols/transaction/index.js';
-import { codeOf, invalid } from '../../runtime/base/index.js';
+import { codeOf, invalid, must } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import { kinds, unmeasured } from '../../runtime/slo/index.js';
@@ -37,7 +38,7 @@ import { CallbackScope, outerScope } from './callback-scopes.js';
 import { CallbackWrites } from './callback-writes.js';
 import type { EntryOptions, TransactionOptions, ValueEntry } from './entry-methods.js';
 import { type CallbackPlan, callbackPlan, writePlanned } from './planned-callback.js';
-import { soleUpdate, Transaction } from './transaction.js';
+import { type CallbackRun, soleUpdate, Transaction } from './transaction.js';
 import { groupedKey, type SoleUpdate, UpdateGroups } from './update-groups.js';
 
 type Database<K, V> = AbstractLevel<Uint8Array, K, V>;
@@ -100,8 +101,10 @@ function runTransaction<K, V, T>(call: TransactionCall<K, V, T>): Promise<T> {
   return new RunningTransaction(call).result();
 }
 
+const ignore = (): void => undefined;
+
 /** One call of `transaction`. Invariant: `#writes` belongs to the latest run of the callback. */
-class RunningTransaction<K, V, T> {
+class RunningTransaction<K, V, T> implements LeanWork<T> {
   readonly #call: TransactionCall<K, V, T>;
   readonly #store: PublicStore;
   readonly #terms: TransactionTerms;
@@ -111,7 +114,12 @@ class RunningTransaction<K, V, T> {
   readonly #caller: RepeatedRun | null;
   readonly #runs: CallbackRuns;
   #writes: CallbackWrites | null = null;
+  /** The run of a lean attempt. */
+  #first: CallbackRun | null = null;
   #sending = noSignal;
+  /** These settle the promise of `result`. */
+  #resolve: (result: T) => void = ignore;
+  #reject: (error: unknown) => void = ignore;
 
   constructor(call: TransactionCall<K, V, T>) {
     this.#call = call;
@@ -125,50 +133,52 @@ class RunningTransaction<K, V, T> {
   }
 
   result(): Promise<T> {
-    const { signal } = this.#terms;
-    const ended = (result: T): T => this.#ended(result);
-    if (signal === undefined) {
-      const again = (error: unknown) => this.#again(error, false).then(ended, this.#failed);
-      return this.#startWhenSet().then(ended, again);
-    }
+    const result = new Promise<T>((resolve, reject) => {
+      this.#resolve = resolve;
+      this.#reject = reject;
+    });
+    const { signal, budget } = this.#terms;
+    if (this.#isLean && this.#store.transactions.runLean?.(this, budget)) return result;
     const committed = abortable(signal, (sending) => {
       this.#sending = sending;
       return this.#startWhenSet().catch((error: unknown) => this.#again(error, false));
     });
-    return committed.then(ended, this.#failed);
+    this.#endWith(committed);
+    return result;
   }
 
-  #ended(result: T): T {
+  resolve(result: T): void {
     try {
       this.#writes?.committed();
-      return result;
-    } finally {
-      this.#runs.end();
+      this.#resolve(result);
+    } catch (error) {
+      this.#reject(error);
     }
+    this.#runs.end();
   }
 
-  readonly #failed = (error: unknown): never => {
-    this.#runs.end();
-    throw error;
-  };
+  reject(error: unknown): void {
+    this.#endWith(this.#again(error, false));
+  }
+
+  #endWith(committed: Promise<T>): void {
+    committed.then(
+      (result) => this.resolve(result),
+      (error: unknown) => {
+        this.#runs.end();
+        this.#reject(error);
+      },
+    );
+  }
 
   #startWhenSet(): Promise<T> {
     return this.#store.expiryClock?.whenSet()?.then(() => this.#start()) ?? this.#start();
   }
 
   #start(): Promise<T> {
-    const { transactions } = this.#store;
-    const { budget, protocol } = this.#terms;
-    const { count } = this.#runs;
-    const work: TransactionWork<T> = {
-      run: (attempt) => this.#run(attempt),
-      commit: (attempt) => this.#commit(attempt),
-      protocol,
-    };
-    if (count > 0) {
-      return transactions.run(work, { ...budget, attemptsMax: budget.attemptsMax - count });
-    }
-    return (this.#isLean && transactions.runLean?.(work, budget)) || transactions.run(work, budget);
+    const { budget } = this.#terms;
+    const attemptsMax = budget.attemptsMax - this.#runs.count;
+    return this.#store.transactions.run(this.general(), { ...budget, attemptsMax });
   }
 
   /** Runs the transaction again if a clear has refused its commit; throws any other error. */
@@ -178,38 +188,74 @@ class RunningTransaction<K, V, T> {
     return retried.catch((next: unknown) => this.#again(next, true));
   }
 
+  general(): TransactionWork<T> {
+    return {
+      run: (attempt) => this.#run(attempt),
+      commit: (attempt) => this.#commit(attempt),
+      protocol: this.#terms.protocol,
+    };
+  }
+
   #run(attempt: Attempt): Promise<T> {
-    const { db, clock, callback, records } = this.#call;
-    const { transactions, arbitration, calls = unmeasured } = this.#store;
     const { signal, lease } = this.#terms;
     try {
       // After an abort the caller has left, and nobody would end this run.
       checkSignal(signal);
-      const scope = new CallbackScope(transactions, attempt, this.#outer);
-      const writes = new CallbackWrites(attempt, clock, arbitration);
-      this.#writes = writes;
-      this.#runs.begin(scope, writes);
-      records?.begin(scope);
-      const transaction = new Transaction(db, { scope, writes, isolation: this.#isolation });
-      const thrown = (error: unknown): never => {
-        if (error instanceof Error && codeOf(error) !== codeOf(scope.failure)) calls.excuse(error);
-        throw error;
-      };
-      const inScope = () => scope.run(() => callback(transaction));
-      const begin = () => Promise.resolve(this.#runs.run(inScope)).then(writes.finish, thrown);
+      const run = this.#beginRun(attempt);
+      const begin = () =>
+        Promise.resolve(this.#callBack(run)).then(
+          (result) => run.writes.finish(result),
+          (error: unknown) => Promise.reject(this.#excused(error, run.scope)),
+        );
       return abortable(
         signal,
-        lease === undefined ? begin : () => writes.fenceAll(lease).then(begin),
+        lease === undefined ? begin : () => run.writes.fenceAll(lease).then(begin),
       );
     } catch (error) {
       return Promise.reject(error);
     }
   }
 
-  /** Whether `#commit` would only send the writes of the attempt. */
+  call(attempt: Attempt): Promise<T> | T {
+    this.#first = this.#beginRun(attempt);
+    return this.#callBack(this.#first);
+  }
+
+  finish(result: T): Promise<T> | T {
+    return must(this.#first, 'the callback was called').writes.finish(result);
+  }
+
+  thrown(error: unknown): unknown {
+    return this.#excused(error, must(this.#first, 'the callback was called').scope);
+  }
+
+  #beginRun(attempt: Attempt): CallbackRun {
+    const { transactions, arbitration } = this.#store;
+    const scope = new CallbackScope(transactions, attempt, this.#outer);
+    const writes = new CallbackWrites(attempt, this.#call.clock, arbitration);
+    this.#writes = writes;
+    this.#runs.begin(scope, writes);
+    this.#call.records?.begin(scope);
+    return { scope, writes, isolation: this.#isolation };
+  }
+
+  #callBack(run: CallbackRun): Promise<T> | T {
+    const { db, callback } = this.#call;
+    return this.#runs.run(run.scope, callback, new Transaction(db, run));
+  }
+
+  /** Keeps an error of the callback's own out of the objectives, and returns it. */
+  #excused(error: unknown, scope: CallbackScope): unknown {
+    const isOwn = error instanceof Error && codeOf(error) !== codeOf(scope.failure);
+    if (isOwn) this.#store.calls?.excuse(error);
+    return error;
+  }
+
+  /** Whether the callback may start at once, and `commit` would only send its writes. */
   get #isLean(): boolean {
-    const isUnchecked = this.#sending === noSignal && this.#caller === null;
-    return isUnchecked && this.#call.records === undefined && this.#isolation === 'serializable';
+    const { signal, lease } = this.#terms;
+    if ((signal ?? lease ?? this.#caller ?? this.#call.records) !== undefined) return false;
+    return this.#isolation === 'serializable' && !this.#store.expiryClock?.whenSet();
   }
 
   #commit(attempt: Attempt): Promise<void> {

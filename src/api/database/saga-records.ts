@@ -52,7 +52,7 @@ export function sagaDatabase<K, V>(
         store: () => opened,
         callback: (tx: Transaction<K, V>) => {
           const own = scope;
-          return work(records, (callback) => own.run(() => callback(tx)));
+          return work(records, (callback) => own.run(callback, tx));
         },
         options,
         records: {

@@ -120,6 +120,7 @@ export type { TransactionShard, TransactionShards } from './transaction-shard.js
 export {
   type Attempt,
   defaultBudget,
+  type LeanWork,
   readingWork,
   type TransactionBudget,
   type Transactions,

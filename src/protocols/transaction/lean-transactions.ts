@@ -3,11 +3,12 @@
  * transaction that stays lean proposes its writes in the tick in which its callback ends. After an
  * upgrade, the runner's loop of attempts awaits the same run of the callback.
  */
-import { Deferred } from '../../runtime/base/index.js';
+import { Deferred, must } from '../../runtime/base/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import type { RunningAttempt } from './attempts.js';
 import { LeanAttempt, type LeanShard } from './lean-attempt.js';
-import type { TransactionBudget, TransactionWork } from './transactions.js';
+import type { ResultReceiver } from './result-groups.js';
+import type { LeanWork, TransactionBudget, TransactionWork } from './transactions.js';
 import type { TransactionOperation } from './write-set.js';
 
 /** The services of a plain store. */
@@ -35,7 +36,7 @@ export interface LeanRunner {
   begin(work: TransactionWork<unknown>, budget: TransactionBudget): RunningAttempt;
   resume<T>(work: TransactionWork<T>, budget: TransactionBudget, run: UpgradedRun<T>): Promise<T>;
   leave(): void;
-  pass<T>(resolve: (result: T) => void, result: T): void;
+  pass<T>(receiver: ResultReceiver<T>, result: T): void;
 }
 
 /** Invariant: every lean attempt is in `#begun`, whose upgrade is scheduled unless it is empty. */
@@ -50,12 +51,10 @@ export class LeanTransactions {
   }
 
   /** The caller has a permit. */
-  run<T>(work: TransactionWork<T>, budget: TransactionBudget): Promise<T> {
-    return new Promise((resolve, reject) => {
-      const transaction = new LeanTransaction(this, work, budget, resolve, reject);
-      if (this.#begun.push(transaction) === 1) this.store.endOfTurn(this.upgradeAll);
-      transaction.start();
-    });
+  run<T>(work: LeanWork<T>, budget: TransactionBudget): void {
+    const transaction = new LeanTransaction(this, work, budget);
+    if (this.#begun.push(transaction) === 1) this.store.endOfTurn(this.upgradeAll);
+    transaction.start();
   }
 
   /** In a later tick, a callback needs its timer, and the pending index may have dropped writes. */
@@ -68,78 +67,84 @@ export class LeanTransactions {
 
 class LeanTransaction<T> extends LeanAttempt {
   readonly #host: LeanTransactions;
-  readonly #work: TransactionWork<T>;
+  readonly #work: LeanWork<T>;
   readonly #budget: TransactionBudget;
-  readonly #resolve: (result: T) => void;
-  readonly #reject: (error: unknown) => void;
   readonly #beganMs: number;
   /** The outcome of the callback, for the runner's loop; null before the upgrade. */
   #outcome: Deferred<T> | null = null;
 
-  constructor(
-    host: LeanTransactions,
-    work: TransactionWork<T>,
-    budget: TransactionBudget,
-    resolve: (result: T) => void,
-    reject: (error: unknown) => void,
-  ) {
+  constructor(host: LeanTransactions, work: LeanWork<T>, budget: TransactionBudget) {
     super(host.store.shard());
     this.#host = host;
     this.#work = work;
     this.#budget = budget;
-    this.#resolve = resolve;
-    this.#reject = reject;
     this.#beganMs = host.store.clock.monotonicMs();
   }
 
   start(): void {
-    const threw = (error: unknown): void => {
-      this.upgrade();
-      this.#outcome?.reject(error);
-    };
     try {
-      this.#work.run(this).then((result) => {
-        try {
-          this.#returned(result);
-        } catch (error) {
-          threw(error);
-        }
-      }, threw);
+      Promise.resolve(this.#work.call(this)).then(
+        (result) => this.#returned(result),
+        (error: unknown) => this.#handOver().reject(this.#work.thrown(error)),
+      );
     } catch (error) {
-      threw(error);
+      this.#handOver().reject(error);
     }
   }
 
   protected beginGeneral(adopt: (general: RunningAttempt) => void): RunningAttempt {
     const { runner, store } = this.#host;
-    const attempt = runner.begin(this.#work, this.#budget);
+    const work = this.#work;
+    const general = work.general();
+    const attempt = runner.begin(general, this.#budget);
     this.#outcome = new Deferred();
     adopt(attempt);
     const elapsedMs = store.clock.monotonicMs() - this.#beganMs;
     const run = { attempt, outcome: this.#outcome.promise, elapsedMs };
-    runner.resume(this.#work, this.#budget, run).then(this.#resolve, this.#reject);
+    runner.resume(general, this.#budget, run).then(
+      (result) => work.resolve(result),
+      (error: unknown) => work.reject(error),
+    );
     return attempt;
   }
 
-  #returned(result: T): void {
+  #returned(given: T): void {
+    try {
+      const result = this.#work.finish(given);
+      if (!(result instanceof Promise)) this.#commit(result);
+      else {
+        result
+          .then((finished: T) => this.#commit(finished))
+          .catch((error: unknown) => this.#handOver().reject(error));
+      }
+    } catch (error) {
+      this.#handOver().reject(error);
+    }
+  }
+
+  #commit(result: T): void {
     const { runner, store } = this.#host;
     const mayCommit = this.isLean && this.isCurrent;
     const committed = mayCommit ? store.commit(this.operations, this.firstExpiryMs) : null;
     if (committed === null) {
-      this.upgrade();
-      this.#outcome?.resolve(result);
+      this.#handOver().resolve(result);
       return;
     }
     this.proposed();
     committed.then(
       () => {
         runner.leave();
-        runner.pass(this.#resolve, result);
+        runner.pass(this.#work, result);
       },
       (error: unknown) => {
         runner.leave();
-        this.#reject(error);
+        this.#work.reject(error);
       },
     );
+  }
+
+  #handOver(): Deferred<T> {
+    this.upgrade();
+    return must(this.#outcome, 'the upgrade has made the outcome');
   }
 }

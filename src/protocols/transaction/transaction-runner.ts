@@ -17,11 +17,11 @@ import type { Timers } from '../../runtime/io/index.js';
 import type { Attempts, RunningAttempt } from './attempts.js';
 import { type CommitProtocol, commitProtocols, defaultProtocol } from './commit-protocol.js';
 import { type LeanStore, LeanTransactions, type UpgradedRun } from './lean-transactions.js';
-import type { ResultGroups } from './result-groups.js';
+import type { ResultGroups, ResultReceiver } from './result-groups.js';
 import { noTurn, Retry, RetryTurns, type Turn } from './retry-turns.js';
 import { RunningCallbacks } from './running-callbacks.js';
 import { TransactionPermits } from './transaction-permits.js';
-import type { TransactionBudget, Transactions, TransactionWork } from './transactions.js';
+import type { LeanWork, TransactionBudget, Transactions, TransactionWork } from './transactions.js';
 
 export interface TransactionRunnerDeps {
   readonly attempts: Attempts;
@@ -57,7 +57,7 @@ export class TransactionRunner implements Transactions {
         begin: (work, budget) => this.#begin(protocolOf(work), budget, noTurn),
         resume: (work, budget, run) => this.#runAttempts(work, budget, null, run),
         leave: () => this.#leave(),
-        pass: (resolve, result) => this.#pass(resolve, result),
+        pass: (receiver, result) => this.#pass(receiver, result),
       });
   }
 
@@ -71,13 +71,13 @@ export class TransactionRunner implements Transactions {
     return this.#runAttempts(work, budget, this.#enter(), null);
   }
 
-  runLean<T>(work: TransactionWork<T>, budget: TransactionBudget): Promise<T> {
-    if (this.#lean === undefined || this.#isFull || this.#closed !== null) {
-      return this.run(work, budget);
-    }
-    const permitted = this.#enter();
-    if (permitted !== null) return this.#runAttempts(work, budget, permitted, null);
-    return this.#lean.run(work, budget);
+  runLean<T>(work: LeanWork<T>, budget: TransactionBudget): boolean {
+    if (this.#lean === undefined || this.#closed !== null) return false;
+    // Fewer transactions than permits: one is free, and nobody waits for it.
+    if (this.#unfinished >= limits.transactionsAtOnce) return false;
+    void this.#enter();
+    this.#lean.run(work, budget);
+    return true;
   }
 
   async #runAttempts<T>(
@@ -101,7 +101,7 @@ export class TransactionRunner implements Transactions {
           if (free !== null) await free;
           await work.commit(attempt);
           if (!mayWrite || this.#deps.groups === undefined) return result;
-          return new Promise((resolve) => this.#pass(resolve, result));
+          return new Promise((resolve) => this.#pass({ resolve }, result));
         } catch (error) {
           if (attempt.conflict === null) throw error;
           if (protocol.isolation === 'snapshot') this.#deps.conflicted?.();
@@ -160,16 +160,16 @@ export class TransactionRunner implements Transactions {
     upgraded: UpgradedRun<T> | null,
   ): Promise<T> {
     if (this.#closed !== null) throw this.#closed;
-    const run = upgraded === null ? work.run : () => upgraded.outcome;
+    const run = () => upgraded?.outcome ?? work.run(attempt);
     return new Promise((resolve, reject) => {
       this.#callbacks.run(attempt, run, timeoutMs, resolve, reject, upgraded?.elapsedMs);
     });
   }
 
-  #pass<T>(resolve: (result: T) => void, result: T): void {
+  #pass<T>(receiver: ResultReceiver<T>, result: T): void {
     const { groups } = this.#deps;
-    if (groups === undefined) resolve(result);
-    else groups.pass(resolve, result);
+    if (groups === undefined) receiver.resolve(result);
+    else groups.pass(receiver, result);
   }
 }
 

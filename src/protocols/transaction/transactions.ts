@@ -60,6 +60,23 @@ export interface TransactionWork<T> {
   readonly isReadOnly?: () => boolean;
 }
 
+/**
+ * Serializable work whose `commit` adds nothing to the writes of the attempt, so that a lean attempt
+ * may propose them itself. Its steps are methods, which cost a transaction no closure or promise.
+ */
+export interface LeanWork<T> {
+  /** The same work for the attempts after an upgrade. */
+  general(): TransactionWork<T>;
+  /** Its `run` is `call`, and then `finish` or `thrown`. */
+  call(attempt: Attempt): Promise<T> | T;
+  finish(result: T): Promise<T> | T;
+  /** Returns the error. */
+  thrown(error: unknown): unknown;
+  /** One of these gets the outcome that `Transactions.run` would have. */
+  resolve(result: T): void;
+  reject(error: unknown): void;
+}
+
 export function readingWork<T>(run: (attempt: Attempt) => Promise<T>): TransactionWork<T> {
   return { run, commit: (attempt) => attempt.commit([]), isReadOnly: () => true };
 }
@@ -71,11 +88,8 @@ export interface Transactions {
    * THEMIS_DEADLINE_EXCEEDED when `run` took too long. Nothing is written then.
    */
   run<T>(work: TransactionWork<T>, budget: TransactionBudget): Promise<T>;
-  /**
-   * `run` for serializable work whose `commit` adds nothing to the writes of the attempt, so that
-   * the first attempt may propose them itself. Absent where attempts are not local.
-   */
-  runLean?<T>(work: TransactionWork<T>, budget: TransactionBudget): Promise<T>;
+  /** `run` with a lean first attempt. False if the caller must use `run`; nothing has begun then. */
+  runLean?<T>(work: LeanWork<T>, budget: TransactionBudget): boolean;
   /** Aborts the running attempts, except those that are already committing. */
   close(): void;
 }

@@ -12,7 +12,7 @@ for (const count of [1, 32, 33, 64, 100]) {
     for (let round = 0; round < 2; round++) {
       let ended = 0;
       const endedBefore = numbers.map(async (number) => {
-        assert.is(await new Promise<number>((resolve) => groups.pass(resolve, number)), number);
+        assert.is(await new Promise<number>((resolve) => groups.pass({ resolve }, number)), number);
         const before = ended;
         for (let step = 0; step < 20; step++) await null;
         ended++;
