@@ -61,7 +61,7 @@ export interface TransactionWork<T> {
 }
 
 /**
- * Serializable work whose `commit` adds nothing to the writes of the attempt, so that a lean attempt
+ * Serializable work whose `commit` adds nothing to the writes of the attempt, so a lean attempt
  * may propose them itself. Its steps are methods, which cost a transaction no closure or promise.
  */
 export interface LeanWork<T> {

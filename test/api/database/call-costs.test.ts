@@ -59,11 +59,11 @@ const rows: readonly CostRow[] = [
     bytes: 6_500,
     prepare: (db) => (n) => db.put(`a${n}`, value, { ifAbsent: true }),
   },
-  { name: 'a transfer', promises: 25, bytes: 19_000, prepare: (db) => transfers(db, keyOf) },
+  { name: 'a transfer', promises: 20, bytes: 12_500, prepare: (db) => transfers(db, keyOf) },
   {
     name: 'a transfer in a sublevel with tuples and a TTL',
-    promises: 25,
-    bytes: 24_000,
+    promises: 20,
+    bytes: 15_000,
     async prepare(db) {
       const level = db.sublevel('s', { keyEncoding: 'tuple', ttlMs: 1e9 });
       await fill(level, (at) => ['user', at]);

@@ -13,7 +13,7 @@
  */
 import { assert } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import type { PendingIndex, PendingWrite } from '../../../storage/state/index.js';
+import type { PendingIndex, PendingKey } from '../../../storage/state/index.js';
 import { isInSpans, joined, type KeySpan, nameOf, overlaps } from './key-span.js';
 
 export interface Reads {
@@ -109,7 +109,7 @@ export class RecentWrites {
   }
 
   /** The next `add` restores the bound of the memory. */
-  #prepend(writes: readonly PendingWrite[]): void {
+  #prepend(writes: readonly PendingKey[]): void {
     if (writes.length === 0) return;
     const names = writes.map(({ key, version }) => {
       const name = nameOf(key);
