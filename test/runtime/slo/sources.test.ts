@@ -29,6 +29,7 @@ type Row = [work: (world: World) => Promise<unknown>, embedded: string | null, n
 const engine = { computeThreads: 1, segmentBytes: 8 * 2 ** 20 };
 const spread = spreadKeys('s');
 const [a, b] = spread;
+const { signal } = new AbortController();
 const many = numbered('many', 300);
 
 /** A closed store with small values and a large one. */
@@ -136,7 +137,8 @@ const rows: Readonly<Record<string, Row>> = {
   'getMany in one shard': [({ db }) => db.getMany([a, keyIn(1, 'x')]), 'r', 'r'],
   'getMany over shards': [({ db }) => db.getMany([...spread]), 'r', 'rrrr'],
   'batch over shards': [({ db }) => db.batch(spread.map((key) => put(key))), 'w', 't'],
-  'scan in pages': [({ db }) => db.keys({ gte: 's' }).all(), 'ss', 'ssssssss'],
+  // With a signal it is never lean, and so asks for a second page in every form.
+  'scan in pages': [({ db }) => db.keys({ gte: 's', signal }).all(), 'ss', 'ssssssss'],
   'clear with a limit': [({ db }) => db.clear({ gte: b, limit: 1 }), 'w', 'w'],
   split: [split, null, ''],
   move: [moveReplica, null, ''],
