@@ -21,6 +21,7 @@ import { queueBugs } from './queue-bugs.js';
 import { sagaBugs } from './saga-bugs.js';
 import { valueBugs } from './value-bugs.js';
 import { votingBugs } from './voting-bugs.js';
+import { witnessBugs } from './witness-bugs.js';
 
 export const testedBugs = [
   ...plantedBugs,
@@ -40,6 +41,7 @@ export const testedBugs = [
   ...expiryBugs,
   ...collectionBugs,
   ...queueBugs,
+  ...witnessBugs,
 ];
 
 export const simulatedBugs = [

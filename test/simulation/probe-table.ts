@@ -26,6 +26,7 @@ export const probeTable: Readonly<Record<Probe, string>> = {
   'write found in the log': nodes,
   'commit outcome read from the log': nodes,
   'call followed a split': nodes,
+  'witnessed read repeated': nodes,
   'snapshot moved': 'simulation/nodes/moved-readers',
   'transaction part restored': nodes,
   'home asked for an outcome': nodes,

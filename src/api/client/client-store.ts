@@ -190,7 +190,10 @@ export class ClientStore extends RoutedStore {
     );
   }
 
-  /** Also bounds `get`, which calls it. */
+  override get(key: Uint8Array, snapshot?: number): Promise<Buffer | undefined> {
+    return this.bounded(super.get(key, snapshot), 'read');
+  }
+
   override getMany(...taken: ArgumentsOf<'getMany'>): ReturnType<RoutedStore['getMany']> {
     return this.bounded(super.getMany(...taken), 'read');
   }

@@ -19,7 +19,7 @@ import { codeOf, invalid, must } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import { kinds, unmeasured } from '../../runtime/slo/index.js';
-import type { PublicStore } from '../../store/contract/index.js';
+import type { KeyEntry, PublicStore } from '../../store/contract/index.js';
 import {
   abortable,
   callingRun,
@@ -30,6 +30,7 @@ import {
   noSignal,
   ownOptions,
   type RepeatedRun,
+  readsBy,
   runOwnTransaction,
   sendCommit,
 } from '../level/index.js';
@@ -270,13 +271,14 @@ class RunningTransaction<K, V, T> implements LeanWork<T> {
   }
 }
 
-/** Reads an entry in a transaction that may be called from the callback of another one. */
+/** Reads an entry by one call, or in a transaction. The callback of another one may call it. */
 export function readEntry<K, V>(
   { db, clock }: Pick<TransactionCall<K, V, never>, 'db' | 'clock'>,
-  { transactions, arbitration }: PublicStore,
+  store: PublicStore,
   key: K,
   given: EntryOptions,
 ): Promise<ValueEntry<V> | undefined> {
+  const { transactions, arbitration } = store;
   const options = ownOptions(given);
   const kept = keptKey(db, key, options);
   const run = (attempt: Attempt) => {
@@ -285,7 +287,19 @@ export function readEntry<K, V>(
     const tx = new Transaction(db, { scope, writes, isolation: 'serializable' });
     return tx.getEntry(kept(), options);
   };
-  return runOwnTransaction(transactions, readingWork(run));
+  const transact = () => runOwnTransaction(transactions, readingWork(run));
+  if (store.getEntry === undefined) return transact();
+  let entry: KeyEntry | null | undefined;
+  const get = async (stored: Uint8Array): Promise<Buffer | undefined> => {
+    entry = await store.getEntry?.(stored);
+    return entry?.value;
+  };
+  // As in a transaction, abstract-level validates the call, encodes the key and decodes the value.
+  return db.get(key, { ...options, [readsBy]: get } as object).then((value) => {
+    if (!entry) return transact();
+    if (value === undefined) return undefined;
+    return { value, version: entry.version, expiresMs: entry.expiresMs || undefined };
+  });
 }
 
 interface TransactionTerms extends Pick<TransactionOptions, 'signal' | 'lease'> {

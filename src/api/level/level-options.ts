@@ -12,8 +12,12 @@ import { ThemisSnapshot } from './snapshot.js';
 /** An option of `getMany`: the caller does not need the values of one point in time. */
 export const readsApart = Symbol('readsApart');
 
+/** Option of `get`: this function reads the stored key, in place of the store's `get`. */
+export const readsBy = Symbol('readsBy');
+
 export interface ReadOptions extends SignalOptions {
   readonly [readsApart]?: boolean;
+  readonly [readsBy]?: (key: Uint8Array) => Promise<Buffer | undefined>;
   /** The transaction that reads. */
   readonly transaction?: Attempt;
   /** An explicit snapshot; reads see its version. */

@@ -5,7 +5,7 @@ import { isThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { valueOfKey } from '../../storage/blob/index.js';
 import { BlobReference } from '../../storage/state/index.js';
-import type { Cut } from '../../store/contract/index.js';
+import type { Cut, KeyEntry } from '../../store/contract/index.js';
 import type { FollowedSlots } from './followed-slots.js';
 import type { ReadDeadlines } from './read-deadlines.js';
 import { readInParts } from './read-in-parts.js';
@@ -14,6 +14,7 @@ import { readTogether } from './routed-transactions.js';
 import type { ShardLeader } from './shard-leader.js';
 import type { RoutedShards } from './shard-route.js';
 import { readByShard } from './shards-cut.js';
+import type { WitnessedReads } from './witnessed-reads.js';
 
 type Values = (Buffer | undefined)[];
 
@@ -31,6 +32,8 @@ export interface RoutedReadsDeps extends RoutedShards {
   readonly whole: (reference: BlobReference) => Promise<Buffer>;
   /** See RoutedStoreDeps. */
   readonly readNear: ReadNear | null;
+  /** Only in a client, whose leaders are all behind connections. */
+  readonly witnessed: WitnessedReads | null;
 }
 
 const readAtCutCodes: ReadonlySet<string> = new Set([
@@ -40,6 +43,12 @@ const readAtCutCodes: ReadonlySet<string> = new Set([
   'THEMIS_DEADLINE_EXCEEDED',
 ]);
 
+/** The leader runs an earlier release, or cannot answer the key in one call. */
+function needsOtherRead(error: unknown): boolean {
+  if (!isThemisError(error)) return false;
+  return error.code === 'THEMIS_CALL_UNKNOWN' || readAtCutCodes.has(error.code);
+}
+
 const newest = { kind: 'newest' } as const;
 
 export class RoutedReads {
@@ -47,6 +56,39 @@ export class RoutedReads {
 
   constructor(deps: RoutedReadsDeps) {
     this.#deps = deps;
+  }
+
+  get(key: Uint8Array, snapshot?: number): Promise<Buffer | undefined> {
+    const { witnessed, readNear, readDeadlines } = this.#deps;
+    if (witnessed === null || readNear !== null || snapshot !== undefined) {
+      return this.getMany([key], snapshot).then((values) => values[0]);
+    }
+    return readDeadlines.forKeys([key], false, this.#getWitnessed(witnessed, key));
+  }
+
+  async #getWitnessed(witnessed: WitnessedReads, key: Uint8Array): Promise<Buffer | undefined> {
+    try {
+      return (await this.#readKey(witnessed, key, false)).value;
+    } catch (error) {
+      if (!needsOtherRead(error)) throw error;
+    }
+    return (await this.#readNewest([key], false))[0];
+  }
+
+  /** See PublicStore. */
+  async getEntry(key: Uint8Array): Promise<KeyEntry | null> {
+    const { witnessed } = this.#deps;
+    try {
+      return witnessed && (await this.#readKey(witnessed, key, true));
+    } catch (error) {
+      if (!needsOtherRead(error)) throw error;
+      return null;
+    }
+  }
+
+  #readKey(witnessed: WitnessedReads, key: Uint8Array, isEntry: boolean): Promise<KeyEntry> {
+    const { followed, leaderOf, shardOf } = this.#deps;
+    return followed.call(() => witnessed.read(leaderOf(shardOf(key)), key, isEntry));
   }
 
   /** With `keysOnly`, a value may be `omittedValue`. */

@@ -36,6 +36,7 @@ import {
 import type {
   BlobSource,
   DataStore,
+  KeyEntry,
   NodeCoordinator,
   RemoteClock,
   StoreSpace,
@@ -75,6 +76,7 @@ import { type Route, type RouteDeps, type RoutedShards, routeOf } from './shard-
 import { readByShard } from './shards-cut.js';
 import { SilentShards } from './silent-shards.js';
 import { WaitingBatches } from './waiting-batches.js';
+import { WitnessedReads } from './witnessed-reads.js';
 
 export interface RoutedStoreDeps extends RouteDeps {
   readonly kernel: Kernel;
@@ -148,6 +150,7 @@ export class RoutedStore implements DataStore {
   readonly unfinished: UnfinishedTransactions;
   readonly sagaMeter: SagaMeter;
   readonly pins: SnapshotPins;
+  readonly getEntry?: (key: Uint8Array) => Promise<KeyEntry | null>;
 
   constructor(deps: RoutedStoreDeps) {
     this.#deps = deps;
@@ -205,7 +208,9 @@ export class RoutedStore implements DataStore {
       transactions: this.#runner,
       whole: (reference) => this.whole(reference),
       readNear: deps.readNear ?? null,
+      witnessed: form === 'client' ? new WitnessedReads(deps) : null,
     });
+    if (form === 'client') this.getEntry = (key) => this.#reads.getEntry(key);
     const getEach = (keys: readonly Uint8Array[]) => this.getEach(keys);
     this.#joins = new RoutedJoins({ ...this.#shards, scans: this.#cuts.scans, getEach });
     this.#repair = new RoutedRepair({ clock: deps.clock, leaders: () => this.leaders, leaderOf });
@@ -265,7 +270,7 @@ export class RoutedStore implements DataStore {
   }
 
   get(key: Uint8Array, snapshot?: number): Promise<Buffer | undefined> {
-    return this.getMany([key], snapshot).then((values) => values[0]);
+    return this.#reads.get(key, snapshot);
   }
 
   async has(key: Uint8Array, snapshot?: number): Promise<boolean> {

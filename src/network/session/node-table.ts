@@ -154,6 +154,7 @@ export class NodeTable {
       hold,
       connect: () => (lane === 'direct' ? dialer.connectDirect() : dialer.connect()),
       isDetour: () => dialer.checkDetour() || (dialer.isRelayed && isLinked()),
+      isRelayed: () => dialer.isRelayed,
       detached: () => dialer.endProbe(),
       lost: (error) => {
         dialer.lost(error);

@@ -6,6 +6,7 @@
 import type { ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { FramePort, Runtime, TimerHandle } from '../../runtime/io/index.js';
+import type { NodeLink } from '../../store/contract/index.js';
 import { Caller } from '../frames/index.js';
 import { type Answered, callOf } from './calls/binding.js';
 import { methods } from './calls/table.js';
@@ -19,6 +20,8 @@ export interface RemoteNodeDeps extends Pick<Runtime, 'timers' | 'hold'> {
    * soon as it is idle, so that calls keep their order.
    */
   readonly isDetour?: () => boolean;
+  /** Whether the newest connection passes through another node. */
+  readonly isRelayed?: () => boolean;
   /** Called when the connection ends, for whatever reason. */
   readonly detached?: () => void;
   /** Called when the connection ends without `close`. */
@@ -61,6 +64,11 @@ export class RemoteNode {
   get state(): 'closed' | 'idle' | 'busy' {
     if (this.#caller === null) return 'closed';
     return this.#caller.openCalls > 0 ? 'busy' : 'idle';
+  }
+
+  get link(): NodeLink {
+    if (this.#caller === null || this.#caller.peer === null) return 'closed';
+    return this.#deps.isRelayed?.() === true ? 'relayed' : 'direct';
   }
 
   /** The current connection; connects if there is none. */

@@ -5,6 +5,7 @@ import { assert, isThemisError, type KeyRange, ThemisError } from '../../runtime
 import { readThrough, type StoreCursor, type StoreEntry } from '../../storage/state/index.js';
 import type {
   NodeCoordinator,
+  NodeLink,
   OpenedRange,
   OpenedRanges,
   PausedShard,
@@ -97,6 +98,10 @@ export class RemoteShard extends ShardProxy implements ShardService {
 
   get node(): number {
     return this.#node.number;
+  }
+
+  get link(): NodeLink {
+    return this.#node.link;
   }
 
   /** Not through `#answered`: a lost connection leaves the outcome of a write unknown. */

@@ -27,6 +27,7 @@ export const probes = [
   'write found in the log',
   'commit outcome read from the log',
   'call followed a split',
+  'witnessed read repeated',
   'snapshot moved',
   // Transactions and sagas
   'transaction part restored',

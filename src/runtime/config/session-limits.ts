@@ -86,6 +86,12 @@ export const staleReadMs = 1_000;
 export const staleReadMsMax = 3_600_000;
 /** How long such a read waits for a replica before it asks the leader. */
 export const nearReadMs = 2_000;
+/** How long a read waits for its witnesses after the leader's answer. */
+export const witnessLateMs = 3;
+/** How long a follower that has failed as a witness is not asked again. */
+export const witnessRestMs = 10_000;
+/** Most reads of a shard between two choices of its witnesses. */
+export const witnessRaceReadsMax = 1_024;
 /** How long a client waits for a node to describe the cluster. */
 export const clientDescribeMs = 10_000;
 /** Bytes of unread answers after which a caller's further calls are not served. */

@@ -122,6 +122,8 @@ export interface ShardService {
   readonly node: number;
   /** The node is remote, so two shards cannot be called within one tick. */
   readonly isRemote: boolean;
+  /** Behind a connection: its route; `closed` until the node has greeted. */
+  readonly link?: NodeLink;
   /** The newest committed version where that is known without a call, or null. */
   readonly version: number | null;
   /**
@@ -141,6 +143,10 @@ export interface ShardService {
     at: ReadPoint,
     keysOnly?: boolean,
   ): Promise<(Buffer | undefined)[]>;
+  /** Reads the newest value of one key, and names the voters that can witness the read. */
+  readKey(request: KeyRequest, key: Uint8Array): Promise<KeyRead>;
+  /** `promised`, with the process that answers. */
+  witness(): Promise<WitnessAnswer>;
   /**
    * Confirms leadership; resolves with a version that has all writes acknowledged before the call.
    */
@@ -278,4 +284,35 @@ export interface OpenedRange {
 export interface ReplicaPromise {
   readonly incarnation: number;
   readonly ballot: number;
+}
+
+export type NodeLink = 'closed' | 'direct' | 'relayed';
+
+/** See "Witnessed reads" in docs/internals/CONSENSUS.md. */
+export interface KeyRequest {
+  /** Also reads the version and the expiry. */
+  readonly isEntry: boolean;
+  /** The leader must confirm its leadership. Otherwise it may leave that to the caller. */
+  readonly confirms: boolean;
+}
+
+export interface KeyEntry {
+  readonly value: Buffer | undefined;
+  /** 0 without a value, and unless `isEntry`. */
+  readonly version: number;
+  /** 0 without an expiry, and unless `isEntry`. */
+  readonly expiresMs: number;
+}
+
+export interface KeyRead extends KeyEntry {
+  /** If false, the read counts only if a majority of `voters` has promised exactly `ballot`. */
+  readonly isConfirmed: boolean;
+  readonly ballot: number;
+  /** `boot` is the start of the voter's node whose heartbeats the leader has received last. */
+  readonly voters: readonly (MemberName & { readonly boot: number })[];
+}
+
+export interface WitnessAnswer extends ReplicaPromise {
+  /** The number of this start of the node. */
+  readonly boot: number;
 }

@@ -20,6 +20,7 @@ import {
   type JoinQuery,
   visitJoined,
 } from '../../../src/storage/state/index.js';
+import type { KeyRequest } from '../../../src/store/contract/index.js';
 import { SnapshotPins } from '../../../src/store/scans/index.js';
 import { PageCommands } from '../../../src/store/watch/index.js';
 import { StreamSource } from '../../../src/store/writes/index.js';
@@ -211,6 +212,15 @@ function shard(recorder: Recorder): never {
     openRange,
     getStale: () => b('..1 record'),
     promised: gives({ incarnation: 2, ballot: 3 }),
+    witness: gives({ incarnation: 2, boot: 7, ballot: 3 }),
+    readKey: async ({ isEntry, confirms }: KeyRequest) => ({
+      isConfirmed: confirms,
+      ballot: 3,
+      voters: [{ node: 1, incarnation: 2, boot: 7 }],
+      version: isEntry ? 300 : 0,
+      expiresMs: isEntry ? 5_000 : 0,
+      value: isEntry ? b('value') : undefined,
+    }),
     hold: gives(300),
     release: ignores,
     pause: async () => recorder.stub('paused', paused),

@@ -417,6 +417,9 @@ test('every call and its answer have the recorded bytes, and arrive as sent', as
       return caller.call(methods.writeIf, [{ key: put.key, version: 0 }], [put]);
     },
     'named values': () => shard.namedValues([1, 200]),
+    'read an entry': () => shard.readKey({ isEntry: true, confirms: false }, b('key')),
+    'read a missing key': () => shard.readKey({ isEntry: false, confirms: true }, b('key')),
+    witness: () => shard.witness(),
   };
   const release = holdProcess();
   try {

@@ -137,7 +137,12 @@ export class EngineClient {
     const choice = random.below(20);
     this.#isScanning = choice >= 17;
     this.#isCommitting = choice >= 13 && choice < 16;
-    if (choice < 7) return this.#read([key], async () => [await store.get(Buffer.from(key))]);
+    if (choice < 7) {
+      return this.#read([key], async () => {
+        const entry = choice < 2 && store.getEntry && (await store.getEntry(Buffer.from(key)));
+        return [entry ? entry.value : await store.get(Buffer.from(key))];
+      });
+    }
     if (choice < 12) {
       const value = this.#newValue();
       return this.#write([{ f: 'put', key, value }], () =>

@@ -175,6 +175,11 @@ export class ReplicaNode {
     return this.#node.view.hears(node);
   }
 
+  /** The boot number in the last heartbeat of another node; 0 without one. */
+  bootOf(node: number): number {
+    return this.#node.view.bootOf(node);
+  }
+
   /** Whether heartbeats pass both ways. Each node sends them over its own connections. */
   isLinked(node: number): boolean {
     return areConnected(this.#node.view, this.#options.self.node, node);

@@ -1,7 +1,7 @@
 /** The ShardService of a replica in this process. */
 
 import { votersOf } from '../../../protocols/consensus/index.js';
-import { shardNumber } from '../../../protocols/metadata/index.js';
+import { shardNumber, shownVersion } from '../../../protocols/metadata/index.js';
 import {
   type ShardCommits,
   spanOf,
@@ -39,6 +39,8 @@ import {
 } from '../../../storage/state/index.js';
 import {
   committing,
+  type KeyRead,
+  type KeyRequest,
   nothingRepaired,
   notLeader,
   type OpenedRange,
@@ -57,6 +59,7 @@ import {
   type StoreSpace,
   type ValueService,
   type ValueStat,
+  type WitnessAnswer,
   type WriteSessionPosition,
 } from '../../../store/contract/index.js';
 import { recordedClear, type Store } from '../../../store/core/index.js';
@@ -64,6 +67,7 @@ import { HoldingCursor } from '../../../store/scans/index.js';
 import { type ChangeFeed, type ChangePage, ChangePageBuilder } from '../../../store/watch/index.js';
 import { throttledBytes, type WriteThrottle } from '../../../store/writes/index.js';
 import { backgroundScan } from './background-scan.js';
+import { type LeaderEntry, readEntry, readValue } from './key-reads.js';
 import { replicaCommits } from './replica-commits.js';
 import type { ReplicaHost } from './replica-host.js';
 import type { ShardReplica } from './shard-replica.js';
@@ -73,8 +77,8 @@ interface ReplicaServiceDeps extends ServedCallMeterDeps {
 }
 
 /**
- * Invariants: a linearizable read returns only after leadership was confirmed; a pinned version is
- * read from, and released at, a replica that pinned it.
+ * Invariants: a linearizable read returns only after leadership was confirmed, or names the voters
+ * that must confirm it; a pinned version is read from, and released at, a replica that pinned it.
  */
 export class ReplicaService implements ShardService {
   readonly node: number;
@@ -154,6 +158,42 @@ export class ReplicaService implements ShardService {
     }
     const holder = this.#holderOf(at.version);
     return this.#ofHolder(holder, () => valuesOf(holder.store, keys, keysOnly, at.version));
+  }
+
+  readKey(request: KeyRequest, key: Uint8Array): Promise<KeyRead> {
+    const read = () => this.#atLeader((replica) => this.#readKey(replica, request, key));
+    if (!this.#host.isServing || !isUserRead([key])) return read();
+    return this.#calls.end(kinds.read, this.#calls.begin(kinds.read), read(), key);
+  }
+
+  /** See "Witnessed reads" in docs/internals/CONSENSUS.md. */
+  async #readKey(replica: ShardReplica, request: KeyRequest, key: Uint8Array): Promise<KeyRead> {
+    const { log, node, group, territory } = replica;
+    const { ballot } = log;
+    this.#check(territory.generation);
+    const found = await (request.isEntry
+      ? readEntry(() => this.#owning().store.transactionShard, key)
+      : this.#readValue(replica, key));
+    const isConfirmed = request.confirms || found.proof !== 'witnesses';
+    if (isConfirmed && found.proof !== 'confirmed') await replica.confirm();
+    if (this.#owning() !== replica || log.ballot !== ballot) throw notLeader(null);
+    const { membership } = must(node.replica(group), 'a leader has a group');
+    return {
+      isConfirmed,
+      ballot,
+      voters: votersOf(membership).map((voter) => {
+        return { node: voter.node, incarnation: voter.incarnation, boot: node.bootOf(voter.node) };
+      }),
+      value: found.value,
+      version: shownVersion(this.group, found.version),
+      expiresMs: found.expiresMs,
+    };
+  }
+
+  async #readValue({ store, barriers }: ShardReplica, key: Uint8Array): Promise<LeaderEntry> {
+    if (!barriers.isCommitting([key]) && !isProbeKey(key)) return readValue(store, key);
+    const [value] = await this.#read((own) => valuesOf(own, [key], false), [key]);
+    return { value, version: 0, expiresMs: 0, proof: 'confirmed' };
   }
 
   confirm(): Promise<number> {
@@ -248,6 +288,12 @@ export class ReplicaService implements ShardService {
     const replica = node?.runningReplica(this.#host.group);
     if (node === undefined || replica === undefined) throw notLeader(null);
     return { incarnation: node.self.incarnation, ballot: replica.promised };
+  }
+
+  /** Reads the promise and the boot number in one tick. */
+  async witness(): Promise<WitnessAnswer> {
+    const boot = this.#host.replica?.node.boot ?? 0;
+    return { ...(await this.promised()), boot };
   }
 
   hold(): number | PendingVersion {

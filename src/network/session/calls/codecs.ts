@@ -35,6 +35,8 @@ import {
   type StoreEntry,
 } from '../../../storage/state/index.js';
 import {
+  type KeyRead,
+  type KeyRequest,
   type KeyTotals,
   type OpenedRange,
   type OpenedRanges,
@@ -352,6 +354,22 @@ function withFirstPage<Head>(head: Codec<Head>) {
 }
 
 export const replicaPromise = fields({ incarnation: varint, ballot: varint });
+export const witnessAnswer = fields({ incarnation: varint, boot: varint, ballot: varint });
+export const keyRequest = fields<KeyRequest>({ isEntry: flag, confirms: flag });
+export const keyRead = fields<KeyRead>({
+  isConfirmed: flag,
+  ballot: varint,
+  voters: listOf(fields({ node: varint, incarnation: varint, boot: varint })),
+  version: varint,
+  expiresMs: varint,
+  value: {
+    write: (body, value) => {
+      flag.write(body, value !== undefined);
+      if (value !== undefined) body.rest(value);
+    },
+    read: (body) => (flag.read(body) ? retainable(body.rest()) : undefined),
+  },
+});
 export const rangeLeader = fields<Omit<OpenedRange, 'cursor'>>({
   point: trackedPoint,
   voters: listOf(fields({ node: varint, incarnation: varint })),

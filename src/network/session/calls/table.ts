@@ -246,6 +246,14 @@ export const methods = {
   mark: row(32, write, [shard], aNumber, { ...changes, binds: 'shard.mark' }),
   clearUpTo: row(33, write, [shard, version, a.rangeOrKeys], aNumber, writes),
 
+  // Reads of one key that followers witness: see router/witnessed-reads.ts.
+  readKey: row(137, read, [shard, plain(c.keyRequest), a.lastKeyView], answerOf(c.keyRead), {
+    since: 6,
+    load: 'read',
+    binds: 'shard.readKey',
+  }),
+  witness: row(138, read, [shard], answerOf(c.witnessAnswer), { since: 6, binds: 'shard.witness' }),
+
   // Reads over several shards at one point in time.
   confirm: row(36, read, [shard], aNumber, { binds: 'shard.confirm' }),
   /** The longest pause in milliseconds, which feature level 0 neither sends nor reads. */
