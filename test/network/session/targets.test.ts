@@ -101,6 +101,7 @@ const expected: Partial<Record<keyof typeof methods, string>> = {
   joinRanges: '{gte:<a> lt:<z> reverse:true} {gte:<r> lt:<s>} <a>',
   join: '{gte:<a> lt:<z>} {gte:<r> lt:<s>} <a>',
   writeIf: '<absent>',
+  readKey: '<key>',
 };
 
 test('a row lists the keys, ranges and shared names in its arguments', () => {
