@@ -39,6 +39,11 @@ export function commitFromClient(
   return commitProtocols['two-phase'].commit(commit).catch(adviseOnSize);
 }
 
+/** A leader below level 6 has no `readKey`: `getMany` reads a value, and a transaction an entry. */
+export function lacksReadKey(error: unknown): boolean {
+  return isThemisError(error, 'THEMIS_CALL_UNKNOWN');
+}
+
 function cannotReturnVersion(): ThemisError {
   const message =
     'A node runs an earlier Themis, which cannot return the version of a write; nothing was ' +
