@@ -91,6 +91,15 @@ export const recordWrites: Topic = {
     },
   ),
 
+  'a write follows the put of a new record that was not awaited': async ({ db, prefix }) => {
+    const notes = await openNotes(db, prefix, schemas.sync);
+    for (const [at, [write, after]] of writes.entries()) {
+      const id = `k${at}`;
+      await all([notes.put({ id, text: 'new' }), write(notes, id)]);
+      assert.is((await notes.get([id]))?.text, after('new'), `write ${at}`);
+    }
+  },
+
   'conditions, large records and failed writes keep the order, too': async ({ db, prefix }) => {
     for (const [id, schema] of Object.entries(schemas)) {
       const notes = await openNotes(db, prefix, schema);
