@@ -274,9 +274,9 @@ class ReadyItems implements AsyncIterableIterator<unknown> {
     return Promise.resolve({ value, done: false });
   }
 
-  return(): Promise<LoopStep> {
-    if (this.#loop === 'running' && this.#endsLean()) return this.next();
-    return this.#leave((generator) => generator.return());
+  return(value?: undefined): Promise<LoopStep> {
+    if (value === undefined && this.#loop === 'running' && this.#endsLean()) return this.next();
+    return this.#leave((generator) => generator.return(value));
   }
 
   throw(error: unknown): Promise<LoopStep> {
