@@ -19,11 +19,16 @@ import { methods, type ServiceName } from './table.js';
 
 type Methods = typeof methods;
 
+/** Without `strictNullChecks`, as users may compile our declarations, null fits every pattern. */
+type BoundMethod<Binds, Service extends ServiceName> = Binds extends null
+  ? never
+  : Binds extends `${Service}.${infer Method}`
+    ? Method
+    : never;
+
 /** The rows that are bound to a service, by the names of its methods. */
 type RowsOf<Service extends ServiceName> = {
-  [Name in keyof Methods as Methods[Name]['binds'] extends `${Service}.${infer Method}`
-    ? Method
-    : never]: Methods[Name];
+  [Name in keyof Methods as BoundMethod<Methods[Name]['binds'], Service>]: Methods[Name];
 };
 
 type ShardCall<Takes extends ArgumentCodecs, Read, Written = never> = TableCall<
