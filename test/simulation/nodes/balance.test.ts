@@ -59,7 +59,7 @@ function assertEven(counts: readonly number[], shards: number): void {
   assert.ok(Math.max(...counts) <= most, `the nodes have ${counts} fragments`);
 }
 
-test('a replaced node gets its share, by one rebuild and at most one move each', () =>
+test('a replaced node gets its share, mostly by the rebuild itself', () =>
   withFilms({ shards: 2 }, (cluster) => {
     const replaced = must(cluster.machines[2], 'a third node');
     const lost = must(replaced.fragments, 'it runs').count;
@@ -68,7 +68,7 @@ test('a replaced node gets its share, by one rebuild and at most one move each',
     replaced.start();
     watch.until('the rebuild', () => sumOf(watch.counts) === fragments);
     assertEven(countsAtRest(cluster, watch), 2);
-    assert.ok(watch.stored <= 2 * lost + 2, `${watch.stored} fragments were written for ${lost}`);
+    assert.ok(watch.stored <= lost + 2, `${watch.stored} fragments were written for ${lost}`);
   }));
 
 test('a joined node gets its share, and little else moves', () =>

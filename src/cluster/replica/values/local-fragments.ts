@@ -253,7 +253,13 @@ export class LocalFragments implements FragmentNode {
 
   async space(): Promise<FragmentSpace | null> {
     const { backend, directory } = this.#deps;
-    const devices = (await this.openIfUsed())?.devices;
+    const opened = await this.openIfUsed();
+    const devices = opened?.devices;
+    // A new device measures its drive only at its first probe.
+    const isUnmeasured = devices?.some(({ state, isFull, freeBytes }) => {
+      return state !== 'failed' && !isFull && freeBytes === 0;
+    });
+    if (isUnmeasured) await opened?.probe();
     let usedBytes = 0;
     let capacityBytes = devices === undefined ? backend.fileSystem.space(directory).freeBytes : 0;
     for (const { role, state, isFull, liveBytes, deadBytes, freeBytes } of devices ?? []) {
