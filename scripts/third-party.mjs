@@ -40,6 +40,8 @@ function npmComponent(root) {
 function addonComponent({ name, version, tag }) {
   return {
     ...component({ name, version, license: 'BSD-3-Clause' }, `pkg:github/google/${name}@${tag}`),
+    // Scanners match C++ libraries against the NVD by this name, not by their purl.
+    cpe: `cpe:2.3:a:google:${name}:${version}:*:*:*:*:*:*:*`,
     pedigree: { notes: 'The copy in classic-level, with the patches of native/leveldb/patches.' },
   };
 }

@@ -140,6 +140,14 @@ test('the CycloneDX file lists every package in the source maps, and no dependen
     assert.not(listed.includes(name), name);
 });
 
+test('the CycloneDX file gives LevelDB and Snappy a CPE name', () => {
+  const bill = JSON.parse(readFileSync(join(installed, 'dist/bundle/sbom.cdx.json'), 'utf8'));
+  assert.equal(
+    bill.components.flatMap(({ cpe }: { cpe?: string }) => cpe ?? []),
+    ['cpe:2.3:a:google:leveldb:1.20:*:*:*:*:*:*:*', 'cpe:2.3:a:google:snappy:1.1.7:*:*:*:*:*:*:*'],
+  );
+});
+
 test('every npm package of the CycloneDX file has its license', () => {
   const read = (name: string) => readFileSync(join(installed, 'dist/bundle', name), 'utf8');
   const components: { name: string; purl: string }[] = JSON.parse(read('sbom.cdx.json')).components;
