@@ -11,6 +11,7 @@ import { globalFlags } from '../../src/tools/cli/common/global-flags.js';
 import { alertNames } from '../deploy/files.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import { apiPage, exportedNames, listedTypes } from './api-page.js';
+import { limitsPage, limitsPath, namedLimits } from './limits-page.js';
 import { blocksOf, pages, root } from './pages.js';
 
 const api = pages.get('docs/reference/API.md') ?? '';
@@ -140,6 +141,15 @@ test('every error code, variable, metric, option and method is in the product', 
 
 test('API is what `npm run docs` writes', () => {
   assert.ok(api === apiPage(), 'docs/reference/API.md is out of date: npm run docs');
+});
+
+test('LIMITS is what `npm run docs` writes, and has every limit that a page names', () => {
+  const page = pages.get(limitsPath) ?? '';
+  assert.ok(page === limitsPage(), `${limitsPath} is out of date: npm run docs`);
+  assert.equal(
+    [...namedLimits()].filter((name) => !page.includes(`| \`${name}\` |`)),
+    [],
+  );
 });
 
 test('API names every export, and every member that a database has', () => {

@@ -1,11 +1,14 @@
 /**
- * `npm run docs`: writes docs/reference/API.md from the declarations, and the stored benchmark
- * figures.
+ * `npm run docs`: writes docs/reference/API.md from the declarations, docs/internals/LIMITS.md from
+ * the constants, and the stored benchmark figures.
  */
 import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { readResults, writeFiles } from '../../bench/manual/pages.js';
 import { apiPage, apiUrl } from './api-page.js';
+import { limitsPage, limitsPath } from './limits-page.js';
 import { root } from './pages.js';
 
 writeFileSync(apiUrl, apiPage());
+writeFileSync(join(root, limitsPath), limitsPage());
 writeFiles(root, readResults(root));
