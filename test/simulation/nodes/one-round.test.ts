@@ -8,6 +8,7 @@ import { Participant } from '../../../src/protocols/transaction/participant/part
 import { codeOf } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import { countCalls, keysOfTwoShards, onNodes, spyOn, transfer } from './call-counts.js';
+import { DirectedCluster } from './directed-cluster.js';
 import type { SimSite } from './scale-simulation.js';
 
 /** An argument selects the tests whose names have it. */
@@ -44,6 +45,23 @@ test('a page of an index takes two rounds: a scan, and one read at each shard', 
     }
   });
 });
+
+test('the put and the update of a record take two round trips', () =>
+  DirectedCluster.with(1, (cluster) => {
+    const opened = cluster.wait(openCollection(cluster.db, 'items', { key: ['id'] }));
+    const items = opened as Collection<{ id: number }, [number], Record<string, never>>;
+    const lateMs = 100;
+    const roundTripsOf = (call: () => Promise<unknown>): number => {
+      const startMs = cluster.nowMs;
+      cluster.wait(call());
+      return Math.floor((cluster.nowMs - startMs) / lateMs);
+    };
+    cluster.wait(items.put({ id: 1 }));
+    for (const { address } of cluster.machines) cluster.land.delay('client', address, lateMs);
+    const put = roundTripsOf(() => items.put({ id: 1 }));
+    const update = roundTripsOf(() => items.update([1], (item) => item));
+    assert.equal({ put, update }, { put: 2, update: 2 });
+  }));
 
 test('only a transaction whose write locks cover its reads commits in one round', async () => {
   await onNodes(3, 4, (site) => {
