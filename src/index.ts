@@ -12,6 +12,7 @@ export {
   type CompactOptions,
   type CountOptions,
   type EntryOptions,
+  type IncrementOptions,
   type LeaseList,
   type LeaseOptions,
   type MemoryOptions,

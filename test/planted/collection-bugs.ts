@@ -80,7 +80,7 @@ export const collectionBugs: readonly PlantedBug[] = [
   {
     name: 'a write overtakes one whose schema is still checking',
     file: 'src/api/database/ordered-call.js',
-    find: ' || order.isReserved([group])',
+    find: ' || order.isReserved(group)',
     replace: '',
     test,
     filter: 'record writes: any two writes of a key',

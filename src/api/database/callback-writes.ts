@@ -29,7 +29,7 @@ import {
 import { assert, invalid, type KeyRange, Waiters } from '../../runtime/base/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 import { checkUserKey, pagesOf } from '../../storage/state/index.js';
-import { checkKey, copyOf, expiryOf } from '../../store/writes/index.js';
+import { checkKey, copyOf, expiryOf, type Lifetime } from '../../store/writes/index.js';
 import {
   type AnyLevel,
   callOptions,
@@ -191,6 +191,11 @@ export class CallbackWrites {
   check(key: Uint8Array, options: WriteConditions): Promise<void> {
     const version = expectedVersion(options);
     return version === null ? done : this.#apply([], [{ key, version }]);
+  }
+
+  /** For a call that may not pass its lifetime on to `write`. Throws THEMIS_CONFIG_INVALID. */
+  checkLifetime(lifetime: Lifetime): void {
+    expiryOf(lifetime, this.#clock);
   }
 
   /** Makes the commit depend on the lease of a call, even if the call writes nothing. */

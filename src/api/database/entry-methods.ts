@@ -30,6 +30,9 @@ export interface EntryOptions extends KeyOptions {
 
 export interface UpdateOptions extends EntryOptions, Lifetime, WriteConditions {}
 
+/** `ttlMs` and `expiresMs` apply only if the call creates the key. */
+export interface IncrementOptions extends EntryOptions, Lifetime, Pick<WriteConditions, 'lease'> {}
+
 export interface EntryMethods<K, V> {
   /** A value with its version and the time when it expires; undefined for no value. */
   getEntry(key: K, options?: EntryOptions): Promise<ValueEntry<V> | undefined>;
@@ -42,4 +45,6 @@ export interface EntryMethods<K, V> {
     change: (value: V | undefined) => Promise<T> | T,
     options?: UpdateOptions & TransactionOptions,
   ): Promise<T>;
+  /** Adds to an integer atomically, and resolves with the sum. A missing value counts as 0. */
+  increment(key: K, by?: number, options?: IncrementOptions): Promise<number>;
 }

@@ -7,6 +7,7 @@ export { backUpStoppedNode, readStoppedNode, storeOf } from './copied-store.js';
 export type { Decoded, Encodings } from './encodings.js';
 export type {
   EntryOptions,
+  IncrementOptions,
   TransactionOptions,
   UpdateOptions,
   ValueEntry,

@@ -27,8 +27,11 @@ export interface KeyedWrite {
 }
 
 export interface OrderedCall<Write extends KeyedWrite, T> {
-  /** A key that all writes name whose scopes may overlap. It lies in none of those scopes. */
-  readonly group: Uint8Array;
+  /**
+   * A key that all writes name whose scopes may overlap. It lies in none of those scopes. Null if
+   * all these writes have their keys at the call.
+   */
+  readonly group: Uint8Array | null;
   /** A promise must settle within a bounded time. */
   readonly write: Write | Promise<Write>;
   readonly signal: AbortSignal | undefined;
@@ -52,18 +55,19 @@ export function isNextCall<Write extends KeyedWrite, T>(
   { group, write }: OrderedCall<Write, T>,
 ): boolean {
   if (write instanceof Promise || !isKeyList(write.scope)) return false;
-  return order.isNext([group, ...write.scope]);
+  return order.isNext(group === null ? write.scope : [group, ...write.scope]);
 }
 
 export async function runOrdered<Write extends KeyedWrite, T>(
   order: WriteOrder,
   call: OrderedCall<Write, T>,
 ): Promise<T> {
-  const { group, signal } = call;
+  const { signal } = call;
+  const group = call.group === null ? [] : [call.group];
   checkSignal(signal);
   let { write } = call;
-  if (write instanceof Promise || order.isReserved([group])) {
-    const queued = order.reserve([group], write instanceof Promise ? 0 : write.bytes);
+  if (write instanceof Promise || order.isReserved(group)) {
+    const queued = order.reserve(group, write instanceof Promise ? 0 : write.bytes);
     try {
       [write] = await abortable(signal, () => Promise.all([call.write, queued.granted]));
     } finally {

@@ -28,9 +28,12 @@ import {
   forwarded,
   guardCalls,
   type IteratorOptions,
+  isHooked,
   isInSyncCall,
   isOptions,
   type KeyOptions,
+  keptKey,
+  ownOptions,
   type PutStreamOptions,
   type RunningCalls,
   rootOf,
@@ -45,6 +48,7 @@ import type { Decoded, Encodings } from './encodings.js';
 import type {
   EntryMethods,
   EntryOptions,
+  IncrementOptions,
   TransactionOptions,
   UpdateOptions,
   ValueEntry,
@@ -120,7 +124,9 @@ interface ByteMethods<K> {
 }
 
 /** The database that contains a sublevel; the option `sublevel` gives its methods these types. */
-interface RootDatabase<K, V> extends ByteMethods<K>, Pick<EntryMethods<K, V>, 'getEntry'> {
+interface RootDatabase<K, V>
+  extends ByteMethods<K>,
+    Pick<EntryMethods<K, V>, 'getEntry' | 'increment'> {
   readonly status: string;
   transaction<T>(
     callback: (tx: Pick<Transaction, 'in'>) => Promise<T> | T,
@@ -255,6 +261,15 @@ export class ThemisSublevel<Parent, K, V>
   ): Promise<T> {
     // The update goes through this level, so that its hooks run.
     return this.#root.transaction(updating(this, key, change, options), options);
+  }
+
+  async increment(key: K, by?: number, given?: IncrementOptions): Promise<number> {
+    callOptions.increment.check(given, isHooked(this as AnyLevel));
+    const options = this.#here(ownOptions(given));
+    if (this.status !== 'opening') return this.#root.increment(key, by, options);
+    // A new sublevel has deferred its earlier writes, which this one must not overtake.
+    const kept = keptKey(this, key, options);
+    return this.deferAsync(() => this.#root.increment(kept(), by, options));
   }
 
   putStream(

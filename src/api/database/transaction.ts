@@ -27,10 +27,12 @@ import {
   type StoreCursor,
 } from '../../storage/state/index.js';
 import { WaitingCursor } from '../../store/scans/index.js';
-import type { Lifetime } from '../../store/writes/index.js';
+import { type Lifetime, planIncrement } from '../../store/writes/index.js';
 import {
   type AnyLevel,
+  asNoCounter,
   callOptions,
+  incrementRefused,
   isHooked,
   keptKey,
   levelIn,
@@ -51,7 +53,8 @@ import {
 import { type PendingCall, runChange } from './call-order.js';
 import type { CallbackScope } from './callback-scopes.js';
 import type { CallbackWrites } from './callback-writes.js';
-import type { EntryOptions, UpdateOptions, ValueEntry } from './entry-methods.js';
+import type { EntryOptions, IncrementOptions, UpdateOptions, ValueEntry } from './entry-methods.js';
+import { checkIncrement } from './increment-options.js';
 import { type CountOptions, countKeys } from './range-methods.js';
 
 export const readExpiry = Symbol('readExpiry');
@@ -170,6 +173,16 @@ export class Transaction<K = string, V = string> {
       return this.#update(kept, change, options, call);
     });
     return this.#resuming(writes.addPending(updated));
+  }
+
+  /** Adds to an integer: see `Themis.increment`. It reads the key, so the transaction can conflict. */
+  increment(key: K, by = 1, given?: IncrementOptions): Promise<number> {
+    const { writes } = this.#run;
+    const own = ownOptions(given);
+    const kept = keptKey(this.#level, key, own);
+    const names = this.#namesOf([key], optionsOf(own));
+    const sum = writes.order.run('write', names, (call) => this.#increment(kept, by, own, call));
+    return this.#resuming(writes.addPending(sum));
   }
 
   /** An update that is the only call of its transaction, and so needs no order. */
@@ -326,11 +339,7 @@ export class Transaction<K = string, V = string> {
     }
     const isNew =
       old === undefined || options.ttlMs !== undefined || options.expiresMs !== undefined;
-    const kept = isNew ? undefined : this.#attempt.expiryOf(this.#storedKey(key(), options));
-    // The default of a sublevel is for new values: a stored value keeps its lack of a TTL, too.
-    const hasDefault = Reflect.get(levelIn(this.#level, options), 'ttlMs') !== undefined;
-    const untimed = hasDefault && !isNew ? { ...options, ttlMs: Infinity } : options;
-    const timed = kept === undefined ? untimed : { ...options, expiresMs: kept };
+    const timed = isNew ? options : this.#keepingExpiry(this.#storedKey(key(), options), options);
     await this.#run.writes.write(
       this.#level as AnyLevel,
       [{ type: 'put', key: key(), value }],
@@ -339,6 +348,39 @@ export class Transaction<K = string, V = string> {
       call,
     );
     return value;
+  }
+
+  async #increment(
+    key: () => K,
+    by: number,
+    given: IncrementOptions | undefined,
+    call: PendingCall,
+  ): Promise<number> {
+    const { options, asValue } = checkIncrement(this.#level, by, given);
+    const { ttlMs, expiresMs, ...untimed } = options;
+    this.#run.writes.checkLifetime({ ttlMs, expiresMs });
+    const increment = { key: this.#storedKey(key(), options), by, expiresMs: undefined };
+    const read = this.#get(key(), { ...untimed, valueEncoding: 'buffer' });
+    const stored = await (read as Promise<Buffer | undefined>).catch(asNoCounter);
+    const planned = planIncrement(increment, stored, undefined);
+    if (typeof planned === 'string') throw incrementRefused(increment, planned);
+    await this.#run.writes.write(
+      this.#level as AnyLevel,
+      [{ type: 'put', key: key(), value: asValue(planned.sum) }],
+      stored === undefined ? options : this.#keepingExpiry(increment.key, untimed),
+      callOptions.increment,
+      call,
+    );
+    return planned.sum;
+  }
+
+  /** The options of a put that keeps the expiry of the value that was read. */
+  #keepingExpiry(stored: Uint8Array, options: UpdateOptions): UpdateOptions {
+    const kept = this.#attempt.expiryOf(stored);
+    if (kept !== undefined) return { ...options, expiresMs: kept };
+    // The default of a sublevel is for new values: a stored value keeps its lack of a TTL, too.
+    const hasDefault = Reflect.get(levelIn(this.#level, options), 'ttlMs') !== undefined;
+    return hasDefault ? { ...options, ttlMs: Infinity } : options;
   }
 
   /** A value that is in memory, or `far`: abstract-level then validates the call and reads it. */

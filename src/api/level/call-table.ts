@@ -178,6 +178,22 @@ const rows = {
     indexWarning: 'Themis ignores a number after the key of del; give a version as { ifVersion }.',
   },
   update: { ...write, takes: { ...ofWrites, ...ofTransactions }, refuses: noSnapshot },
+  increment: {
+    ...write,
+    takes: { ...ofKeys, ...named(...lifetime, 'lease') },
+    refuses: {
+      ...noSnapshot,
+      ...refusing('update does', ...conditions),
+      ...refusing('give a signal', 'timeoutMs'),
+      ...refusing('transaction does', 'attemptsMax', 'protocol', 'isolation'),
+    },
+    foreign: {
+      ...write.foreign,
+      ...refusing('increment always keeps the TTL of a value', 'keepttl'),
+      ...refusing('give the amount as the second argument', 'by', 'amount', 'delta', 'step'),
+      ...refusing('a counter begins at 0, and update can bound it', 'initial', 'min', 'max'),
+    },
+  },
   putStream: { ...write, takes: { ...ofWrites, bytesMax: null }, refuses: noConditions },
   clear,
   /** `clear` of a transaction. */

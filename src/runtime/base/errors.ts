@@ -72,6 +72,7 @@ const registry = {
   THEMIS_FOLDER_INVALID: { retryable: false, status: 'FAILED_PRECONDITION' }, // Not a folder, not writable, or not a Themis folder.
   THEMIS_FORMAT_NEWER: { retryable: false, status: 'FAILED_PRECONDITION' }, // Written by a newer Themis; upgrade to open it.
   THEMIS_INCARNATION_STALE: { retryable: false, status: 'DATA_LOSS' }, // The files are older than this node's earlier promises.
+  THEMIS_INTEGER_OVERFLOW: { retryable: false, status: 'OUT_OF_RANGE' }, // The value or the result of an increment is no safe integer; nothing was written.
   THEMIS_IO: { retryable: false, status: 'INTERNAL' }, // A system call failed; `cause` has the system's error.
   THEMIS_JOB_UNKNOWN: { retryable: false, status: 'NOT_FOUND' }, // The node has no repair job with this id.
   THEMIS_KERNEL_ARGUMENT: { retryable: false, status: 'INTERNAL' }, // A range outside the buffer, or a wrong type, given to a kernel.
@@ -119,6 +120,7 @@ const registry = {
   THEMIS_UNAVAILABLE: { retryable: true, status: 'UNAVAILABLE' }, // No quorum of a group can be reached; nothing was done.
   THEMIS_UNIQUE_CONFLICT: { retryable: false, status: 'FAILED_PRECONDITION' }, // Another record has these fields of a unique index; nothing was written.
   THEMIS_USAGE: { retryable: false, status: 'INVALID_ARGUMENT' }, // An invalid command line.
+  THEMIS_VALUE_NOT_INTEGER: { retryable: false, status: 'FAILED_PRECONDITION' }, // The key of an increment has a value that is no integer in decimal digits; nothing was written.
   THEMIS_VALUE_TOO_LARGE: { retryable: false, status: 'INVALID_ARGUMENT' }, // A value longer than valueBytesMax.
   THEMIS_VERSIONS_EXHAUSTED: { retryable: false, status: 'OUT_OF_RANGE' }, // After very many restores in a row, no versions are left above those of the source.
   THEMIS_VERSION_CONFLICT: { retryable: false, status: 'ABORTED' }, // A compare-and-set expected another version; read it again.

@@ -5,6 +5,7 @@ import type {
   VersionRead,
 } from '../../protocols/transaction/index.js';
 import type { far } from '../../storage/state/index.js';
+import type { Increment } from '../writes/index.js';
 
 /** The newest value of a key, or `far` if it is not in memory. */
 export type NearGet = (key: Uint8Array) => Buffer | undefined | typeof far;
@@ -24,6 +25,8 @@ export interface ImmediateWrites {
     onVersion?: OnVersion,
   ): Promise<void> | null;
   writePlanned(plan: WritePlan): Promise<void> | null;
+  /** Resolves with the new value. */
+  increment(increment: Increment): Promise<number> | null;
   /** The caller has validated its reads in this tick. The first of them expires at `expiresMs`. */
   commit(operations: readonly TransactionOperation[], expiresMs: number): Promise<void> | null;
 }

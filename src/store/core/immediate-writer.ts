@@ -1,7 +1,7 @@
 /**
  * Checks a write and proposes it within one tick. No other write can come between, so the write is
- * serializable without a latch, a lock or a retry. Conditional writes, the saves of collections and
- * the first attempts of transactions try this first.
+ * serializable without a latch, a lock or a retry. Conditional writes, increments, the saves of
+ * collections and the first attempts of transactions try this first.
  *
  * One rule decides: a write that would have to wait for anything gets null. Nothing is written
  * then, and the caller runs the general path, which also reports every refusal. A write waits for
@@ -22,7 +22,7 @@ import { isThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { far, type HasExpired } from '../../storage/state/index.js';
 import type { ImmediateWrites, NearGet, WritePlan } from '../contract/index.js';
-import type { OrderedWrites } from '../writes/index.js';
+import { type Increment, type OrderedWrites, planIncrement } from '../writes/index.js';
 import type { Committer } from './committer.js';
 import type { StoreShard } from './store-shard.js';
 
@@ -68,6 +68,17 @@ export class ImmediateWriter implements ImmediateWrites {
     const operations = plan(this.#get);
     if (operations === null || operations.length > limits.immediateKeysMax) return null;
     return this.commit(operations, this.#firstExpiryMs);
+  }
+
+  increment(increment: Increment): Promise<number> | null {
+    this.#beginCheck();
+    const stored = this.#get(increment.key);
+    if (stored === far) return null;
+    const expiresMs = this.#firstExpiryMs;
+    const kept = Number.isFinite(expiresMs) ? expiresMs : undefined;
+    const planned = planIncrement(increment, stored, kept);
+    if (typeof planned === 'string') return null;
+    return this.commit([planned.put], expiresMs)?.then(() => planned.sum) ?? null;
   }
 
   commit(operations: readonly TransactionOperation[], expiresMs: number): Promise<void> | null {

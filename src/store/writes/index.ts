@@ -4,8 +4,16 @@
  */
 
 export { CommitWindow, type WriteLimits } from './commit-window.js';
+export {
+  type Increment,
+  type IncrementOutcome,
+  type IncrementRefusal,
+  type PlannedIncrement,
+  planIncrement,
+} from './increment.js';
 export { isKeyList, type Latch } from './latches.js';
 export {
+  type JoinWrite,
   type LatchedWrite,
   OrderedWrites,
   type OrderedWritesDeps,

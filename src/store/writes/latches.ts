@@ -130,6 +130,18 @@ export class Latches {
     return this.#conflicts(mode, scope).length === 0;
   }
 
+  /** Whether a latch with this number or a later one makes the writes of the key wait. */
+  hasBlockerSince(number: number, key: Uint8Array): boolean {
+    const name = nameOf(key);
+    if ((this.#newest.get(name)?.latch.number ?? -1) >= number) return true;
+    return beforeWrite.some((mode) => {
+      for (const latch of this.#modes[mode].scanned) {
+        if (latch.number >= number && covers(latch.scope, name)) return true;
+      }
+      return false;
+    });
+  }
+
   /** Whether a granted latch of this mode overlaps the scope. */
   isHeld(mode: LatchMode, scope: LatchScope): boolean {
     return this.count(mode) > 0 && this.#find([mode], scope).some(({ isGranted }) => isGranted);

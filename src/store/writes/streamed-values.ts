@@ -49,6 +49,10 @@ export class StreamedValues {
     return Array.from(this.#values.keys(), keyOf);
   }
 
+  has(key: Uint8Array): boolean {
+    return this.#values.size > 0 && this.#values.has(nameOf(key));
+  }
+
   begin(key: Uint8Array): StreamedValue {
     const value = new StreamedValue();
     const name = nameOf(key);

@@ -75,6 +75,7 @@ const refused: Record<string, Call> = {
   clear: ({ db }) => db.clear({ gte: 'x' }),
   transaction: ({ db }) => db.transaction((tx) => tx.put('a', '2')),
   update: ({ db }) => db.update('a', () => '2'),
+  increment: ({ db }) => db.increment('a'),
   'a new collection': ({ db }) => db.collection('new', { key: ['id'] }),
   dropCollection: ({ db }) => db.dropCollection('old'),
   'transactions.resolve': ({ db }) => db.transactions.resolve('id'),

@@ -1,0 +1,45 @@
+/** The arguments of `increment`, common to databases, sublevels and transactions. */
+import { invalid } from '../../runtime/base/index.js';
+import {
+  type AnyLevel,
+  builtInOf,
+  callOptions,
+  checkAmount,
+  isHooked,
+  levelIn,
+} from '../level/index.js';
+import type { IncrementOptions } from './entry-methods.js';
+
+/** The encodings that read decimal digits back, each with its form of a number. */
+const counterForms = new Map<string | undefined, (sum: number) => unknown>([
+  ['utf8+buffer', String],
+  ['json+buffer', Number],
+  ['buffer', (sum) => Buffer.from(String(sum))],
+  ['view+buffer', (sum) => Buffer.from(String(sum))],
+]);
+
+export interface CheckedIncrement {
+  readonly options: IncrementOptions;
+  /** The level of the key. */
+  readonly level: AnyLevel;
+  /** A sum as hooks and listeners get it. */
+  readonly asValue: (sum: number) => unknown;
+}
+
+/** Throws THEMIS_CONFIG_INVALID. */
+export function checkIncrement(
+  from: object,
+  by: unknown,
+  given: IncrementOptions | undefined,
+): CheckedIncrement {
+  checkAmount(by);
+  const options = callOptions.increment.check(given, isHooked(from as AnyLevel));
+  const level = levelIn(from, options);
+  const encoding = level.valueEncoding(options.valueEncoding as 'utf8');
+  const asValue = counterForms.get((builtInOf(encoding) ?? encoding).name);
+  if (asValue !== undefined) return { options, level, asValue };
+  throw invalid(
+    `increment stores decimal digits, which the value encoding ${encoding.commonName} does not ` +
+      "read as a number. Give { valueEncoding: 'json' } here and to the reads of the key.",
+  );
+}

@@ -1,0 +1,56 @@
+/**
+ * The arithmetic of `increment`, for every place that runs it: a plain store, a shard's leader and
+ * a transaction. A counter is stored as decimal digits, as `String` and JSON write an integer.
+ */
+import { bufferOf } from '../../runtime/base/index.js';
+
+export interface Increment {
+  readonly key: Uint8Array;
+  /** A safe integer. */
+  readonly by: number;
+  /** Applies only if the key has no value. Undefined for never. */
+  readonly expiresMs: number | undefined;
+}
+
+/** After a refusal nothing is written. */
+export type IncrementRefusal = 'not-integer' | 'overflow';
+/** The new value, or a refusal. */
+export type IncrementOutcome = number | IncrementRefusal;
+
+export interface PlannedIncrement {
+  readonly sum: number;
+  readonly put: {
+    readonly type: 'put';
+    readonly key: Uint8Array;
+    readonly value: Uint8Array;
+    readonly expiresMs: number | undefined;
+  };
+}
+
+/** No plus sign, space or leading zero: a value such as the postal code `01067` is no counter. */
+const decimalInteger = /^(?:0|-?[1-9]\d*)$/;
+/** JSON writes integers from 1e21 on with an exponent. */
+const digitsMax = 22;
+
+/** `stored` is the key's unexpired value, and `storedExpiresMs` its expiry, undefined for never. */
+export function planIncrement(
+  { key, by, expiresMs }: Increment,
+  stored: Uint8Array | undefined,
+  storedExpiresMs: number | undefined,
+): PlannedIncrement | IncrementRefusal {
+  const old = stored === undefined ? 0 : counterValue(stored);
+  if (typeof old !== 'number') return old;
+  const sum = old + by;
+  if (!Number.isSafeInteger(sum)) return 'overflow';
+  const value = Buffer.from(String(sum), 'latin1');
+  const kept = stored === undefined ? expiresMs : storedExpiresMs;
+  return { sum, put: { type: 'put', key, value, expiresMs: kept } };
+}
+
+function counterValue(stored: Uint8Array): IncrementOutcome {
+  if (stored.length > digitsMax) return 'not-integer';
+  const digits = bufferOf(stored).toString('latin1');
+  if (!decimalInteger.test(digits)) return 'not-integer';
+  const value = Number(digits);
+  return Number.isSafeInteger(value) ? value : 'overflow';
+}
