@@ -2,7 +2,7 @@
 import { setImmediate } from 'node:timers/promises';
 import * as assert from 'uvu/assert';
 import type { Transaction } from '../../src/index.js';
-import { all, refused, type Topic, times, wrong } from './trial.js';
+import { all, hourMs, put, refused, type Topic, times, wrong } from './trial.js';
 
 const append = (value = '') => `${value}+`;
 const appendLater = (value = '') => setImmediate(`${value}+`);
@@ -66,6 +66,47 @@ export const callOrder: Topic = {
         assert.is(seen, 'v', String(read));
       }
     }
+  },
+
+  'calls through a new sublevel keep their place among those of other handles': async (trial) => {
+    const { db, prefix } = trial;
+    const older = db.sublevel([prefix, 'in']);
+    await older.open();
+    const levels = [
+      () => db.sublevel([prefix, 'in']),
+      () => db.sublevel(prefix).sublevel('in'),
+      () => db.sublevel([prefix, 'in'], { ttlMs: hourMs }).on('write', () => undefined),
+    ];
+    // abstract-level takes several microtasks to open a level.
+    for (const [level, microtasks] of levels.flatMap((one) =>
+      times(4, (at) => [one, at] as const),
+    )) {
+      const [first, second, third] = [level(), level(), level()];
+      for (let left = microtasks; left > 0; left--) await undefined;
+      const bytes = Buffer.from('own');
+      const calls = [
+        first.clear(),
+        older.put('kept', 'v'),
+        second.batch([put('last', 'first')]),
+        older.put('last', 'second'),
+        third.put<string, Buffer>('copied', bytes, { valueEncoding: 'buffer' }),
+      ];
+      bytes.fill('x');
+      await all(calls);
+      assert.equal(await older.getMany(['kept', 'last', 'copied']), ['v', 'second', 'own']);
+    }
+  },
+
+  'a new sublevel emits its events, and its calls wait for a postopen hook': async (trial) => {
+    const seen: string[] = [];
+    const [plain, hooked] = [trial.db.sublevel(trial.prefix), trial.db.sublevel(trial.prefix)];
+    const written = plain.put('a', 'v');
+    for (const event of ['opening', 'open', 'closing']) plain.on(event, () => seen.push(event));
+    hooked.hooks.postopen.add(() => setImmediate().then(() => plain.put('b', 'of the hook')));
+    const read = hooked.get('b');
+    await all([plain.open(), written]);
+    assert.equal([[...seen], await read], [['opening', 'open'], 'of the hook']);
+    await all([plain.close(), hooked.close()]);
   },
 
   'the calls of a change are part of its update': async ({ db, range, keys: [a, b, count] }) => {

@@ -11,7 +11,7 @@ import {
   AbstractSublevel,
   type AbstractSublevelOptions,
 } from 'abstract-level';
-import { harmless, invalid } from '../../runtime/base/index.js';
+import { assert, harmless, invalid, ThemisError } from '../../runtime/base/index.js';
 import type { EncodingOption } from '../../runtime/config/index.js';
 import { queueMicrotask } from '../../runtime/io/index.js';
 import type { ValueStat } from '../../store/contract/index.js';
@@ -19,7 +19,6 @@ import { checkTtl } from '../../store/writes/index.js';
 import {
   type AnyLevel,
   addEncodings,
-  asOpen,
   callOptions,
   chainedBatch,
   directScan,
@@ -29,7 +28,6 @@ import {
   guardCalls,
   type IteratorOptions,
   isHooked,
-  isInSyncCall,
   isOptions,
   type KeyOptions,
   keptKey,
@@ -144,9 +142,12 @@ const base: { _open(options: object): Promise<void>; _close(): Promise<void> } =
 ) as never;
 
 /**
- * Invariant: the parent holds a sublevel only while its close would have an effect there: on a
- * resource, a listener or a hook. The garbage collector frees any other sublevel, whose status
- * follows that of its parent.
+ * Invariants:
+ * - The parent holds a sublevel only while its close would have an effect there: on a resource, a
+ *   listener or a hook. The garbage collector frees any other sublevel, whose status follows that
+ *   of its parent.
+ * - A new sublevel queues no calls of its own, which calls through other handles would overtake.
+ *   Its calls wait only for a postopen hook, or for an `open` that the caller began before them.
  */
 export class ThemisSublevel<Parent, K, V>
   extends AbstractSublevel<Parent, Uint8Array, K, V>
@@ -164,6 +165,10 @@ export class ThemisSublevel<Parent, K, V>
   readonly #resources = new Set<AbstractResource>();
   /** True from the end of `_open` to `_close`. */
   #isOpen = false;
+  /** True until the first call, open or close. */
+  #isNew = true;
+  /** Set if the first open was skipped. Settles after the hooks and events of that open. */
+  #announced: Promise<void> | null = null;
 
   constructor(
     parent: Parent,
@@ -188,12 +193,22 @@ export class ThemisSublevel<Parent, K, V>
 
   override get status(): AnyLevel['status'] {
     const own = super.status;
-    return own === 'open' || (own === 'opening' && isInSyncCall) ? this.#parent.status : own;
+    return own === 'open' || this.#canSkipOpen ? this.#parent.status : own;
   }
 
   override open(options?: AbstractOpenOptions): Promise<void> {
+    // abstract-level's own calls set `passive`. A caller's open is ordered with its closes.
+    if (options?.passive === undefined) this.#isNew = false;
+    else this.#skipOpen();
+    const announced = this.#announced;
+    if (announced !== null) return announced.then(() => this.open(options));
     const open = () => super.open(options as AbstractOpenOptions);
     return this.status === super.status ? open() : this.#parent.open({ passive: true }).then(open);
+  }
+
+  override close(): Promise<void> {
+    this.#isNew = false;
+    return super.close();
   }
 
   override attachResource(resource: AbstractResource): void {
@@ -216,8 +231,8 @@ export class ThemisSublevel<Parent, K, V>
   }
 
   override snapshot(options?: object): AbstractSnapshot {
-    const isNew = super.status === 'opening' && asOpen(() => this.status) === 'open';
-    return isNew ? this.#parent.snapshot({ owner: this, ...options }) : super.snapshot(options);
+    this.#skipOpen();
+    return super.snapshot(options);
   }
 
   count(options?: CountOptions<K>): Promise<number> {
@@ -302,8 +317,23 @@ export class ThemisSublevel<Parent, K, V>
     return this.#root.compactRange(first, end as K, this.#here(callOptions.newest.check(options)));
   }
 
-  /** A new sublevel defers its calls for a moment, although the database is open. */
+  override defer(call: () => void, options?: AbstractDeferOptions): void {
+    const followsParent = super.status === 'open' || this.#canSkipOpen;
+    if (!followsParent) super.defer(call, options);
+    else if (this.status === 'opening')
+      this.#parent.defer(() => this.defer(call, options), options);
+    else if (options?.signal?.aborted !== true) {
+      this.#skipOpen();
+      call();
+    }
+  }
+
   override deferAsync<T>(call: () => Promise<T>, options?: AbstractDeferOptions): Promise<T> {
+    this.#skipOpen();
+    if (super.status === 'open') {
+      return this.status === 'opening' ? this.#parent.deferAsync(call, options) : call();
+    }
+    // The close of the database waits for the calls that wait for a postopen hook.
     const deferred = () => super.deferAsync(call, options);
     return this.#root.status === 'open' ? this.#running.run(deferred) : deferred();
   }
@@ -363,8 +393,54 @@ export class ThemisSublevel<Parent, K, V>
     return this.parent as AnyLevel;
   }
 
+  get #canSkipOpen(): boolean {
+    if (!this.#isNew || !Reflect.get(this.hooks.postopen, 'noop')) return false;
+    const { status } = this.#parent;
+    return status === 'open' || status === 'opening';
+  }
+
+  /**
+   * Opens a new sublevel within this call. abstract-level defers calls by a private status, which
+   * only a failed close sets to 'open' synchronously. So this method makes a close fail.
+   */
+  #skipOpen(): void {
+    if (!this.#isNew) return;
+    const canSkip = this.#canSkipOpen;
+    this.#isNew = false;
+    if (!canSkip) return;
+    this.prependOnceListener('closing', refuseClose);
+    super.close().catch(harmless('it is meant to fail'));
+    assert(super.status === 'open', 'a failed close leaves a level open');
+    this.#isOpen = true;
+    this.#attach();
+    this.#announced = this.#announceOpen();
+    this.#announced.catch(harmless('calls get the error from the parent, or find a closed level'));
+  }
+
+  /** Does for a skipped open what abstract-level does for a real one. */
+  async #announceOpen(): Promise<void> {
+    try {
+      // The caller may add listeners and hooks until the end of its tick.
+      await undefined;
+      const { postopen } = this.hooks;
+      const hook = Reflect.get(postopen, 'noop') ? null : Reflect.get(postopen, 'run');
+      if (super.status === 'open') this.emit('opening');
+      await this.#parent.open({ passive: true });
+      try {
+        if (hook !== null && super.status === 'open') await hook({});
+      } catch (error) {
+        await super.close();
+        throw new ThemisError('LEVEL_HOOK_ERROR', 'The postopen hook failed on open()', error);
+      }
+      if (super.status === 'open') this.emit('open');
+    } finally {
+      this.#announced = null;
+    }
+  }
+
   #openOnce(): void {
-    if (super.status === 'opening') this.open().catch(harmless('the deferred calls get the error'));
+    if (super.status !== 'opening') return;
+    this.open({ passive: false }).catch(harmless('the deferred calls get the error'));
   }
 
   /** Restores the invariant. `isListened`: a listener of the status is being added. */
@@ -394,6 +470,12 @@ export class ThemisSublevel<Parent, K, V>
     if (options && !isOptions(options)) return options;
     return { ...options, sublevel: options?.sublevel ?? this } as T;
   }
+}
+
+const closeRefusal = new ThemisError('THEMIS_ABORTED', 'The close of a new sublevel was skipped.');
+
+function refuseClose(): never {
+  throw closeRefusal;
 }
 
 /** Returns the options of a new sublevel. Throws THEMIS_CONFIG_INVALID. */

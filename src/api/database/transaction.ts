@@ -284,7 +284,7 @@ export class Transaction<K = string, V = string> {
     return this.#resuming(order.run('read', names, later));
   }
 
-  /** A new sublevel defers its reads, and later writes must not overtake them. */
+  /** A sublevel defers its reads until its postopen hook has run, and later writes must not overtake them. */
   get #isDeferred(): boolean {
     return this.#level.status === 'opening';
   }

@@ -11,7 +11,7 @@ import type { EncodedOperation } from './checked-write.js';
 import { coded } from './coded-errors.js';
 import type { WriteConditions } from './conditional-writes.js';
 import { checkWrite } from './guarded-calls.js';
-import { type AnyLevel, asOpen, isWithin, levelIn, optionsOf } from './levels.js';
+import { type AnyLevel, isWithin, levelIn, optionsOf } from './levels.js';
 import { ownOptions } from './own-arguments.js';
 
 interface ChainedOptions extends Lifetime, WriteConditions {
@@ -59,10 +59,6 @@ class ChainedBatch extends Batch {
     addOperation(() => super.del(key, options as object));
     this.#areTimed.push(false);
     return this;
-  }
-
-  override clear(): this {
-    return asOpen(() => super.clear());
   }
 
   override async write(options?: object): Promise<void> {
@@ -121,7 +117,7 @@ class ChainedBatch extends Batch {
 
 function addOperation(add: () => void): void {
   try {
-    asOpen(add);
+    add();
   } catch (error) {
     throw coded(error);
   }

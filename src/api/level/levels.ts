@@ -68,23 +68,6 @@ export function rootOf(level: object): unknown {
   return 'db' in level ? level.db : level;
 }
 
-/** True during `asOpen`. */
-export let isInSyncCall = false;
-
-/**
- * A new sublevel opens in a microtask, and abstract-level refuses the calls that it cannot defer
- * until then. During this call such a sublevel has the status of its parent.
- */
-export function asOpen<T>(call: () => T): T {
-  const before = isInSyncCall;
-  isInSyncCall = true;
-  try {
-    return call();
-  } finally {
-    isInSyncCall = before;
-  }
-}
-
 /** A key of a level, encoded and with its prefix. Throws LEVEL_INVALID_KEY. */
 export function storedKey(level: AnyLevel, key: unknown, keyEncoding?: unknown): Uint8Array {
   try {

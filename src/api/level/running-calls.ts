@@ -1,6 +1,6 @@
 /**
  * Calls that need abstract-level open until they end, so `close` waits for them: transactions, and
- * calls that a new sublevel has deferred.
+ * calls that wait for the postopen hook of a sublevel.
  */
 
 import { closingError, Waiters } from '../../runtime/base/index.js';
