@@ -1,4 +1,4 @@
-/** "Calls" of docs/internals/OBJECTIVES.md: how every method of a database is counted. */
+/** "Calls" of docs/reference/OBJECTIVES.md: how every method of a database is counted. */
 import { text } from 'node:stream/consumers';
 import * as assert from 'uvu/assert';
 import { Themis } from '../../src/index.js';

@@ -19,7 +19,7 @@ const ordinary = documented('reference/METRICS.md', 'In ordinary use').filter(([
   return !name.startsWith('themis_health_');
 });
 const afterFaults = documented('reference/METRICS.md', 'Under load and after faults');
-const gauges = documented('internals/OBJECTIVES.md', 'Gauges');
+const gauges = documented('reference/OBJECTIVES.md', 'Gauges');
 const ofCommits = documented('reference/METRICS.md', 'Transactions over').filter(([name]) => {
   // These need a conflict, a lost coordinator, or a scrape during the commit.
   return !/aborts|timeouts|conflicts|intents|active|blocked/.test(name);

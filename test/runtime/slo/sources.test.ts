@@ -1,4 +1,4 @@
-/** "Calls" of docs/internals/OBJECTIVES.md: the exact counts that each source of traffic adds. */
+/** "Calls" of docs/reference/OBJECTIVES.md: the exact counts that each source of traffic adds. */
 // long: every source of traffic, in two forms
 // real-time: nodes gossip, detect failures and elect leaders by the real clock
 import { join } from 'node:path';
