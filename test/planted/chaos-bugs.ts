@@ -388,6 +388,14 @@ const readShards: readonly ChaosBug[] = [
     words: 'no-faults',
     checks: ['skew'],
   },
+  {
+    name: 'chaos: a commit in one round does not validate a shard that it only read',
+    file: 'src/cluster/router/one-round-commit.js',
+    find: 'unchangedCheck(shard, reads)();',
+    replace: 'if (operations.length > 0) unchangedCheck(shard, reads)();',
+    words: 'no-faults --workloads skew',
+    checks: ['skew'],
+  },
   ...['two-phase', 'three-phase'].map((protocol) => ({
     name: `chaos: ${protocol} commit leaves out the shard of a lease`,
     ...withoutReadShard(`protocol.name === '${protocol}' && ${hasReadFence}`),

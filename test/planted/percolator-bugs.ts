@@ -16,15 +16,56 @@ const oneRound = {
   test: 'test/simulation/nodes/one-round.test.js',
 };
 
+function readOnlyBug(
+  name: string,
+  [find, replace]: readonly [string, string],
+  expects: string,
+): PlantedBug {
+  const test = 'test/simulation/nodes/read-only-keys.test.js';
+  return { ...oneRound, name, find, replace, test, expects };
+}
+
 export const percolatorBugs: readonly PlantedBug[] = [
   {
     ...oneRound,
-    name: 'a serializable commit in one round has reads that no record locks',
-    find: 'if (!areReadsCovered(part, keys))',
-    replace: 'if (false)',
-    filter: 'only a transaction',
-    expects: 'only a transaction whose write locks cover its reads',
+    name: 'a serializable commit in one round has read a range',
+    find: '!parts.every(hasOnlyTrackedKeys)',
+    replace: 'false',
+    filter: 'only a small transaction',
+    expects: 'only a small transaction that has read no range',
   },
+  readOnlyBug(
+    'a shard that was only read logs no part, and so proves no leader',
+    [
+      'await commitInOneRound({ name, home, others: parts.slice(1) });',
+      `const unwritten = parts.filter(({ keys }) => keys.writes.length === 0);
+    for (const part of unwritten) {
+        part.lock(name);
+        void part.finish(name, false);
+    }
+    const others = parts.slice(1).filter((part) => !unwritten.includes(part));
+    await commitInOneRound({ name, home, others });`,
+    ],
+    'a leader that is deposed in the read shard',
+  ),
+  readOnlyBug(
+    'a shard that was only read validates nothing',
+    [
+      'unchangedCheck(shard, reads)();',
+      'if (operations.length > 0) unchangedCheck(shard, reads)();',
+    ],
+    'a write before the commit',
+  ),
+  readOnlyBug(
+    'a commit with read-only keys ignores cuts',
+    ['if (isGuarded) {', 'if (false) {'],
+    'a cut that began before the commit',
+  ),
+  readOnlyBug(
+    'a part that waited is logged behind a cut',
+    ['pauseCount !== null && shard.pauseCount === pauseCount', 'shard.pauseCount !== null'],
+    'a cut that passes a late part',
+  ),
   {
     ...oneRound,
     name: 'a serializable commit in one round validates nothing',

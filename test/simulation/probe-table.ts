@@ -32,6 +32,8 @@ export const probeTable: Readonly<Record<Probe, string>> = {
   'home asked for an outcome': nodes,
   'home finished an abandoned commit': nodes,
   'half-logged commit aborted': 'chaos',
+  'read-only keys staged': nodes,
+  'staging refused after a pause': 'simulation/nodes/read-only-keys',
   'saga resumed': 'simulation/sagas/saga-seeds',
   'repair ended': 'chaos',
   themis_rpc_retries_total: nodes,

@@ -75,8 +75,8 @@ function coordinateNow(
   if (ballot !== (transaction.ballot ?? ballot)) return Promise.resolve(notLeader(null));
   const graceMs = second && participant.grace.msOf(transaction.parts.map(weightOfPart));
   const isStaged = second !== undefined && transaction.deadlines === undefined && !graceMs;
-  const inOneRound = isStaged ? commitAtOneLeader(transaction, deps) : null;
-  const commit = inOneRound ?? commitAtHome(withDeadlines(transaction), home, deps, graceMs);
+  const atHome = () => commitAtHome(withDeadlines(transaction), home, deps, graceMs);
+  const commit = (isStaged ? commitAtOneLeader(transaction, deps, atHome) : null) ?? atHome();
   return (graceMs ? participant.grace.observe(commit) : commit).then(() => null, asRefusal);
 }
 

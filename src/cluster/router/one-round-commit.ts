@@ -2,9 +2,13 @@
  * Commits a serializable transaction in one round of the log instead of two, by the staged commit
  * of coordinator/percolator.ts: all shards log their parts at once, in one packet and one sync.
  *
- * A staged record restores write locks only. So this is serializable only if the transaction has
- * read no range and writes every key that it has read. docs/internals/COMMITS.md has the
- * argument.
+ * The transaction is ordered at the tick in which it locks all keys. A staged record restores write
+ * locks only, so after a failover a key that was only read may be overwritten before the commit. A
+ * cut that has such a write must have all parts, too. docs/internals/COMMITS.md has the argument.
+ *
+ * Invariants:
+ * - Every shard logs a part, also a shard that was only read, under the ballot of its lock.
+ * - If some key is only read, a shard logs its part only if no cut has paused it since its lock.
  */
 
 import {
@@ -16,7 +20,7 @@ import {
   type TransactionShard,
   unchangedCheck,
 } from '../../protocols/transaction/index.js';
-import { must } from '../../runtime/base/index.js';
+import { must, probe, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Timers } from '../../runtime/io/index.js';
 import {
@@ -35,20 +39,22 @@ export interface NodeCommitDeps {
 
 export type NumberedPart = TransactionCommit['parts'][number];
 
-/** Null, and nothing is done, if the transaction needs two phases. */
+/**
+ * Null, and nothing is done, if the transaction needs two phases. Calls `inTwoPhases` if it finds
+ * that out only when it would lock its keys.
+ */
 export function commitAtOneLeader(
   { name, protocol, parts }: TransactionCommit,
   { routeTo, isEarlier }: NodeCommitDeps,
+  inTwoPhases: () => Promise<void>,
 ): Promise<void> | null {
   const first = must(parts[0], 'a commit has a part');
-  if (protocol !== 'two-phase') return null;
+  if (protocol !== 'two-phase' || !parts.every(hasOnlyTrackedKeys)) return null;
   if (commandBytesOf(first.operations) > limits.oneRoundBytesMax) return null;
   const nodes = routeTo(first.shard).leader.services.map(({ node }) => node);
   if (nodes.some(isEarlier)) return null;
   const led: LedPart[] = [];
   for (const part of parts) {
-    const keys = lockedKeysOf(part);
-    if (!areReadsCovered(part, keys)) return null;
     const route = routeTo(part.shard);
     const { services } = route.leader;
     // Recovery needs every shard. With the same nodes, none loses its majority before the first.
@@ -56,81 +62,115 @@ export function commitAtOneLeader(
     if (services.some(({ node }) => !nodes.includes(node))) return null;
     const leader = services.find(({ version }) => version !== null);
     if (leader === undefined) return null;
-    led.push(new LedPart(part, keys, leader, route));
+    led.push(new LedPart(part, leader, route));
   }
-  return commitWhenFree(name, led);
+  // A pause can refuse such a commit, and a transaction with a turn must not starve.
+  if (led.some(hasReadOnlyKeys) && parts.some(({ ticket }) => ticket !== null)) return null;
+  return commitWhenFree(name, led, inTwoPhases);
 }
 
-/** Whether the part's write locks cover its reads, and those are validated within a tick. */
-function areReadsCovered({ reads }: NumberedPart, { writes, reads: shared }: LockedKeys): boolean {
-  const [unwritten] = shared.keys;
-  const isTracked = reads.keys.length === 0 && reads.ranges.length === 0;
-  return isTracked && writes.length > 0 && unwritten === undefined && shared.spans.length === 0;
+/** Whether the part has read no range, and its reads can be validated within a tick. */
+function hasOnlyTrackedKeys({ reads: { keys, ranges, tracked } }: NumberedPart): boolean {
+  return keys.length === 0 && ranges.length === 0 && (tracked?.spans.length ?? 0) === 0;
+}
+
+function hasReadOnlyKeys({ keys }: LedPart): boolean {
+  const [first] = keys.reads.keys;
+  return first !== undefined;
 }
 
 /** Waits for other transactions before it locks anything, so there is no deadlock. */
-async function commitWhenFree(name: string, parts: readonly LedPart[]): Promise<void> {
-  const waits = parts.flatMap((part) => part.whenFree() ?? []);
+async function commitWhenFree(
+  name: string,
+  parts: readonly LedPart[],
+  inTwoPhases: () => Promise<void>,
+): Promise<void> {
+  const found = parts.map(({ shard, keys }) => ({ shard, keys }));
+  const waits = found.flatMap(({ shard, keys }) => shard.locks.whenFree(keys) ?? []);
   const home = must(parts[0], 'a commit has a part');
   if (waits.length > 0) {
-    const { ballot } = home;
+    const { ballot } = home.shard;
     await Promise.all(waits);
     // A commit is valid under one ballot of its home shard: see commit-outcome.ts.
-    if (home.ballot !== ballot) throw notLeader(null);
+    if (home.shard.ballot !== ballot) throw notLeader(null);
+  }
+  const isGuarded = parts.some(hasReadOnlyKeys);
+  if (isGuarded) {
+    if (found.some(({ shard }) => shard.pauseCount === null)) return inTwoPhases();
+    for (const part of parts) part.refuseAfterPause();
   }
   await commitInOneRound({ name, home, others: parts.slice(1) });
+  if (isGuarded) probe('read-only keys staged');
 }
 
-/** A part at a leader in this process. Invariant: it is staged only under the ballot of its lock. */
+/** A shard, with its ballot and its count of pauses at the time of the lock. */
+interface LockPoint extends Pick<TransactionShard, 'ballot' | 'pauseCount'> {
+  readonly shard: TransactionShard;
+}
+
+/** Throws THEMIS_TRANSACTION_CONFLICT if the shard was paused at any time since the lock. */
+function checkUnpaused({ shard, pauseCount }: LockPoint): void {
+  if (pauseCount !== null && shard.pauseCount === pauseCount) return;
+  probe('staging refused after a pause');
+  const message = 'A snapshot was taken during the commit; the transaction has to run again.';
+  throw new ThemisError('THEMIS_TRANSACTION_CONFLICT', message);
+}
+
+/** A part at a leader in this process. */
 class LedPart implements StagingShard {
   readonly number: number;
+  readonly keys: LockedKeys;
   readonly #part: NumberedPart;
-  readonly #keys: LockedKeys;
   readonly #leader: ShardService;
   readonly #route: Route;
-  #locked: Pick<TransactionShard, 'ballot' | 'participant'> | null = null;
+  #locked: LockPoint | null = null;
+  #refusesAfterPause = false;
 
-  constructor(part: NumberedPart, keys: LockedKeys, leader: ShardService, route: Route) {
+  constructor(part: NumberedPart, leader: ShardService, route: Route) {
     this.number = part.shard;
+    this.keys = lockedKeysOf(part);
     this.#part = part;
-    this.#keys = keys;
     this.#leader = leader;
     this.#route = route;
   }
 
   /** Throws THEMIS_NOT_LEADER. */
-  get ballot(): number {
-    return this.#leader.transactionShard().ballot;
+  get shard(): TransactionShard {
+    return this.#leader.transactionShard();
   }
 
-  whenFree(): Promise<void> | null {
-    return this.#leader.transactionShard().locks.whenFree(this.#keys);
+  /** Call it before `lock`. The part may wait for its session or for room, while a cut passes. */
+  refuseAfterPause(): void {
+    this.#refusesAfterPause = true;
   }
 
   lock(transaction: string): null {
     // Throws if the leadership or slots have moved during the wait.
-    const shard = this.#leader.transactionShard();
+    const { shard } = this;
     const { reads, operations } = this.#part;
     unchangedCheck(shard, reads)();
-    shard.participant.lock(transaction, { keys: this.#keys, operations });
-    this.#locked = { ballot: shard.ballot, participant: shard.participant };
+    shard.participant.lock(transaction, { keys: this.keys, operations });
+    this.#locked = { shard, ballot: shard.ballot, pauseCount: shard.pauseCount };
     return null;
   }
 
   /** The write is numbered, so that the next leader can report whether it is in the log. */
   stage(transaction: string, home: number, others: readonly number[]): Promise<void> {
-    const { ballot, participant } = must(this.#locked, 'a part is locked before it is staged');
-    return this.#route.commits.write(ballot, { check: () => undefined }, (numbered) => {
-      return participant.stage(transaction, home, others, numbered, 'two-phase');
+    const locked = must(this.#locked, 'a part is locked before it is staged');
+    const check = (): void => {
+      if (this.#refusesAfterPause) checkUnpaused(locked);
+    };
+    return this.#route.commits.write(locked.ballot, { check }, (numbered) => {
+      return locked.shard.participant.stage(transaction, home, others, numbered, 'two-phase');
     });
   }
 
   /** After a change of leader this ends nothing: the next leader resolves the part. */
   finish(transaction: string, isCommitted: boolean): Promise<void> {
-    return this.#locked?.participant.finish(transaction, isCommitted) ?? Promise.resolve();
+    return this.#locked?.shard.participant.finish(transaction, isCommitted) ?? Promise.resolve();
   }
 
   async forget(transaction: string): Promise<void> {
-    this.#locked?.participant.forget(transaction);
+    this.#locked?.shard.participant.forget(transaction);
   }
 }

@@ -21,6 +21,8 @@ export interface ReplicatedLog {
   readonly proposedIndex: number;
   /** The newest index that is committed. */
   readonly committedIndex: number;
+  /** How often cuts have paused this log; null during a pause. Absent where no cut pauses it. */
+  readonly pauseCount?: number | null;
   /**
    * Offset in `memory` for a command, or -1 while there is no room. The caller fills it at once.
    * A full disk refuses commands with THEMIS_DISK_FULL, at first only those that do more than

@@ -29,6 +29,8 @@ export interface TransactionShard {
   /** The newest version, which may not be committed yet. */
   readonly proposedVersion: number;
   readonly committedVersion: number;
+  /** How often cuts have paused this replica; null during a pause. */
+  readonly pauseCount: number | null;
   /**
    * Makes later reads see the writes up to `version`: from now on, or from the wall time `dueMs`.
    * Needed before a transaction orders those writes against another shard or an expiry.

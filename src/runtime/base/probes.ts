@@ -34,6 +34,8 @@ export const probes = [
   'home asked for an outcome',
   'home finished an abandoned commit',
   'half-logged commit aborted',
+  'read-only keys staged',
+  'staging refused after a pause',
   'saga resumed',
   // An event, which chaos reads from the output of its nodes
   'repair ended',

@@ -154,6 +154,11 @@ export class StoreShard implements TransactionShard {
     return this.#deps.log.committedIndex;
   }
 
+  get pauseCount(): number | null {
+    const { pauseCount = 0 } = this.#deps.log;
+    return pauseCount;
+  }
+
   raiseHorizon(version: number, dueMs?: number): void {
     this.#store.horizon.raise(version, dueMs);
   }

@@ -4,9 +4,11 @@ import * as assert from 'uvu/assert';
 import type { Collection, Themis } from '../../../src/index.js';
 import { openCollection } from '../../../src/modules/collection/index.js';
 import { CallCheck } from '../../../src/network/session/session-guard.js';
+import { LeaderTurns } from '../../../src/protocols/transaction/participant/leader-turns.js';
 import { Participant } from '../../../src/protocols/transaction/participant/participant.js';
 import { codeOf } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
+import { LogWriter } from '../../../src/storage/wal/log-writer.js';
 import { countCalls, keysOfTwoShards, onNodes, spyOn, transfer } from './call-counts.js';
 import { DirectedCluster } from './directed-cluster.js';
 import type { SimSite } from './scale-simulation.js';
@@ -63,7 +65,28 @@ test('the put and the update of a record take two round trips', () =>
     assert.equal({ put, update }, { put: 2, update: 2 });
   }));
 
-test('only a transaction whose write locks cover its reads commits in one round', async () => {
+test('the save of a record takes one round of the log: a sync at each node', async () => {
+  await onNodes(3, 4, ({ db, answer }) => {
+    const definition = { key: ['id'], indexes: { byOwner: ['owner'] } };
+    const opened = answer(() => openCollection(db, 'items', definition));
+    const items = opened as Collection<object, [number], typeof definition.indexes>;
+    const saves = 50;
+    const saveAll = (owner: string): void => {
+      for (let id = 0; id < saves; id++) answer(() => items.put({ id, owner }));
+    };
+    saveAll('ada');
+    let syncs = 0;
+    const end = spyOn(LogWriter.prototype, 'commit', () => syncs++);
+    try {
+      saveAll('grace');
+    } finally {
+      end();
+    }
+    assert.ok(syncs / saves < 3.5, `${syncs / saves} syncs a save`);
+  });
+});
+
+test('only a small transaction that has read no range commits in one round', async () => {
   await onNodes(3, 4, (site) => {
     const { db, answer } = site;
     const [a, b] = keysOfTwoShards(site, 'written/');
@@ -83,7 +106,7 @@ test('only a transaction whose write locks cover its reads commits in one round'
       isStaged((tx) => tx.getMany([a, b])),
       'reads of the written keys',
     );
-    assert.not(
+    assert.ok(
       isStaged((tx) => tx.get(beside)),
       'a key that is only read',
     );
@@ -97,6 +120,31 @@ test('only a transaction whose write locks cover its reads commits in one round'
       'a range',
     );
     assert.not(isStaged(nothing, 'v'.repeat(limits.oneRoundBytesMax)), 'long writes');
+  });
+});
+
+test('a transaction with a turn takes two phases if it only reads a key', async () => {
+  await onNodes(3, 4, (site) => {
+    const { db, answer } = site;
+    const [read, written] = keysOfTwoShards(site, 'turn/');
+    let [hasTurn, staged] = [false, 0];
+    const ends = [
+      spyOn(LeaderTurns.prototype, 'take', () => {
+        hasTurn = true;
+      }),
+      spyOn(Participant.prototype, 'stage', () => staged++),
+    ];
+    const conflictUntilTurn = async (tx: Transaction): Promise<void> => {
+      await tx.get(read);
+      if (!hasTurn) await site.store.put(Buffer.from(read), Buffer.from('v'));
+      await tx.put(written, 'v');
+    };
+    try {
+      answer(() => db.transaction(conflictUntilTurn));
+    } finally {
+      for (const end of ends) end();
+    }
+    assert.equal({ hasTurn, staged }, { hasTurn: true, staged: 0 });
   });
 });
 

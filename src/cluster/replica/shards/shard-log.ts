@@ -100,6 +100,7 @@ export class ShardLog implements ReplicatedLog {
   #takenBytes = 0;
   /** In the order of their indexes. */
   readonly #pauses = new Set<CommitPause>();
+  #pauseCount = 0;
 
   constructor(options: ShardLogOptions) {
     const { memory, group, appliedIndex } = options;
@@ -256,7 +257,12 @@ export class ShardLog implements ReplicatedLog {
   pause(): CommitPause {
     const pause = { index: this.#ringIndex };
     this.#pauses.add(pause);
+    this.#pauseCount++;
     return pause;
+  }
+
+  get pauseCount(): number | null {
+    return this.#pauses.size > 0 ? null : this.#pauseCount;
   }
 
   /** Returns false if the pause had already ended. */

@@ -2,7 +2,7 @@
  * Transactions that append `T` to a new key in several shards. While one commits, a plain put
  * writes `P` to one of its keys, and so meets its lock. In the end each transaction must have
  * taken effect once in all its shards or in none, and no put may be overwritten by a transaction
- * that missed it.
+ * that missed it. Some transactions also read a key that nobody writes, in any shard.
  */
 import { Deferred, must } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
@@ -148,7 +148,9 @@ function stepOf(lane: WorkloadLane<CommitEntry>, name: string): () => Promise<vo
     const fillers = drawFillers(lane, prefix, shards);
     // Keys are locked in the first half of a commit.
     const delayMs = 1 + lane.random.below(Math.min(putDelayMsMax, 1 + Math.floor(lastMs / 2)));
-    lastMs = await commitBesidePut(lane, keys, fillers, () => lane.sleep(delayMs));
+    const readShards = shuffled(firstShards, lane.random).slice(0, lane.random.below(2));
+    const onlyRead = keysIn(lane, `${prefix}read/`, readShards);
+    lastMs = await commitBesidePut(lane, keys, fillers, () => lane.sleep(delayMs), onlyRead);
   };
 }
 
@@ -162,6 +164,7 @@ async function commitBesidePut(
   keys: string[],
   fillers: readonly WorkloadWrite[],
   untilPut: () => Promise<void>,
+  onlyRead: readonly string[] = [],
 ) {
   const { seat, protocol, record } = lane;
   const open = { seat, keys, commit: 'unknown', put: 'unknown', isPutBehind: false } as const;
@@ -175,7 +178,7 @@ async function commitBesidePut(
   const commit = await timed(lane, () =>
     lane.keys.transaction(
       async (tx) => {
-        const values = await tx.getMany(keys);
+        const values = await tx.getMany([...keys, ...onlyRead]);
         await tx.batch(fillers);
         await tx.batch(
           keys.map((key, at) => ({ type: 'put', key, value: `${values[at] ?? ''}T` })),

@@ -1,0 +1,351 @@
+/**
+ * Races of a transaction that reads a key of one shard and writes other shards, at a node that
+ * leads them all. A schedule orders its commit, a write of the key, failovers, reads and the pauses
+ * of a cut. All calls of a race must be strictly serializable.
+ */
+import type { ClientStore } from '../../../src/api/client/client-store.js';
+import { pauseShards } from '../../../src/cluster/router/paused-shards.js';
+import type { Themis } from '../../../src/index.js';
+import { Participant } from '../../../src/protocols/transaction/participant/participant.js';
+import { codeOf, Deferred, must } from '../../../src/runtime/base/index.js';
+import { limits } from '../../../src/runtime/config/index.js';
+import type { RandomStream } from '../../../src/runtime/io/index.js';
+import { loadKernel } from '../../../src/runtime/kernel/index.js';
+import type { PausedShard, ShardService } from '../../../src/store/contract/index.js';
+import { type ClientRecord, judge } from '../../../src/tools/chaos/workloads/observations.js';
+import { storeReads } from '../../../src/tools/chaos/workloads/reads.js';
+import { isAbort, type ListStep, rangeOf } from '../../../src/tools/checker/index.js';
+import { SimClock } from '../sim-clock.js';
+import type { DirectedCluster } from './directed-cluster.js';
+import { publicStoreOf } from './isolation-user.js';
+import { SimClientProcess } from './sim-client-process.js';
+import type { SimMachine } from './sim-machine.js';
+
+export const failovers = [
+  'hand over the read shard',
+  'hand over the home shard',
+  'depose the leader of the read shard',
+  'kill the leader',
+] as const;
+
+export type Step =
+  | (typeof failovers)[number]
+  /** The transaction has read its key before the first step. */
+  | 'commit'
+  /** Until this step the home shard's part waits, as for its session or for room in the log. */
+  | 'log the late part'
+  /** Delays the messages of the next leader to this one, and so its recovery. */
+  | 'delay the successor'
+  | 'overwrite'
+  /** A transaction that reads the home shard's key, and so invites a write skew. */
+  | 'read and overwrite'
+  | 'read'
+  | 'pause the read shard'
+  | 'pause the other shards';
+
+export const shards = [1, 2, 3] as const;
+const [home, , readShard] = shards;
+/** The time that a step gets for its call or its election. Then the next step begins beside it. */
+const stepMs = 100;
+const successorLateMs = 400;
+const { kernel } = loadKernel();
+
+interface Client {
+  readonly db: Themis;
+  readonly store: ClientStore;
+}
+
+/** One process would order their calls. */
+type Clients = Readonly<Record<'writer' | 'reader', Client>>;
+
+export function clientsOf(cluster: DirectedCluster): Clients {
+  const { land, machines, run } = cluster;
+  const { scheduler, note, fail } = run;
+  const connect = (name: string): Client => {
+    const places = machines.map(({ address }) => address);
+    const own = { name, places, kernel, random: run.random.stream(name), lost: () => null };
+    const process = new SimClientProcess({ ...own, scheduler, land, note, fail });
+    run.until(10_000, 'it connects', () => (process.store === null ? 'it does not' : null));
+    const store = must(process.store, 'it is connected');
+    return { store, db: cluster.wait(publicStoreOf(store, scheduler)) };
+  };
+  return { writer: connect('writer'), reader: connect('reader') };
+}
+
+export interface RacePlan {
+  /** Unique in the cluster. */
+  readonly prefix: string;
+  readonly schedule: readonly Step[];
+  /** The shards that the transaction writes beside its home, which may include the read shard. */
+  readonly alsoWritten: readonly number[];
+  readonly random: RandomStream;
+}
+
+export class ReadOnlyRace {
+  readonly #cluster: DirectedCluster;
+  readonly #clients: Clients;
+  readonly #plan: RacePlan;
+  readonly #readKey: string;
+  readonly #written: readonly string[];
+  readonly #leader: SimMachine;
+  readonly #successor: SimMachine;
+  readonly #history: ClientRecord[] = [];
+  readonly #calls: Promise<void>[] = [];
+  readonly #pauses = new Map<ShardService, Promise<PausedShard>>();
+  readonly #mayCommit = new Deferred<void>();
+  readonly #mayLog = new Deferred<void>();
+  readonly #repairs: (() => void)[] = [];
+  #cutBeganAt = 0;
+  #ticks = 0;
+
+  constructor(cluster: DirectedCluster, clients: Clients, plan: RacePlan) {
+    this.#cluster = cluster;
+    this.#clients = clients;
+    this.#plan = plan;
+    this.#readKey = this.#keyIn(readShard, `${plan.prefix}read/`);
+    this.#written = [home, ...plan.alsoWritten].map((shard) => {
+      return this.#keyIn(shard, `${plan.prefix}written/`);
+    });
+    this.#leader = cluster.leaderOf(home);
+    const others = cluster.machines.filter((one) => one !== this.#leader);
+    this.#successor = must(others[plan.random.below(others.length)], 'there are followers');
+  }
+
+  /** Throws the anomalies. Returns the names of the calls that succeeded. */
+  run(): string[] {
+    const cluster = this.#cluster;
+    const { schedule } = this.#plan;
+    this.#gatherLeaders();
+    try {
+      if (schedule.includes('log the late part')) this.#delayHomePart();
+      this.#await(this.#transaction());
+      for (const step of schedule) this.#steps[step]();
+    } finally {
+      for (const repair of this.#repairs) repair();
+    }
+    cluster.wait(Promise.all(this.#calls));
+    cluster.whenWhole();
+    cluster.wait(this.#read('getMany'));
+    const [anomaly] = judge(this.#history);
+    if (anomaly !== undefined)
+      throw new Error(`isolation: ${schedule.join(', ')}: ${anomaly.text}`);
+    return this.#history.flatMap((one) => {
+      return one.kind === 'call' && one.outcome === 'committed' ? [one.call] : [];
+    });
+  }
+
+  readonly #steps: Record<Step, () => void> = {
+    commit: () => this.#release(this.#mayCommit),
+    'log the late part': () => this.#release(this.#mayLog),
+    'delay the successor': () => {
+      const link = [this.#successor.address, this.#leader.address] as const;
+      this.#cluster.land.delay(...link, successorLateMs);
+      this.#repairs.push(() => this.#cluster.land.delay(...link, 0));
+    },
+    'hand over the read shard': () => this.#handOver(readShard),
+    'hand over the home shard': () => this.#handOver(home),
+    'depose the leader of the read shard': () => this.#depose(),
+    'kill the leader': () => {
+      this.#leader.end('killed');
+      this.#repairs.push(() => this.#leader.start());
+      for (const shard of shards) this.#cluster.leaderOf(shard);
+    },
+    overwrite: () => this.#await(this.#overwrite()),
+    'read and overwrite': () => this.#await(this.#readAndOverwrite()),
+    read: () => {
+      const ways = ['get', 'getMany', 'scan', 'snapshot'] as const;
+      this.#await(this.#read(must(ways[this.#plan.random.below(ways.length)], 'it is an index')));
+    },
+    'pause the read shard': () => this.#pause([readShard]),
+    'pause the other shards': () => this.#pause(shards.filter((shard) => shard !== readShard)),
+  };
+
+  /** Also opens the leader's sessions, for which the parts would wait. */
+  #gatherLeaders(): void {
+    const cluster = this.#cluster;
+    const elsewhere = () => shards.filter((shard) => cluster.leaderOf(shard) !== this.#leader);
+    while (elsewhere().length > 0) {
+      for (const shard of elsewhere()) cluster.leaderOf(shard).handOver(shard, this.#leader);
+      cluster.pass(stepMs);
+    }
+    const keys = shards.map((shard) => this.#keyIn(shard, 'sessions/'));
+    cluster.wait(cluster.db.batch(keys.map((key) => ({ type: 'put', key, value: '' }))));
+  }
+
+  #delayHomePart(): void {
+    const { stage } = Participant.prototype;
+    const mayLog = this.#mayLog.promise;
+    Participant.prototype.stage = function (...all) {
+      const [, , others] = all;
+      const log = () => stage.apply(this, all);
+      return others.length > 0 ? mayLog.then(log) : log();
+    };
+    this.#repairs.push(() => {
+      Participant.prototype.stage = stage;
+    });
+  }
+
+  #handOver(shard: number): void {
+    this.#leader.handOver(shard, this.#successor);
+    this.#passUntil(() => this.#leadersOf(shard).includes(this.#successor));
+  }
+
+  /** The leader receives no message of that shard. So it abandons its transfer, and leads on. */
+  #depose(): void {
+    const replica = this.#leader.replicaOf(readShard);
+    if (replica === undefined) return;
+    const { step } = replica;
+    replica.step = (event, ...rest) => {
+      step.call(replica, event.type === 'message' ? { type: 'tick' } : event, ...rest);
+    };
+    this.#repairs.push(() => {
+      replica.step = step;
+    });
+    this.#handOver(readShard);
+    this.#cluster.pass(limits.transferMs + stepMs);
+  }
+
+  #transaction(): Promise<void> {
+    const appends = this.#written.map(appendTo);
+    return this.#record('transaction', appends, () =>
+      this.#cluster.db.transaction(async (tx) => {
+        const value = await tx.get(this.#readKey);
+        await this.#mayCommit.promise;
+        for (const key of this.#written) await tx.put(key, '1');
+        return [readOf(this.#readKey, value), ...appends];
+      }),
+    );
+  }
+
+  #overwrite(): Promise<void> {
+    const appends = [appendTo(this.#readKey)];
+    return this.#record('put', appends, async () => {
+      await this.#clients.writer.db.put(this.#readKey, '1');
+      return appends;
+    });
+  }
+
+  #readAndOverwrite(): Promise<void> {
+    const [key = ''] = this.#written;
+    const appends = [appendTo(this.#readKey)];
+    return this.#record('rival', appends, () =>
+      this.#clients.writer.db.transaction(async (tx) => {
+        const value = await tx.get(key);
+        await tx.put(this.#readKey, '1');
+        return [readOf(key, value), ...appends];
+      }),
+    );
+  }
+
+  #read(way: 'get' | keyof typeof storeReads): Promise<void> {
+    const { db } = this.#clients.reader;
+    const { prefix, random } = this.#plan;
+    const [first = ''] = this.#written;
+    const keys = [this.#readKey, ...this.#written];
+    return this.#record(way, [], async () => {
+      if (way === 'get') return [readOf(first, await db.get(first))];
+      const deps = { random, pause: async () => undefined };
+      const found = await storeReads[way](db, { keys, range: rangeOf(prefix) }, deps);
+      return keys.map((key) => readOf(key, found.get(key)));
+    });
+  }
+
+  /** The messages of a cut may arrive at any time. With the last pause, the cut goes on as usual. */
+  #pause(paused: readonly number[]): void {
+    const { store } = this.#clients.reader;
+    this.#cutBeganAt ||= ++this.#ticks;
+    for (const shard of paused) {
+      const leaders = this.#leadersOf(shard);
+      const machine = leaders[this.#plan.random.below(Math.max(1, leaders.length))];
+      const node = machine?.replicaOf(shard)?.leader;
+      const { services } = store.routeTo(shard).leader;
+      const service = services.find((one) => one.node === node) ?? must(services[0], 'a replica');
+      const pause = service.pause(limits.shardPauseMsMax);
+      this.#pauses.set(service, pause);
+      this.#await(pause.then(ignore, ignore));
+    }
+    if (this.#pauses.size < shards.length) return;
+    this.#await(this.#record('cut', [], () => this.#readCut(), this.#cutBeganAt));
+  }
+
+  async #readCut(): Promise<ListStep[]> {
+    const { store } = this.#clients.reader;
+    const pauseAt = (service: ShardService) => must(this.#pauses.get(service), 'it was called');
+    const clock = new SimClock(this.#cluster.run.scheduler, 1, 0);
+    const cut = pauseShards([...this.#pauses.keys()], pauseAt, false, clock);
+    const read = async (key: string): Promise<ListStep> => {
+      const bytes = Buffer.from(key);
+      const held = cut.shards.find(({ service }) => service.group === store.shardOf(bytes));
+      const [value] = await must(held, 'the cut has every shard').getMany([bytes]);
+      return readOf(key, value?.toString());
+    };
+    try {
+      await cut.taken;
+      return await Promise.all([this.#readKey, ...this.#written].map(read));
+    } finally {
+      for (const shard of cut.shards) shard.release();
+    }
+  }
+
+  async #record(
+    call: string,
+    appends: ListStep[],
+    work: () => Promise<ListStep[]>,
+    invokedAt = ++this.#ticks,
+  ): Promise<void> {
+    const begun = { kind: 'call', process: invokedAt, id: 0, call, invokedAt, torn: [] } as const;
+    try {
+      const steps = await work();
+      this.#history.push({ ...begun, steps, outcome: 'committed', returnedAt: ++this.#ticks });
+    } catch (error) {
+      const outcome = isAbort(error) ? 'aborted' : 'unknown';
+      this.#history.push({ ...begun, steps: appends, outcome, returnedAt: null });
+      this.#history.push({ kind: 'failure', call, code: codeOf(error) ?? null, text: `${error}` });
+    }
+  }
+
+  #release(gate: Deferred<void>): void {
+    gate.resolve();
+    this.#cluster.pass(this.#plan.random.float() * stepMs);
+  }
+
+  #await(call: Promise<void>): void {
+    let hasEnded = false;
+    const ended = call.then(() => {
+      hasEnded = true;
+    });
+    this.#calls.push(ended);
+    this.#passUntil(() => hasEnded);
+  }
+
+  #passUntil(isDone: () => boolean): void {
+    const { run, nowMs } = this.#cluster;
+    run.scheduler.run(nowMs + stepMs, () => isDone() || run.hasFailed);
+  }
+
+  /** Includes a leader that is deposed and has not noticed. */
+  #leadersOf(shard: number): SimMachine[] {
+    return this.#cluster.machines.filter((machine) => {
+      const role = machine.replicaOf(shard)?.role;
+      return role?.kind === 'leader' && role.ready;
+    });
+  }
+
+  #keyIn(shard: number, prefix: string): string {
+    const { store } = this.#clients.reader;
+    for (let at = 0; ; at++) {
+      if (store.shardOf(Buffer.from(`${prefix}${at}`)) === shard) return `${prefix}${at}`;
+    }
+  }
+}
+
+/** Each key is a list that gets one append. */
+function appendTo(key: string): ListStep {
+  return { f: 'append', key, value: 1 };
+}
+
+function readOf(key: string, value: string | undefined): ListStep {
+  return { f: 'read', key, list: value === undefined ? [] : [1] };
+}
+
+function ignore(): void {}
