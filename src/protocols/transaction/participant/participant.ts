@@ -44,7 +44,7 @@ import {
 import type { VotingAnswer, VotingMessage } from '../common/voting-messages.js';
 import type { WriteCheck } from '../common/write-check.js';
 import { VotingParts } from '../three-phase/voting-parts.js';
-import { type EndWrite, EndWriter, endWriteOf } from './end-write.js';
+import { type EndWrite, EndWriter, planEndWrite } from './end-write.js';
 import { ForgottenRecords } from './forgotten-records.js';
 import { Orphans } from './orphans.js';
 import {
@@ -382,7 +382,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
     const { transaction, state } = part;
     if (state.kind === 'locked') this.#abort(transaction, 'refused');
     if (state.kind === 'locked' || state.kind === 'deciding') return 'unlogged';
-    return endWriteOf(part, state, isCommitted) ?? 'ended';
+    return planEndWrite(part, state, isCommitted) ?? 'ended';
   }
 
   /** Queues the record for deletion, once every shard has written its part. */
