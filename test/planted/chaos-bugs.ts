@@ -209,7 +209,7 @@ const expiry: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: a commit overlooks the expiry of a value that it read',
-    file: 'src/protocols/transaction/remote-reads.js',
+    file: 'src/protocols/transaction/remote-validation.js',
     find: 'expiresMs !== undefined && expiresMs <= shard.wallMs',
     replace: 'false',
     words: 'no-faults',

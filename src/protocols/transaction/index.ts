@@ -108,12 +108,13 @@ export type {
   VersionedReads,
   VersionRead,
 } from './participant/shard-commits.js';
-export { lockedKeysOf, trackedRead, unchangedCheck, whileUnchanged } from './remote-reads.js';
+export { trackedRead } from './remote-reads.js';
 export {
   type LeaderTransaction,
   RemoteTransactions,
   type TrackedValues,
 } from './remote-transactions.js';
+export { lockedKeysOf, unchangedCheck, whileUnchanged } from './remote-validation.js';
 export { ResultGroups } from './result-groups.js';
 export { TransactionRunner } from './transaction-runner.js';
 export type { TransactionShard, TransactionShards } from './transaction-shard.js';

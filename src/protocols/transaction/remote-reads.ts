@@ -1,56 +1,60 @@
-/** A leader's reads for transactions in other processes, and their validation at the commit. */
-import { ThemisError } from '../../runtime/base/index.js';
+/**
+ * A leader's reads for a transaction that runs in another process. The leader keeps no state for
+ * the transaction. It returns the values with a ballot and a version, and records the keys of all
+ * later writes for a while. The commit names that ballot and version: see remote-validation.ts.
+ *
+ *   1  wait until no commit over several shards has a write lock on the keys
+ *   2  take the newest version, which may be uncommitted, and begin to record writes
+ *   3  read the values, which may wait for the disk
+ *   4  begin again if a key was written, or the ballot changed, during step 3
+ *
+ * Invariant: all values of an answer are those of its version, with expiry judged at one time.
+ */
 import { limits } from '../../runtime/config/index.js';
-import { expiredBy } from '../../storage/state/index.js';
-import type { LockedKeys } from './common/key-locks.js';
 import { nameOf, rangeOf } from './common/key-span.js';
-import type { Reads } from './common/recent-writes.js';
-import { unwritten } from './local-part.js';
-import type {
-  ShardPart,
-  TrackedRead,
-  TrackRequest,
-  VersionedReads,
-} from './participant/shard-commits.js';
+import type { TrackedRead, TrackRequest } from './participant/shard-commits.js';
+import { readConflict } from './remote-validation.js';
 import type { TransactionShard } from './transaction-shard.js';
 
-/**
- * Reads keys for a remote transaction, and records later writes so that its commit can be
- * validated. `shardNow` throws if this replica does not lead, or if a split has moved slots away.
- */
+/** `currentShard` throws if this replica does not lead, or if a split has moved slots away. */
 export async function trackedRead(
-  shardNow: () => TransactionShard,
+  currentShard: () => TransactionShard,
   request: TrackRequest,
 ): Promise<TrackedRead> {
   const names = request.keys.map(nameOf);
   if (request.span !== null) {
-    const { locks } = shardNow();
+    // The transaction scans this range next, and the scan must see the commits that lock it.
+    const { locks } = currentShard();
     await locks.whenReleased(locks.writesIn(rangeOf(request.span)));
   }
   for (let tries = 0; tries < limits.transactionAttemptsMax; tries++) {
-    const shard = shardNow();
+    const shard = currentShard();
     if (!shard.locks.isReadable({ keys: names, spans: [] })) {
       await shard.locks.whenReleased(names);
       continue;
     }
-    const read = await readOnce(shard, names, request);
+    const read = await readNewestVersion(shard, names, request);
     if (read !== null) return read;
   }
-  throw changed();
+  throw readConflict();
 }
 
-/** Null when one of the keys was written meanwhile. */
-async function readOnce(
+/** Steps 2 to 4. Null if the read must begin again. */
+async function readNewestVersion(
   shard: TransactionShard,
   names: readonly string[],
   { keys, span, withVersions, keepMs, keysOnly, wallMs = shard.wallMs }: TrackRequest,
 ): Promise<TrackedRead | null> {
   const { ballot, recentWrites, turns, proposedVersion: version } = shard;
-  // The transaction may read other shards, too.
+  // The transaction may order this version against another shard, so later reads must see it.
   shard.raiseHorizon(version);
   shard.recorded.keep(keepMs);
+
+  /** The expiry times of the live values that have a TTL, by key name. */
   const expiries = new Map<string, number>();
+  /** The latest expiry time among the expired values. */
   let lapsedMs = 0;
+  // The store calls this for each value that it finds. An `expiresMs` of 0 means no TTL.
   const hasExpired = (expiresMs: number, key: Uint8Array): boolean => {
     if (expiresMs === 0) return false;
     if (expiresMs > wallMs) {
@@ -64,8 +68,10 @@ async function readOnce(
   const [values, versions] = await Promise.all([
     shard.getMany(keys, hasExpired, keysOnly),
     withVersions ? Promise.all(keys.map((key) => shard.versionOf(key, hasExpired))) : [],
+    // The scan that follows reads only committed writes.
     span === null ? null : shard.whenCommitted(version),
   ]);
+
   const since = recentWrites.unchangedSince(names);
   if (shard.ballot !== ballot || since > version) return null;
   return {
@@ -77,76 +83,4 @@ async function readOnce(
       return { value: values[at], version: versions[at] ?? 0, expiresMs: expiries.get(name) ?? 0 };
     }),
   };
-}
-
-function namesOf({ keys, ranges, tracked }: VersionedReads): Reads {
-  return {
-    keys: [...keys.map(({ key }) => nameOf(key)), ...(tracked?.keys ?? [])],
-    spans: [...ranges.map(({ span }) => span), ...(tracked?.spans ?? [])],
-  };
-}
-
-/** The locks that a part needs: a key that it writes needs no shared lock. */
-export function lockedKeysOf({ reads, operations, ticket, graceMs }: ShardPart): LockedKeys {
-  const writes = operations.map(({ key }) => nameOf(key));
-  return { writes, reads: unwritten(namesOf(reads), writes), ticket: ticket ?? undefined, graceMs };
-}
-
-/**
- * Returns a function that throws THEMIS_TRANSACTION_CONFLICT if a value that was read is locked or
- * expired, or if a tracked one is overwritten.
- */
-export function unchangedCheck(shard: TransactionShard, reads: VersionedReads): () => void {
-  const { tracked, expiresMs } = reads;
-  const { recentWrites, locks, ballot } = shard;
-  const names = namesOf(reads);
-  return () => {
-    // The caller may hold locks, too, so waiting for another transaction's could deadlock.
-    if (shard.ballot !== ballot || !locks.isReadable(names)) throw changed();
-    if (expiresMs !== undefined && expiresMs <= shard.wallMs) throw changed();
-    if (tracked === null) return;
-    const isRecorded = ballot === tracked.ballot && recentWrites.floor <= tracked.version;
-    if (!isRecorded || !recentWrites.isUnchanged(tracked.version, tracked)) throw changed();
-  };
-}
-
-/**
- * Validates the reads and calls `work`, synchronously if no stored versions must be compared.
- * `work` gets a `check`, which throws THEMIS_TRANSACTION_CONFLICT if a value that was read is
- * overwritten, locked or expired.
- */
-export async function whileUnchanged(
-  shard: TransactionShard,
-  reads: VersionedReads,
-  work: (check: () => void) => Promise<void>,
-): Promise<void> {
-  const check = unchangedCheck(shard, reads);
-  if (reads.keys.length === 0 && reads.ranges.length === 0) return work(check);
-  const { recentWrites } = shard;
-  const names = namesOf(reads);
-  check();
-  const reader = shard.beginTransaction();
-  try {
-    await checkVersions(shard, reads);
-    await work(() => {
-      check();
-      if (!recentWrites.isUnchanged(reader.version, names)) throw changed();
-    });
-  } finally {
-    recentWrites.end(reader);
-  }
-}
-
-async function checkVersions(shard: TransactionShard, reads: VersionedReads): Promise<void> {
-  const hasExpired = expiredBy(shard.wallMs);
-  const versions = await Promise.all(reads.keys.map(({ key }) => shard.versionOf(key, hasExpired)));
-  if (reads.keys.some(({ version }, at) => version !== versions[at])) throw changed();
-  for (const { span, version } of reads.ranges) {
-    if (await shard.hasChanged(rangeOf(span), version)) throw changed();
-  }
-}
-
-function changed(): ThemisError {
-  const message = 'Something that the transaction has read was written; it has to run again.';
-  return new ThemisError('THEMIS_TRANSACTION_CONFLICT', message);
 }
