@@ -75,6 +75,8 @@ export const unfitMs = 1_000;
 export const pinnedPollMs = 1_000;
 /** That interval at a node whose snapshots are hard links. */
 export const linkingPollMs = 250;
+/** The replicas of a group take their linked snapshots in turns of this length. */
+export const linkingTurnMs = 3 * linkingPollMs;
 /** Such a node keeps one full segment for each this many of its groups, beside the current one. */
 export const groupsPerSegment = 16;
 /** Such a node rewrites at most this many bytes of its journals to free a segment. */

@@ -1,10 +1,13 @@
 /**
  * Frees old segments of a node's log. A group whose journal pins a segment rewrites the journal at
  * the log's end (a rebase), or takes a snapshot. A start reads all segments that are not freed.
+ *
+ * The logs of a group's replicas fill together. A linked snapshot flushes a memtable, which starts
+ * LevelDB's compactions, so the replicas take turns: then a quorum is free of that work.
  */
 import { harmless } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import type { TimerHandle, Timers } from '../../../runtime/io/index.js';
+import type { TimerHandle, Timing } from '../../../runtime/io/index.js';
 import { type Log, type LogWriterStatus, spaceLevels } from '../../../storage/wal/index.js';
 import type { HostedReplica } from './hosted-replica.js';
 
@@ -15,9 +18,9 @@ export interface SegmentLimits {
   readonly linkedSegmentsMax?: number | undefined;
 }
 
-interface WatchedLog extends SegmentLimits {
+interface WatchedLog extends SegmentLimits, Timing {
+  readonly self: { readonly node: number };
   readonly log: Log;
-  readonly timers: Timers;
 }
 
 interface PinningGroups {
@@ -34,11 +37,31 @@ const idleSegmentsMax = 2;
  */
 const startPolls = 5_000 / limits.linkingPollMs;
 const startBytesMax = 1.5 * limits.segmentFileBytes;
+/** Links wait for their turn until the log has grown by this much, or has stopped growing. */
+const turnBytesMax = limits.segmentFileBytes / 2;
+
+/**
+ * The members' turns follow the wall clock, in the order of their numbers. Links begin in the first
+ * two polls of a turn. Clocks that disagree only let the turns overlap.
+ */
+function isTurnOf(node: number, { replica }: HostedReplica, wallMs: number): boolean {
+  const { members } = replica.membership;
+  const rank = members.filter((member) => member.node < node).length;
+  const intoTurnMs =
+    (wallMs % (members.length * limits.linkingTurnMs)) - rank * limits.linkingTurnMs;
+  return members.length <= 1 || (intoTurnMs >= 0 && intoTurnMs < 2 * limits.linkingPollMs);
+}
 
 export function watchPinnedSegments(watched: WatchedLog, groups: PinningGroups): TimerHandle {
-  const { log, timers, logSegmentsMax = 0, linkedSegmentsMax } = watched;
+  const { self, log, clock, timers, logSegmentsMax = 0, linkedSegmentsMax } = watched;
   let polls = 0;
-  const unpin = ({ pinning, pinnedBytes, segments, longSegments }: LogWriterStatus): void => {
+  /** The log's appended bytes when links began to wait for their turn. */
+  let waitsFromBytes: number | null = null;
+  const unpin = (status: LogWriterStatus, grownBytes: number): void => {
+    const { pinning, pinnedBytes, segments, longSegments } = status;
+    const fromBytes = waitsFromBytes ?? log.appendedBytes - grownBytes;
+    const mayWait = grownBytes > 0 && log.appendedBytes - fromBytes < turnBytesMax;
+    waitsFromBytes = null;
     const isLinking = longSegments > (linkedSegmentsMax ?? Number.POSITIVE_INFINITY);
     if (!isLinking && segments <= idleSegmentsMax) return;
     // The rewritten journals must not fill the next segment by themselves.
@@ -52,7 +75,10 @@ export function watchPinnedSegments(watched: WatchedLog, groups: PinningGroups):
       if (groups.rebase(group, isScarce ? limits.dryRebaseBytesMax : rebaseBytes)) continue;
       if ((pinnedBytes.get(group) ?? 0) < (listener.pinnableBytes ?? 0)) continue;
       const isStarting = polls < startPolls && log.appendedBytes < startBytesMax;
-      if (isLinking && !isStarting) listener.linksWanted?.();
+      if (isLinking && !isStarting) {
+        if (mayWait && !isTurnOf(self.node, hosted, clock.wallMs())) waitsFromBytes = fromBytes;
+        else listener.linksWanted?.();
+      }
       if (longSegments > logSegmentsMax && pinning.includes(group)) listener.compactionWanted();
     }
   };
@@ -61,9 +87,10 @@ export function watchPinnedSegments(watched: WatchedLog, groups: PinningGroups):
     linkedSegmentsMax === undefined ? limits.pinnedPollMs : limits.linkingPollMs,
     () => {
       const hasStarted = ++polls === startPolls && linkedSegmentsMax !== undefined;
-      if (log.appendedBytes === checkedBytes && !hasStarted) return;
+      const grownBytes = log.appendedBytes - checkedBytes;
+      if (grownBytes === 0 && !hasStarted && waitsFromBytes === null) return;
       checkedBytes = log.appendedBytes;
-      const checked = log.status().then(unpin);
+      const checked = log.status().then((status) => unpin(status, grownBytes));
       checked.catch(harmless('the log reports its failure to its listener'));
     },
   );

@@ -6,6 +6,7 @@ import { GiB, MiB } from '../../../../src/runtime/base/index.js';
 import { limits } from '../../../../src/runtime/config/index.js';
 import { SealedSegments } from '../../../../src/storage/wal/sealed-segments.js';
 import { Checkpoint } from '../../../../src/store/core/index.js';
+import { ManualClock, memoryTimers } from '../../../doubles/index.js';
 
 const { segmentFileBytes } = limits;
 
@@ -67,8 +68,10 @@ test('links wait for five seconds after a start, unless it logs much', async () 
     let isLinked = false;
     let check = (): void => undefined;
     const timers = { every: (_ms: number, task: () => void) => (check = task) };
-    watchPinnedSegments({ log, timers, logSegmentsMax: 16, linkedSegmentsMax: 1 } as never, {
-      hosted: () => ({ listener: { linksWanted: () => (isLinked = true) } }) as never,
+    const watched = { self: { node: 1 }, log, timers, clock: new ManualClock() };
+    const replica = { membership: { members: [{ node: 1 }] } };
+    watchPinnedSegments({ ...watched, logSegmentsMax: 16, linkedSegmentsMax: 1 } as never, {
+      hosted: () => ({ replica, listener: { linksWanted: () => (isLinked = true) } }) as never,
       rebase: () => false,
     });
     let polls = 0;
@@ -79,6 +82,52 @@ test('links wait for five seconds after a start, unless it logs much', async () 
     return polls;
   };
   assert.equal([await firstPoll(MiB), await firstPoll(32 * MiB)], [20, 1]);
+});
+
+/** When each of three replicas links, after their logs have filled a segment at the same time. */
+async function linkTimes(
+  wallMs: number,
+  bytesPerPoll: number,
+  polls = Infinity,
+): Promise<number[]> {
+  const clock = new ManualClock(0, wallMs);
+  const members = [{ node: 2 }, { node: 5 }, { node: 9 }];
+  const pinnedBytes = new Map([[1, segmentFileBytes]]);
+  const times = new Map<number, number>();
+  const logs = members.map((self) => {
+    const status = async () => {
+      const segments = times.has(self.node) || clock.monotonicMs() <= limits.linkingPollMs ? 1 : 2;
+      return { pinning: [1], pinnedBytes, segments, longSegments: segments };
+    };
+    const log = { spaceLevel: 0, appendedBytes: GiB, status };
+    const listener = { linksWanted: () => times.set(self.node, clock.monotonicMs()) };
+    const watched = { self, log, clock, timers: memoryTimers(clock) };
+    watchPinnedSegments({ ...watched, logSegmentsMax: 16, linkedSegmentsMax: 1 } as never, {
+      hosted: () => ({ replica: { membership: { members } }, listener }) as never,
+      rebase: () => false,
+    });
+    return log;
+  });
+  for (let poll = 0; poll < 40; poll++) {
+    for (const log of poll < polls ? logs : []) log.appendedBytes += bytesPerPoll;
+    clock.advance(limits.linkingPollMs);
+    await new Promise(setImmediate);
+  }
+  assert.is(times.size, members.length);
+  return [...times.values()].map((ms) => ms - 2 * limits.linkingPollMs);
+}
+
+test('under a steady load, the replicas of a group link one after another', async () => {
+  for (let wallMs = 0; wallMs < 3 * limits.linkingTurnMs; wallMs += 70) {
+    const [first = 0, second = 0, third = 0] = await linkTimes(wallMs, MiB / 2);
+    assert.ok(Math.min(second - first, third - second) >= 2 * limits.linkingPollMs, `${wallMs}`);
+    assert.ok(third < 3 * limits.linkingTurnMs, `${wallMs}`);
+  }
+});
+
+test('a replica does not wait for its turn in a bulk load, nor once the log rests', async () => {
+  assert.equal(await linkTimes(0, segmentFileBytes), [0, 0, 0]);
+  assert.is(Math.max(...(await linkTimes(0, MiB, 2))), limits.linkingPollMs);
 });
 
 test.run();
