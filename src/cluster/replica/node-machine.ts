@@ -55,7 +55,8 @@ export function nodeMachine(kernelName: string | undefined): NodeMachine {
       const options = databaseOptions(directory, given);
       const { kernel, coder, compression, computeThreads, deviceThreads } = options;
       const chosen = { kernel, coder, compression, computeThreads, deviceThreads };
-      return { ...createClusterBackends({ ...chosen, memory: planMemory(options) }), options };
+      const memory = planMemory(options);
+      return { ...createClusterBackends({ ...chosen, memory, isServer: true }), options };
     },
   };
 }

@@ -12,11 +12,14 @@ class LoadWindow {
 }
 
 export class ForegroundLoad {
+  /** Called once in each window while the load is steady. */
+  onSteady: () => void = () => undefined;
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   readonly #bursts: CallBursts;
   #previous = new LoadWindow();
   #current = new LoadWindow();
   #endMs = Number.NEGATIVE_INFINITY;
+  #busyWindows = 0;
 
   constructor(clock: Pick<Clock, 'monotonicMs'>, bursts: CallBursts) {
     this.#clock = clock;
@@ -36,6 +39,10 @@ export class ForegroundLoad {
 
   get level(): LoadLevel {
     this.#slide();
+    return this.#judge();
+  }
+
+  #judge(): LoadLevel {
     const sum = (field: keyof LoadWindow): number => this.#previous[field] + this.#current[field];
     if (sum('calls') < limits.busyCallsMin && sum('sumMs') < limits.busyCallsMsMin) return 'idle';
     return 100 * sum('delayedCalls') > limits.delayedCallsPercent * sum('calls') ? 'slow' : 'busy';
@@ -53,8 +60,11 @@ export class ForegroundLoad {
     const nowMs = this.#clock.monotonicMs();
     if (nowMs < this.#endMs) return;
     const isAdjacent = nowMs < this.#endMs + limits.loadWindowMs;
+    const wasBusy = isAdjacent && this.#current.calls > 0 && this.#judge() !== 'idle';
+    this.#busyWindows = wasBusy ? this.#busyWindows + 1 : 0;
     this.#previous = isAdjacent ? this.#current : new LoadWindow();
     this.#current = new LoadWindow();
     this.#endMs = (isAdjacent ? this.#endMs : nowMs) + limits.loadWindowMs;
+    if (this.#busyWindows >= limits.steadyWindowsMin) this.onSteady();
   }
 }

@@ -30,6 +30,17 @@ export const loadWindowMs = 250;
 /** A store is busy from this many calls in those windows, or from this sum of their durations. */
 export const busyCallsMin = 10;
 export const busyCallsMsMin = 100;
+/** A load is steady after this many windows in a row that ended busy; a probe's calls fill two. */
+export const steadyWindowsMin = 4;
+/** A thread of a pool exits this long after its last task, and after the end of a steady load. */
+export const threadIdleMs = 10_000;
+/** A background task stops waiting for a busy thread when none has begun for this long. */
+export const backgroundTaskWaitMs = 1_000;
+/** Threads of each pool that a node starts under a steady load: by default, all that it can have. */
+export const warmThreadsMax = 3;
+/** Bounds of the pause before each of these starts. All must end within half a minute. */
+export const warmPauseMsMin = 500;
+export const warmPauseMsMax = 4_000;
 /** Calls are slow while over `delayedCallsPercent` of them take longer than `delayedCallMs`. */
 export const delayedCallMs = 10;
 export const delayedCallsPercent = 1;

@@ -16,9 +16,13 @@ export function contentOf<T>(received: unknown): T {
   return (isDeno ? (received as Map<0, unknown>).get(0) : received) as T;
 }
 
-/** Makes the entry of a pool's thread from the function that runs its tasks. */
+/**
+ * Makes the entry of a pool's thread from the function that runs its tasks. The pool sends null
+ * first, to await the thread's start.
+ */
 export function poolEntry<M>(
   run: (message: M) => Promise<unknown>,
 ): (received: unknown) => Promise<unknown> {
-  return (received) => run(contentOf(received)).then(enveloped);
+  return (received) =>
+    received === null ? Promise.resolve(null) : run(contentOf(received)).then(enveloped);
 }

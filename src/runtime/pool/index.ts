@@ -10,6 +10,7 @@ export { failure, type Outcome, outcomeOf, outcomeValue } from './outcome.js';
 export { PoolShare } from './pool-share.js';
 export { ResidentThread, type ThreadPart } from './resident-thread.js';
 export { SharedThread, type ThreadUser } from './shared-thread.js';
+export { processThreadKeeper, ThreadKeeper, type WarmablePool } from './thread-keeper.js';
 export { createThreadPool, type ThreadPool } from './thread-pool.js';
 export {
   answerRequests,

@@ -3,7 +3,7 @@
  * its own tasks only.
  */
 import { ThemisError } from '../base/index.js';
-import type { ThreadPool } from './thread-pool.js';
+import type { TaskUrgency, ThreadPool } from './thread-pool.js';
 import { UserTasks } from './user-tasks.js';
 
 export class PoolShare implements ThreadPool {
@@ -22,9 +22,9 @@ export class PoolShare implements ThreadPool {
     return this.#pool.queued;
   }
 
-  run<T>(task: string, argument: unknown): Promise<T> {
+  run<T>(task: string, argument: unknown, urgency?: TaskUrgency): Promise<T> {
     return this.#tasks.run(task, () => {
-      if (this.#tasks.size < this.#tasksMax) return this.#pool.run<T>(task, argument);
+      if (this.#tasks.size < this.#tasksMax) return this.#pool.run<T>(task, argument, urgency);
       const message = `${this.#tasksMax} tasks of this database run or wait; retry ${task} later.`;
       throw new ThemisError('THEMIS_OVERLOADED', message);
     });

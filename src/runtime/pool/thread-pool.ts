@@ -1,15 +1,26 @@
 /**
- * A bounded pool of threads for short tasks (piscina). Every task has a name, so that an error
- * says which one failed, and the queue has a limit.
+ * A bounded pool of threads for short tasks. Every task has a name, so that an error says which one
+ * failed, and the queue has a limit.
+ *
+ * A thread's start takes about 100 ms of processor time, so the pool avoids starts beside calls:
+ *
+ *   a task that finds no idle thread   starts one, and runs in the first thread that is idle
+ *   a background task                  waits for a thread that exists, unless all seem to hang
+ *   an idle thread                     exits only after the process's load has ended, too
+ *
+ * Each thread has a piscina of its own, because piscina alone decides when its threads start.
+ *
+ * Invariants: no thread is idle while a task waits; while a task waits, a thread runs or starts.
  */
 
 import { Piscina } from 'piscina';
-import { messageOf, ThemisError } from '../base/index.js';
+import { Deferred, harmless, messageOf, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
-import { queueMicrotask, whyNoThreads } from '../io/index.js';
+import { queueMicrotask, type TimerHandle, whyNoThreads } from '../io/index.js';
 import { contentOf, enveloped } from './envelope.js';
 import { LoadingThreads } from './loading-threads.js';
 import { type Outcome, outcomeValue } from './outcome.js';
+import { processThreadKeeper, type ThreadKeeper, type WarmablePool } from './thread-keeper.js';
 
 export interface ThreadPoolOptions {
   /** For messages: `compute`. */
@@ -19,28 +30,50 @@ export interface ThreadPoolOptions {
   readonly threads: number;
   /** Tasks that may wait; one more is refused with THEMIS_OVERLOADED. */
   readonly queueMax: number;
+  /** Default: that of the process. */
+  readonly keeper?: ThreadKeeper;
 }
+
+/** No call waits for a `background` task. */
+export type TaskUrgency = 'prompt' | 'background';
 
 export interface ThreadPool {
   /**
-   * Runs one task. A pool with one thread runs tasks in call order. Rejects with the task's own
-   * error, or with THEMIS_OVERLOADED, THEMIS_CLOSED, or THEMIS_TASK_FAILED if its thread exited.
+   * Runs one task. Tasks of one urgency begin in call order. Rejects with the task's own error, or
+   * with THEMIS_OVERLOADED, THEMIS_CLOSED, or THEMIS_TASK_FAILED if its thread exited.
    */
-  run<T>(task: string, argument: unknown): Promise<T>;
-  /** Tasks waiting for a thread. */
+  run<T>(task: string, argument: unknown, urgency?: TaskUrgency): Promise<T>;
+  /** Tasks waiting for a thread. A background task counts once it is overdue. */
   readonly queued: number;
   /** Ends the threads; running tasks fail with THEMIS_CLOSED. */
   close(): Promise<void>;
 }
 
-export function createThreadPool(options: ThreadPoolOptions): ThreadPool {
+export function createThreadPool(options: ThreadPoolOptions): ThreadPool & WarmablePool {
   return new PiscinaPool(options);
 }
 
-class PiscinaPool implements ThreadPool {
+interface PoolTask {
+  readonly task: string;
+  readonly argument: unknown;
+  readonly outcome: Deferred<Outcome<unknown>>;
+}
+
+interface PoolThread {
+  readonly piscina: Piscina;
+  phase: 'starting' | 'busy' | 'idle';
+  idleSinceMs: number;
+  exitTimer: TimerHandle | null;
+}
+
+class PiscinaPool implements ThreadPool, WarmablePool {
   readonly #options: ThreadPoolOptions;
-  /** Created by the first task: many stores never use some of their pools. */
-  #piscina: Piscina | null = null;
+  readonly #keeper: ThreadKeeper;
+  /** The oldest idle thread takes a task: its code is compiled, and the others may exit. */
+  readonly #threads = new Set<PoolThread>();
+  readonly #waiting: Record<TaskUrgency, PoolTask[]> = { prompt: [], background: [] };
+  /** Runs while background tasks wait and none of them begins. */
+  #overdueTimer: TimerHandle | null = null;
   #closed = false;
   /** Tasks that run or wait. */
   #unfinished = 0;
@@ -48,70 +81,149 @@ class PiscinaPool implements ThreadPool {
 
   constructor(options: ThreadPoolOptions) {
     this.#options = options;
+    this.#keeper = options.keeper ?? processThreadKeeper();
   }
 
   get queued(): number {
-    return this.#piscina?.queueSize ?? 0;
+    return this.#waiting.prompt.length;
   }
 
-  async run<T>(task: string, argument: unknown): Promise<T> {
+  get isWarm(): boolean {
+    const wanted = Math.min(this.#options.threads, limits.warmThreadsMax);
+    return this.#closed || this.#threads.size >= wanted;
+  }
+
+  startThread(): void {
+    const piscina = new Piscina({
+      filename: this.#options.url.href,
+      name: 'run',
+      minThreads: 0,
+      maxThreads: 1,
+      idleTimeout: Number.POSITIVE_INFINITY,
+      recordTiming: false,
+      // A task may await file and LevelDB calls; 'sync' would stop its event loop between tasks.
+      atomics: 'disabled',
+      resourceLimits: { maxYoungGenerationSizeMb: limits.threadYoungMiB },
+    });
+    const thread: PoolThread = { piscina, phase: 'starting', idleSinceMs: 0, exitTimer: null };
+    this.#threads.add(thread);
+    // Unhandled, this event would end the process.
+    piscina.on('error', (error: unknown) => this.#exited(thread, error));
+    // piscina never settles a task whose thread exited before it was ready.
+    piscina.on('workerDestroy', () => queueMicrotask(() => this.#exited(thread, 'it exited')));
+    // `new Worker` may throw, which this turns into a rejection.
+    const load = async () => piscina.run(null);
+    load().then(
+      () => this.#release(thread),
+      (error: unknown) => this.#exited(thread, error),
+    );
+    this.#loading.watch(piscina.threads);
+  }
+
+  async run<T>(task: string, argument: unknown, urgency: TaskUrgency = 'prompt'): Promise<T> {
     if (this.#closed) throw this.#closedError(task);
     const { name, threads, queueMax } = this.#options;
     if (this.#unfinished >= threads + queueMax) {
       const message = `Pool ${name} has ${queueMax} tasks waiting; retry ${task} later.`;
       throw new ThemisError('THEMIS_OVERLOADED', message);
     }
-    let outcome: Outcome<T>;
-    this.#piscina ??= this.#start();
+    const waiting = { task, argument, outcome: new Deferred<Outcome<unknown>>() };
+    let outcome: Outcome<unknown>;
     this.#unfinished++;
     try {
-      const running = this.#piscina.run(enveloped({ task, argument }));
-      this.#loading.watch(this.#piscina.threads);
-      outcome = contentOf(await running);
+      this.#waiting[urgency].push(waiting);
+      this.#dispatch();
+      outcome = await waiting.outcome.promise;
     } catch (error) {
       throw this.#translate(task, error);
     } finally {
       this.#unfinished--;
     }
-    return outcomeValue(outcome, task);
+    return outcomeValue(outcome as Outcome<T>, task);
   }
 
   async close(): Promise<void> {
     if (this.#closed) return;
     this.#closed = true;
+    this.#failWaiting(null);
     await this.#loading.settled();
-    await this.#piscina?.destroy();
+    await Promise.all(Array.from(this.#threads, (thread) => this.#end(thread)));
   }
 
-  #start(): Piscina {
-    const { url, threads } = this.#options;
-    const piscina = new Piscina({
-      filename: url.href,
-      name: 'run',
-      minThreads: 0,
-      maxThreads: threads,
-      idleTimeout: 10_000,
-      // Otherwise a task that finds no free thread is requeued after later tasks.
-      stricterFIFO: true,
-      // A task may await file and LevelDB calls; 'sync' would stop its event loop between tasks.
-      atomics: 'disabled',
-      resourceLimits: { maxYoungGenerationSizeMb: limits.threadYoungMiB },
+  #dispatch(): void {
+    const { prompt, background } = this.#waiting;
+    let starting = 0;
+    for (const thread of this.#threads) {
+      if (thread.phase === 'starting') starting++;
+      if (thread.phase !== 'idle') continue;
+      if (prompt.length === 0) this.#cancelOverdueTimer();
+      const task = prompt.shift() ?? background.shift();
+      if (task === undefined) return;
+      void this.#runIn(thread, task);
+    }
+    const isNeeded =
+      prompt.length > starting || (background.length > 0 && this.#threads.size === 0);
+    if (isNeeded && this.#threads.size < this.#options.threads) this.startThread();
+    if (background.length === 0) return;
+    this.#overdueTimer ??= this.#keeper.timers.after(limits.backgroundTaskWaitMs, () => {
+      this.#overdueTimer = null;
+      const isStarting = [...this.#threads].some(({ phase }) => phase === 'starting');
+      if (!isStarting) prompt.push(...background.splice(0, 1));
+      this.#dispatch();
     });
-    // A thread's exit rejects its task; unhandled, the pool's event would end the process.
-    piscina.on('error', () => undefined);
-    piscina.on('workerDestroy', () => queueMicrotask(() => this.#replaceStranded(piscina)));
-    return piscina;
   }
 
-  /**
-   * piscina replaces an exited thread only when the next task arrives. Queued tasks, and tasks
-   * whose thread exited during startup, would hang until then, so this fails them.
-   */
-  #replaceStranded(piscina: Piscina): void {
-    const isStranded = piscina.threads.length === 0 && piscina.queueSize > 0;
-    if (!isStranded || this.#closed || piscina !== this.#piscina) return;
-    this.#piscina = this.#start();
-    void piscina.destroy();
+  async #runIn(thread: PoolThread, { task, argument, outcome }: PoolTask): Promise<void> {
+    thread.phase = 'busy';
+    try {
+      outcome.resolve(contentOf(await thread.piscina.run(enveloped({ task, argument }))));
+    } catch (error) {
+      outcome.reject(error);
+    }
+    if (thread.piscina.threads.length === 0) this.#exited(thread, 'it exited');
+    else this.#release(thread);
+  }
+
+  #release(thread: PoolThread): void {
+    if (!this.#threads.has(thread)) return;
+    thread.phase = 'idle';
+    thread.idleSinceMs = this.#keeper.clock.monotonicMs();
+    if (thread.exitTimer === null) this.#endIfUnused(thread);
+    this.#dispatch();
+  }
+
+  #endIfUnused(thread: PoolThread): void {
+    thread.exitTimer = null;
+    if (thread.phase !== 'idle') return;
+    const leftMs = this.#keeper.keptForMs(thread.idleSinceMs);
+    if (leftMs <= 0) void this.#end(thread);
+    else thread.exitTimer = this.#keeper.timers.after(leftMs, () => this.#endIfUnused(thread));
+  }
+
+  /** A thread that fails to start is not replaced at once, because the next would fail too. */
+  #exited(thread: PoolThread, why: unknown): void {
+    if (!this.#threads.has(thread)) return;
+    void this.#end(thread);
+    if (thread.phase !== 'starting') this.#dispatch();
+    else if (this.#threads.size === 0) this.#failWaiting(why);
+  }
+
+  #end(thread: PoolThread): Promise<void> {
+    this.#threads.delete(thread);
+    thread.exitTimer?.cancel();
+    return thread.piscina.destroy().catch(harmless('the thread has left the pool'));
+  }
+
+  #failWaiting(why: unknown): void {
+    this.#cancelOverdueTimer();
+    for (const tasks of Object.values(this.#waiting)) {
+      for (const { outcome } of tasks.splice(0)) outcome.reject(why);
+    }
+  }
+
+  #cancelOverdueTimer(): void {
+    this.#overdueTimer?.cancel();
+    this.#overdueTimer = null;
   }
 
   #translate(task: string, error: unknown): ThemisError {

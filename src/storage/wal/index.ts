@@ -18,7 +18,13 @@ export { LogThread } from './log-thread.js';
 export { LogThreadDriver } from './log-thread-driver.js';
 export { LogWriter, type LogWriterStatus } from './log-writer.js';
 export { giveUpSegments, isSuperseded, missingText } from './missing-segments.js';
-export { createPreparationPool, makeBallast, type PreparationPool } from './preparation.js';
+export {
+  createPreparationPool,
+  makeBallast,
+  mayStartThread,
+  type PreparationPool,
+  preparationThreads,
+} from './preparation.js';
 export { readRecordHeader, recordHeaderBytes, recordKinds, writeRecordHeader } from './record.js';
 export { type RecoveredLog, recoverLog, requireSegments } from './recovery.js';
 export {

@@ -30,6 +30,7 @@ import {
   outcomeOf,
   PoolShare,
   type ThreadPool,
+  type WarmablePool,
   workerUrls,
 } from '../../runtime/pool/index.js';
 import { compressSegment } from './compressed-segment.js';
@@ -91,20 +92,29 @@ const threadDescriptors = 16;
  * snapshot. A disk that hangs takes one of the two. The pool is created on use, so that threads
  * which import this file do not load piscina.
  */
-let preparationThreads: ThreadPool | null = null;
+let threads: (ThreadPool & WarmablePool) | null = null;
+
+export function preparationThreads(): ThreadPool & WarmablePool {
+  threads ??= createThreadPool({
+    name: 'preparation',
+    url: workerUrls.preparation,
+    threads: 2,
+    queueMax: 1_024,
+  });
+  return threads;
+}
+
+/** False if a new thread would hold descriptors that a log needs. */
+export function mayStartThread(): boolean {
+  return hasDescriptors(nodeFileSystem(), threadDescriptors);
+}
 
 /** Number of files being prepared. A file is paced only when it is the only one. */
 let underWay = 0;
 
 /** One log's use of the threads: one file at a time, and beside it one list of changes. */
 export function createPreparationPool(background: BackgroundScheduler): PreparationPool {
-  preparationThreads ??= createThreadPool({
-    name: 'preparation',
-    url: workerUrls.preparation,
-    threads: 2,
-    queueMax: 1_024,
-  });
-  const pool = new PoolShare(preparationThreads, 2);
+  const pool = new PoolShare(preparationThreads(), 2);
   const run = (task: PreparationTask): Promise<null> => {
     const { preparation, isPaced } = task;
     const { kind } = preparation;
@@ -117,8 +127,7 @@ export function createPreparationPool(background: BackgroundScheduler): Preparat
   };
   return {
     prepare: async (task) => {
-      // A new thread would hold descriptors that the log needs.
-      if (!hasDescriptors(nodeFileSystem(), threadDescriptors)) throw noDescriptors();
+      if (!mayStartThread()) throw noDescriptors();
       if (task.preparation.kind === 'changes') return run({ ...task, isPaced: false });
       const isPaced = underWay === 0;
       underWay++;

@@ -1,12 +1,22 @@
 /** The pool of threads: bounded, typed errors that name the task, and no hang when a thread dies. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { createThreadPool } from '../../../src/runtime/pool/index.js';
+import { ForegroundLoad } from '../../../src/runtime/background/foreground-load.js';
+import { limits } from '../../../src/runtime/config/index.js';
+import { createThreadPool, ThreadKeeper } from '../../../src/runtime/pool/index.js';
+import { ManualClock, memoryTimers } from '../../doubles/index.js';
 
 const url = new URL('../../fixtures/pool-worker.js', import.meta.url);
 
 function pool(queueMax = 4) {
   return createThreadPool({ name: 'test', url, threads: 1, queueMax });
+}
+
+function poolInVirtualTime() {
+  const clock = new ManualClock();
+  const keeper = new ThreadKeeper({ clock, timers: memoryTimers(clock) });
+  const threads = createThreadPool({ name: 'test', url, threads: 3, queueMax: 8, keeper });
+  return { clock, keeper, threads };
 }
 
 function flag(): Int32Array {
@@ -82,6 +92,58 @@ test('closing fails what runs and what comes later', async () => {
   await threads.close();
   assert.is((await running).code, 'THEMIS_CLOSED');
   assert.is((await rejection(threads.run('echo', 1))).code, 'THEMIS_CLOSED');
+});
+
+test('tasks of a pool whose threads cannot load fail, and none hangs', async () => {
+  const missing = new URL('missing.js', url);
+  const threads = createThreadPool({ name: 'test', url: missing, threads: 2, queueMax: 4 });
+  const urgencies = ['prompt', 'prompt', 'prompt', 'background'] as const;
+  const errors = await Promise.all(urgencies.map((one) => rejection(threads.run('echo', 1, one))));
+  assert.equal(new Set(errors.map(({ code }) => code)), new Set(['THEMIS_TASK_FAILED']));
+  await threads.close();
+});
+
+test('a burst of background tasks shares one thread', async () => {
+  const { threads } = poolInVirtualTime();
+  const burst = Array.from({ length: 6 }, () => threads.run('thread', null, 'background'));
+  assert.is(threads.queued, 0);
+  assert.is(new Set(await Promise.all(burst)).size, 1);
+  await threads.close();
+});
+
+test('behind hung threads, a task starts another: a background task after a wait', async () => {
+  const { clock, threads } = poolInVirtualTime();
+  const [first, second] = [flag(), flag()];
+  await threads.run('echo', null);
+  const hanging = [threads.run('wait', first)];
+  await threads.run('echo', null);
+  hanging.push(threads.run('wait', second));
+  const background = threads.run('echo', 1, 'background');
+  clock.advance(limits.backgroundTaskWaitMs - 1);
+  assert.not.ok(threads.isWarm);
+  clock.advance(1);
+  assert.ok(threads.isWarm);
+  assert.is(await background, 1);
+  [first, second].forEach(wake);
+  await Promise.all(hanging);
+  await threads.close();
+});
+
+test('an idle thread outlasts a steady load, but not rare bursts of calls', async () => {
+  const keepsThread = async (periodMs: number): Promise<boolean> => {
+    const { clock, keeper, threads } = poolInVirtualTime();
+    const load = new ForegroundLoad(clock, { begin: () => undefined } as never);
+    load.onSteady = () => keeper.keep();
+    const before = await threads.run('thread', null);
+    for (let ms = 0; ms < 10 * limits.threadIdleMs; ms += periodMs) {
+      load.observe(1, limits.busyCallsMin);
+      clock.advance(periodMs);
+    }
+    const after = await threads.run('thread', null);
+    await threads.close();
+    return before === after;
+  };
+  assert.equal([await keepsThread(100), await keepsThread(2_000)], [true, false]);
 });
 
 test.run();

@@ -17,6 +17,7 @@ import {
   nodeRuntime,
   nodeTimers,
   setImmediate,
+  systemRandom,
 } from '../../../runtime/io/index.js';
 import {
   type LoadedCodingKernel,
@@ -32,16 +33,23 @@ import {
   outcomeOf,
   outcomeValue,
   PoolShare,
+  processThreadKeeper,
   SharedThread,
   type ThreadPool,
   type ThreadUser,
+  type WarmablePool,
   workerUrls,
 } from '../../../runtime/pool/index.js';
 import type { BlobReply } from '../../../storage/blob/index.js';
 import { type DeviceThreads, SharedDeviceThreads } from '../../../storage/device/index.js';
 import { classicLevel, openLevelStore } from '../../../storage/state/index.js';
 import { tableFiles } from '../../../storage/tables/index.js';
-import { createPreparationPool, logDirectory } from '../../../storage/wal/index.js';
+import {
+  createPreparationPool,
+  logDirectory,
+  mayStartThread,
+  preparationThreads,
+} from '../../../storage/wal/index.js';
 import { lockForWriting } from '../folder/shared-files.js';
 import type { StateListener } from '../state/state-client.js';
 import type { StateServe } from '../state/state-service.js';
@@ -103,7 +111,35 @@ const deviceThreads = new SharedDeviceThreads({
   timers: nodeTimers(),
 });
 /** Compute pools by thread count, shared by all databases of the process. */
-const computePools = new Map<number, ThreadPool>();
+const computePools = new Map<number, ThreadPool & WarmablePool>();
+
+/** The tasks of periodic jobs. */
+const backgroundTasks: ReadonlySet<keyof ComputeTasks> = new Set([
+  'audit-step',
+  'expire-aside',
+  'measure-replaced',
+  'prune-snapshots',
+  'write-snapshot',
+] as const);
+
+/** A state applies nothing until a task with `begun` has begun, so writers may wait for that task. */
+function runInPool(pool: ThreadPool, task: keyof ComputeTasks, argument: object) {
+  const isBackground = backgroundTasks.has(task) && !('begun' in argument);
+  return pool.run<TaskReport>(task, argument, isBackground ? 'background' : 'prompt');
+}
+
+/** Under a steady load, the process keeps its threads, and starts those of `warmed` in advance. */
+function createScheduler(warmed: readonly WarmablePool[] = []): BackgroundScheduler {
+  const background = new BackgroundScheduler(nodeRuntime());
+  const keeper = processThreadKeeper();
+  const random = warmed.length > 0 ? systemRandom().stream('threads') : null;
+  background.load.onSteady = () => {
+    keeper.keep();
+    const pool = random && keeper.poolToWarm(warmed, random);
+    if (pool !== null && mayStartThread()) pool.startThread();
+  };
+  return background;
+}
 
 /** Node unloads an addon with the last thread that loaded it, while LevelDB's own thread runs on. */
 export function keepLevelDbLoaded(kernel: string | undefined): void {
@@ -115,7 +151,7 @@ export function createNodeBackend(options: NodeBackendOptions): Backend {
   keepLevelDbLoaded(kernel);
   const isAlone = threads === undefined;
   const compute = threads?.compute ?? shareOfCompute(options.computeThreads);
-  const background = threads?.background ?? new BackgroundScheduler(nodeRuntime());
+  const background = threads?.background ?? createScheduler();
   const preparation = createPreparationPool(background);
   const logs = new LogStarter({ kernel, isNode: !isAlone, prepare: preparation.prepare });
   const devices = deviceThreads.use(options.deviceThreads);
@@ -165,7 +201,7 @@ export function createNodeBackend(options: NodeBackendOptions): Backend {
     compute: async (task, argument, report) => {
       const isIdle = opening.usesStateThread && states().isAlone;
       const onState = () => states().run<TaskReport>('compute', { task, argument });
-      const done = await (isIdle ? onState() : compute.run<TaskReport>(task, argument));
+      const done = await (isIdle ? onState() : runInPool(compute, task, argument));
       report?.(done.workedMs);
       return resultOf(task, done, events);
     },
@@ -219,15 +255,23 @@ async function startStateIn(
   return driver;
 }
 
-/** The backends of a cluster in one process: its own, and one for each node. */
+/**
+ * The backends of a cluster in one process: its own, and one for each node. `isServer` starts
+ * threads before their first task; an embedded store leaves that memory to its application.
+ */
 export function createClusterBackends(
-  options: Omit<NodeBackendOptions, 'shared' | 'cacheBytes'> & { readonly memory: MemoryPlan },
+  options: Omit<NodeBackendOptions, 'shared' | 'cacheBytes'> & {
+    readonly memory: MemoryPlan;
+    readonly isServer?: boolean;
+  },
 ): ClusterBackends {
   const compute = shareOfCompute(options.computeThreads);
   const { cacheBytes } = options.memory;
   // Without the addon an open verifies whole states, which needs all threads.
   const opening = { usesStateThread: tableFiles(options.kernel) !== null };
-  const background = new BackgroundScheduler(nodeRuntime());
+  const background = createScheduler(
+    options.isServer === true ? [preparationThreads(), computePool(options.computeThreads)] : [],
+  );
   const member = (events?: EventLog): Backend => {
     const backend = createNodeBackend({
       ...options,
@@ -255,6 +299,10 @@ export interface ClusterBackends {
 }
 
 function shareOfCompute(threads: number): ThreadPool {
+  return new PoolShare(computePool(threads), threads + 1 + limits.computeQueueMax);
+}
+
+function computePool(threads: number): ThreadPool & WarmablePool {
   let pool = computePools.get(threads);
   if (pool === undefined) {
     pool = createThreadPool({
@@ -266,7 +314,7 @@ function shareOfCompute(threads: number): ThreadPool {
     });
     computePools.set(threads, pool);
   }
-  return new PoolShare(pool, threads + 1 + limits.computeQueueMax);
+  return pool;
 }
 
 function blobDepsOf(
