@@ -59,6 +59,7 @@ async function serveThemis(): Promise<Served> {
     put: nothing,
     delete: nothing,
     batch: nothing,
+    increment: async () => ({ value: 0 }),
     get: async () => ({ value: undefined }),
     scan: async function* () {},
     watch: async function* () {},

@@ -7,7 +7,7 @@ export function idGenerator(db, name, blockSize = 100) {
   let [next, last] = [1, 0];
   let reserving;
   async function reserve() {
-    last = await sequences.update(name, (reserved = 0) => reserved + blockSize);
+    last = await sequences.increment(name, blockSize);
     next = last - blockSize + 1;
   }
   return async () => {
@@ -21,11 +21,11 @@ export function idGenerator(db, name, blockSize = 100) {
   };
 }
 
-/** A counter for many writers: each adds to one of several keys, so they seldom conflict. */
+/** A counter for many transactions: each adds to one of several keys, so they seldom conflict. */
 export function busyCounter(db, name, stripes = 32) {
   const counts = db.sublevel('counts', { keyEncoding: 'tuple', valueEncoding: 'json' });
   return {
-    add: (tx, amount) => tx.in(counts).update([name, randomInt(stripes)], (n = 0) => n + amount),
+    add: (tx, amount) => tx.in(counts).increment([name, randomInt(stripes)], amount),
     async total() {
       const parts = await counts.values({ prefix: [name] }).all();
       return parts.reduce((sum, part) => sum + part, 0);

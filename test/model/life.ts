@@ -118,6 +118,7 @@ export class Life {
       [6, () => writer.hammer(this.#someKeys().slice(0, 3), most)],
       [4, () => writer.singles(this.#someKeys())],
       [4, () => writer.update(this.#keysToRead()[0] ?? 0)],
+      [4, () => writer.count(this.#someKeys())],
       [1, () => writer.clear(this.#span(random.chance(0.05) ? this.#plan.keys / 20 : most))],
       [30, () => reader.points(this.#latest, this.#keysToRead(), random)],
       [6, () => reader.everything(this.#latest, this.#span(most), random)],

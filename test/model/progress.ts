@@ -12,6 +12,8 @@ export class Progress {
   readonly versions: Versions;
   /** The same for the records of orders.ts, by their id. */
   readonly orders: number[];
+  /** The values of the counters, by their number. */
+  readonly counters = new Map<number, number>();
   readonly counts: Counts = newCounts();
   lastVersion = 0;
   /** The batch that was sent last before a kill. */

@@ -7,6 +7,8 @@ import { boundsOf, type Reader, type Span } from './reader.js';
 
 /** Batches whose keys are remembered for reads, of those that wrote their keys several times. */
 const rewrittenMax = 256;
+/** Few enough that a step meets a counter several times. */
+const countersMax = 16;
 
 export class Writer {
   /** Keys with many versions in LevelDB, which are the ones that a compaction can confuse. */
@@ -85,6 +87,24 @@ export class Writer {
     });
     this.#progress.counts.bytes += keyAt(index).length + value.length;
     versions[index] = version;
+  }
+
+  /** Increments, puts and dels of counters that do not wait for each other. */
+  async count(indexes: readonly number[]): Promise<void> {
+    const { counters } = this.#progress;
+    const random = this.#random;
+    const calls = indexes.map(async (index) => {
+      const number = index % countersMax;
+      const [key, by] = [`counter ${number}`, random.below(2_000) - 500];
+      if (random.chance(0.1)) {
+        counters.set(number, Math.max(by, 0));
+        return by > 0 ? this.#db.put(key, `${by}`) : this.#db.del(key);
+      }
+      const sum = (counters.get(number) ?? 0) + by;
+      counters.set(number, sum);
+      this.#reader.compare('increment', number, `${await this.#db.increment(key, by)}`, `${sum}`);
+    });
+    await Promise.all(calls);
   }
 
   async clear(span: Span): Promise<void> {

@@ -9,6 +9,7 @@ import { erasureBugs } from './erasure-bugs.js';
 import { expiryBugs } from './expiry-bugs.js';
 import { fiveBugs } from './five-bugs.js';
 import { immediateBugs } from './immediate-bugs.js';
+import { incrementBugs } from './increment-bugs.js';
 import { leaseBugs } from './lease-bugs.js';
 import { momentBugs } from './moment-bugs.js';
 import { moveBugs } from './move-bugs.js';
@@ -32,6 +33,7 @@ export const testedBugs = [
   ...moveBugs,
   ...orderBugs,
   ...immediateBugs,
+  ...incrementBugs,
   ...outcomeBugs,
   ...commitBugs,
   ...votingBugs,

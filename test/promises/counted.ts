@@ -39,6 +39,7 @@ const rows: Readonly<Record<string, Row>> = {
   transaction: [(db, [a]) => db.transaction((tx) => tx.put(a, 'v')), 't'],
   'transaction that only reads': [(db, [a]) => db.transaction((tx) => tx.get(a)), 't', 'r'],
   update: [(db, [a]) => db.update(a, () => 'w'), 't', 'rt'],
+  increment: [(db, [a]) => db.increment(`${a}+`), 'w', 'r?t'],
 };
 
 /** The owner of a shared store counts as a plain store does, except for these. */
@@ -48,6 +49,7 @@ const byOwner: Readonly<Record<string, string>> = {
   'getEntry of a sublevel': 't',
   'put with a condition': 't',
   putVersioned: 't',
+  increment: '[wt]',
   batchVersioned: 't',
   ...Object.fromEntries(['iterator', 'keys', 'values', 'count'].map((name) => [name, 's+'])),
 };

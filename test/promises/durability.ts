@@ -294,6 +294,20 @@ export const durability: Topic = {
     assert.equal([await written, await site.db.get(a)], ['ok', 'v']);
   },
 
+  'close waits for increments': async ({ db, site, prefix, keys: [a] }) => {
+    const level = db.sublevel(prefix);
+    const sums = all([db.increment(a), db.increment(a, -3), db.increment(a), level.increment(a)]);
+    await all<unknown>([sums, site.reopen()]);
+    const stored = await all([site.db.get(a), site.db.sublevel(prefix).get(a)]);
+    assert.equal(
+      [await sums, stored],
+      [
+        [1, -2, -1, 1],
+        ['-1', '1'],
+      ],
+    );
+  },
+
   'close waits for a put of a new sublevel': async ({ db, site, prefix }) => {
     const written = outcome(db.sublevel(prefix).put('key', 'v'));
     await all<unknown>([written, site.reopen()]);
@@ -365,6 +379,7 @@ export const durability: Topic = {
       () => db.snapshot(),
       () => db.transaction(() => 1),
       () => db.update(a, () => 'w'),
+      () => db.increment(a),
       () => db.saga(a, null, { id: a }),
       () => db.putStream(a, chunks('w')),
       () => db.getStream(a).toArray(),

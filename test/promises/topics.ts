@@ -13,6 +13,7 @@ import { durability } from './durability.js';
 import { erasure } from './erasure.js';
 import { expiry } from './expiry.js';
 import { explanations } from './explanations.js';
+import { increments } from './increments.js';
 import { isolation } from './isolation.js';
 import { leases } from './leases.js';
 import { migrations } from './migrations.js';
@@ -37,6 +38,7 @@ const sideBySide = [
   'sagas',
   'transactions',
   'versions',
+  'increments',
   'call order',
   'options',
   'mistakes',
@@ -62,6 +64,7 @@ export const topics = Object.entries({
   differences,
   transactions,
   versions,
+  increments,
   leases,
   'call order': callOrder,
   isolation,

@@ -85,6 +85,13 @@ const stores = `
     await icons.put('ada', Buffer.alloc(1));
     const visits = places.sublevel<string, number>('visits', { valueEncoding: 'json' });
     const next: number = await visits.update('ada', (count = 0) => count + 1);
+    const sums: number[] = [
+      await users.increment('count', -1, { ttlMs: 5 }),
+      await visits.increment('ada'),
+      await users.transaction((tx) => tx.in(visits).increment('ada', 2)),
+    ];
+    // @ts-expect-error An increment takes no condition.
+    await visits.increment('ada', sums[0], { ifAbsent: true });
     await visits.sublevel('notes').sublevel('old').getEntry(String(next));
     await users.transaction((tx) => tx.in(visits).put('ada', next));
     const root: typeof users = visits.db;

@@ -282,7 +282,7 @@ export class ThemisSublevel<Parent, K, V>
     callOptions.increment.check(given, isHooked(this as AnyLevel));
     const options = this.#here(ownOptions(given));
     if (this.status !== 'opening') return this.#root.increment(key, by, options);
-    // A new sublevel has deferred its earlier writes, which this one must not overtake.
+    // The sublevel may have deferred earlier writes, which this one must not overtake.
     const kept = keptKey(this, key, options);
     return this.deferAsync(() => this.#root.increment(kept(), by, options));
   }

@@ -37,11 +37,7 @@ export async function writeOnce(
   fences: readonly Fence[] = [],
 ): Promise<void> {
   const { idempotencyKey, conditions } = request;
-  const bytes = Buffer.byteLength(idempotencyKey);
-  if (bytes === 0 || bytes > limits.idempotencyKeyBytesMax) {
-    const allowed = `1 to ${limits.idempotencyKeyBytesMax}`;
-    throw malformed(`The idempotency key has ${bytes} bytes; give ${allowed}, or leave it unset.`);
-  }
+  checkIdempotencyKey(idempotencyKey);
   const writes = writesOf(request.operations, clock);
   const first = writes[0] ?? conditions[0];
   if (first === undefined) return writeUnder(store, conditions, writes, fences);
@@ -59,8 +55,21 @@ export async function writeOnce(
     const recorded = isConflict ? await store.get(key) : undefined;
     if (recorded === undefined) throw error;
     if (recorded.equals(value)) return;
-    throw malformed('Another request had this idempotency key; give each write its own.');
+    throw reusedKey();
   }
+}
+
+/** Throws THEMIS_MESSAGE_INVALID. */
+export function checkIdempotencyKey(idempotencyKey: string): void {
+  const bytes = Buffer.byteLength(idempotencyKey);
+  if (bytes === 0 || bytes > limits.idempotencyKeyBytesMax) {
+    const allowed = `1 to ${limits.idempotencyKeyBytesMax}`;
+    throw malformed(`The idempotency key has ${bytes} bytes; give ${allowed}, or leave it unset.`);
+  }
+}
+
+export function reusedKey(): Error {
+  return malformed('Another request had this idempotency key; give each write its own.');
 }
 
 /** The record is in the slot of the first key, so that a single-shard write stays single-shard. */

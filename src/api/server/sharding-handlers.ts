@@ -8,6 +8,7 @@ import { valueOfKey } from '../../storage/blob/index.js';
 import { ownRange } from '../../storage/state/index.js';
 import { PinnedCursor } from '../../store/scans/index.js';
 import { writeOnce } from './idempotent-write.js';
+import { incrementHandler } from './requested-increments.js';
 import { checkedKey, writesOf } from './requested-writes.js';
 import { watchAnswers } from './watch-answers.js';
 import { WatchedLeaders } from './watched-leaders.js';
@@ -36,6 +37,7 @@ export function dataHandlers(store: () => NodeData, clock: Clock, timers: Timers
     delete: ({ key: value, idempotencyKey }) => {
       return write([{ operation: { $case: 'delete', value } }], idempotencyKey);
     },
+    increment: incrementHandler(store, clock),
     batch: ({ operations, idempotencyKey }) => write(operations, idempotencyKey),
     watch: ({ range, since }, { signal }) => {
       const position = since === '' ? undefined : since;

@@ -15,6 +15,7 @@ const methodRows = new Map<string, SessionMethod>([
   ['/themis.v1.ShardingService/Batch', rows.writeInSession],
   ['/themis.v1.ShardingService/Delete', rows.writeInSession],
   ['/themis.v1.ShardingService/Get', rows.get],
+  ['/themis.v1.ShardingService/Increment', rows.commit],
   ['/themis.v1.ShardingService/Put', rows.writeInSession],
   ['/themis.v1.ShardingService/Scan', rows.openCursor],
   ['/themis.v1.ShardingService/Status', rows.report],

@@ -86,6 +86,7 @@ export class RemoteStore implements PublicStore {
   readonly #snapshots = new Map<number, RemoteReadSnapshot>();
   readonly transactions: Transactions;
   readonly writeIfAtOwner: PublicStore['writeIfAtOwner'];
+  readonly incrementAtLeader: PublicStore['incrementAtLeader'];
   readonly unfinished: UnfinishedTransactions;
   readonly arbitration: LeaseArbitration;
   readonly sagaMeter = new ReportedSagas(silentSagaMeter, nodeTimers(), (events) => {
@@ -125,6 +126,7 @@ export class RemoteStore implements PublicStore {
     this.order = link.order;
     this.transactions = link.transactions;
     this.writeIfAtOwner = link.writeIfAtOwner;
+    this.incrementAtLeader = link.incrementAtLeader;
     this.arbitration = remoteArbiter((call) => link.ask(({ caller }) => call(caller)), 0);
     this.unfinished = remoteUnfinished(
       (options) => this.#ask('unfinished', options),

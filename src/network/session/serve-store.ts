@@ -2,14 +2,14 @@
 
 import { addSagaCounts } from '../../protocols/saga/index.js';
 import type { TransactionOperation, VersionRead } from '../../protocols/transaction/index.js';
-import { ThemisError, Waiters } from '../../runtime/base/index.js';
+import { malformed, ThemisError, Waiters } from '../../runtime/base/index.js';
 import { type FramePort, nodeTimers, packageVersion } from '../../runtime/io/index.js';
 import { kinds, unmeasured } from '../../runtime/slo/index.js';
 import type { RepairJob } from '../../storage/blob/index.js';
 import { BlobReference, JoinedCopies, omittedValues } from '../../storage/state/index.js';
 import type { PublicStore, ScanPoint } from '../../store/contract/index.js';
 import { pinnedChunks } from '../../store/scans/index.js';
-import { keysOf, StreamSource } from '../../store/writes/index.js';
+import { type Increment, keysOf, StreamSource } from '../../store/writes/index.js';
 import { Answerer, type Handlers, type Resource } from '../frames/index.js';
 import { handlersOf } from './calls/binding.js';
 import { methods } from './calls/table.js';
@@ -50,6 +50,9 @@ export function serveStore(
     ...valueHandlers(served, calls),
     ...handlersOf({
       writeIf: (conditions, operations) => writeIfAtOnce(store, conditions, operations),
+      increment: (key, expiresMs, beside, by) => {
+        return incrementAtOnce(store, { key, by, expiresMs }, beside);
+      },
       countSagas: (counts) => addSagaCounts(store.sagaMeter, counts),
       ask: ({ name, argument }) => {
         if (!Object.hasOwn(questions, name)) refuse(methods.ask.number);
@@ -91,6 +94,19 @@ async function writeIfAtOnce(
   if (written === null) return 0;
   await calls.end(kinds.transaction, beganMs, written);
   return 1;
+}
+
+/** See `methods.increment`. */
+async function incrementAtOnce(
+  { immediate, order, calls = unmeasured }: PublicStore,
+  increment: Increment,
+  beside: readonly TransactionOperation[],
+): Promise<number | false | null> {
+  if (!Number.isSafeInteger(increment.by)) throw malformed('An increment needs a safe integer.');
+  if (immediate === undefined) return null;
+  const beganMs = calls.begin(kinds.write);
+  const sum = order.isNext([increment.key]) ? immediate.increment(increment, beside) : null;
+  return sum !== null && calls.end(kinds.write, beganMs, sum, increment.key);
 }
 
 /** A whole store as one shard. Its reads are those of the only replica. */

@@ -25,8 +25,8 @@ export interface ImmediateWrites {
     onVersion?: OnVersion,
   ): Promise<void> | null;
   writePlanned(plan: WritePlan): Promise<void> | null;
-  /** Resolves with the new value. */
-  increment(increment: Increment): Promise<number> | null;
+  /** Resolves with the new value. The operations `beside` follow its put in the same command. */
+  increment(increment: Increment, beside?: readonly TransactionOperation[]): Promise<number> | null;
   /** The caller has validated its reads in this tick. The first of them expires at `expiresMs`. */
   commit(operations: readonly TransactionOperation[], expiresMs: number): Promise<void> | null;
 }

@@ -70,7 +70,10 @@ export class ImmediateWriter implements ImmediateWrites {
     return this.commit(operations, this.#firstExpiryMs);
   }
 
-  increment(increment: Increment): Promise<number> | null {
+  increment(
+    increment: Increment,
+    beside: readonly TransactionOperation[] = [],
+  ): Promise<number> | null {
     this.#beginCheck();
     const stored = this.#get(increment.key);
     if (stored === far) return null;
@@ -78,7 +81,7 @@ export class ImmediateWriter implements ImmediateWrites {
     const kept = Number.isFinite(expiresMs) ? expiresMs : undefined;
     const planned = planIncrement(increment, stored, kept);
     if (typeof planned === 'string') return null;
-    return this.commit([planned.put], expiresMs)?.then(() => planned.sum) ?? null;
+    return this.commit([planned.put, ...beside], expiresMs)?.then(() => planned.sum) ?? null;
   }
 
   commit(operations: readonly TransactionOperation[], expiresMs: number): Promise<void> | null {

@@ -47,7 +47,8 @@ export function planIncrement(
   return { sum, put: { type: 'put', key, value, expiresMs: kept } };
 }
 
-function counterValue(stored: Uint8Array): IncrementOutcome {
+/** The number in a stored value. */
+export function counterValue(stored: Uint8Array): IncrementOutcome {
   if (stored.length > digitsMax) return 'not-integer';
   const digits = bufferOf(stored).toString('latin1');
   if (!decimalInteger.test(digits)) return 'not-integer';

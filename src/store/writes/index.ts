@@ -5,6 +5,7 @@
 
 export { CommitWindow, type WriteLimits } from './commit-window.js';
 export {
+  counterValue,
   type Increment,
   type IncrementOutcome,
   type IncrementRefusal,

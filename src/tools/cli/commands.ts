@@ -33,6 +33,15 @@ const seed: Flag = {
   description: 'decides every random choice',
 };
 
+const ttlFlag: Flag = {
+  key: 'ttlMs',
+  kind: 'number',
+  placeholder: 'ms',
+  min: 1,
+  max: limits.ttlMsMax,
+  description: 'milliseconds until the value expires (default: never)',
+};
+
 const get = storeCommand('get', async () => (await import('./value.js')).get, {
   summary: 'print the value of a key',
   about:
@@ -66,14 +75,7 @@ const put = storeCommand('put', async () => (await import('./value.js')).put, {
   arguments: [keyArgument, { name: 'value', description: 'the value', isOptional: true }],
   flags: [
     { key: 'file', kind: 'text', placeholder: 'path', description: 'take the value from a file' },
-    {
-      key: 'ttlMs',
-      kind: 'number',
-      placeholder: 'ms',
-      min: 1,
-      max: limits.ttlMsMax,
-      description: 'milliseconds until the value expires (default: never)',
-    },
+    ttlFlag,
     {
       key: 'encoding',
       kind: 'choice',
@@ -101,6 +103,27 @@ const remove = storeCommand('delete', async () => (await import('./value.js')).r
   examples: [
     { line: 'themis delete greeting --dir ./data', what: 'delete a key' },
     { line: 'themis delete 00ff --key-encoding hex --dir ./data', what: 'a key that is not text' },
+  ],
+});
+
+const increment = storeCommand('increment', async () => (await import('./value.js')).increment, {
+  summary: 'add to a counter',
+  about:
+    'Adds to the integer under a key atomically, and prints the sum. A missing value counts as ' +
+    '0. A value that is no integer is refused, and stays as it is. The value keeps its expiry. ' +
+    'The folder becomes a store if it is none yet.',
+  arguments: [
+    keyArgument,
+    { name: 'amount', description: 'an integer (default: 1)', isOptional: true },
+  ],
+  flags: [
+    { ...ttlFlag, description: 'milliseconds until a new counter expires (default: never)' },
+    keyEncodingFlag,
+  ],
+  examples: [
+    { line: 'themis increment visits --dir ./data', what: 'add 1' },
+    { line: 'themis increment stock -5 --dir ./data', what: 'subtract 5' },
+    { line: 'themis increment tries --ttl-ms 60000 --dir ./data', what: 'count for a minute' },
   ],
 });
 
@@ -242,6 +265,7 @@ export const commands: readonly Command[] = [
   get,
   put,
   remove,
+  increment,
   scan,
   compact,
   ...collectionCommands,

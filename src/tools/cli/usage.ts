@@ -11,6 +11,7 @@ const synonyms: readonly (readonly string[])[] = [
   ['get', 'cat', 'read', 'show'],
   ['put', 'set', 'write', 'add', 'insert', 'store'],
   ['delete', 'remove', 'del', 'rm', 'unset'],
+  ['increment', 'incr', 'incrby', 'decr', 'decrby', 'decrement'],
   ['scan', 'list', 'ls', 'keys', 'find'],
   ['stat', 'status', 'info', 'stats', 'health'],
   ['doctor', 'check', 'fsck', 'verify'],

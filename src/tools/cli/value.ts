@@ -1,4 +1,4 @@
-/** themis put, get and delete: one value. */
+/** themis put, get, increment and delete: one value. */
 
 import type { Themis } from '../../api/database/index.js';
 import { isRecordKey, recordJson } from '../../modules/collection/index.js';
@@ -102,6 +102,24 @@ function textOf(word: string, value: Uint8Array, wanted: TextEncoding, isJson: b
   throw usageError(
     `the value of ${JSON.stringify(word)} is not UTF-8; use --encoding raw, hex or base64`,
   );
+}
+
+export async function increment(context: CommandContext): Promise<Answer> {
+  const [keyIn, [word, amount = '1']] = [namedKey(context), context.words];
+  const by = /^[-+]?\d+$/.test(amount) ? Number(amount) : Number.NaN;
+  if (!Number.isSafeInteger(by)) {
+    const wanted = `an integer within ±${Number.MAX_SAFE_INTEGER}`;
+    throw usageError(`the amount is ${JSON.stringify(amount)}; give ${wanted}`);
+  }
+  const ttlMs = context.settings.number('ttlMs') ?? undefined;
+  const add = async (store: Themis): Promise<number> => {
+    const { key } = await keyIn(store);
+    await checkRawPut(context, store, key);
+    const counters = store as Themis<unknown, unknown>;
+    return counters.increment(key, by, { ...asBytes, ttlMs, signal: context.signal });
+  };
+  const value = await withStore(context, add, { createIfMissing: true });
+  return { value: { key: word, value }, isLine: true, text: String(value) };
 }
 
 /** Deleting an absent key succeeds, so that scripts can repeat the command. */

@@ -96,6 +96,47 @@ async function get(channel: RpcChannel, key: string, maxStalenessMs = 0): Promis
   return String((await channel.call(service, methods.get, request, inTime)).value);
 }
 
+test('increments at several nodes add up, and a repeat returns its first sum', async () => {
+  await onSockets(2, async (addresses) => {
+    const client = new RpcClient({ certificates: null, timers: nodeTimers() });
+    const channels = addresses.map((address) => client.shared(address));
+    const channelAt = (at: number) => must(channels[at % 2], 'two nodes');
+    const add = async (at: number, given: Partial<sharding.IncrementRequest> = {}) => {
+      const request = { key: bytes('n'), ttlMs: 0, ...given };
+      return (await channelAt(at).call(service, methods.increment, request, inTime)).value;
+    };
+    const counted = Array.from({ length: 40 }, (_, at) => at + 1);
+    const sums = await Promise.all(counted.map((at) => add(at)));
+    assert.equal(
+      sums.sort((one, other) => one - other),
+      counted,
+    );
+    const once = { by: -50, idempotencyKey: 'i' };
+    assert.equal(await Promise.all([add(0, once), add(1, once)]), [-10, -10]);
+    assert.equal([await add(0, { by: 0 }), await add(0), await add(1, once)], [-10, -9, -10]);
+
+    await channelAt(0).call(service, methods.put, putOf('text', 'x'), inTime);
+    const refusals = [
+      [{ ...once, by: 2 }, 'THEMIS_MESSAGE_INVALID'],
+      [{ idempotencyKey: '' }, 'THEMIS_MESSAGE_INVALID'],
+      [{ key: bytes('') }, 'THEMIS_MESSAGE_INVALID'],
+      [{ ttlMs: 2 ** 52 }, 'THEMIS_CONFIG_INVALID'],
+      [{ by: -Number.MAX_SAFE_INTEGER }, 'THEMIS_INTEGER_OVERFLOW'],
+      [{ key: bytes('text') }, 'THEMIS_VALUE_NOT_INTEGER'],
+      [{ key: bytes('text'), idempotencyKey: 't' }, 'THEMIS_VALUE_NOT_INTEGER'],
+    ] as const;
+    for (const [given, code] of refusals) assert.is(await codeOfFailure(add(0, given)), code);
+    assert.is(await get(channelAt(1), 'n'), '-9');
+
+    for (const idempotencyKey of [undefined, 'brief']) {
+      const key = `brief ${idempotencyKey}`;
+      await add(0, { key: bytes(key), ttlMs: 1, idempotencyKey });
+      while ((await get(channelAt(1), key)) !== 'undefined');
+    }
+    client.close();
+  });
+});
+
 /** Requests with idempotency keys; each would be noticed if it were written again. */
 function repeatable(key: string): ((channel: RpcChannel) => Promise<unknown>)[] {
   const put = (name: string) =>

@@ -41,6 +41,7 @@ export function mapHandlers(values = new Map<string, Buffer>()): ShardingHandler
     delete: async ({ key }) => {
       values.delete(key.toString('latin1'));
     },
+    increment: async ({ by = 1 }) => ({ value: by }),
     batch: async ({ operations }) => {
       for (const { operation } of operations) {
         if (operation?.$case === 'delete') values.delete(operation.value.toString('latin1'));

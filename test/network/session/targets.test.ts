@@ -101,6 +101,7 @@ const expected: Partial<Record<keyof typeof methods, string>> = {
   joinRanges: '{gte:<a> lt:<z> reverse:true} {gte:<r> lt:<s>} <a>',
   join: '{gte:<a> lt:<z>} {gte:<r> lt:<s>} <a>',
   writeIf: '<absent>',
+  increment: '<count> <receipt>',
   readKey: '<key>',
 };
 

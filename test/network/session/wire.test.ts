@@ -416,6 +416,10 @@ test('every call and its answer have the recorded bytes, and arrive as sent', as
       const put = { type: 'put', key: b('absent'), value: b('1') } as const;
       return caller.call(methods.writeIf, [{ key: put.key, version: 0 }], [put]);
     },
+    'an increment at the owner': () => {
+      const receipt = { type: 'del', key: b('receipt') } as const;
+      return caller.call(methods.increment, b('count'), 5_000, [receipt], -3);
+    },
     'named values': () => shard.namedValues([1, 200]),
     'read an entry': () => shard.readKey({ isEntry: true, confirms: false }, b('key')),
     'read a missing key': () => shard.readKey({ isEntry: false, confirms: true }, b('key')),

@@ -191,7 +191,7 @@ test('raw commands keep the indexes, or refuse', async () => {
   const machine = await withOrders();
   const record = '!$orders!tuple[1]';
   for (const key of ['!$!orders', '!$orders$byInvoice!tuple["B"]', record]) {
-    for (const command of [['put'], ['object', 'put'], ['delete']]) {
+    for (const command of [['put'], ['object', 'put'], ['increment'], ['delete']]) {
       const { exit } = await run(machine, [...command, key], 'value');
       assert.is(exit, key === record && command[0] === 'delete' ? 0 : 2, `${command} ${key}`);
     }

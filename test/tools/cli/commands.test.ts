@@ -34,7 +34,17 @@ test('the commands of the manual are there', () => {
   );
   assert.equal(
     names,
-    [...listed, 'compact', 'repair', 'restore', 'scan', 'scrub', 'slo', 'status'].sort(),
+    [
+      ...listed,
+      'compact',
+      'increment',
+      'repair',
+      'restore',
+      'scan',
+      'scrub',
+      'slo',
+      'status',
+    ].sort(),
   );
 });
 
@@ -119,6 +129,9 @@ const wrong: [words: string[], exit: number, code: string][] = [
   [['put', 'a', '--file', '.', '--dir', 'd'], 2, 'THEMIS_USAGE'],
   [['put', 'a', 'xyz', '--encoding', 'hex', '--dir', 'd'], 2, 'THEMIS_USAGE'],
   [['put', 'a', 'b', '--durability', 'none', '--dir', 'd'], 2, 'THEMIS_USAGE'],
+  [['increment'], 2, 'THEMIS_USAGE'],
+  [['increment', 'a', '1.5', '--dir', 'd'], 2, 'THEMIS_USAGE'],
+  [['increment', 'a', '9007199254740992', '--dir', 'd'], 2, 'THEMIS_USAGE'],
   [['delete'], 2, 'THEMIS_USAGE'],
   [['delete', 'a', '--dir', 'absent'], 1, 'THEMIS_FOLDER_INVALID'],
   [['object'], 2, 'THEMIS_USAGE'],

@@ -54,6 +54,24 @@ test('a value comes from the command line, a file or stdin, and comes out unchan
   assert.ok(machine.opened.every(({ status }) => status === 'closed'));
 });
 
+test('increment prints the sum, and refuses a value that is no integer', async () => {
+  const machine = await machineWith({ text: 'x' });
+  const run = (...words: string[]) => machine.run(['increment', ...words, ...inStore]);
+  const steps = [
+    ['n', '--ttl-ms', '60000'],
+    ['n', '10'],
+    ['n', '-14'],
+    ['n', '0', '--json'],
+  ];
+  const printed = [];
+  for (const words of steps) printed.push((await run(...words)).out);
+  assert.equal(printed, ['1\n', '11\n', '-3\n', '{"key":"n","value":-3}\n']);
+  assert.ok((await machine.use((store) => store.getEntry('n')))?.expiresMs);
+  const { exit, err } = await run('text');
+  assert.is(exit, 1);
+  assert.match(err, /THEMIS_VALUE_NOT_INTEGER.*"text"/);
+});
+
 test('a put without a value keeps the old one', async () => {
   const machine = await machineWith({ k: 'old' });
   const { exit, err } = await machine.run(['put', 'k', ...inStore]);

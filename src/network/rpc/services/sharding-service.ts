@@ -5,6 +5,8 @@ import {
   type DeleteRequest,
   type GetRequest,
   type GetResponse,
+  type IncrementRequest,
+  type IncrementResponse,
   type PutRequest,
   type ScanRequest,
   type ScanResponse,
@@ -20,6 +22,7 @@ export interface ShardingHandlers {
   put(request: PutRequest, call: ServerCall): Promise<void>;
   get(request: GetRequest, call: ServerCall): Promise<GetResponse>;
   delete(request: DeleteRequest, call: ServerCall): Promise<void>;
+  increment(request: IncrementRequest, call: ServerCall): Promise<IncrementResponse>;
   batch(request: BatchRequest, call: ServerCall): Promise<void>;
   scan(request: ScanRequest, call: ServerCall): AsyncIterable<ScanResponse>;
   watch(request: WatchRequest, call: ServerCall): AsyncIterable<WatchResponse>;
@@ -37,6 +40,7 @@ export function shardingService(handlers: ShardingHandlers): Method[] {
     unary(service, methods.put, (request, call) => handlers.put(request, call).then(done)),
     unary(service, methods.get, (request, call) => handlers.get(request, call)),
     unary(service, methods.delete, (request, call) => handlers.delete(request, call).then(done)),
+    unary(service, methods.increment, (request, call) => handlers.increment(request, call)),
     unary(service, methods.batch, (request, call) => handlers.batch(request, call).then(done)),
     list(service, methods.scan, (request, call) => handlers.scan(request, call)),
     feed(service, methods.watch, (request, call) => handlers.watch(request, call)),

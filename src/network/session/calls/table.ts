@@ -210,6 +210,17 @@ export const methods = {
   write: row(42, owner, [a.operations], done, isWrite),
   /** `ImmediateWrites.writeIf`. Answers 1 if it has written, 0 if not, null if it never will. */
   writeIf: row(54, owner, [a.conditions, a.operations], aNumberOrNull, { ...isWrite, since: 6 }),
+  /**
+   * `ImmediateWrites.increment`, with the expiry of a new key, and last the amount. Answers the
+   * sum; false if it has not written, null if it never will.
+   */
+  increment: row(
+    55,
+    owner,
+    [a.keyView, expiry, a.operations, plain(json<number>())],
+    jsonAnswer<number | false | null>(),
+    { ...isWrite, since: 6 },
+  ),
   clear: row(43, owner, [plain(c.countLimit), point, range], done, isWrite),
   has: row(44, owner, [point, a.lastKeyView], c.yesOrNo),
   /** Answers null if memory cannot. */

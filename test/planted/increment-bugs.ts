@@ -1,0 +1,48 @@
+/** Bugs in `increment`. */
+import type { PlantedBug } from './run-planted.js';
+
+const file = 'src/api/level/increments.js';
+
+function promise(form: string, name: string) {
+  const expects = `increments: ${name}`;
+  return { test: `test/promises/${form}.test.js`, filter: expects, expects };
+}
+
+export const incrementBugs: readonly PlantedBug[] = [
+  {
+    name: 'increment: an immediate one overtakes an earlier call',
+    file,
+    find: ' && order.isNext([call.key])',
+    replace: '',
+    ...promise('plain', 'calls that are not awaited'),
+  },
+  {
+    name: 'increment: it joins a group before another write',
+    file: 'src/store/writes/ordered-writes.js',
+    find: '!this.#latches.hasBlockerSince(number, key)',
+    replace: 'true',
+    ...promise('plain', 'calls that are not awaited'),
+  },
+  {
+    name: 'increment: an overflow of one call refuses its whole group',
+    file,
+    find: "outcome === 'overflow' && some.length > 1",
+    replace: 'false',
+    ...promise('shared', 'a sum beyond the safe integers'),
+  },
+  {
+    name: 'increment: it replaces the expiry of a stored value',
+    file: 'src/store/writes/increment.js',
+    find: 'stored === undefined ? expiresMs : storedExpiresMs',
+    replace: 'expiresMs ?? storedExpiresMs',
+    ...promise('plain', 'a TTL applies to a new key'),
+  },
+  {
+    name: 'increment: the next owner repeats one whose answer was lost',
+    file: 'src/network/session/serve-store.js',
+    find: 'immediate.increment(increment, beside)',
+    replace: 'immediate.increment(increment)',
+    test: 'test/network/session/takeover.test.js',
+    expects: 'an increment whose answer is lost returns its own sum',
+  },
+];
