@@ -15,12 +15,7 @@ const calls = [
   ...['transaction', 'update', 'increment', 'saga', 'backup', 'repair', 'scrub', 'compactRange'],
 ];
 /** Methods that a call may delegate to, besides its namesake at another level; they get no span. */
-const passedOnTo: Record<string, string> = {
-  put: 'batch',
-  del: 'batch',
-  update: 'transaction',
-  increment: 'transaction',
-};
+const passedOnTo: Record<string, string> = { put: 'batch', del: 'batch', update: 'transaction' };
 
 type TracedMethod = (...args: unknown[]) => unknown;
 
