@@ -5,8 +5,17 @@ import { shards } from './keys.js';
 /** It survives JSON, for child processes. */
 export type Access =
   | { readonly kind: 'memory' }
-  | { readonly kind: 'plain' | 'replicas' | 'shared'; readonly folder: string }
-  | { readonly kind: 'connect'; readonly addresses: readonly string[] };
+  | {
+      readonly kind: 'plain' | 'replicas' | 'shared';
+      readonly folder: string;
+      readonly sublevel?: string | undefined;
+    }
+  | {
+      readonly kind: 'connect';
+      readonly addresses: readonly string[];
+      readonly sublevel?: string | undefined;
+      readonly certificates?: string | undefined;
+    };
 
 /** Small enough to create quickly, large enough for the longest batch. */
 export const engine = { computeThreads: 1, segmentBytes: 32 * 2 ** 20 } as const;
@@ -19,9 +28,13 @@ export function openWith(
   options: themis.ThemisOptions = {},
 ): Promise<themis.Themis> {
   if (access.kind === 'memory') return api.openMemory(options);
-  if (access.kind === 'connect')
-    return api.connect(access.addresses, { insecure: true, ...options });
+  const { sublevel } = access;
+  if (access.kind === 'connect') {
+    const { certificates } = access;
+    const security = certificates === undefined ? { insecure: true } : { certificates };
+    return api.connect(access.addresses, { ...security, sublevel, ...options });
+  }
   const replicas = { replicas: 3, shards, ...patient };
   const layout = { plain: {}, replicas, shared: { shared: true } }[access.kind];
-  return api.open(access.folder, { ...engine, ...layout, ...options });
+  return api.open(access.folder, { ...engine, ...layout, sublevel, ...options });
 }

@@ -3,6 +3,8 @@
 import { connect, open, openMemory, type Themis, type ThemisOptions } from '../../src/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import { type Access, openWith } from './access.js';
+import { stored } from './keys.js';
+import { checkNeighbours, ownSublevel, settleNeighbours } from './neighbours.js';
 import { Nodes } from './nodes.js';
 
 /** The columns of the table of differences in docs/reference/FORMS.md. */
@@ -44,6 +46,8 @@ export class Site {
   db: Themis;
   /** In a shared folder, the handle that owns the store: no promise uses it. */
   #owner: Themis | null = null;
+  /** The whole store, if `access` is that of a sublevel. */
+  #whole: Access | null = null;
 
   private constructor(access: Access, nodes: Nodes | null, db: Themis) {
     this.access = access;
@@ -66,6 +70,30 @@ export class Site {
     site.#owner = owner;
     await nodes?.gatherLeaders(site.db);
     return site;
+  }
+
+  /** In a sublevel of a plain store, or of nodes that confine the client to it. */
+  static async startInSublevel(form: 'plain' | 'connect'): Promise<Site> {
+    stored.prefix = `!${ownSublevel}!`;
+    const nodes = form === 'connect' ? await Nodes.found(3, ownSublevel) : null;
+    const whole: Access = nodes?.accessOf('operator') ?? {
+      kind: 'plain',
+      folder: temporaryFolder(),
+    };
+    const operator = await openBy(whole);
+    await settleNeighbours(operator).finally(() => operator.close());
+    const access = nodes?.accessOf('application') ?? { ...whole, sublevel: ownSublevel };
+    const site = new Site(access, nodes, await openBy(access));
+    site.#whole = whole;
+    await nodes?.gatherLeaders(site.db);
+    return site;
+  }
+
+  /** Closes `db`. */
+  async checkNeighbours(): Promise<void> {
+    await this.db.close();
+    const operator = await openBy(this.#whole ?? this.access);
+    await checkNeighbours(operator).finally(() => operator.close());
   }
 
   /** Only one handle can have the store open. */

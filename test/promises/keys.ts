@@ -2,11 +2,14 @@
 
 export const shards = 4;
 
+/** The stored keys of this process's form begin with this. */
+export const stored = { prefix: '' };
+
 export type Keys = readonly [a: string, b: string, c: string, d: string];
 
 /** From 1. The slot is the CRC32C modulo 4,096, and each shard is founded with an equal range. */
 export function shardOf(key: string): number {
-  const crc = Buffer.from(key).reduce(
+  const crc = Buffer.from(stored.prefix + key).reduce(
     (sum, byte) => crcOfByte((sum ^ byte) & 255) ^ (sum >>> 8),
     -1,
   );

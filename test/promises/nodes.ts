@@ -1,16 +1,28 @@
 /** Nodes on real sockets and disks, and a client whose messages to one of them can be delayed. */
 
+import { execFile } from 'node:child_process';
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { rmSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { connect, type RunningNode, startNode, type Themis } from '../../src/index.js';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import {
+  connect,
+  open,
+  openMemory,
+  type RunningNode,
+  startNode,
+  type Themis,
+} from '../../src/index.js';
 import { freeAddresses } from '../api/server/free-ports.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { engine, patient } from './access.js';
+import { type Access, engine, openWith, patient } from './access.js';
 import { moveLeader } from './internals.js';
 import { shardOf, shards, spreadKeys } from './keys.js';
+
+const commandLine = fileURLToPath(new URL('../../bundle/admin/cli/main.js', import.meta.url));
 
 export interface LateClient {
   readonly db: Themis;
@@ -25,21 +37,42 @@ export class Nodes {
   readonly folder = temporaryFolder();
   readonly #running: RunningNode[] = [];
 
-  private constructor(addresses: readonly string[]) {
+  /** Confines the application's certificate; undefined for nodes without certificates. */
+  readonly #sublevel: string | undefined;
+
+  private constructor(addresses: readonly string[], sublevel: string | undefined) {
     this.addresses = addresses;
+    this.#sublevel = sublevel;
   }
 
-  static async found(count: number): Promise<Nodes> {
-    const nodes = new Nodes(await freeAddresses(count));
+  static async found(count: number, sublevel?: string): Promise<Nodes> {
+    const nodes = new Nodes(await freeAddresses(count), sublevel);
+    if (sublevel !== undefined) await nodes.#issueCertificates(sublevel);
     await Promise.all(nodes.addresses.map((_, at) => nodes.start(at)));
     return nodes;
+  }
+
+  accessOf(client: 'operator' | 'application'): Access {
+    const access = { kind: 'connect', addresses: this.addresses } as const;
+    if (this.#sublevel === undefined) return access;
+    if (client === 'operator') return { ...access, certificates: join(this.folder, 'certs') };
+    return { ...access, certificates: join(this.folder, client), sublevel: this.#sublevel };
+  }
+
+  async #issueCertificates(sublevel: string): Promise<void> {
+    const cert = (...words: string[]) =>
+      promisify(execFile)(process.execPath, [commandLine, 'cert', ...words], { cwd: this.folder });
+    await cert('init');
+    const confined = ['--roles', 'read,write', '--sublevel', sublevel];
+    await cert('issue', 'client', 'application', ...confined, '--out', 'application');
   }
 
   async start(at: number): Promise<void> {
     const directory = join(this.folder, `${at}`);
     const own = { directory, listen: this.addresses[at], engine: { ...engine, ...patient } };
     const peers = [...this.addresses];
-    const starting = startNode({ ...own, peers, certificates: null, shards });
+    const certificates = this.#sublevel === undefined ? null : join(this.folder, 'certs');
+    const starting = startNode({ ...own, peers, certificates, shards });
     // The call has copied its options.
     peers.fill('reused');
     const node = await starting;
@@ -92,7 +125,11 @@ export class Nodes {
     const sockets: Socket[] = [];
     const record = (message: unknown) => sockets.push((message as { socket: Socket }).socket);
     subscribe('net.client.socket', record);
-    const db = await connect(this.addresses, { ...options, insecure: true });
+    const db = await openWith(
+      { open, openMemory, connect },
+      this.accessOf('application'),
+      options as object,
+    );
     const keys = [...spreadKeys('')];
     // `info` connects to every node. A transaction connects, too, and no `timeoutMs` ends it.
     const used: Promise<unknown> =

@@ -31,13 +31,22 @@ let trials = 0;
 
 type Named = readonly [name: string, check: Check];
 
-export function runPromises(form: Form): void {
+/** Runs the promises of a form in a sublevel, beside the data of neighbours. */
+export interface InSublevel {
+  /** Patterns of the promises that do not apply there, by the reason. */
+  readonly except: Readonly<Record<string, RegExp>>;
+}
+
+export function runPromises(form: Form): void;
+export function runPromises(form: 'plain' | 'connect', inSublevel: InSublevel): void;
+export function runPromises(form: Form, inSublevel?: InSublevel): void {
   let site: Site;
   let changes: LeaderChanges | null = null;
   const atEnd: (() => void)[] = [];
   test.before(async () => {
     // uvu swallows an error of this hook.
-    site = await Site.start(form).catch((error: unknown) => {
+    const starting = inSublevel ? Site.startInSublevel(form as 'plain') : Site.start(form);
+    site = await starting.catch((error: unknown) => {
       console.log(error);
       throw error;
     });
@@ -51,7 +60,7 @@ export function runPromises(form: Form): void {
     const trial = () => runTrial(site, check, changes);
     await (changes?.during(name, check.movesMax ?? Infinity, trial) ?? trial());
   };
-  for (const group of groupsIn(form)) {
+  for (const group of groupsIn(form, Object.values(inSublevel?.except ?? {}))) {
     let verdicts: Promise<void>[] | undefined;
     for (const [at, [name, check]] of group.entries()) {
       test(name, async () => {
@@ -66,6 +75,7 @@ export function runPromises(form: Form): void {
     }
   }
   for (const register of atEnd) register();
+  if (inSublevel) test('the neighbours have their data', () => site.checkNeighbours());
   if (changing.includes(form) && filter === undefined) {
     test('every group changed its leader many times, and that ended few checks', () => {
       const { moves = [0], interrupted = [] } = changes ?? {};
@@ -85,11 +95,12 @@ async function print(name: string, start: NodeJS.CpuUsage, verdict?: Promise<voi
 }
 
 /** The checks of a form in their order. Those of one group run side by side. */
-function groupsIn(form: Form): Named[][] {
+function groupsIn(form: Form, excepted: readonly RegExp[]): Named[][] {
   const isChanging = changing.includes(form);
   const isWanted = ([name, { forms }]: Named): boolean => {
     // Options are checked before a write reaches a leader.
     if (isChanging && name.startsWith('options:')) return false;
+    if (excepted.some((pattern) => pattern.test(name))) return false;
     return new RegExp(filter ?? '').test(name) && forms?.includes(form) !== false;
   };
   // While leaders change, each check gets moves of its own.

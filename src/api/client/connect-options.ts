@@ -15,6 +15,8 @@ export interface ConnectOptions {
   /** Encodings as in abstract-level; 'utf8' by default. */
   readonly keyEncoding?: EncodingOption | undefined;
   readonly valueEncoding?: EncodingOption | undefined;
+  /** Keeps the whole database in this sublevel, as a confined certificate requires. */
+  readonly sublevel?: string | undefined;
   /** Folder with ca.crt, client.crt and client.key. Needed unless `insecure` is true. */
   readonly certificates?: string | undefined;
   /** Plaintext; for nodes on loopback addresses only. */
@@ -44,6 +46,7 @@ export interface ConnectOptions {
 const known = [
   'keyEncoding',
   'valueEncoding',
+  'sublevel',
   'certificates',
   'insecure',
   'zone',
@@ -98,8 +101,8 @@ export function isSourceOfNodes(endpoints: string): boolean {
   return /^(file|dns|srv|etcds?):/.test(endpoints);
 }
 
-function checkCalls({ balancer, timeoutMs, registry, tracing }: ConnectOptions): void {
-  validateOptions('client', { registry, tracing });
+function checkCalls({ balancer, timeoutMs, registry, tracing, sublevel }: ConnectOptions): void {
+  validateOptions('client', { registry, tracing, sublevel });
   if (balancer !== undefined && !balancerNames.includes(balancer)) {
     throw invalid(`balancer is one of ${balancerNames.join(', ')}.`);
   }

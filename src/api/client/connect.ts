@@ -65,8 +65,8 @@ function clientOf<K, V>(
       return entryUsage(store);
     }
   }
-  const { keyEncoding, valueEncoding, registry, tracing } = options;
-  const own = { keyEncoding, valueEncoding, registry, tracing };
+  const { keyEncoding, valueEncoding, sublevel, registry, tracing } = options;
+  const own = { keyEncoding, valueEncoding, sublevel, registry, tracing };
   // Certificates and lists of nodes are reread later, when the working directory may differ.
   const folder = workingFolder();
   return new ClusterClient(endpoints.join(','), own, async () => {

@@ -32,7 +32,7 @@ export type Unattached = 'ended' | 'silent';
  * Throws THEMIS_DEADLINE_EXCEEDED when the owner accepts the call and does not answer, and
  * THEMIS_FORMAT_NEWER when the protocol versions are incompatible.
  */
-export async function attach(folder: string): Promise<Themis | Unattached> {
+export async function attach(folder: string, sublevel?: string): Promise<Themis | Unattached> {
   const release = holdProcess();
   let caller: Caller | null = null;
   let isAnswered = false;
@@ -47,7 +47,7 @@ export async function attach(folder: string): Promise<Themis | Unattached> {
     // Unlike the greeting, this fails once the owner has closed its store.
     await ask(caller, 'blobs', {});
     const store = new RemoteStore(new DirectLink(caller), storeId);
-    const db = new RemoteThemis(folder, {}, async () => store);
+    const db = new RemoteThemis(folder, { sublevel }, async () => store);
     await db.open();
     return db;
   } catch (error) {

@@ -24,6 +24,7 @@ import { WritesBesideTx } from './writes-beside-tx.js';
 const memoryOptionNames = [
   'keyEncoding',
   'valueEncoding',
+  'sublevel',
   'createIfMissing',
   'errorIfExists',
   'passive',

@@ -42,6 +42,7 @@ import { checkFolderAt, databaseOptions, inspectFolder } from '../../store/core/
 import { openedStore } from '../level/index.js';
 import { backupPorts, openAnyStore, refuseClusterOptions } from './open-any-store.js';
 import { withOwnErrors } from './own-errors.js';
+import { wholeStore } from './sublevel-store.js';
 import { Themis } from './themis.js';
 
 export interface RestoreOptions extends BackupOptions {
@@ -194,6 +195,9 @@ export async function restoreFrom<K, V>(
       return { ...progress, folder, durationMs: clock.monotonicMs() - beganMs };
     }
     if (target.status === 'opening') await target.open({ passive: true });
+    if (target[openedStore]() !== wholeStore(target[openedStore]())) {
+      throw invalid('A backup has the keys of a whole store; open its target without sublevel.');
+    }
     const { location } = target;
     const filled = { store: target[openedStore](), location, range, beforeFinish, isDryRun };
     const progress = await fillStore({ clock, timers, source, pace, ...filled });

@@ -1,6 +1,7 @@
 /** Sagas in a database: their records under reserved keys, and the checks of their options. */
 
 import {
+  openPrefix,
   openSagas,
   type SagaDatabase,
   type SagaRecords,
@@ -11,9 +12,10 @@ import {
   defaultBudget,
   type TransactionOperation,
 } from '../../protocols/transaction/index.js';
-import { isBytes } from '../../runtime/base/index.js';
+import { isBytes, latin1 } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
 import type { Clock } from '../../runtime/io/index.js';
-import { pagesOf, sagaKeysStart } from '../../storage/state/index.js';
+import { asInternal, pagesOf, sagaKeysStart } from '../../storage/state/index.js';
 import type { PublicStore } from '../../store/contract/index.js';
 import { levelOf, meantBy, type Sublevel, warnOfOption } from '../level/index.js';
 import type { CallbackScope } from './callback-scopes.js';
@@ -23,6 +25,11 @@ import type { Transaction } from './transaction.js';
 const pageRecords = 256;
 
 const keyOf = (name: string): Buffer => Buffer.concat([sagaKeysStart, Buffer.from(name)]);
+
+/** As sublevel-keys.ts stores the record in the sublevel with this prefix. */
+function storedKeyOf(prefix: string, name: string): Buffer {
+  return Buffer.concat([Buffer.from(prefix), keyOf(name)]);
+}
 
 type ListedStore = Pick<PublicStore, 'iterate' | 'whole'>;
 
@@ -68,9 +75,76 @@ export function sagaDatabase<K, V>(
   };
 }
 
-/** The unfinished sagas of a store, up to `limit`. */
-export function listSagas(store: ListedStore, limit: number): Promise<SagaStatus[]> {
-  return openSagas({ list: (prefix) => listed(async () => store, keyOf(prefix)) }, limit);
+/**
+ * The unfinished sagas of a store, up to `limit`: its own, and then those of the databases in its
+ * sublevels, whose ids begin with the sublevel's prefix.
+ */
+export async function listSagas(store: ListedStore, limit: number): Promise<SagaStatus[]> {
+  const found: SagaStatus[] = [];
+  for (const level of ['', ...(await prefixesWithSagas(store))]) {
+    const list = (prefix: string) => listed(async () => store, storedKeyOf(level, prefix));
+    const sagas = await openSagas({ list }, limit - found.length);
+    for (const saga of sagas) found.push({ ...saga, id: level + saga.id });
+    if (found.length >= limit) break;
+  }
+  return found;
+}
+
+/** The sublevel, as the option names it, and the short id of a saga that `listSagas` has listed. */
+export function sagaOfSublevel(listedId: string): { sublevel: string; id: string } | null {
+  const [prefix] = sublevelPrefix.exec(listedId) ?? [];
+  if (prefix === undefined || prefix === listedId) return null;
+  return { sublevel: prefix.slice(1, -1).replaceAll('!!', '/'), id: listedId.slice(prefix.length) };
+}
+
+/** The sublevels that can hold a database; see the option `sublevel`. */
+const sublevelPrefix = /^(?:![#%-.0-~][#-.0-~]*!)+/;
+
+/** Seeks from one sublevel to the next. */
+async function prefixesWithSagas(store: ListedStore): Promise<string[]> {
+  const range = { gte: Buffer.from('!'), lt: Buffer.from('"'), keysOnly: true };
+  const cursor = store.iterate(asInternal(range));
+  const firstFrom = async (target: Buffer): Promise<string | undefined> => {
+    cursor.seek(target);
+    const [entry] = await cursor.nextv(1);
+    return entry && latin1(entry[0]);
+  };
+  const found: string[] = [];
+  // Breadth first, so that the many sublevels of one application hide no other application.
+  const parents = [''];
+  let stepsLeft: number = limits.sagaSearchStepsMax;
+  try {
+    for (const parent of parents) {
+      for (let from = `${parent}!`; stepsLeft > 0; stepsLeft--) {
+        const key = await firstFrom(Buffer.from(from, 'latin1'));
+        if (key === undefined || !key.startsWith(`${parent}!`)) break;
+        const name = /^[#-~]*/.exec(key.slice(parent.length + 1))?.[0] ?? '';
+        const prefix = `${parent}!${name}!`;
+        const isSublevel = key.startsWith(prefix) && sublevelPrefix.exec(prefix)?.[0] === prefix;
+        from = nextSibling(parent, name, key);
+        if (!isSublevel) continue;
+        parents.push(prefix);
+        const start = storedKeyOf(prefix, openPrefix);
+        if ((await firstFrom(start))?.startsWith(latin1(start))) found.push(prefix);
+      }
+    }
+  } finally {
+    await cursor.close();
+  }
+  return found;
+}
+
+/** Where the search goes on after `key`, which begins with `parent`, `!` and `name`. */
+function nextSibling(parent: string, name: string, key: string): string {
+  if (name.startsWith('$')) return `${parent}!%`;
+  const start = `${parent}!${name}`;
+  // The first character that no name has decides: a sublevel sorts at `!`, and longer names at `#`.
+  const next = key.charAt(start.length);
+  if (next < '!') return `${start}!`;
+  if (next < '#') return `${start}#`;
+  return name === ''
+    ? `${parent}"`
+    : start.slice(0, -1) + String.fromCharCode(start.charCodeAt(start.length - 1) + 1);
 }
 
 class RecordsOfAttempt implements SagaRecords {

@@ -8,11 +8,17 @@ import type {
   TransactionStatus,
   UnfinishedTransactions,
 } from '../../protocols/transaction/index.js';
-import { isThemisError, ThemisError } from '../../runtime/base/index.js';
+import { invalid, isThemisError, ThemisError } from '../../runtime/base/index.js';
+import type { PublicStore } from '../../store/contract/index.js';
 import { abortable, callOptions, ownOptions, type SignalOptions } from '../level/index.js';
+import { listSagas, sagaOfSublevel } from './saga-records.js';
 
 export interface SagaList {
-  list(options?: SignalOptions): Promise<SagaStatus[]>;
+  /**
+   * With `sublevels`, also the sagas of programs that use the option `sublevel`. Their ids begin
+   * with its prefix, as in `!shop!order-17`; `get` and `resume` take such ids.
+   */
+  list(options?: SignalOptions & { readonly sublevels?: boolean }): Promise<SagaStatus[]>;
   get(id: string, options?: SignalOptions): Promise<SagaStatus | undefined>;
   resume(id: string, options?: SignalOptions): Promise<SagaStatus>;
 }
@@ -31,11 +37,35 @@ export async function signalled<T>(
   return abortable(callOptions.other.check(options).signal, work);
 }
 
-export function sagaList(sagas: Pick<Sagas<never>, keyof SagaList>): SagaList {
+type SagaReader = Pick<Sagas<never>, keyof SagaList>;
+
+/** `sagasIn` reads the sagas of a sublevel, and runs none. */
+export function sagaList(
+  own: SagaReader,
+  opened: () => Promise<PublicStore>,
+  sagasIn: (sublevel: string) => SagaReader,
+): SagaList {
+  /** A saga of this database may have an id that looks like one of a sublevel, and comes first. */
+  const ask = async <T extends SagaStatus | undefined>(
+    id: string,
+    call: (sagas: SagaReader, id: string) => Promise<T>,
+  ): Promise<T> => {
+    const inner = sagaOfSublevel(id);
+    if (inner === null || (await own.get(id)) !== undefined) return call(own, id);
+    const status = await call(sagasIn(inner.sublevel), inner.id);
+    return status && { ...status, id };
+  };
   return {
-    list: (options) => signalled(options, () => sagas.list()),
-    get: (id, options) => signalled(options, () => sagas.get(id).catch(throwLate)),
-    resume: (id, options) => signalled(options, () => sagas.resume(id).catch(throwLate)),
+    list: async (given) => {
+      const { signal, sublevels = false } = callOptions.sagaList.check(given);
+      if (typeof sublevels !== 'boolean') throw invalid('sublevels is true or false.');
+      const listAll = async () => listSagas(await opened(), Number.POSITIVE_INFINITY);
+      return abortable(signal, sublevels ? listAll : () => own.list());
+    },
+    get: (id, options) =>
+      signalled(options, () => ask(id, (sagas, one) => sagas.get(one)).catch(throwLate)),
+    resume: (id, options) =>
+      signalled(options, () => ask(id, (sagas, one) => sagas.resume(one)).catch(throwLate)),
   };
 }
 

@@ -6,7 +6,7 @@
  * that `next` has not returned; the database holds the watch only while a `next` is pending.
  */
 import { assert, harmless, isThemisError, ThemisError } from '../../runtime/base/index.js';
-import type { ChangeStream, RawChange } from '../../store/watch/index.js';
+import type { CommitStream, RawChange } from '../../store/watch/index.js';
 import { type AnyLevel, abortable, onAbort } from '../level/index.js';
 import { lacksValue, type ValueReader, withLargeValues } from './watched-values.js';
 
@@ -26,7 +26,7 @@ export interface Commit<K = string, V = string> {
 
 export interface WatchSource<K, V> {
   /** A promise while the database opens; null when it is closed. */
-  readonly stream: ChangeStream | Promise<ChangeStream | null>;
+  readonly stream: CommitStream | Promise<CommitStream | null>;
   readonly values: ValueReader;
   readonly decodeKey: (key: Buffer) => K;
   readonly decodeValue: (value: Buffer) => V;
@@ -38,7 +38,7 @@ export interface WatchSource<K, V> {
 
 export class Watch<K = string, V = string> implements AsyncIterableIterator<Commit<K, V>> {
   readonly #source: WatchSource<K, V>;
-  #stream: ChangeStream | null = null;
+  #stream: CommitStream | null = null;
   #isClosed = false;
   /** Pending calls of `next`; they settle in order. */
   #waiting = 0;
@@ -52,7 +52,7 @@ export class Watch<K = string, V = string> implements AsyncIterableIterator<Comm
     this.#stopListening = source.signal
       ? onAbort(source.signal, () => this.#end())
       : () => undefined;
-    const opened = (stream: ChangeStream | null): void => {
+    const opened = (stream: CommitStream | null): void => {
       this.#stream = stream;
       if (this.#isClosed) stream?.close();
     };

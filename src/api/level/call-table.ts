@@ -234,6 +234,7 @@ const rows = {
   slo: plain('windowSeconds'),
   usage: plain('seconds'),
   capacity: plain('readsPerSecond', 'writesPerSecond', 'dataBytes'),
+  sagaList: { ...plain('sublevels'), ignoresIndex: true },
   /** Methods that take only a signal. */
   other: { ...plain(), ignoresIndex: true },
 } satisfies Record<string, CallRow>;

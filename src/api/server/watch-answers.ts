@@ -4,10 +4,10 @@ import type { ShardingHandlers } from '../../network/rpc/index.js';
 import { bufferOf, ThemisError, Waiters } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Timers } from '../../runtime/io/index.js';
-import type { ChangeStream } from '../../store/watch/index.js';
+import type { CommitStream } from '../../store/watch/index.js';
 
 export async function* watchAnswers(
-  stream: Pick<ChangeStream, 'whenStarted' | 'position' | 'next' | 'close'>,
+  stream: CommitStream,
   timers: Timers,
   signal: AbortSignal,
   followLeaders: (lost: () => void) => () => void,

@@ -24,7 +24,7 @@ export class QueriedPage implements EntryVisitor {
   }
 
   /** Gives up at a value that is no record of this revision, or is of another commit. */
-  visit(answer: QueryAnswer, entry: number): boolean {
+  visit(answer: QueryAnswer, entry: number, prefixBytes = 0): boolean {
     if (this.records.length === this.#limit) {
       this.last = this.#keyAtLimit;
       return true;
@@ -40,9 +40,12 @@ export class QueriedPage implements EntryVisitor {
     this.#serial = answer.serial;
     const record = decoder.decode(from + recordStart, to);
     this.records.push(
-      record === unusual ? recordIn(answer.value(stored), answer.key(stored)) : (record as Fields),
+      record === unusual
+        ? recordIn(answer.value(stored), answer.key(stored).subarray(prefixBytes))
+        : (record as Fields),
     );
-    if (this.records.length === this.#limit) this.#keyAtLimit = answer.key(entry);
+    if (this.records.length === this.#limit)
+      this.#keyAtLimit = answer.key(entry).subarray(prefixBytes);
     return true;
   }
 }

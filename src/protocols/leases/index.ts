@@ -4,7 +4,7 @@ export { checkUnexpired, fenceWrite, ownFence, readFence } from './fenced-write.
 export { HeldLease, type Lease } from './held-lease.js';
 export { HeldLeases } from './held-leases.js';
 export { LeaseArbiter, uniqueId } from './lease-arbiter.js';
-export { leaseNameOf, leaseRecordKeys, recordKeyOf } from './lease-keys.js';
+export { fenceKeyOf, isLeaseKey, leaseNameOf, leaseRecordKeys, recordKeyOf } from './lease-keys.js';
 export {
   type AcquireRequest,
   checkFence,

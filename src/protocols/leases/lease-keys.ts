@@ -18,6 +18,10 @@ export const leaseRecordKeys: KeyRange = {
   lt: Buffer.concat([leaseKeysStart, Buffer.from('s')]),
 };
 
+export function isLeaseKey(key: Uint8Array): boolean {
+  return key[0] === 0xff && leaseKeysStart.every((byte, at) => key[at] === byte);
+}
+
 export function leaseNameOf(key: Uint8Array): string {
   const text = Buffer.from(key.subarray(leaseKeysStart.length)).toString();
   return text.slice(text.indexOf('}') + 1);

@@ -24,6 +24,6 @@ export type {
 export { addSagaCounts, ReportedSagas } from './saga-counts.js';
 export type { SagaDatabase, SagaRecords } from './saga-database.js';
 export { defineSagaMetrics, type SagaMeter, silentSagaMeter } from './saga-metrics.js';
-export type { Direction, SagaState, ThrownError } from './saga-record.js';
+export { type Direction, openPrefix, type SagaState, type ThrownError } from './saga-record.js';
 export { openSagas, type SagaStatus } from './saga-status.js';
 export { Sagas } from './sagas.js';

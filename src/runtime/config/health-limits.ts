@@ -52,6 +52,8 @@ export const adminBodyBytesMax = 4_096;
 export const adminCallMs = 4_500;
 /** Sagas in one answer. */
 export const adminSagasMax = 1_000;
+/** Seeks with which an operator's list searches sublevels for sagas; about one for each sublevel. */
+export const sagaSearchStepsMax = 1_000;
 /** Finished repair jobs that a node can still be asked about. */
 export const adminJobsKeptMax = 100;
 /** Refusals of unidentified callers that are audited in a minute; more could rotate the log. */

@@ -14,6 +14,8 @@ export type OptionRange =
   | { readonly kind: 'text' }
   /** An encoding's name, or an object in the shape that abstract-level takes. */
   | { readonly kind: 'encoding' }
+  /** The name of a sublevel; `a/b` is `b` within `a`. */
+  | { readonly kind: 'sublevel' }
   /** Folders: a list, or one text with commas between them. */
   | { readonly kind: 'paths'; readonly max: number }
   /** See redundancy-option.ts. */
@@ -92,6 +94,11 @@ const rows = {
     range: { kind: 'encoding' },
     default: null,
     help: 'encoding of values, as in abstract-level (utf8 when absent)',
+  },
+  sublevel: {
+    range: { kind: 'sublevel' },
+    default: null,
+    help: "keep all of the application's keys and leases in this sublevel",
   },
   passive: {
     range: { kind: 'boolean' },
@@ -306,6 +313,8 @@ export function rangeText(range: OptionRange): string {
       return 'true or false';
     case 'text':
       return 'a string that is not empty';
+    case 'sublevel':
+      return 'a name of the ASCII characters # to ~ without a leading $, or several joined by /';
     case 'encoding':
       return 'the name of an encoding, or an encoding';
     case 'paths':

@@ -49,6 +49,11 @@ export interface ThemisOptions {
   readonly keyEncoding?: EncodingOption | undefined;
   readonly valueEncoding?: EncodingOption | undefined;
   /**
+   * Keeps the whole database in this sublevel of the store: keys, collections, queues, sagas and
+   * leases. The program sees its own short names. `a/b` is the sublevel `b` of `a`.
+   */
+  readonly sublevel?: string | undefined;
+  /**
    * 1, 3 or 5: a cluster in this process, in the folders `node-1`, `node-2`, ... of the data
    * folder. A minority of them may be lost. Absent: one log and no cluster.
    */
@@ -274,6 +279,8 @@ function accepted(range: OptionRange, raw: unknown): OptionValue | null {
       return typeof raw === 'object' ? raw : accepted({ kind: 'text' }, raw);
     case 'text':
       return typeof raw === 'string' && raw !== '' ? raw : null;
+    case 'sublevel':
+      return typeof raw === 'string' && raw.split('/').every(isSublevelName) ? raw : null;
     case 'choice':
       return range.choices.find((choice) => choice === raw) ?? null;
     case 'paths':
@@ -289,6 +296,11 @@ function accepted(range: OptionRange, raw: unknown): OptionValue | null {
     case 'registry':
       return isRegistry(raw) ? raw : null;
   }
+}
+
+/** Names that begin with $ belong to collections and queues. */
+function isSublevelName(name: string): boolean {
+  return /^[#%-~][#-~]*$/.test(name);
 }
 
 const units: Readonly<Record<string, number>> = { '': 1, KiB, MiB, GiB };

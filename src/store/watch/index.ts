@@ -24,7 +24,6 @@ export {
   putsLarge,
   unpackPage,
 } from './change-page.js';
-export { ChangeStream } from './change-stream.js';
 export { SpanIndex } from './span-index.js';
 export type { RawChange } from './subscription.js';
 export {
@@ -40,4 +39,4 @@ export {
   type WatchedLogs,
   type WatchStart,
 } from './watched-logs.js';
-export { type StoreWatches, Watches, type WatchSince } from './watches.js';
+export { type CommitStream, type StoreWatches, Watches, type WatchSince } from './watches.js';

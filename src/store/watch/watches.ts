@@ -33,8 +33,10 @@ export interface StoreWatches {
    */
   readonly originalEnds?: readonly number[] | undefined;
   /** Throws THEMIS_CONFIG_INVALID, THEMIS_REVISION_COMPACTED and THEMIS_ACROSS_SHARDS. */
-  open(range: KeyRange, since?: WatchSince): ChangeStream;
+  open(range: KeyRange, since?: WatchSince): CommitStream;
 }
+
+export type CommitStream = Pick<ChangeStream, 'position' | 'whenStarted' | 'next' | 'close'>;
 
 /** Invariant: a group has at most one hub, which leaves the map when it closes. */
 export class Watches implements StoreWatches {

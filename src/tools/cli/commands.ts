@@ -9,7 +9,7 @@ import { chaosCommands } from './chaos/commands.js';
 import { clusterCommands } from './cluster/commands.js';
 import { collectionCommands } from './collection/commands.js';
 import type { Command } from './common/command.js';
-import { command, storeCommand } from './common/define-command.js';
+import { command, dataCommand, storeCommand } from './common/define-command.js';
 import { textEncodings } from './common/encoding.js';
 import { demoEngineFlags } from './common/engine-flags.js';
 import { exitCodes } from './common/exit-codes.js';
@@ -42,7 +42,7 @@ const ttlFlag: Flag = {
   description: 'milliseconds until the value expires (default: never)',
 };
 
-const get = storeCommand('get', async () => (await import('./value.js')).get, {
+const get = dataCommand('get', async () => (await import('./value.js')).get, {
   summary: 'print the value of a key',
   about:
     'Prints the value of one key, byte for byte, so that it can be piped into a file or another ' +
@@ -66,7 +66,7 @@ const get = storeCommand('get', async () => (await import('./value.js')).get, {
   exits: [exitCodes.notFound],
 });
 
-const put = storeCommand('put', async () => (await import('./value.js')).put, {
+const put = dataCommand('put', async () => (await import('./value.js')).put, {
   summary: 'store a value under a key',
   about:
     'Stores a value: the second word, the contents of a file, or what arrives on stdin. When the ' +
@@ -93,7 +93,7 @@ const put = storeCommand('put', async () => (await import('./value.js')).put, {
   ],
 });
 
-const remove = storeCommand('delete', async () => (await import('./value.js')).remove, {
+const remove = dataCommand('delete', async () => (await import('./value.js')).remove, {
   summary: 'delete a key',
   about:
     'Deletes one key. Deleting a key that is not there succeeds too, so that scripts may repeat ' +
@@ -106,7 +106,7 @@ const remove = storeCommand('delete', async () => (await import('./value.js')).r
   ],
 });
 
-const increment = storeCommand('increment', async () => (await import('./value.js')).increment, {
+const increment = dataCommand('increment', async () => (await import('./value.js')).increment, {
   summary: 'add to a counter',
   about:
     'Adds to the integer under a key atomically, and prints the sum. A missing value counts as ' +
@@ -127,7 +127,7 @@ const increment = storeCommand('increment', async () => (await import('./value.j
   ],
 });
 
-const scan = storeCommand('scan', async () => (await import('./scan.js')).run, {
+const scan = dataCommand('scan', async () => (await import('./scan.js')).run, {
   summary: 'list entries in the order of their keys',
   about:
     'Lists keys and values in bytewise order of the keys, as they were at one point in time: ' +

@@ -70,7 +70,8 @@ const environment: CommandEnvironment = {
     // A command reports a wrong address at once.
     return connectWithin<string, string>(endpoints, options, 0);
   },
-  attachStore: async (folder) => (await import('../../api/database/attach.js')).attach(folder),
+  attachStore: async (folder, sublevel) =>
+    (await import('../../api/database/attach.js')).attach(folder, sublevel),
   exitOnSignal() {
     for (const name of signals) process.removeAllListeners(name);
   },

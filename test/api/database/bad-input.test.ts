@@ -211,6 +211,8 @@ function wrongValues({ range }: Option): readonly unknown[] {
       return [...never, 'yes', 1];
     case 'text':
       return [...never, '', 5, true];
+    case 'sublevel':
+      return [...never, '', 5, 'a!', 'a b', 'ä', '$orders', 'a/', ['a']];
     case 'encoding':
       return ['', 5, true, 'no such encoding', {}, null];
     case 'paths':

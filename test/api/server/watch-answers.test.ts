@@ -5,7 +5,7 @@ import { watchAnswers } from '../../../src/api/server/watch-answers.js';
 import { WatchedLeaders } from '../../../src/api/server/watched-leaders.js';
 import { Deferred } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
-import type { ChangeStream } from '../../../src/store/watch/index.js';
+import type { CommitStream } from '../../../src/store/watch/index.js';
 import { ManualClock, memoryTimers } from '../../doubles/index.js';
 
 const { signal } = new AbortController();
@@ -13,7 +13,7 @@ const nextTick = () => new Promise((resolve) => setImmediate(resolve));
 
 test('a position is sent when it has advanced, and never ahead of a commit', async () => {
   const clock = new ManualClock();
-  const commit = new Deferred<Awaited<ReturnType<ChangeStream['next']>>>();
+  const commit = new Deferred<Awaited<ReturnType<CommitStream['next']>>>();
   const stream = {
     position: 'start',
     whenStarted: async () => undefined,

@@ -8,7 +8,7 @@ import { ShardTerritory } from '../../../src/cluster/replica/shards/shard-territ
 import { type Attempt, defaultBudget } from '../../../src/protocols/transaction/index.js';
 import { codeOf, Deferred, must, ThemisError } from '../../../src/runtime/base/index.js';
 import { isProbeKey } from '../../../src/storage/state/index.js';
-import type { ChangeStream } from '../../../src/store/watch/index.js';
+import type { CommitStream } from '../../../src/store/watch/index.js';
 import { clientOf } from '../../api/server/client-of.js';
 import { NodeWorld } from './node-world.js';
 
@@ -160,7 +160,7 @@ async function split(world: NodeWorld, shard: number): Promise<void> {
 }
 
 /** Each key must count up from its value in `counts`. Returns the positions on the way. */
-async function countUp(watch: ChangeStream, counts: Map<string, number>, isEnd: () => boolean) {
+async function countUp(watch: CommitStream, counts: Map<string, number>, isEnd: () => boolean) {
   const places: { position: string; counts: Map<string, number> }[] = [];
   while (!isEnd()) {
     const { changes, position } = must(await watch.next(), 'the watch goes on');

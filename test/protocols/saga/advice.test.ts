@@ -66,7 +66,12 @@ test('get and resume of a record that is read too late fail as unavailable', asy
   const { database, until } = await world.begin();
   const failingBy = (update: typeof database.update) => {
     const { transaction, list } = database;
-    return sagaList(world.runner({ update, transaction, list }, true));
+    const sagas = world.runner({ update, transaction, list }, true);
+    return sagaList(
+      sagas,
+      () => Promise.reject(closed),
+      () => sagas,
+    );
   };
   const late = new ThemisError('THEMIS_DEADLINE_EXCEEDED', 'The callback took too long.');
   const closed = new ThemisError('THEMIS_CLOSED', 'It is closed.');

@@ -1,7 +1,7 @@
 /** `themis backup`, `restore`, `export` and `import` as data. */
 import { archiveRestoreFlags } from '../archive/commands.js';
 import type { Command, CommandArgument } from '../common/command.js';
-import { storeCommand } from '../common/define-command.js';
+import { dataCommand, storeCommand } from '../common/define-command.js';
 import type { Flag } from '../common/flag.js';
 import { keyEncodingFlag, rangeFlags } from '../common/shared-flags.js';
 
@@ -63,7 +63,7 @@ const restore = storeCommand('restore', async () => (await import('./restore.js'
   ],
 });
 
-const exportEntries = storeCommand('export', async () => (await import('./export.js')).run, {
+const exportEntries = dataCommand('export', async () => (await import('./export.js')).run, {
   summary: 'write entries as JSON lines',
   about:
     'Writes all entries, or a range of them, as they are at one point in time: one JSON object a ' +
@@ -79,7 +79,7 @@ const exportEntries = storeCommand('export', async () => (await import('./export
   ],
 });
 
-const importEntries = storeCommand('import', async () => (await import('./import.js')).run, {
+const importEntries = dataCommand('import', async () => (await import('./import.js')).run, {
   summary: 'store entries from JSON lines',
   about:
     'Stores what themis export wrote, or lines of your own: {"key": "a", "value": "b"}. A value ' +

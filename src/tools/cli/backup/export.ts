@@ -1,7 +1,7 @@
 /** themis export: writes the entries of a store as lines of JSON. */
 
 import { readStoppedNode, storeOf } from '../../../api/database/index.js';
-import { type KeyRange, ThemisError } from '../../../runtime/base/index.js';
+import { type KeyRange, ThemisError, usageError } from '../../../runtime/base/index.js';
 import { isOutage } from '../../../runtime/io/index.js';
 import { chunksOfKey } from '../../../storage/blob/index.js';
 import { BlobReference, readBy, userRange } from '../../../storage/state/index.js';
@@ -28,6 +28,11 @@ export async function run(context: CommandContext): Promise<void> {
   const range = userRange(rangeOf(context));
   const write = (store: CopiedStore) => exportRange(context, store, range);
   const node = stoppedNodeOf(context);
+  if (node !== null && context.settings.text('sublevel') !== null) {
+    throw usageError(
+      '--sublevel needs a store or a cluster; for the folder of a node, use --prefix',
+    );
+  }
   const written =
     node === null ? readStore(context, (db) => write(storeOf(db))) : readStoppedNode(node, write);
   await written.catch(adviseOnLost);

@@ -2,7 +2,7 @@
 
 import { limits } from '../../../runtime/config/index.js';
 import type { Command } from '../common/command.js';
-import { storeCommand } from '../common/define-command.js';
+import { dataCommand } from '../common/define-command.js';
 import { exitCodes } from '../common/exit-codes.js';
 import type { Flag } from '../common/flag.js';
 import { rangeFlags } from '../common/shared-flags.js';
@@ -22,7 +22,7 @@ const asIsFlag: Flag = {
   description: 'the records have all migrations and computed fields',
 };
 
-const get = storeCommand('collection get', async () => (await import('./records.js')).get, {
+const get = dataCommand('collection get', async () => (await import('./records.js')).get, {
   summary: 'print a record, by its key or an index',
   about:
     'Prints one record as the JSON that themis collection put takes. A value of the key gets the ' +
@@ -39,7 +39,7 @@ const get = storeCommand('collection get', async () => (await import('./records.
   exits: [exitCodes.notFound],
 });
 
-const put = storeCommand('collection put', async () => (await import('./records.js')).put, {
+const put = dataCommand('collection put', async () => (await import('./records.js')).put, {
   summary: 'add or replace a record, with its index entries',
   about:
     'Stores one whole record, also in place of a value that cannot be decoded. A date is written ' +
@@ -63,28 +63,24 @@ const put = storeCommand('collection put', async () => (await import('./records.
   exits: [exitCodes.notFound],
 });
 
-const remove = storeCommand(
-  'collection delete',
-  async () => (await import('./records.js')).remove,
-  {
-    summary: 'delete a record, with its index entries',
-    about:
-      'Deletes one record, also one that cannot be decoded. Deleting a record that is not there ' +
-      'succeeds, too. If several records match in an index, none is deleted.',
-    arguments: [name, key],
-    flags: [indexFlag],
-    examples: [
-      { line: 'themis collection delete orders 7 --dir ./data', what: 'by its key' },
-      {
-        line: 'themis collection delete orders A-2 --index byInvoice --dir ./data',
-        what: 'by an index',
-      },
-    ],
-    exits: [exitCodes.notFound],
-  },
-);
+const remove = dataCommand('collection delete', async () => (await import('./records.js')).remove, {
+  summary: 'delete a record, with its index entries',
+  about:
+    'Deletes one record, also one that cannot be decoded. Deleting a record that is not there ' +
+    'succeeds, too. If several records match in an index, none is deleted.',
+  arguments: [name, key],
+  flags: [indexFlag],
+  examples: [
+    { line: 'themis collection delete orders 7 --dir ./data', what: 'by its key' },
+    {
+      line: 'themis collection delete orders A-2 --index byInvoice --dir ./data',
+      what: 'by an index',
+    },
+  ],
+  exits: [exitCodes.notFound],
+});
 
-const scan = storeCommand('collection scan', async () => (await import('./records.js')).scan, {
+const scan = dataCommand('collection scan', async () => (await import('./records.js')).scan, {
   summary: 'list records in the order of the key or an index',
   about:
     'Prints records as JSON lines, as they are at one point in time. A bound is one value, or a ' +
@@ -114,7 +110,7 @@ const scan = storeCommand('collection scan', async () => (await import('./record
   exits: [exitCodes.notFound],
 });
 
-const list = storeCommand('collection list', async () => (await import('./run.js')).list, {
+const list = dataCommand('collection list', async () => (await import('./run.js')).list, {
   summary: 'list collections and sublevels',
   about:
     'Shows each collection with its key and its indexes, and each sublevel that has keys. The ' +
@@ -126,7 +122,7 @@ const list = storeCommand('collection list', async () => (await import('./run.js
   ],
 });
 
-const check = storeCommand('collection check', async () => (await import('./run.js')).check, {
+const check = dataCommand('collection check', async () => (await import('./run.js')).check, {
   summary: 'compare the indexes of a collection with its records',
   about:
     'Reads all records and index entries at one point in time, and counts the entries that are ' +
@@ -141,7 +137,7 @@ const check = storeCommand('collection check', async () => (await import('./run.
   exits: [exitCodes.notFound],
 });
 
-const drop = storeCommand('collection drop', async () => (await import('./run.js')).drop, {
+const drop = dataCommand('collection drop', async () => (await import('./run.js')).drop, {
   summary: 'delete a collection with all its records, or one index',
   about:
     'Deletes a collection with its records, indexes and definition. With --index, it deletes ' +
@@ -155,7 +151,7 @@ const drop = storeCommand('collection drop', async () => (await import('./run.js
   exits: [exitCodes.notFound],
 });
 
-const exportLines = storeCommand(
+const exportLines = dataCommand(
   'collection export',
   async () => (await import('./records.js')).exportRecords,
   {
@@ -172,7 +168,7 @@ const exportLines = storeCommand(
   },
 );
 
-const importLines = storeCommand(
+const importLines = dataCommand(
   'collection import',
   async () => (await import('./import.js')).run,
   {

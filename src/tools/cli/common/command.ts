@@ -92,7 +92,7 @@ export interface CommandEnvironment extends Timing {
     options: ConnectOptions,
   ) => Promise<Themis>;
   /** For a store that another process has open. */
-  readonly attachStore: (folder: string) => Promise<Themis | Unattached>;
+  readonly attachStore: (folder: string, sublevel?: string) => Promise<Themis | Unattached>;
   readonly startNode: (options: NodeOptions) => Promise<RunningNode>;
   /**
    * Forces the process to exit after this delay, if it has not exited by then.

@@ -2,7 +2,7 @@
 import type { Command, RunCommand } from './command.js';
 import { engineFlags } from './engine-flags.js';
 import { exitCodes } from './exit-codes.js';
-import { connectionFlags } from './shared-flags.js';
+import { connectionFlags, sublevelFlag } from './shared-flags.js';
 
 /** `exits` are in addition to the codes of every such command. */
 export type Declared = Pick<Command, 'summary' | 'about' | 'examples'> &
@@ -32,4 +32,13 @@ export function storeCommand(
     flags: [...flags, ...(isLocal ? [] : connectionFlags), ...engineFlags],
     exits: [exitCodes.unhealthy, ...exits],
   });
+}
+
+/** A command on the data of one application, which may keep them in a sublevel. */
+export function dataCommand(
+  path: string,
+  load: () => Promise<RunCommand>,
+  { flags = [], ...rest }: Declared,
+): Command {
+  return storeCommand(path, load, { ...rest, flags: [...flags, sublevelFlag] });
 }

@@ -21,6 +21,7 @@ const left: ReadonlySet<string> = new Set([
   'restore',
   'keyEncoding',
   'valueEncoding',
+  'sublevel',
   'passive',
   'inlineCommit',
   'registry',

@@ -16,6 +16,13 @@ export const keyEncodingFlag: Flag = {
   description: 'how keys are written on the command line',
 };
 
+export const sublevelFlag: Flag = {
+  key: 'sublevel',
+  kind: 'text',
+  placeholder: 'name',
+  description: 'act as a program with this option sublevel',
+};
+
 /** Flags that select keys; see key-range.ts. */
 export const rangeFlags: readonly Flag[] = [
   { key: 'prefix', kind: 'text', placeholder: 'text', description: 'keys that begin so' },

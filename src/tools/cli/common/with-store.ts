@@ -150,6 +150,12 @@ export function endpointsOf({ settings }: CommandContext): string | null {
   throw usageError('--dir and --endpoints exclude each other: a store is a folder or a cluster');
 }
 
+/** `--sublevel` as an option of a database. */
+function sublevelOf({ settings }: CommandContext): { sublevel?: string } {
+  const sublevel = settings.text('sublevel');
+  return sublevel === null ? {} : { sublevel };
+}
+
 function connected(
   context: CommandContext,
   endpoints: string,
@@ -157,7 +163,8 @@ function connected(
 ): Promise<Themis> {
   noteUnused(context, 'the store is a cluster');
   const certificates = certificatesOf(context);
-  const options = certificates === null ? { insecure: true } : { certificates };
+  const security = certificates === null ? { insecure: true } : { certificates };
+  const options = { ...security, ...sublevelOf(context) };
   return context.environment.connectStore(
     endpoints,
     restoring ? { ...options, restoring } : options,
@@ -186,7 +193,7 @@ async function openOrAttach(
       return await opened(context, folder, { ...flags, readOnly });
     } catch (error) {
       if (!isThemisError(error, 'LEVEL_LOCKED')) throw error;
-      const store = await context.environment.attachStore(folder);
+      const store = await context.environment.attachStore(folder, sublevelOf(context).sublevel);
       if (typeof store === 'object') {
         noteUnused(context, 'another process has the store open');
         return store;
@@ -207,7 +214,7 @@ async function opened(
 ): Promise<Themis> {
   if (readOnly) return openedToRead(context, folder);
   const { environment, settings } = context;
-  const options = engineOptions(settings);
+  const options = { ...engineOptions(settings), ...sublevelOf(context) };
   try {
     return await environment.openStore(folder, { ...options, createIfMissing });
   } catch (error) {
@@ -227,6 +234,7 @@ async function openedToRead(context: CommandContext, folder: string): Promise<Th
   const options = engineOptions(settings, readerFlags);
   const store = await environment.openStore(folder, {
     ...options,
+    ...sublevelOf(context),
     createIfMissing: false,
     readOnly: true,
   });

@@ -1,6 +1,6 @@
 /** The commands `themis saga ...`, as data. */
 import type { Command, CommandArgument } from '../common/command.js';
-import { storeCommand } from '../common/define-command.js';
+import { dataCommand } from '../common/define-command.js';
 import { exitCodes } from '../common/exit-codes.js';
 
 const idArgument: CommandArgument = {
@@ -8,18 +8,19 @@ const idArgument: CommandArgument = {
   description: 'the id of the saga (see themis saga list)',
 };
 
-const list = storeCommand('saga list', async () => (await import('./run.js')).list, {
+const list = dataCommand('saga list', async () => (await import('./run.js')).list, {
   summary: 'list the sagas that have not ended',
   about:
     'Shows each saga that runs, is compensated or is parked, with its step. A parked one cannot ' +
-    'go on by itself, and the list says why. Exits with code 3 when there is one.',
+    'go on by itself, and the list says why. Exits with code 3 when there is one. The id of a ' +
+    'saga in a sublevel begins with its prefix, such as !shop!.',
   examples: [
     { line: 'themis saga list --dir ./data', what: 'for people' },
     { line: 'themis saga list --dir ./data -o json', what: 'for programs' },
   ],
 });
 
-const show = storeCommand('saga show', async () => (await import('./run.js')).show, {
+const show = dataCommand('saga show', async () => (await import('./run.js')).show, {
   summary: 'show one saga with its input and results',
   about:
     'Shows the state of a saga, what it was called with, what its steps returned, and why it ' +
@@ -32,7 +33,7 @@ const show = storeCommand('saga show', async () => (await import('./run.js')).sh
   exits: [exitCodes.notFound],
 });
 
-const resume = storeCommand('saga resume', async () => (await import('./run.js')).resume, {
+const resume = dataCommand('saga resume', async () => (await import('./run.js')).resume, {
   summary: 'let a parked saga go on',
   about:
     'Calls the function again that has failed too often. Remove the cause first. The application ' +

@@ -9,7 +9,7 @@ import { type Pair, renderPairs, renderTable } from '../text/table.js';
 const titles = ['ID', 'SAGA', 'STATE', 'STEP', 'BEGUN'];
 
 export async function list(context: CommandContext): Promise<Answer> {
-  const sagas = await queryStore(context, (store) => store.sagas.list());
+  const sagas = await queryStore(context, (store) => store.sagas.list({ sublevels: true }));
   if (sagas.length === 0) return { value: sagas, text: 'All sagas have ended.' };
   const rows = sagas.map(({ id, name, state, step, begunMs }) => {
     return [id, name, state, step ?? '', new Date(begunMs).toISOString()];

@@ -29,7 +29,7 @@ export function viewReaders(target: ConsoleTarget, jobs: () => readonly ConsoleJ
       return { listed, missingShards: listed.missingShards };
     },
     sagas: async () => {
-      const sagas = await (await store()).sagas.list();
+      const sagas = await (await store()).sagas.list({ sublevels: true });
       return sagas.map(({ input: _input, results: _results, ...row }) => row);
     },
     leases: async () => (await store()).leases.list(),

@@ -8,7 +8,7 @@ import { slotOf } from '../../../../src/protocols/metadata/index.js';
 import { codeOf, Deferred, MiB, must } from '../../../../src/runtime/base/index.js';
 import { holdProcess } from '../../../../src/runtime/io/index.js';
 import { loadKernel } from '../../../../src/runtime/kernel/index.js';
-import type { ChangeStream } from '../../../../src/store/watch/index.js';
+import type { CommitStream } from '../../../../src/store/watch/index.js';
 import { transferLeader } from '../../../cluster/member/embedded/transfer-leader.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../cluster-world.js';
 
@@ -18,7 +18,7 @@ test.after(release);
 
 const leaderNode = (store: ClusterStore) => store.cluster.leaderOf(1)?.node.self.node ?? 1;
 
-async function nextValue(watch: ChangeStream): Promise<string> {
+async function nextValue(watch: CommitStream): Promise<string> {
   const changes = (await watch.next())?.changes ?? [];
   return changes.map((change) => (change.type === 'put' ? change.value : 'deleted')).join();
 }
