@@ -11,7 +11,7 @@ import type { ScanMemory } from '../../store/scans/index.js';
 import { cutUnavailable } from './cut-errors.js';
 import type { KeyShards } from './followed-slots.js';
 import { type HeldShard, HeldVersion } from './held-shard.js';
-import { needsEarlierCut } from './legacy.js';
+import { isUnknownCall } from './legacy.js';
 import { type HeldShards, pauseShards } from './paused-shards.js';
 import type { ShardLeader } from './shard-leader.js';
 import type { RoutedShards } from './shard-route.js';
@@ -107,7 +107,7 @@ export class CutTaker {
   recover(error: unknown): Promise<void> {
     if (isThemisError(error, 'THEMIS_SLOT_MOVED')) return this.#deps.moved(this.#keyShards);
     if (this.#scan !== null && !isLeaderLost(error)) return this.#recoverScan(this.#scan, error);
-    if (needsEarlierCut(error) && this.#form === 'client') this.#form = 'node';
+    if (isUnknownCall(error) && this.#form === 'client') this.#form = 'node';
     else if (isThemisError(error, 'THEMIS_TRANSACTION_CONFLICT')) this.#needsAll = true;
     else if (isLeaderLost(error)) return this.#awaitLeaders(error);
     else throw error;
@@ -125,7 +125,7 @@ export class CutTaker {
 
   async #recoverScan({ scans }: ScanOfCut, error: unknown): Promise<void> {
     const isConflict = isThemisError(error, 'THEMIS_TRANSACTION_CONFLICT');
-    if (!isConflict && !needsEarlierCut(error)) throw error;
+    if (!isConflict && !isUnknownCall(error)) throw error;
     // Only attempts that lost a leader wait before the next one.
     this.#attempts--;
     if (isConflict && ++this.#conflicts < unpausedAttempts) return;

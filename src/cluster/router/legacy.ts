@@ -24,24 +24,24 @@ import { shardSplit } from '../../store/watch/index.js';
 import { partAt } from './coordinated-commit.js';
 import type { Route } from './shard-route.js';
 
+/** Whether the node runs an earlier release, which lacks the call. */
+export function isUnknownCall(error: unknown): boolean {
+  return isThemisError(error, 'THEMIS_CALL_UNKNOWN');
+}
+
 /** Commits from this process if the home node coordinates no commit; rethrows another `error`. */
 export function commitFromClient(
   error: unknown,
   { name, protocol, parts, onVersion }: TransactionCommit,
   routeTo: (shard: number) => Route,
 ): Promise<void> {
-  if (!isThemisError(error, 'THEMIS_CALL_UNKNOWN')) throw error;
+  if (!isUnknownCall(error)) throw error;
   if (onVersion !== undefined) throw cannotReturnVersion();
   if (parts.some(({ operations }) => operations[0]?.type === 'blob')) throw cannotRestore();
   const [home, ...others] = parts.map((part) => partAt(part, routeTo));
   const commit = { name, home: must(home, 'a commit has a part'), others };
   if (others.length > 0) return commitProtocols[protocol].commit(commit);
   return commitProtocols['two-phase'].commit(commit).catch(adviseOnSize);
-}
-
-/** A leader below level 6 has no `readKey`: `getMany` reads a value, and a transaction an entry. */
-export function lacksReadKey(error: unknown): boolean {
-  return isThemisError(error, 'THEMIS_CALL_UNKNOWN');
 }
 
 function cannotReturnVersion(): ThemisError {
@@ -66,14 +66,6 @@ function adviseOnSize(error: unknown): never {
   throw new ThemisError(error.code, message, error);
 }
 
-/**
- * Whether an attempt at a cut failed because the node lacks that way to take one. The caller then
- * steps back: from a scan without a pause to a node's cut, and from there to pausing shards itself.
- */
-export function needsEarlierCut(error: unknown): boolean {
-  return isThemisError(error, 'THEMIS_CALL_UNKNOWN');
-}
-
 /** Opens ranges in one call to the node of `first`, or else in one call for each shard. */
 export function openRangesAt(
   first: ShardService,
@@ -87,7 +79,7 @@ export function openRangesAt(
 
 /** Rethrows the failure of `origin`. A watch cannot follow a split without it, and ends. */
 export function withoutOrigin(error: unknown): never {
-  throw isThemisError(error, 'THEMIS_CALL_UNKNOWN') ? shardSplit(error) : error;
+  throw isUnknownCall(error) ? shardSplit(error) : error;
 }
 
 /** An attempt's reads of a shard whose leader does not track them: it compares their versions. */
@@ -110,9 +102,4 @@ export class UntrackedReads {
     const ranges = spans.map((span) => ({ span, version: this.#rangesVersion }));
     return { keys: this.#keys, ranges, tracked: null };
   }
-}
-
-/** For a call without a fallback: a node below level 6 cannot erase its files. */
-export function isOfEarlierRelease(error: unknown): boolean {
-  return isThemisError(error, 'THEMIS_CALL_UNKNOWN');
 }

@@ -7,7 +7,7 @@ import { valueOfKey } from '../../storage/blob/index.js';
 import { BlobReference } from '../../storage/state/index.js';
 import type { Cut, KeyEntry } from '../../store/contract/index.js';
 import type { FollowedSlots } from './followed-slots.js';
-import { lacksReadKey } from './legacy.js';
+import { isUnknownCall } from './legacy.js';
 import type { ReadDeadlines } from './read-deadlines.js';
 import { readInParts } from './read-in-parts.js';
 import type { RoutedCuts } from './routed-cuts.js';
@@ -46,7 +46,7 @@ const readAtCutCodes: ReadonlySet<string> = new Set([
 
 /** The leader runs an earlier release, or cannot answer the key in one call. */
 function needsOtherRead(error: unknown): boolean {
-  return lacksReadKey(error) || (isThemisError(error) && readAtCutCodes.has(error.code));
+  return isUnknownCall(error) || (isThemisError(error) && readAtCutCodes.has(error.code));
 }
 
 const newest = { kind: 'newest' } as const;
