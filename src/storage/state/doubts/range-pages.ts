@@ -102,7 +102,11 @@ export async function summarizeRange(
   return { from: range.from, chunks };
 }
 
-/** Answers the start of a summary, at one index. Throws THEMIS_STATE_CORRUPT. */
+/**
+ * Compares the summary's chunks with this state, and returns this state's records for the chunks
+ * that differ. It reads one snapshot, and stops when the page is full, so the page may end before
+ * the summary does. Throws THEMIS_STATE_CORRUPT.
+ */
 export function readRangePage(
   store: KeyValueStore,
   kernel: Kernel,
