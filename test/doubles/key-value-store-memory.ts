@@ -11,6 +11,7 @@
  */
 import { assert, compareBytes, ThemisError } from '../../src/runtime/base/index.js';
 import type { KeyRange } from '../../src/runtime/base/key-interval.js';
+import type { Kernel } from '../../src/runtime/kernel/index.js';
 import type {
   KeyCount,
   KeyValueBatch,
@@ -21,6 +22,7 @@ import type {
   KeyValueStores,
 } from '../../src/storage/state/kv/key-value-store.js';
 import type { AuditResult } from '../../src/storage/tables/leveldb-audit.js';
+import { MemoryLoopReader, type ReadStored } from './loop-reader-memory.js';
 
 interface Contents {
   readonly keys: Uint8Array[];
@@ -50,6 +52,8 @@ const blockLost = () => new ThemisError('THEMIS_STATE_CORRUPT', 'A block is lost
 const batchesPerLog = 4;
 
 export class MemoryStores implements KeyValueStores {
+  /** With a kernel, the stores that open from now on have a `loopReader`. */
+  readerKernel: Kernel | null = null;
   readonly #folders = new Map<string, MemoryFolder>();
 
   async open(path: string): Promise<KeyValueStore> {
@@ -61,7 +65,7 @@ export class MemoryStores implements KeyValueStores {
     if (folder.refusal !== null) throw folder.refusal;
     if (folder.lostBlock !== null) throw blockLost();
     folder.opened();
-    return new MemoryStore(folder);
+    return new MemoryStore(folder, this.readerKernel);
   }
 
   /** Removes the batches after a gap, as `repairLevelDb` does. */
@@ -306,14 +310,22 @@ class MemoryFolder {
 }
 
 class MemoryStore implements KeyValueStore {
+  readonly loopReader: MemoryLoopReader | undefined;
   readonly #folder: MemoryFolder;
   readonly #life: number;
   #open = true;
   #failure: ThemisError | null = null;
 
-  constructor(folder: MemoryFolder) {
+  constructor(folder: MemoryFolder, readerKernel: Kernel | null) {
     this.#folder = folder;
     this.#life = folder.life;
+    const read: ReadStored = (gte, lt) => {
+      if (!this.#open || this.#life !== folder.life) return null;
+      const { keys, values } = folder.share();
+      const [from, to] = bounds(keys, { gte, lt });
+      return keys.slice(from, to).map((key, at) => [key, values[from + at] as Uint8Array]);
+    };
+    this.loopReader = readerKernel === null ? undefined : new MemoryLoopReader(read, readerKernel);
   }
 
   batch(): KeyValueBatch {

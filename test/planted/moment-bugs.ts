@@ -30,7 +30,7 @@ export const momentBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a leader reads a range that was written after the version of its caller',
-    file: 'src/cluster/replica/shards/replica-service.js',
+    file: 'src/cluster/replica/shards/range-reads.js',
     find: `recentWrites.isUnchanged(since.version, reads)`,
     replace: `true`,
     test,
@@ -38,7 +38,7 @@ export const momentBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a leader reads a range that a transaction has locked',
-    file: 'src/cluster/replica/shards/replica-service.js',
+    file: 'src/cluster/replica/shards/range-reads.js',
     find: `barriers.isCommittingIn(request.range)`,
     replace: `false`,
     test,

@@ -2,6 +2,7 @@
 import type { PlantedBug } from './run-planted.js';
 
 const client = 'src/cluster/router/witnessed-reads.js';
+const ranges = 'src/cluster/replica/shards/range-reads.js';
 const played = 'test/cluster/router/witnessed-reads.test.js';
 const simulated = 'test/simulation/nodes/witnessed-reads.test.js';
 
@@ -9,8 +10,8 @@ export const witnessBugs: readonly PlantedBug[] = [
   {
     name: "a witness's higher ballot is ignored",
     file: client,
-    find: `answer.ballot === read.ballot`,
-    replace: `answer.ballot >= read.ballot`,
+    find: `answer.ballot === claim.ballot`,
+    replace: `answer.ballot >= claim.ballot`,
     test: simulated,
     expects: 'get does not return the value of a deposed leader',
   },
@@ -25,7 +26,7 @@ export const witnessBugs: readonly PlantedBug[] = [
   {
     name: 'a read shares a question that was sent to a witness before the read began',
     file: client,
-    find: `chosen.unsent = null;`,
+    find: `sending();`,
     replace: ``,
     test: played,
     expects: 'a read shares only a question that is sent after it has begun',
@@ -37,5 +38,61 @@ export const witnessBugs: readonly PlantedBug[] = [
     replace: ``,
     test: simulated,
     expects: 'get needs no round of the leader, except for a value that has expired',
+  },
+  {
+    name: 'a witness that a copy has replaced proves a scan',
+    file: client,
+    find: ` && answer.boot === voter.boot`,
+    replace: ``,
+    test: 'test/cluster/router/unchanged-range.test.js',
+    expects: 'if its witness was replaced by a copy',
+  },
+  {
+    name: 'a scan ignores its witnesses',
+    file: 'src/cluster/router/leader-round.js',
+    find: `check.proves(answer)`,
+    replace: `check.confirms ? check.proves(answer) : true`,
+    test: simulated,
+    expects: 'a scan does not return the value of a deposed leader',
+  },
+  {
+    name: 'witnesses prove versions of several shards that are later than their answers',
+    file: 'src/store/contract/node-ranges.js',
+    find: `isOneTick: true, confirms: true`,
+    replace: `isOneTick: true`,
+    test: simulated,
+    expects: 'need a round only after a write in their range',
+  },
+  {
+    name: 'a read of several keys claims a round that it has not made',
+    file: 'src/cluster/replica/shards/replica-service.js',
+    find: `return { ...claim, values };`,
+    replace: `return { ...claim, isConfirmed: true, values };`,
+    test: simulated,
+    expects: 'getMany does not return the value of a deposed leader',
+  },
+  {
+    name: 'a read without cursors skips the round of its leader',
+    file: ranges,
+    find: `if (confirms)`,
+    replace: `if (false)`,
+    test: simulated,
+    expects: 'need a round only after a write in their range',
+  },
+  {
+    name: 'a read without cursors shows keys that a split has moved',
+    file: ranges,
+    find: ` && territory.owns(key)`,
+    replace: ``,
+    test: simulated,
+    expects: 'short scans show each key once while a shard splits',
+  },
+  {
+    name: 'a page without cursors ignores its condition',
+    file: 'src/store/contract/node-join.js',
+    find: `!hasValue(found?.entries[0], condition.value)`,
+    replace: `false`,
+    test: simulated,
+    expects: 'a page of an index that another handle has dropped fails',
   },
 ];

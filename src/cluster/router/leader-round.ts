@@ -2,33 +2,40 @@
  * Reads a range at one point in time, in one round trip. The client keeps a committed version of
  * each shard from an earlier answer. Each leader reads the range, unless a key of it is locked or
  * was written after that version. So all answers held at the instant when the calls were sent.
+ * Witnesses prove that the leaders still led at that instant (witnessed-reads.ts).
  *
- * Each node gets one call, and merges the shards that it leads. A node that leads all of them needs
- * no earlier version: it takes their committed versions within one tick.
- *
- * The same round trip confirms the leaders: nodes that are called anyway report the ballot that
- * they have promised for the other shards. A leader with too few such voters confirms by itself.
+ * Each node gets one call, and merges the shards that it leads (store/contract/node-ranges.ts).
  */
 
 import type { TrackedPoint } from '../../protocols/transaction/index.js';
-import { groupBy, harmless, must, SkippedTries, ThemisError } from '../../runtime/base/index.js';
+import {
+  closingError,
+  groupBy,
+  harmless,
+  must,
+  probe,
+  SkippedTries,
+  ThemisError,
+} from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type {
-  LeaderPoints,
-  OpenedRange,
+  RangeLeader,
+  RangeLeaders,
   RangesRequest,
-  ReplicaPromise,
   ShardService,
 } from '../../store/contract/index.js';
 import type { ShardLeader } from './shard-leader.js';
+import type { LeaderCheck, WitnessedReads } from './witnessed-reads.js';
 
 /** The state that a client keeps between its scans. Those that skip their try pause the shards. */
 export class ScanPoints extends SkippedTries {
   /** By shard. */
   readonly points = new Map<number, TrackedPoint>();
+  readonly witnessed: WitnessedReads;
 
-  constructor() {
+  constructor(witnessed: WitnessedReads) {
     super(limits.skippedTriesMax);
+    this.witnessed = witnessed;
   }
 }
 
@@ -39,7 +46,7 @@ export interface LeaderRound<Answer> {
   /** One for each of `leaders`. */
   readonly services: readonly ShardService[];
   readonly scans: ScanPoints;
-  /** Calls one node. The services are its replicas, with the leading ones first. */
+  /** Calls one node. The services are its leading replicas. */
   readonly ask: (services: readonly ShardService[], shards: ShardsOfNode) => Promise<Answer>;
   readonly isRefusal: (answer: Answer) => boolean;
   /** Gets the answers of a round that has failed. */
@@ -47,126 +54,86 @@ export interface LeaderRound<Answer> {
 }
 
 export interface AnswerOfNode<Answer> {
-  readonly led: readonly ScannedShard[];
+  readonly shards: readonly ScannedShard[];
   readonly answer: Answer;
 }
 
 interface ScannedShard {
   readonly leader: ShardLeader;
   readonly service: ShardService;
-  /** The followers that confirm the leader; null if it confirms by itself. */
-  readonly witnesses: readonly ShardService[] | null;
+  readonly check: LeaderCheck;
 }
 
-/** The call to one node. */
-interface NodeCall<Answer> {
-  readonly led: readonly ScannedShard[];
-  readonly witnessed: readonly ShardService[];
-  readonly answer: Promise<Answer>;
-}
+type NodeCall<Answer> = AnswerOfNode<Promise<Answer>>;
 
 /** Rejects with THEMIS_TRANSACTION_CONFLICT if a node refuses. */
-export async function askLeaders<Answer extends LeaderPoints>(
+export async function askLeaders<Answer extends RangeLeaders>(
   round: LeaderRound<Answer>,
 ): Promise<AnswerOfNode<Answer>[]> {
-  const { leaders, services, isRefusal, discard } = round;
-  const called = new Set(services.map(({ node }) => node));
-  const shards = services.map((service, at): ScannedShard => {
+  const { leaders, services, scans, isRefusal, discard } = round;
+  const all = services.map((service, at): ScannedShard => {
     const leader = must(leaders[at], 'a service has its leader');
-    return { leader, service, witnesses: witnessesOf(leader, service, called) };
+    return { leader, service, check: scans.witnessed.check(leader, service) };
   });
-  const witnesses = groupBy(
-    shards.flatMap((shard) => shard.witnesses ?? []),
-    ({ node }) => node,
-  );
-  const calls = Array.from(
-    groupBy(shards, ({ service }) => service.node),
-    ([node, led]) => callNode(round, led, witnesses.get(node) ?? []),
-  );
+  const byNode = groupBy(all, ({ service }) => service.node);
+  const calls = Array.from(byNode.values(), (shards) => callNode(round, shards));
   try {
     const answers = await Promise.all(calls.map(unlessDeposed));
     if (answers.some(isRefusal)) {
       throw new ThemisError('THEMIS_TRANSACTION_CONFLICT', 'The range was written meanwhile.');
     }
-    if (witnesses.size > 0) await confirmByWitnesses(calls, answers);
-    return calls.map(({ led }, at) => ({ led, answer: answers[at] as Answer }));
+    const answered = calls.map(({ shards }, at) => ({ shards, answer: answers[at] as Answer }));
+    const proofs = answered.flatMap(({ shards, answer }) => {
+      return shards.flatMap((shard, at) => whenProved(shard, leaderAt(answer, at)) ?? []);
+    });
+    if (proofs.length > 0) await Promise.all(proofs);
+    return answered;
   } catch (error) {
+    for (const { check } of all) check.abandon?.();
     for (const { answer } of calls) answer.then(discard, harmless('the first error counts'));
     throw error;
   }
 }
 
-function callNode<Answer extends LeaderPoints>(
+function callNode<Answer extends RangeLeaders>(
   { leaders, scans, ask }: LeaderRound<Answer>,
-  led: readonly ScannedShard[],
-  witnessed: readonly ShardService[],
+  shards: readonly ScannedShard[],
 ): NodeCall<Answer> {
-  const answer = ask([...led.map(({ service }) => service), ...witnessed], {
-    hasAll: led.length === leaders.length,
-    led: led.map(({ service: { group }, witnesses }) => {
-      return {
-        shard: group,
-        since: scans.points.get(group) ?? null,
-        confirms: witnesses === null,
-      };
+  const services = shards.map(({ service }) => service);
+  const answer = ask(services, {
+    leadsAll: shards.length === leaders.length,
+    shards: shards.map(({ service: { group }, check: { confirms } }) => {
+      return { shard: group, since: scans.points.get(group) ?? null, confirms };
     }),
-    witnessed: witnessed.map(({ group }) => group),
   }).then((opened) => {
-    for (const [at, { service }] of led.entries()) {
-      scans.points.set(service.group, leaderAt(opened, at).point);
-    }
+    for (const [at, { group }] of services.entries()) scans.points.set(group, leaderAt(opened, at));
     return opened;
   });
-  return { led, witnessed, answer };
+  return { shards, answer };
 }
 
 /** The node's answer. Rejects as soon as one of its shards has another leader. */
-function unlessDeposed<Answer>({ led, answer }: NodeCall<Answer>): Promise<Answer> {
-  return Promise.race(led.map(({ leader, service }) => leader.unlessDeposed(service, answer)));
+function unlessDeposed<Answer>({ shards, answer }: NodeCall<Answer>): Promise<Answer> {
+  return Promise.race(shards.map(({ leader, service }) => leader.unlessDeposed(service, answer)));
 }
 
-export function leaderAt({ leaders }: LeaderPoints, at: number): Omit<OpenedRange, 'cursor'> {
+export function leaderAt({ leaders }: RangeLeaders, at: number): RangeLeader {
   return must(leaders[at], 'each shard has an answer');
 }
 
-/** A leader with too few agreeing witnesses confirms by itself. */
-async function confirmByWitnesses(
-  calls: readonly NodeCall<unknown>[],
-  answers: readonly LeaderPoints[],
-): Promise<void> {
-  const promised = new Map<ShardService, ReplicaPromise | null | undefined>();
-  for (const [node, { witnessed }] of calls.entries()) {
-    for (const [at, witness] of witnessed.entries())
-      promised.set(witness, answers[node]?.promises[at]);
-  }
-  const confirmed = calls.flatMap(({ led }, node) => {
-    return led.flatMap(({ leader, service, witnesses }, at) => {
-      if (witnesses === null) return [];
-      const { point, voters } = leaderAt(must(answers[node], 'each node has answered'), at);
-      const agreeing = voters.filter((voter) => {
-        const witness = witnesses.find((one) => one.node === voter.node);
-        const own = witness && promised.get(witness);
-        const agrees = own?.incarnation === voter.incarnation && own.ballot === point.ballot;
-        return agrees || voter.node === service.node;
-      });
-      if (2 * agreeing.length > voters.length) return [];
-      return [leader.unlessDeposed(service, confirm(service, point))];
-    });
+/** Null if the leadership is proved already. Without enough witnesses, the leader confirms it. */
+function whenProved(shard: ScannedShard, answer: RangeLeader): Promise<void> | null {
+  const { leader, service, check } = shard;
+  const { isConfirmed, ballot, version } = answer;
+  if (!isConfirmed) probe('scan left to witnesses');
+  const proved = check.proves(answer);
+  if (proved === true) return null;
+  return Promise.resolve(proved).then((isProved) => {
+    if (isProved) return;
+    // A call would open the connection again.
+    if (leader.isClosed) throw closingError();
+    const tracked = { ballot, version, keys: [], spans: [] };
+    const confirmed = service.commits.checkReads({ keys: [], ranges: [], tracked });
+    return leader.unlessDeposed(service, confirmed);
   });
-  await Promise.all(confirmed);
-}
-
-/** Followers at nodes that are called anyway, enough for a majority with the leader; else null. */
-function witnessesOf(
-  { services }: ShardLeader,
-  leader: ShardService,
-  called: ReadonlySet<number>,
-): ShardService[] | null {
-  const needed = Math.floor(services.length / 2);
-  const others = services.filter(({ node }) => node !== leader.node && called.has(node));
-  return others.length < needed ? null : others.slice(0, needed);
-}
-
-function confirm({ commits }: ShardService, point: OpenedRange['point']): Promise<void> {
-  return commits.checkReads({ keys: [], ranges: [], tracked: { ...point, keys: [], spans: [] } });
 }

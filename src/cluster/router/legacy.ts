@@ -7,6 +7,7 @@
 import {
   commitProtocols,
   type KeySpan,
+  likelyShare,
   type ValueRead,
   type VersionedReads,
   type VersionRead,
@@ -66,15 +67,22 @@ function adviseOnSize(error: unknown): never {
   throw new ThemisError(error.code, message, error);
 }
 
-/** Opens ranges in one call to the node of `first`, or else in one call for each shard. */
+/** Opens ranges in one call to the node of `services`, or else in one call for each shard. */
 export function openRangesAt(
-  first: ShardService,
-  serviceOf: (shard: number) => ShardService,
+  services: readonly ShardService[],
   request: RangesRequest,
 ): Promise<OpenedRanges> {
-  const each = () => openRanges(serviceOf, request);
-  const opened = first.openRanges?.(request);
-  return opened === undefined ? each() : orIfUnknown(opened, each);
+  const opened = must(services[0]?.openRanges?.(request), 'a client has only remote nodes');
+  return orIfUnknown(opened, () => {
+    const { range, leadsAll, shards } = request;
+    const count = likelyShare(request.count, shards.length);
+    const common = { range, count, isOnlyShard: leadsAll && shards.length === 1, confirms: true };
+    return openRanges(
+      services.map((service, at) => {
+        return { service, request: { ...common, since: shards[at]?.since ?? null } };
+      }),
+    );
+  });
 }
 
 /** Rethrows the failure of `origin`. A watch cannot follow a split without it, and ends. */

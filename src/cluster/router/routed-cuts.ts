@@ -9,12 +9,14 @@ import { CutTaker, type CutTakerDeps, type ScanOfCut } from './cut-taker.js';
 import { ScanPoints } from './leader-round.js';
 import type { ReadDeadlines } from './read-deadlines.js';
 import { RetriedCut } from './retried-cut.js';
+import type { WitnessedReads } from './witnessed-reads.js';
 
 /** A count gets so many keys with its first answer, so that a short one takes one round trip. */
 const firstCountedEntries = 64;
 
 export interface RoutedCutsDeps extends CutTakerDeps, Omit<CutMoverDeps, 'take'> {
   readonly readDeadlines: ReadDeadlines;
+  readonly witnessed: WitnessedReads;
 }
 
 /**
@@ -26,7 +28,7 @@ export class RoutedCuts {
   readonly mover: CutMover | null;
   readonly #deps: RoutedCutsDeps;
   readonly #snapshots = new Map<number, Cut>();
-  readonly scans = new ScanPoints();
+  readonly scans: ScanPoints;
   #lastSnapshot = 0;
   /** At a node: the cut of all shards that is being taken, and the next cut, which waits for it. */
   #running: Promise<unknown> | null = null;
@@ -34,6 +36,7 @@ export class RoutedCuts {
 
   constructor(deps: RoutedCutsDeps) {
     this.#deps = deps;
+    this.scans = new ScanPoints(deps.witnessed);
     // The writes of this client need not wait for the later cut, which shows none of them.
     const take = (range: KeyRange | null) => this.#unordered(range);
     this.mover = deps.form === 'client' ? new CutMover({ ...deps, take }) : null;

@@ -91,12 +91,12 @@ export class RoutedJoins {
       leaders,
       services: leaders.map((leader) => leader.callNow((service) => service)),
       scans,
-      ask: ([first], { hasAll, led, witnessed }) => {
+      ask: ([first], { leadsAll, shards }) => {
         const answer = first?.joinRanges?.({
-          ranges: { range: { gte, lt, reverse }, count: limit, hasAll, led, witnessed },
+          ranges: { range: { gte, lt, reverse }, count: limit, leadsAll, shards },
           join,
-          recordsMax: Math.min(limit, likelyShare(limit, 1 / (share * led.length))),
-          condition: led.some(({ shard }) => shard === condition?.shard)
+          recordsMax: Math.min(limit, likelyShare(limit, 1 / (share * shards.length))),
+          condition: shards.some(({ shard }) => shard === condition?.shard)
             ? (condition ?? null)
             : null,
         });

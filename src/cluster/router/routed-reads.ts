@@ -5,7 +5,7 @@ import { isThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { valueOfKey } from '../../storage/blob/index.js';
 import { BlobReference } from '../../storage/state/index.js';
-import type { Cut, KeyEntry } from '../../store/contract/index.js';
+import type { Cut, KeyEntry, ShardService } from '../../store/contract/index.js';
 import type { FollowedSlots } from './followed-slots.js';
 import { isUnknownCall } from './legacy.js';
 import type { ReadDeadlines } from './read-deadlines.js';
@@ -88,7 +88,10 @@ export class RoutedReads {
 
   #readKey(witnessed: WitnessedReads, key: Uint8Array, isEntry: boolean): Promise<KeyEntry> {
     const { followed, leaderOf, shardOf } = this.#deps;
-    return followed.call(() => witnessed.read(leaderOf(shardOf(key)), key, isEntry));
+    const ask = (leader: ShardService, confirms: boolean) => {
+      return leader.readKey({ isEntry, confirms }, key);
+    };
+    return followed.call(() => witnessed.read(leaderOf(shardOf(key)), ask));
   }
 
   /** With `keysOnly`, a value may be `omittedValue`. */
@@ -125,7 +128,7 @@ export class RoutedReads {
   }
 
   #readAtLeaders(keys: readonly Uint8Array[], keysOnly: boolean): Promise<Values> {
-    const { readNear } = this.#deps;
+    const { readNear, witnessed } = this.#deps;
     if (readNear !== null) {
       return readByShard(keys, this.#deps.keyShards(), (shard, own) => {
         return readInParts(own, (part) => readNear(this.#deps.leaderOf(shard), part, keysOnly));
@@ -135,7 +138,15 @@ export class RoutedReads {
     if (first === undefined) return Promise.resolve([]);
     if (!this.#isInOneShard(keys)) return readTogether(this.#deps.transactions, keys, keysOnly);
     const leader = this.#deps.leaderOf(this.#deps.keyShards().shardOf(first));
-    return leader.read((service) => service.getMany(keys, newest, keysOnly));
+    const confirmed = () => leader.read((service) => service.getMany(keys, newest, keysOnly));
+    if (witnessed === null || keys.length > limits.witnessedKeysMax) return confirmed();
+    const read = witnessed.read(leader, (service, confirms) => {
+      return service.readKeys({ keysOnly, confirms }, keys);
+    });
+    return read.then(
+      ({ values }) => values,
+      (error: unknown) => (isUnknownCall(error) ? confirmed() : Promise.reject(error)),
+    );
   }
 
   async #readCut(cut: Cut, keys: readonly Uint8Array[], keysOnly: boolean): Promise<Values> {

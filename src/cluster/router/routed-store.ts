@@ -172,8 +172,10 @@ export class RoutedStore implements DataStore {
       order: this.order,
       latchesReads: form !== 'node',
     });
+    const witnessed = new WitnessedReads(deps);
     this.#cuts = new RoutedCuts({
       ...common,
+      witnessed,
       readDeadlines,
       expiryClock: deps.expiryClock ?? { wallMs: () => clock.wallMs(), whenSet: () => null },
       readValue: (reference) => this.#readValue(reference, {}),
@@ -208,7 +210,7 @@ export class RoutedStore implements DataStore {
       transactions: this.#runner,
       whole: (reference) => this.whole(reference),
       readNear: deps.readNear ?? null,
-      witnessed: form === 'client' ? new WitnessedReads(deps) : null,
+      witnessed: form === 'client' ? witnessed : null,
     });
     if (form === 'client') this.getEntry = (key) => this.#reads.getEntry(key);
     const getEach = (keys: readonly Uint8Array[]) => this.getEach(keys);

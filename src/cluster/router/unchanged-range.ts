@@ -2,7 +2,7 @@
 
 import { likelyShare } from '../../protocols/transaction/index.js';
 import type { KeyRange } from '../../runtime/base/index.js';
-import { assert, harmless, must, ThemisError } from '../../runtime/base/index.js';
+import { assert, harmless, ThemisError } from '../../runtime/base/index.js';
 import { queueMicrotask } from '../../runtime/io/index.js';
 import type { StoreCursor } from '../../storage/state/index.js';
 import {
@@ -67,9 +67,9 @@ export class UnchangedRange implements Cut {
 
   async shardCuts(): Promise<ShardCut[]> {
     await this.taken;
-    return this.#answered.flatMap(({ led, answer }) => {
-      return led.map(({ service }, at) => {
-        return { shard: service.group, version: leaderAt(answer, at).point.version, laterKeys: [] };
+    return this.#answered.flatMap(({ shards, answer }) => {
+      return shards.map(({ service }, at) => {
+        return { shard: service.group, version: leaderAt(answer, at).version, laterKeys: [] };
       });
     });
   }
@@ -95,23 +95,13 @@ export class UnchangedRange implements Cut {
     return this.#answered.flatMap(({ answer }) => answer.cursor ?? []);
   }
 
-  #openAt(
-    services: readonly ShardService[],
-    { hasAll, led, witnessed }: ShardsOfNode,
-  ): Promise<OpenedRanges> {
+  #openAt(services: readonly ShardService[], shards: ShardsOfNode): Promise<OpenedRanges> {
     const { range, leaders, wanted } = this.#deps;
-    const serviceOf = (shard: number): ShardService => {
-      return must(
-        services.find(({ group }) => group === shard),
-        'the node has the shard',
-      );
-    };
-    const share = Math.min(wanted(), led.length * likelyShare(wanted(), leaders.length));
+    const share = Math.min(wanted(), services.length * likelyShare(wanted(), leaders.length));
     // One entry more shows that a range of just the wanted entries has ended, which saves the
     // call that closes it. The stream of a value wants one entry, and counts as one read.
     const count = share > 1 ? share + 1 : share;
-    const request = { range, count, hasAll, led, witnessed };
-    return openRangesAt(must(services[0], 'a called node leads'), serviceOf, request);
+    return openRangesAt(services, { range, count, ...shards });
   }
 }
 

@@ -1,56 +1,89 @@
 /**
- * Reads one key in one round trip. The client asks the leader for the value, and at the same time
+ * Spares a read the leader's round. The client asks the leader for the data, and at the same time
  * asks followers, the witnesses, for their promises. If they and the leader are a majority at one
- * ballot, no later leader existed when the call began. Otherwise the client reads again, and the
- * leader confirms by a round. "Witnessed reads" in docs/internals/CONSENSUS.md has the argument.
+ * ballot, no later leader existed when the read began. Otherwise the leader confirms by a round.
+ * "Witnessed reads" in docs/internals/CONSENSUS.md has the argument.
  *
- * Safety rests on `Question` and `missingVotes` alone. The rest chooses witnesses by a *race*: the
- * leader confirms one read by itself, all followers are asked beside it, and the fastest win if
- * they answer before the leader. So no read waits for a follower that has not just been fast.
+ * Safety rests on `Questions` and `missingVotes` alone. The rest chooses witnesses by a *race*: the
+ * leader confirms one read by itself, all followers are asked beside it, and those that answer
+ * before the leader qualify. So no read waits for a follower that has not just been fast.
  */
 
 import { closingError, harmless, probe } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { TimerHandle, Timers, Timing } from '../../runtime/io/index.js';
-import type { KeyRead, ShardService, WitnessAnswer } from '../../store/contract/index.js';
+import type { LeaderClaim, ShardService, WitnessAnswer } from '../../store/contract/index.js';
 import type { ShardLeader } from './shard-leader.js';
 
-/** By node. */
-type Answers = ReadonlyMap<number, WitnessAnswer>;
-
-interface ChosenWitnesses {
-  readonly leader: ShardService;
-  readonly witnesses: readonly ShardService[];
-  /** The question that new reads share, until it is sent. */
-  unsent: Question | null;
+/** The proof of leadership for one read of one shard. The read ends it by one of the methods. */
+export interface LeaderCheck {
+  /** The read must ask the leader to confirm by a round. */
+  readonly confirms: boolean;
+  /** Takes the leader's answer. After false, the data may be stale until a round confirms it. */
+  proves(claim: LeaderClaim): boolean | Promise<boolean>;
+  /** The leader has failed or refused. Does nothing after `proves`. */
+  abandon?(): void;
 }
+
+const byLeader: LeaderCheck = { confirms: true, proves: ({ isConfirmed }) => isConfirmed };
 
 /** A failure of the witnesses postpones later races, until so many witnessed reads have passed. */
 const failurePenaltyReads = 16;
 
 export class WitnessedReads {
   readonly #timing: Timing;
+  readonly #questions = new Questions();
   readonly #shards = new WeakMap<ShardLeader, ShardWitnesses>();
 
   constructor(timing: Timing) {
     this.#timing = timing;
   }
 
-  /** Linearizable. Rejects with THEMIS_CALL_UNKNOWN at a leader below feature level 6. */
-  read(route: ShardLeader, key: Uint8Array, isEntry: boolean): Promise<KeyRead> {
+  /** Call it in the tick that sends the read to `leader`. */
+  check(route: ShardLeader, leader: ShardService): LeaderCheck {
     const known = this.#shards.get(route);
-    const shard = known ?? new ShardWitnesses(route, this.#timing);
+    const shard = known ?? new ShardWitnesses(route, this.#questions, this.#timing);
     if (known === undefined) this.#shards.set(route, shard);
-    return route.read((leader) => shard.read(leader, key, isEntry));
+    return shard.check(leader);
+  }
+
+  /** A linearizable read of one shard. It is repeated if the witnesses do not prove it. */
+  read<Answer extends LeaderClaim>(
+    route: ShardLeader,
+    ask: (leader: ShardService, confirms: boolean) => Promise<Answer>,
+  ): Promise<Answer> {
+    return route.read(async (leader) => {
+      const check = this.check(route, leader);
+      try {
+        const answer = await ask(leader, check.confirms);
+        const proved = check.proves(answer);
+        if (proved === true || (await proved)) return answer;
+      } finally {
+        check.abandon?.();
+      }
+      // A call would open the connection again.
+      if (route.isClosed) throw closingError();
+      return ask(leader, true);
+    });
   }
 }
 
-/** Invariant: a read that the leader has not confirmed is returned only with a majority. */
+/** The result of a race. */
+interface RaceResult {
+  readonly leader: ShardService;
+  /** The fastest first. */
+  readonly followers: readonly ShardService[];
+  /** So many of them make a majority with the leader. */
+  readonly needed: number;
+}
+
+/** Invariant: a read that the leader has not confirmed is proved only by a majority. */
 class ShardWitnesses {
   readonly #route: ShardLeader;
+  readonly #questions: Questions;
   readonly #timing: Timing;
   /** Null: the leader confirms each read. */
-  #chosen: ChosenWitnesses | null = null;
+  #candidates: RaceResult | null = null;
   /** The first read starts no race: a program that reads once needs no further connections. */
   #readsUntilRace = 1;
   /** Reads before the next race while there are no witnesses. */
@@ -58,82 +91,101 @@ class ShardWitnesses {
   /** Monotonic time until which a follower joins no race; infinite while its answer is pending. */
   readonly #restsUntilMs = new WeakMap<ShardService, number>();
 
-  constructor(route: ShardLeader, timing: Timing) {
+  constructor(route: ShardLeader, questions: Questions, timing: Timing) {
     this.#route = route;
+    this.#questions = questions;
     this.#timing = timing;
   }
 
-  async read(leader: ShardService, key: Uint8Array, isEntry: boolean): Promise<KeyRead> {
-    const chosen = this.#usableAt(leader);
-    if (this.#readsUntilRace-- === 0) return this.#race(leader, key, isEntry);
-    if (chosen === null) return leader.readKey({ isEntry, confirms: true }, key);
-    const question = questionFor(chosen);
-    const read = await leader.readKey({ isEntry, confirms: false }, key);
-    if (read.isConfirmed) return read;
-    if (!question.isOver) await question.whenOver(this.#timing.timers);
-    if (missingVotes(read, leader, question.answers) <= 0) {
-      this.#pauseReads = Math.max(1, this.#pauseReads - 1);
-      return read;
+  check(leader: ShardService): LeaderCheck {
+    const witnesses = this.#witnessesOf(leader);
+    if (this.#readsUntilRace-- === 0) return this.#race(leader);
+    if (witnesses === null) return byLeader;
+    const candidates = this.#candidates;
+    const asked = witnesses.map((witness) => this.#questions.ask(witness));
+    const count = (claim: LeaderClaim): boolean => {
+      const isProved = missingVotes(claim, leader, asked) <= 0;
+      if (isProved) this.#pauseReads = Math.max(1, this.#pauseReads - 1);
+      else this.#failed(candidates);
+      return isProved;
+    };
+    const proves: LeaderCheck['proves'] = (claim) => {
+      if (claim.isConfirmed) return true;
+      const pending = whenOver(asked, this.#timing.timers);
+      return pending === null ? count(claim) : pending.then(() => count(claim));
+    };
+    return { confirms: false, proves };
+  }
+
+  /** Prefers the nodes that are asked about other shards anyway, and then the fastest. */
+  #witnessesOf(leader: ShardService): ShardService[] | null {
+    const candidates = this.#candidates;
+    if (candidates === null) return null;
+    const direct = candidates.followers.filter(isDirect);
+    if (candidates.leader !== leader || direct.length < candidates.needed) {
+      this.#dropCandidates();
+      return null;
     }
+    const rank = ({ node }: ShardService): number => (this.#questions.willAsk(node) ? 0 : 1);
+    if (!this.#questions.isEmpty) direct.sort((a, b) => rank(a) - rank(b));
+    return direct.slice(0, candidates.needed);
+  }
+
+  #failed(candidates: RaceResult | null): void {
     probe('witnessed read repeated');
-    if (this.#chosen === chosen) {
-      this.#dropWitnesses();
-      this.#pauseReads += failurePenaltyReads;
-    }
-    // A call would open the connection again.
-    if (this.#route.isClosed) throw closingError();
-    return leader.readKey({ isEntry, confirms: true }, key);
+    if (this.#candidates !== candidates) return;
+    this.#dropCandidates();
+    this.#pauseReads += failurePenaltyReads;
   }
 
-  #usableAt(leader: ShardService): ChosenWitnesses | null {
-    const chosen = this.#chosen;
-    if (chosen === null) return null;
-    if (chosen.leader === leader && chosen.witnesses.every(isDirect)) return chosen;
-    this.#dropWitnesses();
-    return null;
+  #dropCandidates(): void {
+    this.#candidates = null;
+    this.#postponeRace();
   }
 
-  #dropWitnesses(): void {
-    this.#chosen = null;
+  #postponeRace(): void {
     this.#readsUntilRace = Math.min(this.#pauseReads, limits.witnessRaceReadsMax);
   }
 
-  async #race(leader: ShardService, key: Uint8Array, isEntry: boolean): Promise<KeyRead> {
+  #race(leader: ShardService): LeaderCheck {
     this.#pauseReads = Math.min(2 * this.#pauseReads, limits.witnessRaceReadsMax);
     this.#readsUntilRace = Number.POSITIVE_INFINITY;
-    const confirmed = leader.readKey({ isEntry, confirms: true }, key);
-    const arrived = new Map<ShardService, WitnessAnswer>();
+    const arrived: AskedWitness[] = [];
     for (const follower of this.#route.services) {
       if (follower.node !== leader.node) void this.#enter(follower, arrived);
     }
-    const read = await confirmed.catch((error: unknown) => {
-      this.#dropWitnesses();
-      throw error;
-    });
-    const agreeing = [...arrived].filter(([{ node }, answer]) => agrees(read, node, answer));
-    const needed = missingVotes(read, leader, new Map());
-    if (agreeing.length < needed) this.#dropWitnesses();
-    else {
-      const witnesses = agreeing.slice(0, needed).map(([follower]) => follower);
-      this.#chosen = { leader, witnesses, unsent: null };
-      this.#readsUntilRace = limits.witnessRaceReadsMax;
-    }
-    return read;
+    let isOver = false;
+    const proves = (claim: LeaderClaim): boolean => {
+      isOver = true;
+      const agreeing = arrived.filter((asked) => agrees(claim, asked));
+      const needed = missingVotes(claim, leader, []);
+      if (agreeing.length < needed) this.#dropCandidates();
+      else {
+        this.#candidates = { leader, followers: agreeing.map(({ witness }) => witness), needed };
+        this.#readsUntilRace = limits.witnessRaceReadsMax;
+      }
+      return claim.isConfirmed;
+    };
+    const abandon = (): void => {
+      if (!isOver) this.#postponeRace();
+    };
+    return { confirms: true, proves, abandon };
   }
 
-  /** Asks a follower in a race, and adds its answer to `arrived`. */
-  async #enter(follower: ShardService, arrived: Map<ShardService, WitnessAnswer>): Promise<void> {
+  /** Asks a follower in a race, and adds it to `arrived` when it answers. */
+  async #enter(follower: ShardService, arrived: AskedWitness[]): Promise<void> {
     const { clock } = this.#timing;
     const isResting = clock.monotonicMs() < (this.#restsUntilMs.get(follower) ?? 0);
     if (isResting || follower.link === 'relayed') return;
     this.#restsUntilMs.set(follower, Number.POSITIVE_INFINITY);
-    const answer = await follower.witness().catch(harmless('the follower loses the race'));
-    if (answer === undefined || !isDirect(follower)) {
+    const asked = this.#questions.ask(follower);
+    await asked.question.settled;
+    if (answerOf(asked) === null || !isDirect(follower)) {
       this.#restsUntilMs.set(follower, clock.monotonicMs() + limits.witnessRestMs);
       return;
     }
     this.#restsUntilMs.delete(follower);
-    arrived.set(follower, answer);
+    arrived.push(asked);
   }
 }
 
@@ -141,47 +193,53 @@ function isDirect({ link }: ShardService): boolean {
   return link === 'direct';
 }
 
-/** Invariant: a question is sent after all reads that share it have begun. */
-function questionFor(chosen: ChosenWitnesses): Question {
-  if (chosen.unsent !== null) return chosen.unsent;
-  const question = new Question(chosen.witnesses);
-  chosen.unsent = question;
-  void Promise.resolve().then(() => {
-    chosen.unsent = null;
-    question.send();
-  });
-  return question;
+interface AskedWitness {
+  readonly witness: ShardService;
+  readonly question: Question;
+  /** The index of the witness's shard in the question. */
+  readonly at: number;
 }
 
-/** One call to each witness. It is over when all have answered or failed, or when one is late. */
+/** Invariant: a question is sent after all reads that share it have begun. */
+class Questions {
+  /** By node. */
+  readonly #unsent = new Map<number, Question>();
+
+  get isEmpty(): boolean {
+    return this.#unsent.size === 0;
+  }
+
+  willAsk(node: number): boolean {
+    return this.#unsent.has(node);
+  }
+
+  ask(witness: ShardService): AskedWitness {
+    const { node, group } = witness;
+    const question =
+      this.#unsent.get(node) ?? new Question(witness, () => this.#unsent.delete(node));
+    this.#unsent.set(node, question);
+    const known = question.shards.indexOf(group);
+    return { witness, question, at: known < 0 ? question.shards.push(group) - 1 : known };
+  }
+}
+
+/** One call to one node, about any number of shards. */
 class Question {
-  readonly answers = new Map<number, WitnessAnswer>();
-  readonly #witnesses: readonly ShardService[];
-  #pending: number;
+  readonly shards: number[] = [];
+  /** One for each of `shards`; none after a failure. Null while the call is open. */
+  answers: readonly (WitnessAnswer | null)[] | null = null;
+  /** Never rejects. */
+  readonly settled: Promise<void>;
   #waiting: Promise<void> | null = null;
   #wake: (() => void) | null = null;
   #lateTimer: TimerHandle | null = null;
 
-  constructor(witnesses: readonly ShardService[]) {
-    this.#witnesses = witnesses;
-    this.#pending = witnesses.length;
+  /** Sends the question in a microtask, right after the call of `sending`. */
+  constructor(node: ShardService, sending: () => void) {
+    this.settled = this.#send(node, sending);
   }
 
-  get isOver(): boolean {
-    return this.#pending === 0;
-  }
-
-  send(): void {
-    for (const witness of this.#witnesses) {
-      const answered = (answer: WitnessAnswer): void => {
-        this.answers.set(witness.node, answer);
-        this.#settled();
-      };
-      witness.witness().then(answered, () => this.#settled());
-    }
-  }
-
-  /** The witnesses are late `witnessLateMs` after the first call of this. */
+  /** Resolves when the call is settled, or `witnessLateMs` after the first call of this. */
   whenOver(timers: Timers): Promise<void> {
     this.#waiting ??= new Promise((resolve) => {
       this.#wake = resolve;
@@ -191,26 +249,50 @@ class Question {
     return this.#waiting;
   }
 
-  #settled(): void {
-    if (--this.#pending > 0) return;
+  async #send(node: ShardService, sending: () => void): Promise<void> {
+    await null;
+    sending();
+    try {
+      this.answers = (await node.witness?.(this.shards)) ?? [];
+    } catch (error) {
+      harmless('the leader confirms in place of the witness')(error);
+      this.answers = [];
+    }
     this.#lateTimer?.cancel();
     this.#wake?.();
   }
 }
 
+/** Null if all have answered or failed. */
+function whenOver(asked: readonly AskedWitness[], timers: Timers): Promise<unknown> | null {
+  const open = asked.filter(({ question }) => question.answers === null);
+  const waits = open.map(({ question }) => question.whenOver(timers));
+  return waits.length > 1 ? Promise.all(waits) : (waits[0] ?? null);
+}
+
+function answerOf({ question, at }: AskedWitness): WitnessAnswer | null {
+  return question.answers?.[at] ?? null;
+}
+
 /** The number of further voters that a majority for the leader's ballot needs. */
-function missingVotes(read: KeyRead, leader: ShardService, answers: Answers): number {
-  let missing = Math.floor(read.voters.length / 2) + 1;
-  for (const { node } of read.voters) {
-    if (node === leader.node || agrees(read, node, answers.get(node))) missing--;
+function missingVotes(
+  claim: LeaderClaim,
+  leader: ShardService,
+  asked: readonly AskedWitness[],
+): number {
+  let missing = Math.floor(claim.voters.length / 2) + 1;
+  for (const { node } of claim.voters) {
+    const vote = asked.find(({ witness }) => witness.node === node);
+    if (node === leader.node || (vote !== undefined && agrees(claim, vote))) missing--;
   }
   return missing;
 }
 
 /** Whether the answer is from the very process that votes, and has the leader's ballot. */
-function agrees(read: KeyRead, node: number, answer: WitnessAnswer | undefined): boolean {
-  const voter = read.voters.find((one) => one.node === node);
-  if (voter === undefined || answer === undefined) return false;
+function agrees(claim: LeaderClaim, asked: AskedWitness): boolean {
+  const voter = claim.voters.find(({ node }) => node === asked.witness.node);
+  const answer = answerOf(asked);
+  if (voter === undefined || answer === null) return false;
   const isVoter = answer.incarnation === voter.incarnation && answer.boot === voter.boot;
-  return isVoter && answer.ballot === read.ballot;
+  return isVoter && answer.ballot === claim.ballot;
 }

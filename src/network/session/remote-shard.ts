@@ -4,6 +4,8 @@ import type { ShardCommits, TransactionShard } from '../../protocols/transaction
 import { assert, isThemisError, type KeyRange, ThemisError } from '../../runtime/base/index.js';
 import { readThrough, type StoreCursor, type StoreEntry } from '../../storage/state/index.js';
 import type {
+  JoinedRanges,
+  JoinRangesRequest,
   NodeCoordinator,
   NodeLink,
   OpenedRange,
@@ -20,6 +22,7 @@ import type {
   ValueService,
   ValueStat,
 } from '../../store/contract/index.js';
+import { orIfUnknown } from '../../store/contract/index.js';
 import { ListCursor } from '../../store/scans/index.js';
 import type { ChangeFeed } from '../../store/watch/index.js';
 import type { Caller } from '../frames/index.js';
@@ -27,6 +30,7 @@ import {
   type Answered,
   type AtShard,
   atShard,
+  callOf,
   keepResource,
   proxyOf,
   type ServiceProxy,
@@ -34,6 +38,7 @@ import {
 import * as codecs from './calls/codecs.js';
 import { methods } from './calls/table.js';
 import { remoteCommits } from './legacy/commits.js';
+import { asConfirmed, confirmedByLeaders } from './legacy/ranges.js';
 import { remoteCoordinator } from './remote-coordinator.js';
 import { RemoteCursor } from './remote-cursor.js';
 import type { RemoteNode } from './remote-node.js';
@@ -79,7 +84,7 @@ export class RemoteShard extends ShardProxy implements ShardService {
   readonly moves: SlotMoves;
   readonly coordinator: NodeCoordinator;
   readonly clear: ShardService['clear'];
-  readonly joinRanges: NonNullable<ShardService['joinRanges']>;
+  readonly witness: NonNullable<ShardService['witness']>;
 
   constructor(node: RemoteNode, group: number) {
     const answered = answeredBy(node);
@@ -93,7 +98,7 @@ export class RemoteShard extends ShardProxy implements ShardService {
     this.moves = proxyOf('moves', at);
     this.coordinator = remoteCoordinator(() => node.caller(), answered);
     this.clear = at(methods.clearUpTo);
-    this.joinRanges = at(methods.joinRanges);
+    this.witness = callOf(answered, methods.witness);
   }
 
   get node(): number {
@@ -144,14 +149,27 @@ export class RemoteShard extends ShardProxy implements ShardService {
   }
 
   openRange(request: RangeRequest): Promise<OpenedRange> {
-    return this.#withCursor(request.range, (caller, number) => {
-      return caller.call(methods.openRange, this.group, number, request);
+    return this.#withCursor(request.range, async (caller, number) => {
+      const answer = await caller.call(methods.openRange, this.group, number, request);
+      return { ...answer, isConfirmed: request.confirms };
     });
   }
 
   openRanges(request: RangesRequest): Promise<OpenedRanges> {
     return this.#withCursor(request.range, (caller, number) => {
-      return caller.call(methods.openRanges, this.group, number, request);
+      return orIfUnknown(caller.call(methods.scanShards, this.group, number, request), () => {
+        const earlier = confirmedByLeaders(request);
+        return caller.call(methods.openRanges, this.group, number, earlier).then(asConfirmed);
+      });
+    });
+  }
+
+  joinRanges(request: JoinRangesRequest): Promise<JoinedRanges> {
+    return this.#answered((caller) => {
+      return orIfUnknown(caller.call(methods.joinShards, this.group, request), () => {
+        const earlier = { ...request, ranges: confirmedByLeaders(request.ranges) };
+        return caller.call(methods.joinRanges, this.group, earlier).then(asConfirmed);
+      });
     });
   }
 

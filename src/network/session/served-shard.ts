@@ -5,24 +5,35 @@ import {
   TransactionRunner,
   type TransactionShards,
 } from '../../protocols/transaction/index.js';
-import { isThemisError, malformed, ThemisError } from '../../runtime/base/index.js';
+import { isThemisError, malformed, probe, ThemisError } from '../../runtime/base/index.js';
+import { bodyOf } from '../../runtime/codec/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Runtime } from '../../runtime/io/index.js';
 import type { StoreCursor } from '../../storage/state/index.js';
 import {
   type JoiningNode,
+  type JoinRangesRequest,
   joinRanges,
   openRanges,
   type PausedShard,
+  planReads,
   type RangeRequest,
   type RangesRequest,
+  readShortRange,
+  type ShardRead,
   type ShardService,
+  type ShortRange,
+  type WitnessAnswer,
 } from '../../store/contract/index.js';
 import type { Handlers, Resource } from '../frames/index.js';
 import { handlersOf, serviceHandlers } from './calls/binding.js';
 import * as codecs from './calls/codecs.js';
 import { methods } from './calls/table.js';
+import { withPromises } from './legacy/ranges.js';
 import type { ServedCalls, ServedShard } from './served-calls.js';
+
+/** Room for the flags and the two lengths of an encoded entry. */
+const entryHeadBytes = 8;
 
 type ServiceAt = (shard: number) => ShardService;
 
@@ -60,6 +71,19 @@ class ServedPause implements Resource {
 /** A shard's part in a read of several: see paused-shards.ts and leader-round.ts of the router. */
 function scanHandlers(serviceAt: ServiceAt, calls: ServedCalls): Handlers {
   const { resources } = calls;
+  const scanShards = async (number: number, request: RangesRequest) => {
+    checkShards(request);
+    const reads = planReads(serviceAt, request);
+    const whole = wholeRange(reads, request.count);
+    if (whole !== null) {
+      probe('range read without cursors');
+      const roomBytes = whole.bytes + whole.entries.length * entryHeadBytes;
+      const page = bodyOf((body) => codecs.entries.write(body, whole.entries), roomBytes);
+      return { leaders: await whole.answer(), state: 'whole' as const, page };
+    }
+    const { leaders, cursor } = await openRanges(reads, calls.pins.memory);
+    return { leaders, ...(await firstPage(calls, number, cursor, request)) };
+  };
   return handlersOf({
     pause: async (shard, number, limitMs = limits.shardPauseMs) => {
       const paused = await serviceAt(shard).pause(limitMs);
@@ -72,12 +96,33 @@ function scanHandlers(serviceAt: ServiceAt, calls: ServedCalls): Handlers {
       const { cursor, ...leader } = await serviceAt(shard).openRange(request);
       return { ...leader, ...(await firstPage(calls, number, cursor, request)) };
     },
-    openRanges: async (_, number, request) => {
-      checkShards(request);
-      const { cursor, ...opened } = await openRanges(serviceAt, request, calls.pins.memory);
-      return { ...opened, ...(await firstPage(calls, number, cursor, request)) };
+    scanShards: (_, number, request) => scanShards(number, request),
+    openRanges: (_, number, request) => {
+      return withPromises(scanShards(number, request), serviceAt, request);
+    },
+    witness: (shards) => {
+      if (shards.length > limits.shardsOfClusterMax)
+        throw malformed('A call names too many shards.');
+      return shards.map((shard) => promiseAt(serviceAt, shard));
     },
   });
+}
+
+function promiseAt(serviceAt: ServiceAt, shard: number): WitnessAnswer | null {
+  try {
+    return serviceAt(shard).promiseNow?.() ?? null;
+  } catch (error) {
+    if (isThemisError(error, 'THEMIS_NOT_LEADER')) return null;
+    throw error;
+  }
+}
+
+/** The whole range, if it is short. The caller keeps it for seeks, so no entry may expire. */
+function wholeRange(reads: readonly ShardRead[], count: number): ShortRange | null {
+  // A stream reads the first entry of a range, and cannot tell whether it is the only one.
+  if (count < 2) return null;
+  const short = readShortRange(reads, Math.min(count, limits.shortRangeEntriesMax), true);
+  return short?.entries.every(([, , expiresMs]) => expiresMs === undefined) ? short : null;
 }
 
 export function joinHandlers(
@@ -85,16 +130,18 @@ export function joinHandlers(
   getStale: JoiningNode['getStale'],
   calls: ServedCalls,
 ): Handlers {
+  const join = (request: JoinRangesRequest) => {
+    checkShards(request.ranges);
+    return joinRanges({ serviceOf, getStale, memory: calls.pins.memory }, request);
+  };
   return handlersOf({
-    joinRanges: (_, request) => {
-      checkShards(request.ranges);
-      return joinRanges({ serviceOf, getStale, memory: calls.pins.memory }, request);
-    },
+    joinShards: (_, request) => join(request),
+    joinRanges: (_, request) => withPromises(join(request), serviceOf, request.ranges),
   });
 }
 
-function checkShards({ led }: RangesRequest): void {
-  if (led.length === 0 || new Set(led.map(({ shard }) => shard)).size < led.length) {
+function checkShards({ shards }: RangesRequest): void {
+  if (shards.length === 0 || new Set(shards.map(({ shard }) => shard)).size < shards.length) {
     throw malformed('A scan names each of its shards once.');
   }
 }

@@ -29,6 +29,10 @@ export const probes = [
   'call followed a split',
   'witnessed read repeated',
   'snapshot moved',
+  // Short ways of reads, which the simulator and chaos must not bypass
+  'scan left to witnesses',
+  'range read without cursors',
+  'page read without cursors',
   // Transactions and sagas
   'transaction part restored',
   'home asked for an outcome',

@@ -86,6 +86,11 @@ export const staleReadMs = 1_000;
 export const staleReadMsMax = 3_600_000;
 /** How long such a read waits for a replica before it asks the leader. */
 export const nearReadMs = 2_000;
+/** A node reads a range with fewer entries, and at most these bytes per shard, without a cursor. */
+export const shortRangeEntriesMax = 128;
+export const shortRangeBytesMax = 64 * KiB;
+/** Most keys of one shard in a witnessed read. With more, the leader's round costs little beside. */
+export const witnessedKeysMax = 64;
 /** How long a read waits for its witnesses after the leader's answer. */
 export const witnessLateMs = 3;
 /** How long a follower that has failed as a witness is not asked again. */

@@ -1,5 +1,5 @@
 /** A node's part in a query with a join: see router/routed-joins.ts. */
-import { isBytes } from '../../runtime/base/index.js';
+import { isBytes, probe } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import {
   asInternal,
@@ -7,11 +7,23 @@ import {
   recordKeyOf,
   type StampedJoin,
   type StoreCursor,
+  type StoreEntry,
   stampedRecord,
 } from '../../storage/state/index.js';
 import type { ScanMemory } from '../scans/index.js';
-import { closeRange, openRanges } from './node-ranges.js';
-import type { JoinedRanges, JoinRangesRequest, ShardService } from './shard-service.js';
+import {
+  closeRange,
+  openRanges,
+  planReads,
+  readShortRange,
+  type ShardRead,
+} from './node-ranges.js';
+import type {
+  JoinedRanges,
+  JoinRangesRequest,
+  RangeRequest,
+  ShardService,
+} from './shard-service.js';
 
 export interface JoiningNode {
   readonly serviceOf: (shard: number) => ShardService;
@@ -27,11 +39,40 @@ export async function joinRanges(
   node: JoiningNode,
   request: JoinRangesRequest,
 ): Promise<JoinedRanges> {
-  // Both begin within one tick, so the confirmation of a leader covers both.
-  const [scanned, holds] = await Promise.all([scan(node, request), conditionHolds(node, request)]);
-  if (scanned.entries === null || !holds) return { ...scanned, entries: null };
-  await addRecords(node, request.join, scanned.entries.slice(0, request.recordsMax));
+  const reads = planReads(node.serviceOf, request.ranges);
+  const scanned = await (queried(node, request, reads) ?? scannedByCursors(node, request, reads));
+  await addRecords(node, request.join, scanned.entries?.slice(0, request.recordsMax) ?? []);
   return scanned;
+}
+
+/** Reads the entries and the condition from memory. Null if cursors must read them. */
+function queried(
+  node: JoiningNode,
+  { ranges, condition }: JoinRangesRequest,
+  reads: readonly ShardRead[],
+): Promise<JoinedRanges> | null {
+  if (condition !== null) {
+    const found = node.serviceOf(condition.shard).queryRange?.(requestOfKey(condition.key));
+    if (!hasValue(found?.entries[0], condition.value)) return null;
+  }
+  const short = readShortRange(reads, ranges.count, false);
+  if (short === null) return null;
+  probe('page read without cursors');
+  const entries = short.entries.map(([key, pointer]) => ({ key, pointer, record: null }));
+  return short.answer().then((leaders) => ({ leaders, entries }));
+}
+
+async function scannedByCursors(
+  node: JoiningNode,
+  request: JoinRangesRequest,
+  reads: readonly ShardRead[],
+): Promise<JoinedRanges> {
+  // Both begin within one tick, so the confirmation of a leader covers both.
+  const [scanned, holds] = await Promise.all([
+    scan(node, reads, request.ranges.count),
+    conditionHolds(node, request),
+  ]);
+  return scanned.entries === null || !holds ? { ...scanned, entries: null } : scanned;
 }
 
 /** Stops once the records fill a part of a message. */
@@ -53,10 +94,14 @@ async function addRecords(
   }
 }
 
-async function scan(node: JoiningNode, { ranges }: JoinRangesRequest): Promise<JoinedRanges> {
-  const { leaders, promises, cursor } = await openRanges(node.serviceOf, ranges, node.memory);
+async function scan(
+  node: JoiningNode,
+  reads: readonly ShardRead[],
+  count: number,
+): Promise<JoinedRanges> {
+  const { leaders, cursor } = await openRanges(reads, node.memory);
   try {
-    return { leaders, promises, entries: cursor && (await firstEntries(cursor, ranges.count)) };
+    return { leaders, entries: cursor && (await firstEntries(cursor, count)) };
   } finally {
     closeRange({ cursor });
   }
@@ -86,18 +131,20 @@ async function conditionHolds(
 ): Promise<boolean> {
   if (condition === null) return true;
   const { shard, key, value } = condition;
-  const { cursor } = await node.serviceOf(shard).openRange({
-    range: asInternal({ gte: key, lte: key }),
-    count: 1,
-    isAlone: false,
-    since: null,
-    confirms: false,
-    isOneTick: true,
-  });
+  const { cursor } = await node.serviceOf(shard).openRange(requestOfKey(key));
   try {
-    const found = (await cursor?.nextv(1))?.[0]?.[1];
-    return isBytes(found) && Buffer.compare(found, value) === 0;
+    return hasValue((await cursor?.nextv(1))?.[0], value);
   } finally {
     closeRange({ cursor });
   }
+}
+
+/** Reads the key at the committed version. The scan of the same shard proves the leadership. */
+function requestOfKey(key: Uint8Array): RangeRequest {
+  const range = asInternal({ gte: key, lte: key });
+  return { range, count: 1, isOnlyShard: false, since: null, confirms: false, isOneTick: true };
+}
+
+function hasValue(entry: StoreEntry | undefined, value: Uint8Array): boolean {
+  return isBytes(entry?.[1]) && Buffer.compare(entry[1], value) === 0;
 }

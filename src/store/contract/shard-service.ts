@@ -145,8 +145,12 @@ export interface ShardService {
   ): Promise<(Buffer | undefined)[]>;
   /** Reads the newest value of one key, and names the voters that can witness the read. */
   readKey(request: KeyRequest, key: Uint8Array): Promise<KeyRead>;
-  /** `promised`, with the process that answers. */
-  witness(): Promise<WitnessAnswer>;
+  /** `readKey` for the values of several keys, at one version. */
+  readKeys(request: ValuesRequest, keys: readonly Uint8Array[]): Promise<ValuesRead>;
+  /** Within a process: `promised`, with the process that answers. Null unless the replica runs. */
+  promiseNow?(): WitnessAnswer | null;
+  /** Behind a connection: `promiseNow` of these shards at this shard's node, in one call. */
+  witness?(shards: readonly number[]): Promise<readonly (WitnessAnswer | null)[]>;
   /**
    * Confirms leadership; resolves with a version that has all writes acknowledged before the call.
    */
@@ -159,7 +163,15 @@ export interface ShardService {
    * Resolves when the node has confirmed its leadership.
    */
   query?(query: StateQuery, visitor: EntryVisitor): Promise<void> | null;
+  /** Opens a cursor, and resolves when its version is committed. */
   openRange(request: RangeRequest): Promise<OpenedRange>;
+  /** Within a process: whether the range is unlocked, and unwritten since the request's version. */
+  isUnchanged?(request: RangeRequest): boolean;
+  /**
+   * Within a process: the first `count` entries of `openRange`, read from memory in this tick.
+   * Null if only a cursor can answer.
+   */
+  queryRange?(request: RangeRequest): QueriedRange | null;
   /** Behind a connection: the function `openRanges`, run by this shard's node in one call. */
   openRanges?(request: RangesRequest): Promise<OpenedRanges>;
   /** Behind a connection: the function `joinRanges`, run by this shard's node. */
@@ -214,16 +226,16 @@ export interface ShardService {
 /** Resolves when a held version is committed. Within a process its number is known at once. */
 export type PendingVersion = Promise<number> & { readonly proposed?: number };
 
-/** A leader's part in a scan that pauses no shard: see router/leader-round.ts. */
+/** A leader's part in a scan that pauses no shard: see node-ranges.ts. */
 export interface RangeRequest {
   readonly range: KeyRange;
   /** How many entries a remote leader sends with its answer. */
   readonly count: number;
-  /** The range lies in this shard alone, so writes after `since` do not matter. */
-  readonly isAlone: boolean;
-  /** The `point` of an earlier answer of this shard. */
+  /** The scan reads no other shard, so writes after `since` do not matter. */
+  readonly isOnlyShard: boolean;
+  /** The ballot and version of an earlier answer of this shard. */
   readonly since: TrackedPoint | null;
-  /** The leader confirms its leadership. Otherwise the caller must: see `voters`. */
+  /** The leader must confirm its leadership. Otherwise it leaves that to the caller. */
   readonly confirms: boolean;
   /**
    * Within a process: all shards of the scan are opened in this tick, so the committed version
@@ -235,11 +247,13 @@ export interface RangeRequest {
 /** The part of one node in such a scan. */
 export interface RangesRequest extends Pick<RangeRequest, 'range' | 'count'> {
   /** The node leads all shards of the scan. */
-  readonly hasAll: boolean;
+  readonly leadsAll: boolean;
   /** The shards that the node leads; at least one. */
-  readonly led: readonly (Pick<RangeRequest, 'since' | 'confirms'> & { readonly shard: number })[];
-  /** Shards of other leaders, for which the node reports its promise. */
-  readonly witnessed: readonly number[];
+  readonly shards: readonly ScannedShardRequest[];
+}
+
+interface ScannedShardRequest extends Pick<RangeRequest, 'since' | 'confirms'> {
+  readonly shard: number;
 }
 
 /** The part of one node in a query with a join. */
@@ -252,32 +266,41 @@ export interface JoinRangesRequest {
   readonly condition: (QueryCondition & { readonly shard: number }) | null;
 }
 
-export interface JoinedRanges extends LeaderPoints {
+export interface JoinedRanges extends RangeLeaders {
   /** `count` entries, or all that there are. Null if a shard has refused, or the condition failed. */
   readonly entries: readonly JoinedEntry[] | null;
 }
 
-export interface LeaderPoints {
-  /** One for each shard of `led`. */
-  readonly leaders: readonly Omit<OpenedRange, 'cursor'>[];
-  /** One for each shard of `witnessed`; null where the node has none. */
-  readonly promises: readonly (ReplicaPromise | null)[];
+export interface RangeLeaders {
+  /** One for each of the request's `shards`. */
+  readonly leaders: readonly RangeLeader[];
 }
 
-export interface OpenedRanges extends LeaderPoints {
-  /** Over all shards of `led`; null if one of them has refused. */
+export interface OpenedRanges extends RangeLeaders {
+  /** Over all of the request's shards; null if one of them has refused. */
   readonly cursor: StoreCursor | null;
   /** See Cut. Present if the cursor is open at a node behind a connection. */
   readonly mustMove?: () => Promise<boolean>;
 }
 
-export interface OpenedRange {
-  /** The ballot of the leader, and a version that it has committed. */
-  readonly point: TrackedPoint;
-  /** The leadership is confirmed if a majority of these voters has promised no higher ballot. */
-  readonly voters: readonly MemberName[];
+export interface RangeLeader extends LeaderClaim {
+  /** A version that the leader has committed. */
+  readonly version: number;
+}
+
+export interface OpenedRange extends RangeLeader {
   /** Null if a key of the range is locked, or may have been written after `since`. */
   readonly cursor: StoreCursor | null;
+}
+
+export type InlineEntry = [key: Uint8Array, value: Buffer, expiresMs?: number];
+
+export interface QueriedRange {
+  readonly entries: readonly InlineEntry[];
+  /** Of the keys and values. */
+  readonly bytes: number;
+  /** Counts the call, and confirms the leadership if the request says so. */
+  readonly answer: () => Promise<RangeLeader>;
 }
 
 /** The highest ballot that a replica has promised. */
@@ -304,7 +327,19 @@ export interface KeyEntry {
   readonly expiresMs: number;
 }
 
-export interface KeyRead extends KeyEntry {
+export interface KeyRead extends KeyEntry, LeaderClaim {}
+
+export interface ValuesRequest extends Pick<KeyRequest, 'confirms'> {
+  /** A value may be `omittedValue`. */
+  readonly keysOnly: boolean;
+}
+
+export interface ValuesRead extends LeaderClaim {
+  readonly values: (Buffer | undefined)[];
+}
+
+/** A leader's claim to have led during a read. */
+export interface LeaderClaim {
   /** If false, the read counts only if a majority of `voters` has promised exactly `ballot`. */
   readonly isConfirmed: boolean;
   readonly ballot: number;

@@ -20,7 +20,7 @@ interface Order {
   readonly note: string;
 }
 
-const readCalls = new Set(['joinRanges', 'openRanges', 'get', 'getMany']);
+const readCalls = new Set(['joinShards', 'joinRanges', 'scanShards', 'readKey', 'readKeys']);
 const called = new Set<string>();
 let areJoinsUnknown = false;
 const { begin } = Caller.prototype;
@@ -28,7 +28,7 @@ test.before(() => {
   Caller.prototype.begin = function (method, ...others) {
     const name = methodOf(method)?.name ?? '';
     if (readCalls.has(name)) called.add(name);
-    if (areJoinsUnknown && name === 'joinRanges')
+    if (areJoinsUnknown && name.startsWith('join'))
       throw new ThemisError('THEMIS_CALL_UNKNOWN', 'No.');
     return begin.call(this, method, ...others);
   };
@@ -67,7 +67,7 @@ async function openWorld(shards: number) {
   /** Followers apply a write a little later than its leader. */
   const saveEverywhere = async (all: readonly Order[]): Promise<void> => {
     await orders.putMany(all);
-    for (let pages = 0; (await callsOfPages(all)).join() !== 'joinRanges'; pages++) {
+    for (let pages = 0; (await callsOfPages(all)).join() !== 'joinShards'; pages++) {
       assert.ok(pages < 2_000, `pages still take ${[...called]}`);
     }
   };
@@ -105,8 +105,8 @@ test('a replica that lags costs a second round, and shows no earlier record', as
   await world.saveEverywhere(ordersOf('a', 'first'));
   const later = ordersOf('a', 'second');
   await world.orders.putMany(later);
-  while ((await world.callsOfPages(later)).includes('openRanges'));
-  assert.ok(called.has('getMany'));
+  while ((await world.callsOfPages(later)).includes('scanShards'));
+  assert.ok(called.has('readKeys'));
 });
 
 test('a page of an index that another handle has dropped fails', async () => {
@@ -124,7 +124,7 @@ test('nodes of an earlier release are seldom asked again', async () => {
   areJoinsUnknown = true;
   let asked = 0;
   for (let round = 0; round < 40; round++) {
-    if ((await world.callsOfPages(all)).includes('joinRanges')) asked++;
+    if ((await world.callsOfPages(all)).includes('joinShards')) asked++;
   }
   assert.ok(asked > 0 && asked <= 10, `asked in ${asked} rounds`);
 });

@@ -4,58 +4,110 @@ import * as assert from 'uvu/assert';
 import { ScanPoints } from '../../../src/cluster/router/leader-round.js';
 import type { ShardLeader } from '../../../src/cluster/router/shard-leader.js';
 import { UnchangedRange } from '../../../src/cluster/router/unchanged-range.js';
+import { WitnessedReads } from '../../../src/cluster/router/witnessed-reads.js';
 import type { ShardCommits } from '../../../src/protocols/transaction/index.js';
 import { codeOf, must } from '../../../src/runtime/base/index.js';
 import {
   notLeader,
-  type RangeRequest,
-  type ReplicaPromise,
   type ShardService,
+  type WitnessAnswer,
 } from '../../../src/store/contract/index.js';
 import { ListCursor } from '../../../src/store/scans/index.js';
+import { ManualClock, memoryTimers } from '../../doubles/index.js';
 
-const ballot = 7;
+const agreed: WitnessAnswer = { incarnation: 1, boot: 1, ballot: 7 };
+const groups = [1, 2, 3];
 
-/** Shard n is led by node n, whose own confirmation fails: it was deposed. */
-async function scanOf(nodes: number, promised: () => Promise<ReplicaPromise>): Promise<unknown> {
-  const voters = Array.from({ length: nodes }, (_, at) => ({ node: at + 1, incarnation: 1 }));
-  const deposed = () => Promise.reject(notLeader(null));
-  const leaders = [1, 2].map((group) => {
-    const services = voters.map(({ node }) => {
-      const openRange = async ({ confirms }: RangeRequest) => {
-        if (confirms) await deposed();
-        return { point: { ballot, version: 1 }, voters, cursor: new ListCursor([], {}) };
-      };
-      const commits: Partial<ShardCommits> = { checkReads: deposed };
-      const played: Partial<ShardService> = { group, node, openRange, promised };
-      return { ...played, commits } as ShardService;
-    });
-    const service = must(services[group - 1], 'it is led');
+/** Three shards at all nodes. A leader's round takes longer than the answer of a follower. */
+function playedCluster(nodes: number, leaderOf: (group: number) => number) {
+  const voters = Array.from({ length: nodes }, (_, at) => ({ ...agreed, node: at + 1 }));
+  const state = {
+    /** Of shard 2. */
+    answer: agreed as WitnessAnswer | null,
+    isDeposed: false,
+    rounds: 0,
+    questions: [] as string[],
+  };
+  const round = async (): Promise<void> => {
+    state.rounds++;
+    for (let turn = 0; turn < 20; turn++) await null;
+    if (state.isDeposed) throw notLeader(null);
+  };
+  const serviceAt = (group: number, node: number): ShardService => {
+    const played: Partial<ShardService> = {
+      group,
+      node,
+      link: 'direct',
+      commits: { checkReads: round } as Partial<ShardCommits> as ShardCommits,
+      witness: async (shards) => {
+        state.questions.push(`node ${node}: ${shards}`);
+        return shards.map((shard) => (shard === 2 ? state.answer : agreed));
+      },
+      openRanges: async ({ shards }) => {
+        await Promise.all(shards.filter(({ confirms }) => confirms).map(round));
+        const leaders = shards.map(({ confirms }) => {
+          return { isConfirmed: confirms, ballot: agreed.ballot, version: 1, voters };
+        });
+        return { leaders, cursor: new ListCursor([], {}) };
+      },
+    };
+    return played as ShardService;
+  };
+  const leaders = groups.map((group) => {
+    const services = voters.map(({ node }) => serviceAt(group, node));
     const leader: Partial<ShardLeader> = {
       services,
-      callNow: (work) => work(service),
+      callNow: (work) => work(must(services[leaderOf(group) - 1], 'it is led')),
       unlessDeposed: (_, answer) => answer,
-      isLost: () => true,
     };
     return leader as ShardLeader;
   });
-  const cut = new UnchangedRange({ range: {}, leaders, scans: new ScanPoints(), wanted: () => 1 });
-  return cut.taken.then(() => 'taken', codeOf);
+  const clock = new ManualClock();
+  const scans = new ScanPoints(new WitnessedReads({ clock, timers: memoryTimers(clock) }));
+  const scan = (): Promise<unknown> => {
+    Object.assign(state, { rounds: 0, questions: [] });
+    const cut = new UnchangedRange({ range: {}, leaders, scans, wanted: () => 1 });
+    return cut.taken.then(() => 'taken', codeOf);
+  };
+  return { state, scan };
 }
 
-test('one witness confirms a leader of three voters, and none of five', async () => {
-  const agrees = async () => ({ incarnation: 1, ballot });
-  assert.is(await scanOf(3, agrees), 'taken');
-  assert.is(await scanOf(5, agrees), 'THEMIS_NOT_LEADER');
+async function withWitnesses(nodes: number, leaderOf: (group: number) => number) {
+  const cluster = playedCluster(nodes, leaderOf);
+  for (let scans = 0; scans < 3; scans++) assert.is(await cluster.scan(), 'taken');
+  assert.is(cluster.state.rounds, 0);
+  return cluster;
+}
+
+test('a scan asks each witness once for all shards, and two among five replicas', async () => {
+  assert.equal((await withWitnesses(3, () => 1)).state.questions, ['node 2: 1,2,3']);
+  const { state } = await withWitnesses(5, () => 1);
+  assert.equal(state.questions, ['node 2: 1,2,3', 'node 3: 1,2,3']);
 });
 
-test('a higher promise, another incarnation or a failed witness confirms nothing', async () => {
-  const witnesses = [
-    async () => ({ incarnation: 1, ballot: ballot + 1 }),
-    async () => ({ incarnation: 2, ballot }),
-    () => Promise.reject(notLeader(null)),
-  ];
-  for (const witness of witnesses) assert.is(await scanOf(3, witness), 'THEMIS_NOT_LEADER');
+test('leaders at three nodes share their witnesses', async () => {
+  const { state } = await withWitnesses(3, (group) => group);
+  assert.equal(state.questions, ['node 2: 1,3', 'node 3: 2']);
 });
+
+const answers: Record<string, WitnessAnswer | null> = {
+  'has promised a later ballot': { ...agreed, ballot: 8 },
+  'has lost its folder': { ...agreed, incarnation: 2 },
+  'was replaced by a copy': { ...agreed, boot: 0 },
+  'has no replica': null,
+};
+
+for (const [name, answer] of Object.entries(answers)) {
+  test(`the leader of a scanned shard confirms if its witness ${name}`, async () => {
+    for (const isDeposed of [false, true]) {
+      for (const leaderOf of [() => 1, (group: number) => group]) {
+        const { state, scan } = await withWitnesses(3, leaderOf);
+        Object.assign(state, { answer, isDeposed });
+        assert.is(await scan(), isDeposed ? 'THEMIS_NOT_LEADER' : 'taken');
+        assert.is(state.rounds, 1);
+      }
+    }
+  });
+}
 
 test.run();

@@ -49,7 +49,9 @@ class Shard {
   }
 
   start(): Promise<boolean> {
-    const read = this.#reads.read(this.#route, Buffer.from('key'), false);
+    const read = this.#reads.read(this.#route, (leader, confirms) => {
+      return leader.readKey({ isEntry: false, confirms }, Buffer.from('key'));
+    });
     return read.then(({ isConfirmed }) => isConfirmed);
   }
 
@@ -91,7 +93,7 @@ class Shard {
         follower.questions++;
         if (delayMs > 0) await pause(this.#timers, delayMs);
         if (answer instanceof ThemisError) throw answer;
-        return answer;
+        return [answer];
       },
     };
     return played as ShardService;
@@ -105,7 +107,6 @@ const changes: Record<string, (shard: Shard) => unknown> = {
   'was replaced by a copy': (shard) => (shard.at(2).answer = { ...agreed, boot: 0 }),
   'has failed': (shard) => (shard.at(2).answer = unknown),
   'is late': (shard) => (shard.at(2).delayMs = 1_000_000),
-  'is behind a relay': (shard) => (shard.at(2).link = 'relayed'),
   'votes no more': (shard) => shard.voters.splice(1, 1, 9),
   'is too few for the new voters': (shard) => shard.voters.push(9),
   'follows a leader that removes itself': (shard) => shard.voters.shift(),
@@ -122,6 +123,15 @@ for (const [name, change] of Object.entries(changes)) {
     }
   });
 }
+
+test('a witness behind a relay is not asked', async () => {
+  const shard = await Shard.withWitnesses(3);
+  Object.assign(shard.at(2), { link: 'relayed', questions: 0 });
+  assert.is(await shard.read(10), 0);
+  Object.assign(shard.at(3), { link: 'relayed', questions: 0 });
+  assert.is(await shard.read(10), 10);
+  assert.equal([shard.at(2).questions, shard.at(3).questions], [0, 0]);
+});
 
 test('a read shares only a question that is sent after it has begun', async () => {
   const shard = await Shard.withWitnesses(3);

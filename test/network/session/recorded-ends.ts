@@ -198,10 +198,12 @@ function shard(recorder: Recorder): never {
     changes: gives(page),
     clear: gives(null),
   };
+  const voters = [{ node: 1, incarnation: 2, boot: 7 }];
+  const claim = { isConfirmed: false, ballot: 3, voters };
   // A count of 0 is refused, 1 leaves the cursor open, and more reads all of it.
   const openRange = async ({ count }: { count: number }) => ({
-    point: { ballot: 3, version: 300 },
-    voters: [{ node: 1, incarnation: 2 }],
+    ...claim,
+    version: 300,
     cursor: count === 0 ? null : cursor(recorder, entries.slice(0, count === 1 ? 2 : 1)),
   });
   return recorder.stub('shard', {
@@ -212,11 +214,11 @@ function shard(recorder: Recorder): never {
     openRange,
     getStale: () => b('..1 record'),
     promised: gives({ incarnation: 2, ballot: 3 }),
-    witness: gives({ incarnation: 2, boot: 7, ballot: 3 }),
+    promiseNow: () => ({ incarnation: 2, boot: 7, ballot: 3 }),
+    readKeys: gives({ ...claim, values: [b('value'), undefined, b('')] }),
     readKey: async ({ isEntry, confirms }: KeyRequest) => ({
+      ...claim,
       isConfirmed: confirms,
-      ballot: 3,
-      voters: [{ node: 1, incarnation: 2, boot: 7 }],
       version: isEntry ? 300 : 0,
       expiresMs: isEntry ? 5_000 : 0,
       value: isEntry ? b('value') : undefined,

@@ -103,6 +103,9 @@ const expected: Partial<Record<keyof typeof methods, string>> = {
   writeIf: '<absent>',
   increment: '<count> <receipt>',
   readKey: '<key>',
+  readKeys: '<a> <none> <empty>',
+  scanShards: '{gte:<a> lt:<z> reverse:true}',
+  joinShards: '{gte:<a> lt:<z> reverse:true} {gte:<r> lt:<s>} <a>',
 };
 
 test('a row lists the keys, ranges and shared names in its arguments', () => {

@@ -17,6 +17,7 @@ import {
   RemoteStore,
 } from '../../../src/network/session/index.js';
 import { RelayedPort } from '../../../src/network/session/relayed-port.js';
+import { RemoteCursor } from '../../../src/network/session/remote-cursor.js';
 import { sessionTransaction } from '../../../src/network/session/session-transaction.js';
 import { DirectLink } from '../../../src/network/session/store-link.js';
 import { holdProcess, nodeClock } from '../../../src/runtime/io/index.js';
@@ -27,6 +28,7 @@ import {
   type StoreCursor,
 } from '../../../src/storage/state/index.js';
 import type { OpenedRanges } from '../../../src/store/contract/index.js';
+import { ListCursor } from '../../../src/store/scans/index.js';
 import type { ChangeFeed } from '../../../src/store/watch/index.js';
 import { StreamSource } from '../../../src/store/writes/index.js';
 import { b, Recorder, shown, stubbedNode, stubbedStore, timers } from './recorded-ends.js';
@@ -93,7 +95,13 @@ async function follow(feed: ChangeFeed): Promise<unknown> {
 }
 
 function openRange(count: number): Promise<unknown> {
-  const request = { range, count, isAlone: true, since: count > 0 ? point : null, confirms: false };
+  const request = {
+    range,
+    count,
+    isOnlyShard: true,
+    since: count > 0 ? point : null,
+    confirms: false,
+  };
   return shard.openRange(request).then(scanned);
 }
 
@@ -102,10 +110,23 @@ async function scanned({ mustMove: _, ...one }: Pick<OpenedRanges, 'cursor' | 'm
   return { ...one, cursor: await scan(one.cursor) };
 }
 
-async function openRanges(count: number, shards: readonly number[]): Promise<unknown> {
-  const led = shards.map((one) => ({ shard: one, since: point, confirms: true }));
-  const one = await shard.openRanges({ range, count, hasAll: false, led, witnessed: [130, 9] });
-  return scanned(one);
+function shardsOf(shards: readonly number[], confirms: boolean) {
+  return shards.map((one) => ({ shard: one, since: point, confirms }));
+}
+
+/** Opens ranges as a client of 0.4.0 does. */
+async function openEarlier(count: number, shards: readonly number[], promisesOf: number[]) {
+  const [connection, number] = [node.caller(), node.caller().newResource()];
+  const request = { range, count, leadsAll: false, shards: shardsOf(shards, true), promisesOf };
+  const { state, page, ...head } = await connection.call(methods.openRanges, 130, number, request);
+  const open = () => new RemoteCursor(connection, number, Promise.resolve()).from(page);
+  const cursor = state === 'open' ? open() : new ListCursor(page, range);
+  const mustMove = () => connection.call(methods.mustMove, number);
+  return { ...head, cursor: state === 'refused' ? null : cursor, mustMove };
+}
+
+function openRanges(count: number, shards: readonly number[]): Promise<unknown> {
+  return openEarlier(count, shards, [130, 9]).then(scanned);
 }
 
 const shardSteps: Steps = {
@@ -342,9 +363,8 @@ const moveSteps: Steps = {
     return cut.mustMove?.().finally(() => cut.release());
   },
   'must a cursor move': async () => {
-    const led = [{ shard: 130, since: point, confirms: true }];
-    const opened = await shard.openRanges({ range, count: 1, hasAll: false, led, witnessed: [] });
-    return opened.mustMove?.().finally(() => opened.cursor?.close());
+    const opened = await openEarlier(1, [130], []);
+    return opened.mustMove().finally(() => opened.cursor?.close());
   },
 };
 
@@ -367,10 +387,10 @@ const join = { prefix: b('r'), pointerAt: 1, stampAt: 2 };
 
 const joinSteps: Steps = {
   'join at a node': () => {
-    const led = [{ shard: 130, since: point, confirms: true }];
-    const ranges = { range, count: 5, hasAll: false, led, witnessed: [130] };
+    const shards = shardsOf([130], true);
+    const ranges = { range, count: 5, leadsAll: false, shards, promisesOf: [130] };
     const joined = [b('1'), b('changed')].map((value) => {
-      return shard.joinRanges({
+      return node.caller().call(methods.joinRanges, 130, {
         ranges,
         join,
         recordsMax: 3,
@@ -423,7 +443,17 @@ test('every call and its answer have the recorded bytes, and arrive as sent', as
     'named values': () => shard.namedValues([1, 200]),
     'read an entry': () => shard.readKey({ isEntry: true, confirms: false }, b('key')),
     'read a missing key': () => shard.readKey({ isEntry: false, confirms: true }, b('key')),
-    witness: () => shard.witness(),
+    witness: () => shard.witness([130, 9]),
+    'read keys': () => shard.readKeys({ keysOnly: false, confirms: false }, keys),
+    'scan shards': () => {
+      const request = { range, count: 5, leadsAll: false, shards: shardsOf([130], false) };
+      return shard.openRanges(request).then(scanned);
+    },
+    'join shards': () => {
+      const ranges = { range, count: 5, leadsAll: false, shards: shardsOf([130], false) };
+      const condition = { shard: 130, key: b('a'), value: b('1') };
+      return shard.joinRanges({ ranges, join, recordsMax: 3, condition });
+    },
   };
   const release = holdProcess();
   try {

@@ -51,7 +51,7 @@ export class DirectedCluster {
     seed: number,
     script: (cluster: DirectedCluster) => void,
     engine: MachineDeps['engine'] = {},
-    more: Pick<Chosen, 'isObserved' | 'archiverFor' | 'layout'> = {},
+    more: Pick<Chosen, 'isObserved' | 'archiverFor' | 'layout' | 'hasLoopReader'> = {},
   ): Promise<void> {
     const run = new SimulationRun({ seed: seed + seedOffset, profile: 'nodes' });
     const simulate = (): void => {

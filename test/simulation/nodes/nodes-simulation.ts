@@ -92,7 +92,7 @@ export class NodesSimulation {
     const shared = { scheduler, swarm, kernel, times, seed, land: this.#land, random, note };
     const ended = (machine: SimMachine, error: unknown) => this.#nodeEnded(machine, error);
     const [place, ...machines] = Array.from({ length: 1 + swarm.nodes + swarm.spares }, (_, at) => {
-      return new SimMachine(at, { ...shared, ended, fail });
+      return new SimMachine(at, { ...shared, ended, fail, hasLoopReader: seed % 3 !== 0 });
     }) as [SimMachine, ...SimMachine[]];
     this.#machines = machines;
     this.#twin = new NodeTwin({ place, machines, land: this.#land, scheduler, note, fail });

@@ -33,6 +33,8 @@ export interface MachineDeps extends Omit<BackendsAround, 'clock' | 'swarm' | 'r
   /** Its nodes collect each other's reports, as those of a server do. */
   readonly isObserved?: boolean;
   readonly engine?: NodeStoreOptions;
+  /** Its states read short ranges on the event loop, as with the addon. */
+  readonly hasLoopReader?: boolean;
   readonly archiverFor?: (life: SimLife, scheduler: Scheduler) => Promise<Archiver>;
   readonly note: (what: string) => void;
   /** The process of a node ended: null when it was asked to. */
@@ -123,6 +125,7 @@ export class SimMachine {
     const life = new SimLife(this.address, new SimClock(scheduler, rate, 0));
     const repaired = (_: string, repair: Repair) => this.healing.repaired(repair);
     const around = { ...this.#deps, clock: life.clock, repaired };
+    if (this.#deps.hasLoopReader) this.disk.stores.readerKernel = this.#deps.kernel.kernel;
     const backends = new SimBackends(this.disk, around, () => life.isAlive);
     const running: Running = { life, backends, events: new EventLog(life.clock), node: null };
     this.#running = running;

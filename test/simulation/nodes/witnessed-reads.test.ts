@@ -1,29 +1,45 @@
 /** Reads that followers witness, at leaders that are cut off or deposed. */
 import assert from 'node:assert/strict';
 import { test } from 'uvu';
+import { typed } from '../../../src/index.js';
 import { must } from '../../../src/runtime/base/index.js';
 import { loadKernel } from '../../../src/runtime/kernel/index.js';
+import { testProbes } from '../probe-table.js';
 import { DirectedCluster } from './directed-cluster.js';
+import { publicStoreOf } from './isolation-user.js';
 import { SimClientProcess } from './sim-client-process.js';
 import type { SimMachine } from './sim-machine.js';
 
 const { kernel } = loadKernel();
-const withOneShard = (script: (cluster: DirectedCluster) => void) =>
-  DirectedCluster.with(1, script, {}, { layout: { shards: 1 } });
+const withShards = (shards: number, script: (cluster: DirectedCluster) => void) => {
+  const layout = { shards, areBusy: false };
+  return DirectedCluster.with(1, script, {}, { layout, hasLoopReader: true });
+};
+const withOneShard = (script: (cluster: DirectedCluster) => void) => withShards(1, script);
 
-/** Cuts the leader off from its followers, once the client has witnesses. */
-function isolateLeader(cluster: DirectedCluster, prepare = () => undefined): SimMachine {
-  const leader = cluster.leaderOf(1);
-  const followers = cluster.machines.filter((one) => one !== leader).map(({ address }) => address);
+/** Repeats a read until the client has witnesses. */
+function chooseWitnesses(cluster: DirectedCluster, read: () => Promise<unknown>): void {
   // The followers win each race, and are never late.
-  cluster.land.delay(leader.address, cluster.client.name, 5);
-  for (let reads = 0; reads < 20; reads++) cluster.wait(cluster.db.get('key'));
-  prepare();
-  for (const follower of followers) {
-    cluster.land.cut(leader.address, follower);
-    cluster.land.cut(follower, leader.address);
+  cluster.land.delay(cluster.leaderOf(1).address, cluster.client.name, 5);
+  for (let reads = 0; reads < 20; reads++) cluster.wait(read());
+}
+
+/** Cuts the leader off from its followers. */
+function isolateLeader(cluster: DirectedCluster): SimMachine {
+  const leader = cluster.leaderOf(1);
+  for (const { address } of cluster.machines.filter((one) => one !== leader)) {
+    cluster.land.cut(leader.address, address);
+    cluster.land.cut(address, leader.address);
   }
   return leader;
+}
+
+/** Whether the call ends before the isolated leader could have a successor. */
+function endsSoon(cluster: DirectedCluster, call: Promise<unknown>): boolean {
+  let hasEnded = false;
+  call.then(() => (hasEnded = true), cluster.run.fail);
+  cluster.pass(50);
+  return hasEnded;
 }
 
 function secondClient(cluster: DirectedCluster) {
@@ -36,44 +52,123 @@ function secondClient(cluster: DirectedCluster) {
   return must(client.store, 'it is connected');
 }
 
-const reads = {
-  get: ({ db }: DirectedCluster, key: string) => db.get(key),
-  getEntry: async ({ db }: DirectedCluster, key: string) => (await db.getEntry(key))?.value,
+/** Runs `read` at a leader that has missed the election of its successor, and `write`. */
+function readAtDeposed<T>(
+  cluster: DirectedCluster,
+  write: () => Promise<unknown>,
+  read: () => Promise<T>,
+): T {
+  chooseWitnesses(cluster, read);
+  // The pause hides the election from the leader. The calls keep the connections open.
+  cluster.pause(isolateLeader(cluster), 1_500);
+  const resumesMs = cluster.nowMs + 1_500;
+  const { services } = must(cluster.client.store?.leaders[0], 'there is a shard');
+  const written = write();
+  while (cluster.nowMs < resumesMs - 100) {
+    for (const service of services) service.promised().catch(cluster.run.fail);
+    cluster.pass(100);
+  }
+  cluster.wait(written);
+  cluster.pass(Math.max(0, resumesMs - cluster.nowMs - 10));
+  return cluster.wait(read());
+}
+
+type Read = (cluster: DirectedCluster, key: string) => Promise<boolean>;
+
+/** Each resolves with whether the key has a value. */
+const keyReads: Record<string, Read> = {
+  get: async ({ db }, key) => (await db.get(key)) !== undefined,
+  getEntry: async ({ db }, key) => (await db.getEntry(key)) !== undefined,
+  has: ({ db }, key) => db.has(key),
+  getMany: async ({ db }, key) => (await db.getMany(['other', key]))[1] !== undefined,
+};
+const scan: Read = async ({ db }, key) => {
+  return (await db.keys({ gte: key, lt: `${key}~` }).all()).length > 0;
 };
 
-for (const [name, read] of Object.entries(reads)) {
+for (const [name, read] of Object.entries({ ...keyReads, 'a scan': scan })) {
   test(`${name} does not return the value of a deposed leader`, () =>
     withOneShard((cluster) => {
       const writer = secondClient(cluster);
-      const put = (value: string) => writer.put(Buffer.from('key'), Buffer.from(value));
-      cluster.wait(put('old'));
-      const leader = isolateLeader(cluster);
-      // The pause hides the election from the leader. The calls keep the connections open.
-      cluster.pause(leader, 1_500);
-      const resumesMs = cluster.nowMs + 1_500;
-      const { services } = must(cluster.client.store?.leaders[0], 'there is a shard');
-      const written = put('new');
-      while (cluster.nowMs < resumesMs - 100) {
-        for (const service of services) service.promised().catch(cluster.run.fail);
-        cluster.pass(100);
-      }
-      cluster.wait(written);
-      cluster.pass(Math.max(0, resumesMs - cluster.nowMs - 10));
-      assert.equal(cluster.wait(read(cluster, 'key')), 'new');
-    }));
-
-  test(`${name} needs no round of the leader, except for a value that has expired`, () =>
-    withOneShard((cluster) => {
-      cluster.wait(cluster.db.put('key', 'value'));
-      isolateLeader(cluster, () => void cluster.wait(cluster.db.put('brief', '1', { ttlMs: 50 })));
-      cluster.pass(60);
-      const answered: unknown[] = [];
-      const both = ['key', 'brief'].map(async (key) => answered.push(await read(cluster, key)));
-      cluster.pass(50);
-      assert.deepEqual(answered, ['value']);
-      cluster.wait(Promise.all(both));
-      assert.deepEqual(answered, ['value', undefined]);
+      cluster.wait(writer.put(Buffer.from('key'), Buffer.from('old')));
+      const write = () => writer.delete(Buffer.from('key'));
+      assert.equal(
+        readAtDeposed(cluster, write, () => read(cluster, 'key')),
+        false,
+      );
     }));
 }
 
+for (const [name, read] of Object.entries(keyReads)) {
+  test(`${name} needs no round of the leader, except for a value that has expired`, () =>
+    withOneShard((cluster) => {
+      cluster.wait(cluster.db.put('key', 'value'));
+      chooseWitnesses(cluster, () => read(cluster, 'key'));
+      cluster.wait(cluster.db.put('brief', '1', { ttlMs: 50 }));
+      isolateLeader(cluster);
+      cluster.pass(60);
+      const [live, expired] = [read(cluster, 'key'), read(cluster, 'brief')];
+      assert.deepEqual([endsSoon(cluster, live), endsSoon(cluster, expired)], [true, false]);
+      assert.deepEqual(cluster.wait(Promise.all([live, expired])), [true, false]);
+    }));
+}
+
+function booksOf(db: DirectedCluster['db']) {
+  const schema = typed<{ id: number; shelf: string }>();
+  return db.collection('books', { schema, key: ['id'], indexes: { byShelf: ['shelf'] } });
+}
+
+test('a page does not return the entries of a deposed leader', () =>
+  withOneShard((cluster) => {
+    const writer = cluster.wait(publicStoreOf(secondClient(cluster), cluster.run.scheduler));
+    const [theirs, books] = cluster.wait(Promise.all([booksOf(writer), booksOf(cluster.db)]));
+    const write = () => theirs.put({ id: 1, shelf: 'a' });
+    const page = readAtDeposed(cluster, write, () => books.by('byShelf').page());
+    assert.deepEqual(page.records, [{ id: 1, shelf: 'a' }]);
+  }));
+
+test('a scan and a page of four shards need a round only after a write in their range', () =>
+  withShards(4, (cluster) => {
+    const { db } = cluster;
+    assert.equal(new Set([1, 2, 3, 4].map((shard) => cluster.leaderOf(shard))).size, 1);
+    const books = cluster.wait(booksOf(db));
+    const all = Array.from({ length: 12 }, (_, id) => ({ id, shelf: 'a' }));
+    cluster.wait(Promise.all([books.putMany(all), db.put('quiet', '1')]));
+    const page = () => books.by('byShelf').page({ limit: 5, reverse: true });
+    chooseWitnesses(cluster, () => Promise.all([scan(cluster, 'quiet'), page()]));
+    cluster.wait(db.put('written', '1'));
+    isolateLeader(cluster);
+    const calls = [scan(cluster, 'written'), scan(cluster, 'quiet'), page()] as const;
+    assert.deepEqual(
+      calls.map((call) => endsSoon(cluster, call)),
+      [false, true, true],
+    );
+    const [written, quiet, { records }] = cluster.wait(Promise.all(calls));
+    assert.deepEqual([written, quiet, records], [true, true, all.toReversed().slice(0, 5)]);
+  }));
+
+test('a page of an index that another handle has dropped fails', () =>
+  withOneShard((cluster) => {
+    const books = cluster.wait(booksOf(cluster.db));
+    cluster.wait(books.by('byShelf').page());
+    cluster.wait(cluster.wait(booksOf(cluster.db)).dropIndex('byShelf'));
+    const page = () => cluster.wait(books.by('byShelf').page());
+    assert.throws(page, { code: 'THEMIS_COLLECTION_CHANGED' });
+  }));
+
+test('short scans show each key once while a shard splits', () =>
+  withOneShard((cluster) => {
+    const keys = Array.from({ length: 20 }, (_, at) => `key${10 + at}`);
+    cluster.wait(Promise.all(keys.map((key) => cluster.db.put(key, '1'))));
+    const stop = cluster.repeat(2, async () => {
+      assert.deepEqual(await cluster.db.keys({ gte: 'key', lt: 'kez' }).all(), keys);
+    });
+    cluster.wait(cluster.change({ kind: 'split', shard: 1 }));
+    const isSplit = () => cluster.client.store?.leaders.length === 2;
+    cluster.run.until(30_000, 'the shard splits', () => (isSplit() ? null : 'it has not'));
+    cluster.pass(300);
+    stop();
+  }));
+
+testProbes(test, import.meta.url);
 test.run();

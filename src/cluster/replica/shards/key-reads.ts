@@ -1,37 +1,77 @@
 /**
- * A leader's read of one key, before its leadership is confirmed. Both functions resolve with a
- * committed value, and judge its expiry by one reading of the clock.
+ * A leader's reads of keys, before its leadership is confirmed. They resolve with committed
+ * values, and judge expiry by one reading of the clock.
  */
+import { votersOf } from '../../../protocols/consensus/index.js';
 import { nameOf, trackedRead } from '../../../protocols/transaction/index.js';
 import { must } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import { far, type HasExpired } from '../../../storage/state/index.js';
-import type { KeyEntry } from '../../../store/contract/index.js';
+import { far, type HasExpired, isProbeKey, omittedValues } from '../../../storage/state/index.js';
+import type { KeyEntry, LeaderClaim } from '../../../store/contract/index.js';
 import type { Store } from '../../../store/core/index.js';
+import type { ShardReplica } from './shard-replica.js';
+
+/**
+ * How the leadership is proved.
+ *
+ *   witnesses  by answers from any time during the call
+ *   round      by a round that begins after the read, because a value has expired: a later leader
+ *              may have replaced it in time, after the witnesses answered
+ *   confirmed  the read has included a round
+ */
+type LeaderProof = 'witnesses' | 'round' | 'confirmed';
 
 export interface LeaderEntry extends KeyEntry {
-  /**
-   * How the leadership is proved.
-   *
-   *   witnesses  by answers from any time during the call
-   *   round      by a round that begins after the read, because the value has expired: a later
-   *              leader may have replaced it in time, after the witnesses answered
-   *   confirmed  the read has included a round
-   */
-  readonly proof: 'witnesses' | 'round' | 'confirmed';
+  readonly proof: LeaderProof;
 }
 
-/** Reads at the store's horizon. No transaction over shards may be committing the key. */
-export async function readValue(store: Store, key: Uint8Array): Promise<LeaderEntry> {
-  let proof: LeaderEntry['proof'] = 'witnesses';
-  const value = await store.horizon.read([key], (version, hasExpired) => {
-    return store.get(key, version, (expiresMs, of) => {
+export interface LeaderValues {
+  readonly values: (Buffer | undefined)[];
+  readonly proof: LeaderProof;
+}
+
+export function claimOf({ log, node, group }: ShardReplica, isConfirmed: boolean): LeaderClaim {
+  const { membership } = must(node.replica(group), 'a leader has a group');
+  const voters = votersOf(membership).map((voter) => {
+    return { node: voter.node, incarnation: voter.incarnation, boot: node.bootOf(voter.node) };
+  });
+  return { isConfirmed, ballot: log.ballot, voters };
+}
+
+/** Reads at the store's horizon. No transaction over shards may be committing the keys. */
+export async function readValues(
+  store: Store,
+  keys: readonly Uint8Array[],
+  keysOnly: boolean,
+): Promise<LeaderValues> {
+  let proof: LeaderProof = 'witnesses';
+  const values = await store.horizon.read(keys, (version, hasExpired) => {
+    return valuesOf(store, keys, keysOnly, version, (expiresMs, of) => {
       if (!hasExpired(expiresMs, of)) return false;
       proof = 'round';
       return true;
     });
   });
-  return { value, version: 0, expiresMs: 0, proof };
+  return { values, proof };
+}
+
+/** Without keys it reads nothing: the caller only wanted leadership confirmed. */
+export async function valuesOf(
+  store: Store,
+  keys: readonly Uint8Array[],
+  keysOnly: boolean,
+  version?: number,
+  hasExpired?: HasExpired,
+): Promise<(Buffer | undefined)[]> {
+  const first = keys[0];
+  if (first === undefined) return [];
+  if (keys.length > 1) {
+    if (keysOnly) return omittedValues(await store.hasMany(keys, version, hasExpired));
+    return store.getMany(keys, version, hasExpired);
+  }
+  if (isProbeKey(first)) return [await store.getRecord(first)];
+  if (keysOnly) return omittedValues([await store.has(first, version, hasExpired)]);
+  return [await store.get(first, version, hasExpired)];
 }
 
 type ShardNow = () => Store['transactionShard'];

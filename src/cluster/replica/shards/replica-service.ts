@@ -1,19 +1,13 @@
 /** The ShardService of a replica in this process. */
 
-import { votersOf } from '../../../protocols/consensus/index.js';
 import { shardNumber, shownVersion } from '../../../protocols/metadata/index.js';
-import {
-  type ShardCommits,
-  spanOf,
-  type TransactionShard,
-} from '../../../protocols/transaction/index.js';
+import type { ShardCommits, TransactionShard } from '../../../protocols/transaction/index.js';
 import type { KeyRange } from '../../../runtime/base/index.js';
 import {
   compareBytes,
   harmless,
   isBytes,
   isThemisError,
-  must,
   ThemisError,
 } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
@@ -31,7 +25,6 @@ import {
   isUserRead,
   isUserScan,
   isUserWrite,
-  omittedValues,
   readThrough,
   type StateQuery,
   type StoreCursor,
@@ -41,11 +34,13 @@ import {
   committing,
   type KeyRead,
   type KeyRequest,
+  type LeaderClaim,
   nothingRepaired,
   notLeader,
   type OpenedRange,
   type PausedShard,
   type PendingVersion,
+  type QueriedRange,
   type RangeRequest,
   type ReadPoint,
   type RepairPosition,
@@ -59,6 +54,8 @@ import {
   type StoreSpace,
   type ValueService,
   type ValueStat,
+  type ValuesRead,
+  type ValuesRequest,
   type WitnessAnswer,
   type WriteSessionPosition,
 } from '../../../store/contract/index.js';
@@ -67,7 +64,8 @@ import { HoldingCursor } from '../../../store/scans/index.js';
 import { type ChangeFeed, type ChangePage, ChangePageBuilder } from '../../../store/watch/index.js';
 import { throttledBytes, type WriteThrottle } from '../../../store/writes/index.js';
 import { backgroundScan } from './background-scan.js';
-import { type LeaderEntry, readEntry, readValue } from './key-reads.js';
+import { claimOf, type LeaderValues, readEntry, readValues, valuesOf } from './key-reads.js';
+import { isUnchanged, openRange, queryRange } from './range-reads.js';
 import { replicaCommits } from './replica-commits.js';
 import type { ReplicaHost } from './replica-host.js';
 import type { ShardReplica } from './shard-replica.js';
@@ -160,40 +158,71 @@ export class ReplicaService implements ShardService {
     return this.#ofHolder(holder, () => valuesOf(holder.store, keys, keysOnly, at.version));
   }
 
-  readKey(request: KeyRequest, key: Uint8Array): Promise<KeyRead> {
-    const read = () => this.#atLeader((replica) => this.#readKey(replica, request, key));
-    if (!this.#host.isServing || !isUserRead([key])) return read();
-    return this.#calls.end(kinds.read, this.#calls.begin(kinds.read), read(), key);
+  readKey({ isEntry, confirms }: KeyRequest, key: Uint8Array): Promise<KeyRead> {
+    const keys = [key];
+    if (!isEntry) {
+      const read = (replica: ShardReplica) => this.#readValues(replica, keys, false);
+      return this.#witnessable(
+        keys,
+        confirms,
+        read,
+        ({ values }, { isConfirmed, ballot, voters }) => {
+          return { isConfirmed, ballot, voters, value: values[0], version: 0, expiresMs: 0 };
+        },
+      );
+    }
+    const read = () => readEntry(() => this.#owning().store.transactionShard, key);
+    return this.#witnessable(keys, confirms, read, (entry, { isConfirmed, ballot, voters }) => {
+      const { value, expiresMs } = entry;
+      const version = shownVersion(this.group, entry.version);
+      return { isConfirmed, ballot, voters, value, version, expiresMs };
+    });
+  }
+
+  readKeys(
+    { keysOnly, confirms }: ValuesRequest,
+    keys: readonly Uint8Array[],
+  ): Promise<ValuesRead> {
+    const read = (replica: ShardReplica) => this.#readValues(replica, keys, keysOnly);
+    return this.#witnessable(keys, confirms, read, ({ values }, claim) => {
+      return { ...claim, values };
+    });
   }
 
   /** See "Witnessed reads" in docs/internals/CONSENSUS.md. */
-  async #readKey(replica: ShardReplica, request: KeyRequest, key: Uint8Array): Promise<KeyRead> {
-    const { log, node, group, territory } = replica;
-    const { ballot } = log;
-    this.#check(territory.generation);
-    const found = await (request.isEntry
-      ? readEntry(() => this.#owning().store.transactionShard, key)
-      : this.#readValue(replica, key));
-    const isConfirmed = request.confirms || found.proof !== 'witnesses';
-    if (isConfirmed && found.proof !== 'confirmed') await replica.confirm();
-    if (this.#owning() !== replica || log.ballot !== ballot) throw notLeader(null);
-    const { membership } = must(node.replica(group), 'a leader has a group');
-    return {
-      isConfirmed,
-      ballot,
-      voters: votersOf(membership).map((voter) => {
-        return { node: voter.node, incarnation: voter.incarnation, boot: node.bootOf(voter.node) };
-      }),
-      value: found.value,
-      version: shownVersion(this.group, found.version),
-      expiresMs: found.expiresMs,
+  #witnessable<Found extends Pick<LeaderValues, 'proof'>, Answer>(
+    keys: readonly Uint8Array[],
+    confirms: boolean,
+    read: (replica: ShardReplica) => Promise<Found>,
+    answer: (found: Found, claim: LeaderClaim) => Answer,
+  ): Promise<Answer> {
+    const run = async (): Promise<Answer> => {
+      const replica = this.#owning();
+      const { ballot } = replica.log;
+      try {
+        const found = await read(replica);
+        const isConfirmed = confirms || found.proof !== 'witnesses';
+        if (isConfirmed && found.proof !== 'confirmed') await replica.confirm();
+        if (this.#owning() !== replica || replica.log.ballot !== ballot) throw notLeader(null);
+        return answer(found, claimOf(replica, isConfirmed));
+      } catch (error) {
+        throw this.#leaderError(replica, error);
+      }
     };
+    if (!this.#host.isServing || !isUserRead(keys)) return run();
+    return this.#calls.end(kinds.read, this.#calls.begin(kinds.read), run(), keys);
   }
 
-  async #readValue({ store, barriers }: ShardReplica, key: Uint8Array): Promise<LeaderEntry> {
-    if (!barriers.isCommitting([key]) && !isProbeKey(key)) return readValue(store, key);
-    const [value] = await this.#read((own) => valuesOf(own, [key], false), [key]);
-    return { value, version: 0, expiresMs: 0, proof: 'confirmed' };
+  #readValues(
+    { store, barriers }: ShardReplica,
+    keys: readonly Uint8Array[],
+    keysOnly: boolean,
+  ): Promise<LeaderValues> {
+    if (!barriers.isCommitting(keys) && !keys.some(isProbeKey)) {
+      return readValues(store, keys, keysOnly);
+    }
+    const confirmed = this.#getMany(keys, { kind: 'newest' }, keysOnly);
+    return confirmed.then((values) => ({ values, proof: 'confirmed' }));
   }
 
   confirm(): Promise<number> {
@@ -283,17 +312,29 @@ export class ReplicaService implements ShardService {
     });
   }
 
-  async promised(): Promise<ReplicaPromise> {
-    const node = this.#host.replica?.node;
-    const replica = node?.runningReplica(this.#host.group);
-    if (node === undefined || replica === undefined) throw notLeader(null);
-    return { incarnation: node.self.incarnation, ballot: replica.promised };
+  isUnchanged(request: RangeRequest): boolean {
+    return isUnchanged(this.#owning(), request);
   }
 
-  /** Reads the promise and the boot number in one tick. */
-  async witness(): Promise<WitnessAnswer> {
-    const boot = this.#host.replica?.node.boot ?? 0;
-    return { ...(await this.promised()), boot };
+  queryRange(request: RangeRequest): QueriedRange | null {
+    const replica = this.#owning();
+    const queried = queryRange(replica, request);
+    if (queried === null) return null;
+    const answer = () => this.#calls.paged(request.range, () => this.#atLeader(queried.answer));
+    return { ...queried, answer };
+  }
+
+  async promised(): Promise<ReplicaPromise> {
+    const promise = this.promiseNow();
+    if (promise === null) throw notLeader(null);
+    return promise;
+  }
+
+  promiseNow(): WitnessAnswer | null {
+    const node = this.#host.replica?.node;
+    const replica = node?.runningReplica(this.#host.group);
+    if (node === undefined || replica === undefined) return null;
+    return { incarnation: node.self.incarnation, boot: node.boot, ballot: replica.promised };
   }
 
   hold(): number | PendingVersion {
@@ -619,57 +660,6 @@ function lagging(leader: number | null): ThemisError {
   return new ThemisError('THEMIS_NOT_LEADER', message, undefined, { leader: leader ?? undefined });
 }
 
-/** Without keys it reads nothing: the caller only wanted leadership confirmed. */
-async function valuesOf(
-  store: Store,
-  keys: readonly Uint8Array[],
-  keysOnly: boolean,
-  version?: number,
-): Promise<(Buffer | undefined)[]> {
-  const [first, ...others] = keys;
-  if (first === undefined) return [];
-  if (others.length === 0 && isProbeKey(first)) return [await store.getRecord(first)];
-  if (keysOnly) {
-    const found =
-      others.length === 0 ? [await store.has(first, version)] : store.hasMany(keys, version);
-    return omittedValues(await found);
-  }
-  return others.length === 0 ? [await store.get(first, version)] : store.getMany(keys, version);
-}
-
-/** Answers a RangeRequest at a replica that serves. */
-async function openRange(replica: ShardReplica, request: RangeRequest): Promise<OpenedRange> {
-  const { log, node, group, barriers } = replica;
-  const { ballot, proposedIndex, committedIndex } = log;
-  const voters = votersOf(must(node.replica(group), 'a leader has a group').membership);
-  if (!request.isAlone) replica.store.transactionShard.recorded.keep(limits.scanRecordedMs);
-  const cursor = barriers.isCommittingIn(request.range) ? null : cursorOf(replica, request);
-  // A null cursor refuses the scan. Waiting for all proposed writes lets the caller's retry pass.
-  const version = cursor === null || request.isAlone ? proposedIndex : committedIndex;
-  try {
-    const confirmed = request.confirms && cursor !== null ? replica.confirm() : null;
-    await Promise.all([barriers.whenCommitted(version), confirmed]);
-  } catch (error) {
-    cursor?.close().catch(harmless('the caller gets the first error'));
-    throw error;
-  }
-  return { point: { ballot, version }, voters, cursor };
-}
-
-function cursorOf(replica: ShardReplica, request: RangeRequest): StoreCursor | null {
-  const { log, store } = replica;
-  const { range, isAlone, isOneTick } = request;
-  const since = isOneTick ? { ballot: log.ballot, version: log.committedIndex } : request.since;
-  if (isAlone) return store.iterate(range, log.proposedIndex);
-  if (since?.ballot !== log.ballot || since.version > log.committedIndex) return null;
-  const { recentWrites } = store.transactionShard;
-  const reads = { keys: [], spans: [spanOf(range)] };
-  const isUnchanged =
-    since.version === log.proposedIndex ||
-    (recentWrites.floor <= since.version && recentWrites.isUnchanged(since.version, reads));
-  return isUnchanged ? store.iterate(range, log.committedIndex) : null;
-}
-
 interface ServedCallMeterDeps {
   readonly calls: CallMeter;
   /** See NodeTelemetry. */
@@ -737,15 +727,19 @@ class ServedCallMeter {
     this.#timer?.refusedAttempt(kind, error);
   }
 
-  /** Counts each page as a call. A range of one key is a value stream, and counts as a read. */
+  /** Counts each page as a call. */
   scanned(range: KeyRange, cursor: StoreCursor, client = this.client): StoreCursor {
     if (!isUserScan(range)) return cursor;
+    return readThrough(cursor, (read) => this.paged(range, read, client));
+  }
+
+  /** Counts one page. A range of one key is a value stream, and counts as a read. */
+  paged<T>(range: KeyRange, read: () => Promise<T>, client = this.client): Promise<T> {
+    if (!isUserScan(range)) return read();
     const { gte, lte } = range;
     const isOneKey = gte !== undefined && lte !== undefined && compareBytes(gte, lte) === 0;
     const kind = isOneKey ? kinds.read : kinds.scan;
-    return readThrough(cursor, (read) => {
-      this.count();
-      return this.#timed(kind, this.begin(kind), read(), gte ?? range.gt, client);
-    });
+    this.count();
+    return this.#timed(kind, this.begin(kind), read(), gte ?? range.gt, client);
   }
 }

@@ -38,8 +38,9 @@ import {
   type KeyRead,
   type KeyRequest,
   type KeyTotals,
-  type OpenedRange,
-  type OpenedRanges,
+  type LeaderClaim,
+  type RangeLeader,
+  type RangeLeaders,
   type RangeRequest,
   type RangesRequest,
   type ReadPoint,
@@ -47,6 +48,8 @@ import {
   repairSteps,
   type ShardCut,
   type SlotPage,
+  type ValuesRead,
+  type ValuesRequest,
 } from '../../../store/contract/index.js';
 import {
   type ChangePage,
@@ -316,17 +319,29 @@ export const trackedPoint = fields<TrackedPoint>({ ballot: varint, version: vari
 export const rangeRequest = fields<Omit<RangeRequest, 'isOneTick'>>({
   range,
   count: varint,
-  isAlone: flag,
+  isOnlyShard: flag,
   since: orNull(trackedPoint),
   confirms: flag,
 });
 
-export const rangesRequest = fields<RangesRequest>({
+const rangesFields = {
   range,
   count: varint,
-  hasAll: flag,
-  led: listOf(fields({ shard: varint, since: orNull(trackedPoint), confirms: flag })),
-  witnessed: listOf(varint),
+  leadsAll: flag,
+  shards: listOf(fields({ shard: varint, since: orNull(trackedPoint), confirms: flag })),
+};
+
+export const rangesRequest = fields<RangesRequest>(rangesFields);
+
+/** Below feature level 6. */
+export interface EarlierRangesRequest extends RangesRequest {
+  /** Shards of other leaders, for which the node reports its promise. */
+  readonly promisesOf: readonly number[];
+}
+
+export const earlierRangesRequest = fields<EarlierRangesRequest>({
+  ...rangesFields,
+  promisesOf: listOf(varint),
 });
 
 /** Replaces the cursor of an opened range in its answer. */
@@ -354,12 +369,31 @@ function withFirstPage<Head>(head: Codec<Head>) {
 }
 
 export const replicaPromise = fields({ incarnation: varint, ballot: varint });
-export const witnessAnswer = fields({ incarnation: varint, boot: varint, ballot: varint });
-export const keyRequest = fields<KeyRequest>({ isEntry: flag, confirms: flag });
-export const keyRead = fields<KeyRead>({
+export const witnessAnswers = listOf(
+  orNull(fields({ incarnation: varint, boot: varint, ballot: varint })),
+);
+
+const claimFields = {
   isConfirmed: flag,
   ballot: varint,
   voters: listOf(fields({ node: varint, incarnation: varint, boot: varint })),
+};
+const claim = fields<LeaderClaim>(claimFields);
+
+export const valuesRequest = fields<ValuesRequest>({ keysOnly: flag, confirms: flag });
+export const valuesRead = answerOf<ValuesRead, ValuesRead>({
+  write: (body, read) => {
+    claim.write(body, read);
+    writeValues(body, read.values);
+  },
+  read: (body, asked) => {
+    return { ...claim.read(body), values: readValues(body, keysIn(asked).length) };
+  },
+});
+
+export const keyRequest = fields<KeyRequest>({ isEntry: flag, confirms: flag });
+export const keyRead = fields<KeyRead>({
+  ...claimFields,
   version: varint,
   expiresMs: varint,
   value: {
@@ -370,18 +404,28 @@ export const keyRead = fields<KeyRead>({
     read: (body) => (flag.read(body) ? retainable(body.rest()) : undefined),
   },
 });
-export const rangeLeader = fields<Omit<OpenedRange, 'cursor'>>({
-  point: trackedPoint,
-  voters: listOf(fields({ node: varint, incarnation: varint })),
+export const rangeLeaders = listOf(fields<RangeLeader>({ ...claimFields, version: varint }));
+export const rangesAnswer = withFirstPage(fields<RangeLeaders>({ leaders: rangeLeaders }));
+
+/** A field that an earlier feature level does not send, and that is read as this value. */
+function absent<T>(value: T): Codec<T> {
+  return { write: () => undefined, read: () => value };
+}
+
+const earlierRangeLeader = fields<RangeLeader>({
+  isConfirmed: absent(false),
+  ballot: varint,
+  version: varint,
+  voters: listOf(fields({ node: varint, incarnation: varint, boot: absent(0) })),
 });
 
-export const rangeAnswer = withFirstPage(rangeLeader);
-export const rangesAnswer = withFirstPage(
-  fields<Omit<OpenedRanges, 'cursor' | 'mustMove'>>({
-    leaders: listOf(rangeLeader),
-    promises: listOf(orNull(replicaPromise)),
-  }),
-);
+export const earlierLeadersFields = {
+  leaders: listOf(earlierRangeLeader),
+  promises: listOf(orNull(replicaPromise)),
+};
+
+export const rangeAnswer = withFirstPage(earlierRangeLeader);
+export const earlierRangesAnswer = withFirstPage(fields(earlierLeadersFields));
 
 export const pausedAt = fields({ version: varint, hasTransactions: flag });
 export const sessionPosition = fields({ client: varint, newest: varint });

@@ -18,7 +18,13 @@ import type {
 } from '../../../storage/state/index.js';
 import type { JoinedRanges, JoinRangesRequest } from '../../../store/contract/index.js';
 import { answerOf } from '../../frames/index.js';
-import { rangeLeader, rangesRequest, replicaPromise, trailing } from './codecs.js';
+import {
+  earlierLeadersFields,
+  earlierRangesRequest,
+  rangeLeaders,
+  rangesRequest,
+  trailing,
+} from './codecs.js';
 
 /** Room for an answer of a usual page, in bytes. */
 const answerBytes = 4_000;
@@ -47,12 +53,14 @@ export const joinQuery = fields<JoinQuery>({
   condition: trailing(fields<QueryCondition>({ key: bytes, value: bytes })),
 });
 
-export const joinRequest = fields<JoinRangesRequest>({
-  ranges: rangesRequest,
+const joinFields = {
   join,
   recordsMax: entryCount,
   condition: orNull(fields({ shard: varint, key: bytes, value: bytes })),
-});
+};
+
+export const joinRequest = fields<JoinRangesRequest>({ ranges: rangesRequest, ...joinFields });
+export const earlierJoinRequest = fields({ ranges: earlierRangesRequest, ...joinFields });
 
 /** Views. */
 const entries = orNull(
@@ -74,10 +82,11 @@ const entries = orNull(
 export const joinedEntries = answerOf(entries, () => answerBytes);
 
 export const joinedRanges = answerOf(
-  fields<JoinedRanges>({
-    leaders: listOf(rangeLeader),
-    promises: listOf(orNull(replicaPromise)),
-    entries,
-  }),
+  fields<JoinedRanges>({ leaders: rangeLeaders, entries }),
+  () => answerBytes,
+);
+
+export const earlierJoinedRanges = answerOf(
+  fields({ ...earlierLeadersFields, entries }),
   () => answerBytes,
 );

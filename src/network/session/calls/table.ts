@@ -257,13 +257,26 @@ export const methods = {
   mark: row(32, write, [shard], aNumber, { ...changes, binds: 'shard.mark' }),
   clearUpTo: row(33, write, [shard, version, a.rangeOrKeys], aNumber, writes),
 
-  // Reads of one key that followers witness: see router/witnessed-reads.ts.
+  // Reads that followers witness: see router/witnessed-reads.ts.
   readKey: row(137, read, [shard, plain(c.keyRequest), a.lastKeyView], answerOf(c.keyRead), {
     since: 6,
     load: 'read',
     binds: 'shard.readKey',
   }),
-  witness: row(138, read, [shard], answerOf(c.witnessAnswer), { since: 6, binds: 'shard.witness' }),
+  readKeys: row(180, read, [shard, plain(c.valuesRequest), a.keyViews], c.valuesRead, {
+    since: 6,
+    load: 'read',
+    binds: 'shard.readKeys',
+  }),
+  /** Opens a range at all shards that a node leads. The load limit of the first one admits it. */
+  scanShards: row(181, read, [shard, resource, a.rangesRequest], c.rangesAnswer, {
+    since: 6,
+    load: 'read',
+  }),
+  /** The first entries of `scanShards` with their records. It leaves no cursor. */
+  joinShards: row(182, read, [shard, a.joinRequest], j.joinedRanges, { since: 6, load: 'read' }),
+  /** The numbers are shards. */
+  witness: row(138, read, [a.numbers], answerOf(c.witnessAnswers), { since: 6 }),
 
   // Reads over several shards at one point in time.
   confirm: row(36, read, [shard], aNumber, { binds: 'shard.confirm' }),
@@ -275,13 +288,15 @@ export const methods = {
     since: 1,
     binds: 'shard.promised',
   }),
-  /** Both calls above for all shards of a node. The load limit of the first shard admits it. */
-  openRanges: row(133, read, [shard, resource, a.rangesRequest], c.rangesAnswer, {
+  /** `scanShards` and `joinShards` below feature level 6: see legacy/ranges.ts. */
+  openRanges: row(133, read, [shard, resource, a.earlierRangesRequest], c.earlierRangesAnswer, {
     since: 2,
     load: 'read',
   }),
-  /** The first entries of `openRanges` with their records. It leaves no cursor. */
-  joinRanges: row(136, read, [shard, a.joinRequest], j.joinedRanges, { since: 5, load: 'read' }),
+  joinRanges: row(136, read, [shard, a.earlierJoinRequest], j.earlierJoinedRanges, {
+    since: 5,
+    load: 'read',
+  }),
   openCut: row(126, read, [resource, a.rangeOrAll], done, since1),
   readCut: row(127, read, [resource, keys, keysOnly], c.values, pinSince1),
   cursorInCut: row(128, read, [resource, resource, range], done, pinSince1),

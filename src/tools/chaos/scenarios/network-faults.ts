@@ -89,6 +89,8 @@ export const networkScenarios: readonly ChaosScenario[] = [
     name: 'leader-partitioned',
     summary: 'a leader is cut off from the nodes, and clients still reach it',
     round: partitionLeader,
+    needs: 'pages',
+    probes: ['scan left to witnesses', 'range read without cursors', 'page read without cursors'],
   },
   {
     name: 'full-partition',
