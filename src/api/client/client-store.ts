@@ -7,7 +7,12 @@ import {
   ShardLeader,
 } from '../../cluster/router/index.js';
 import type { CallPolicy } from '../../network/resilience/index.js';
-import { type CertificateFolder, defineCertificateGauges } from '../../network/security/index.js';
+import {
+  type CertificateFolder,
+  type CertificateIdentity,
+  Confinement,
+  defineCertificateGauges,
+} from '../../network/security/index.js';
 import type { RemoteNode } from '../../network/session/index.js';
 import {
   askReport,
@@ -172,6 +177,7 @@ export class ClientStore extends RoutedStore {
       source,
       leaderMissing: () => view.refresh(),
       form: 'client',
+      owner: ownerOf(deps.certificates),
       readNear,
       sagaMeter,
       conflicted: defineConflicts(arena),
@@ -369,6 +375,19 @@ export class ClientStore extends RoutedStore {
     if (isRefused && answers.every(({ report }) => report === null)) throw failure;
     return answers;
   }
+}
+
+/** Outlasts a confinement, because connections with the former certificate stay open. */
+function ownerOf(certificates: CertificateFolder | null): () => string {
+  let known: CertificateIdentity | undefined;
+  let owner = '';
+  return () => {
+    const identity = certificates?.material.identity;
+    if (identity !== undefined && identity !== known)
+      owner = Confinement.of(identity)?.owner ?? owner;
+    known = identity;
+    return owner;
+  };
 }
 
 function takeSnapshotAt(node: RemoteNode): Promise<void> {

@@ -29,7 +29,9 @@ import {
   type AuditEntry,
   AuditLog,
   CertificateFolder,
+  type CertificateIdentity,
   defineCertificateGauges,
+  urisOf,
 } from '../../network/security/index.js';
 import type { NodeAddresses, NodeStart } from '../../protocols/metadata/index.js';
 import { assert, hostPortOf, isThemisError, must } from '../../runtime/base/index.js';
@@ -167,8 +169,9 @@ export class GrpcLinks implements NodeLinks {
     return new MetadataClient(this.#client.shared(address));
   }
 
-  openSession(address: string, self?: NodeStart): FramePort {
-    return this.#client.shared(address).openSession(self && startText(self));
+  openSession(address: string, self?: NodeStart, client?: CertificateIdentity): FramePort {
+    const relayed = client && urisOf(client).join(' ');
+    return this.#client.shared(address).openSession(self && startText(self), relayed);
   }
 
   network(places: NodeAddresses): Network {

@@ -49,8 +49,10 @@ export function leaseHandlers(
       await store().arbitration.ask({ kind: 'release', ...fenceOf(lease) });
     },
     write: async ({ lease, ...request }) => writeRequested(store(), request, clock, fenceOf(lease)),
-    list: async () => {
-      const leases = (await listLeases(store())).map((lease) => ({
+    list: async (_, { peer: { confinement } }) => {
+      const all = await listLeases(store());
+      const shown = all.filter(({ name }) => confinement?.allows(['read'], name) ?? true);
+      const leases = shown.map((lease) => ({
         ...lease,
         token: lease.token ?? 0,
         holder: lease.holder ?? '',

@@ -1,6 +1,6 @@
 /** The dependencies of a node: its links to other nodes, its machine and its clocks. */
 
-import type { AuditEntry } from '../../network/security/index.js';
+import type { AuditEntry, CertificateIdentity } from '../../network/security/index.js';
 import type { SessionGuard } from '../../network/session/index.js';
 import type {
   MetadataCalls,
@@ -46,8 +46,11 @@ export interface NodeLinks {
   /** Listens, and returns the address. A port of 0 is replaced by the one that was bound. */
   listen(address: string, handlers: NodeHandlers): Promise<string>;
   callsOf(address: string): MetadataCalls;
-  /** Connects to the node at `address`. `self` names the caller, so a fenced one is refused. */
-  openSession(address: string, self?: NodeStart): FramePort;
+  /**
+   * Connects to the node at `address`. `self` names the caller, so a fenced one is refused.
+   * `client` is the confined client for which the caller relays.
+   */
+  openSession(address: string, self?: NodeStart, client?: CertificateIdentity): FramePort;
   /** The transport for consensus messages and heartbeats. */
   network(places: NodeAddresses): Network;
   /** The number that this node's certificate names, if it names one. */

@@ -29,6 +29,8 @@ export interface RouteDeps extends Omit<ShardLeaderDeps, 'group' | 'services' | 
   /** The shard's replicas at the nodes that can be called. */
   readonly services: (shard: number) => readonly ShardService[];
   readonly leaderWaitMs?: number;
+  /** In a client: the beginning of its transactions' names. See `Confinement.owner`. */
+  readonly owner?: () => string;
 }
 
 export function routeOf(shard: number, deps: RouteDeps, writes: SessionWriterDeps): Route {
@@ -36,5 +38,6 @@ export function routeOf(shard: number, deps: RouteDeps, writes: SessionWriterDep
   const services = () => deps.services(shard);
   const leader = new ShardLeader({ ...deps, group: shard, services, leaderWaitMs });
   const writer = new SessionWriter(leader, { ...writes, load: leader.writes });
-  return { leader, writer, commits: new TransactionWrites(leader), calls: routedCommits(leader) };
+  const commits = new TransactionWrites(leader, deps.owner);
+  return { leader, writer, commits, calls: routedCommits(leader) };
 }

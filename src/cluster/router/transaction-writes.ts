@@ -29,9 +29,12 @@ interface CommitWriteSession {
 /** Invariant: a commit is proposed once, with the next number of its ballot's session. */
 export class TransactionWrites {
   readonly #leader: ShardLeader;
+  readonly #owner: (() => string) | undefined;
   #session: CommitWriteSession | null = null;
 
-  constructor(leader: ShardLeader) {
+  /** `owner`: see RouteDeps. */
+  constructor(leader: ShardLeader, owner?: () => string) {
+    this.#owner = owner;
     this.#leader = leader;
   }
 
@@ -40,7 +43,8 @@ export class TransactionWrites {
    */
   newName(ballot: number): Promise<string> | string {
     const session = this.#session ?? this.#sessionOf(ballot);
-    const nameOf = (client: number) => `${this.#leader.group}-${client}-${++session.names}`;
+    const owner = this.#owner?.() ?? '';
+    const nameOf = (client: number) => `${owner}${this.#leader.group}-${client}-${++session.names}`;
     return session.client === null ? session.opened.then(nameOf) : nameOf(session.client);
   }
 

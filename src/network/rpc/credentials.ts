@@ -24,13 +24,14 @@ import {
   type CertificateFolder,
   type CertificateIdentity,
   type Chain,
+  Confinement,
   hasRight,
   identityText,
   type PeerLost,
   rolesIn,
   tlsContextOf,
 } from '../security/index.js';
-import { rightOf } from './method-rights.js';
+import { authorizeConfined, rightOf } from './method-rights.js';
 import { ResumedChains } from './resumed-chains.js';
 import type { CallerStanding, Peer } from './server-stream.js';
 
@@ -159,18 +160,23 @@ export function certifiedPeer(
   certificates: Certificates,
   timers: Timers,
   end: (reason: ThemisError) => void,
-): Pick<Peer, 'name' | 'fingerprints' | 'authorize'> & { readonly standing: CallerStanding } {
+): Pick<Peer, 'name' | 'fingerprints' | 'confinement' | 'authorize'> & {
+  readonly standing: CallerStanding;
+} {
   try {
     const { identity, fingerprints, checkExpiry, release } = admitClient(socket, certificates, end);
     socket.once('close', release);
     const name = identityText(identity);
+    const confinement = Confinement.of(identity);
     return {
       name,
+      confinement,
       fingerprints,
       standing: standingOf(identity),
       authorize(method, right = rightOf(method)) {
         checkExpiry();
         if (hasRight(identity, right)) return;
+        if (confinement !== null) return authorizeConfined(confinement, method);
         const needed = rolesIn(right).join(' and ');
         const advice = needed === '' ? '' : `; it needs a certificate with the role ${needed}`;
         const message = `No role of ${name} allows ${method}${advice}.`;

@@ -1,5 +1,5 @@
 /** One call as the connection carries it: messages each way, and a status at the end. */
-import type { Right } from '../security/index.js';
+import type { Confinement, Right } from '../security/index.js';
 
 /** The other end of a connection. */
 export interface Peer {
@@ -9,6 +9,8 @@ export interface Peer {
   readonly name: string | null;
   /** The fingerprints of its accepted certificate and of the CAs above it. */
   readonly fingerprints?: string;
+  /** Present for a client that is confined to sublevels. */
+  readonly confinement?: Confinement | null;
   /** Throws THEMIS_UNAUTHENTICATED, or THEMIS_PERMISSION_DENIED for a method beyond its roles. */
   authorize(method: string, right?: Right | null): void;
 }
@@ -28,6 +30,9 @@ export type CallHeaders = { readonly ':path': string } & Readonly<
 
 /** The header in which a calling node sends its number, incarnation and boot count. */
 export const startHeader = 'themis-start';
+
+/** The header in which a relaying node sends the URIs of a confined client, with spaces between. */
+export const relayedHeader = 'themis-relayed-client';
 
 export interface ServerStream {
   readonly headers: CallHeaders;

@@ -4,6 +4,7 @@
  *
  *   themis-0.themis.db.svc         urn:themis:node:shop:1
  *   spiffe://corp/ns/web/sa/web    urn:themis:client:shop:web urn:themis:role:read
+ *   spiffe://corp/ns/web/sa/blog   urn:themis:client:shop:blog urn:themis:sublevel:blog:read
  *
  * Names are compared whole, those of the DNS without regard to case. `*` is no pattern.
  */
@@ -11,7 +12,7 @@ import type { X509Certificate } from 'node:crypto';
 import {
   type CertificateIdentity,
   identityIn,
-  isPartyUri,
+  isIdentityUri,
   subjectNamesOf,
   urisOf,
 } from './identity.js';
@@ -47,7 +48,8 @@ export class IdentityMap {
    */
   identityOf(certificate: X509Certificate): CertificateIdentity | null {
     const { uris, hosts } = subjectNamesOf(certificate);
-    if (uris.some(isPartyUri)) return identityIn(uris);
+    // A mapped name must not lift the confinement that a certificate has itself.
+    if (uris.some(isIdentityUri)) return identityIn(uris);
     const names = [
       ...uris.filter((uri) => uriName.test(uri)),
       ...hosts.filter((host) => dnsName.test(host)).map((host) => host.toLowerCase()),
@@ -61,6 +63,9 @@ function problemOf(name: string, uris: readonly string[]): string | null {
     return 'must begin with a DNS name or a URI without commas or quotes, such as spiffe://corp/web';
   }
   const identity = identityIn(uris);
+  if (identity === null && uris.some((uri) => uri.startsWith('urn:themis:sublevel:'))) {
+    return 'needs one client, urn:themis:sublevel:NAME:read or :write, and no urn:themis:role';
+  }
   if (identity === null) {
     return 'needs urn:themis:node:CLUSTER:NUMBER or urn:themis:client:CLUSTER:NAME after the name';
   }

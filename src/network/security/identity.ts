@@ -3,7 +3,11 @@
  *
  *   urn:themis:node:<cluster>:<number>    a node; one certificate may name several
  *   urn:themis:client:<cluster>:<name>    a client, and its roles:
- *   urn:themis:role:<read|write|admin>
+ *   urn:themis:role:<read|write|admin>    for all keys, or else
+ *   urn:themis:sublevel:<path>:<read|write>    for one sublevel: see confinement.ts
+ *
+ * Releases up to 0.4.0 ignore the last form, and see a client without a role. They would honour a
+ * role beside it for all keys, so a certificate with both forms names nobody.
  *
  * Common names and addresses never identify a peer; other names do if identity-map.ts maps them.
  */
@@ -23,8 +27,16 @@ export type CertificateIdentity =
       readonly kind: 'client';
       readonly cluster: string;
       readonly name: string;
+      /** The roles for all keys; none for a confined client. */
       readonly roles: ReadonlySet<Role>;
+      /** Present for a confined client: its roles by sublevel. */
+      readonly sublevels?: ReadonlyMap<string, ReadonlySet<Role>>;
     };
+
+/** Names of sublevels, with `/` between nested ones. */
+export const sublevelPattern = /^(?=.{1,255}$)[\w.-]+(?:\/[\w.-]+)*$/;
+/** Keeps the URIs of a client within the headers of a relay. */
+export const sublevelsMax = 32;
 
 /** Valid names of clusters and clients. */
 const namePattern = /^[a-z0-9](?:[a-z0-9._-]{0,61}[a-z0-9])?$/;
@@ -33,6 +45,7 @@ const namePattern = /^[a-z0-9](?:[a-z0-9._-]{0,61}[a-z0-9])?$/;
 const subjectName = /(?:, |^)([A-Za-z][A-Za-z ]*):("(?:[^"\\]|\\.)*"|[^,"]*)/y;
 const identityUri = /^urn:themis:(node|client):([^:]+):([^:]+)$/;
 const rolePrefix = 'urn:themis:role:';
+const sublevelPrefix = 'urn:themis:sublevel:';
 const nodeNumber = /^[1-9][0-9]{0,8}$/;
 
 /** Null for a certificate that names no node and no client, or more than one party. */
@@ -40,12 +53,12 @@ export function identityOf(certificate: X509Certificate): CertificateIdentity | 
   return identityIn(subjectNamesOf(certificate).uris);
 }
 
-/** Whether the URI is meant to name a node or a client, even if it is malformed. */
-export function isPartyUri(uri: string): boolean {
-  return /^urn:themis:(?:node|client):/.test(uri);
+/** Whether the URI is meant to name a node, a client or a sublevel, even if it is malformed. */
+export function isIdentityUri(uri: string): boolean {
+  return /^urn:themis:(?:node|client|sublevel):/.test(uri);
 }
 
-/** Null for URIs that name no node and no client, or more than one party. */
+/** Null for URIs that name no node and no client, more than one party, or malformed sublevels. */
 export function identityIn(uris: readonly string[]): CertificateIdentity | null {
   const parties = uris.flatMap((uri) => {
     const [, kind, cluster = '', name = ''] = identityUri.exec(uri) ?? [];
@@ -55,19 +68,46 @@ export function identityIn(uris: readonly string[]): CertificateIdentity | null 
   if (first === undefined || !namePattern.test(first.cluster)) return null;
   const { kind, cluster } = first;
   if (!parties.every((party) => party.kind === kind && party.cluster === cluster)) return null;
+  const confining = uris.filter((uri) => uri.startsWith(sublevelPrefix));
   if (kind === 'node') {
+    if (confining.length > 0) return null;
     if (!parties.every(({ name }) => nodeNumber.test(name))) return null;
     return { kind, cluster, numbers: new Set(parties.map(({ name }) => Number(name))) };
   }
   if (parties.length > 1 || !namePattern.test(first.name)) return null;
-  return { kind: 'client', cluster, name: first.name, roles: rolesIn(uris) };
+  const client = { kind: 'client', cluster, name: first.name, roles: rolesIn(uris) } as const;
+  if (confining.length === 0) return client;
+  const sublevels = sublevelsIn(confining);
+  return sublevels === null || client.roles.size > 0 ? null : { ...client, sublevels };
+}
+
+/** Null if a URI is malformed. */
+function sublevelsIn(uris: readonly string[]): Map<string, Set<Role>> | null {
+  const sublevels = new Map<string, Set<Role>>();
+  for (const uri of uris.toSorted()) {
+    const [name = '', role, ...more] = uri.slice(sublevelPrefix.length).split(':');
+    const isRole = role === 'read' || role === 'write';
+    if (!isRole || more.length > 0 || !sublevelPattern.test(name)) return null;
+    sublevels.set(name, (sublevels.get(name) ?? new Set()).add(role));
+  }
+  return sublevels.size <= sublevelsMax ? sublevels : null;
 }
 
 /** The URIs that a certificate needs for this identity. */
 export function urisOf(identity: CertificateIdentity): string[] {
   const prefix = `urn:themis:${identity.kind}:${identity.cluster}`;
   if (identity.kind === 'node') return [...identity.numbers].map((one) => `${prefix}:${one}`);
-  return [`${prefix}:${identity.name}`, ...[...identity.roles].map((role) => rolePrefix + role)];
+  const confining = Array.from(identity.sublevels ?? []).flatMap(([name, held]) => {
+    return Array.from(held, (role) => `${sublevelPrefix}${name}:${role}`);
+  });
+  const everywhere = Array.from(identity.roles, (role) => rolePrefix + role);
+  return [`${prefix}:${identity.name}`, ...everywhere, ...confining];
+}
+
+/** `shop (read, write), catalog (read)`; empty unless the identity is confined. */
+export function sublevelsText(identity: CertificateIdentity): string {
+  const sublevels = identity.kind === 'client' ? (identity.sublevels ?? []) : [];
+  return Array.from(sublevels, ([name, held]) => `${name} (${[...held].join(', ')})`).join(', ');
 }
 
 /** `node 1-3 of shop`, `client billing of shop`: for messages and the audit log. */

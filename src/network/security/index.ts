@@ -12,13 +12,18 @@ export { type AuditEntry, AuditLog } from './audit-log.js';
 export { Authorities, type Chain, endOf, isRoot } from './authorities.js';
 export { CertificateFolder } from './certificate-folder.js';
 export { defineCertificateGauges } from './certificate-gauges.js';
+export { Confinement } from './confinement.js';
 export {
   type CertificateIdentity,
+  identityIn,
   identityOf,
   identityText,
   type Role,
   roles,
   subjectNamesOf,
+  sublevelPattern,
+  sublevelsMax,
+  sublevelsText,
   urisOf,
 } from './identity.js';
 export { type HolderKind, tlsContextOf } from './material.js';

@@ -17,9 +17,13 @@ export {
   type GatheredEvents,
   simultaneous,
 } from './ask-nodes.js';
+export type { CallTarget } from './calls/arguments.js';
 export { methods, type SessionMethod } from './calls/table.js';
 export { notRelayed } from './checked-port.js';
 export { declareCommand, outlastCallers } from './command-callers.js';
+export { confinedError } from './confined-answers.js';
+export { ConfinedOwners } from './confined-owners.js';
+export { checkTargets } from './confined-targets.js';
 export { lacksComparisons } from './legacy/reports.js';
 export { checkCluster, featureLevel, type NodeIdentity } from './node-identity.js';
 export { NodeTable, type NodeTableDeps, type SessionLane } from './node-table.js';

@@ -5,6 +5,7 @@
 import { assert, type ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { FramePort, Runtime } from '../../runtime/io/index.js';
+import { CheckedPort } from './checked-port.js';
 import { type NamedRoute, NodeDialer } from './node-dialer.js';
 import { checkIdentity, type NodeIdentity } from './node-identity.js';
 import { RelayedPort } from './relayed-port.js';
@@ -97,8 +98,10 @@ export class NodeTable {
   }
 
   /** Opens an unrelayed connection that the caller owns and closes. */
-  openDirect(listed: ListedNode): FramePort {
-    return this.#session(listed, 'direct').dialer.connectDirect();
+  openDirect(listed: ListedNode, open?: () => FramePort): FramePort {
+    if (open === undefined) return this.#session(listed, 'direct').dialer.connectDirect();
+    const route = { ...this.#routeBy('own', listed.address, listed.node), open };
+    return new CheckedPort({ timers: this.#deps.timers, routes: [route] });
   }
 
   /** With forwards, the listed addresses may be out of reach. */

@@ -49,6 +49,7 @@ export class RemoteNode {
   readonly compareReplicas = callOf(this.#answered, methods.compareReplicas);
   readonly comparisonRequest = callOf(this.#answered, methods.comparisonRequest);
   readonly archiveProgress = callOf(this.#answered, methods.archiveProgress);
+  readonly keyOfValue = callOf(this.#answered, methods.keyOfValue);
   readonly countSagas = callOf(this.#answered, methods.countSagas);
   readonly countGivenUp = callOf(this.#answered, methods.countGivenUp);
 

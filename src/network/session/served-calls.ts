@@ -44,6 +44,8 @@ export interface ServedCallsDeps {
   readonly client: string;
   /** Throws unless the caller may compact. */
   readonly checkCompact?: () => void;
+  /** For a confined client: drops the entries that it may not read. */
+  readonly confine?: ((cursor: StoreCursor) => StoreCursor) | undefined;
   /** Whether the caller may mark a hold as that of a backup, which never expires. */
   readonly mayBackUp?: boolean;
   readonly gate?: () => SharedOwner['gate'] | undefined;
@@ -147,7 +149,11 @@ export class ServedCalls {
   addCursor(number: number, cursor: StoreCursor, range: KeyRange, holder: PinHolder): ServedCursor {
     const { pins } = this;
     const admit: AdmitPage = (read) => this.#pages.read(pins.memory, read);
-    const served = new ServedCursor(new PinnedCursor(cursor, pins, holder), range, admit);
+    const served = new ServedCursor(
+      new PinnedCursor(this.#deps.confine?.(cursor) ?? cursor, pins, holder),
+      range,
+      admit,
+    );
     this.keep(number, served);
     return served;
   }

@@ -2,7 +2,7 @@
 
 import { groupOf } from '../../protocols/metadata/index.js';
 import { addSagaCounts, type SagaMeter } from '../../protocols/saga/index.js';
-import { isThemisError, ThemisError } from '../../runtime/base/index.js';
+import { isThemisError, must, ThemisError } from '../../runtime/base/index.js';
 import type { BodyReader } from '../../runtime/codec/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { checkEventQuery, type EventLog, selectEvents } from '../../runtime/events/index.js';
@@ -42,8 +42,11 @@ import {
   unknownCall,
 } from '../frames/index.js';
 import { type CallPolicy, LoadShare, type SharedLoad } from '../resilience/index.js';
+import type { CertificateIdentity } from '../security/index.js';
 import { handlersOf } from './calls/binding.js';
 import { methodOf, methods } from './calls/table.js';
+import { ConfinedCalls } from './confined-calls.js';
+import type { ConfinedOwners } from './confined-owners.js';
 import { type NodeIdentity, nodeGreeting } from './node-identity.js';
 import { ServedCalls } from './served-calls.js';
 import { coordinatorHandlers, type Drains } from './served-coordinator.js';
@@ -79,8 +82,13 @@ export interface ServedNodeDeps extends Pick<Runtime, 'timers' | 'hold'> {
   readonly meter?: () => Pick<CallMeter, 'client'> | undefined;
   /** Without it, no call is refused for overload. */
   readonly policy?: CallPolicy;
-  /** A session with another node of the cluster. Throws THEMIS_UNAVAILABLE for a non-member. */
-  readonly openPeer: (node: number) => FramePort;
+  /**
+   * A session with another node of the cluster, which serves it as `client` if there is one.
+   * Throws THEMIS_UNAVAILABLE for a non-member.
+   */
+  readonly openPeer: (node: number, client?: CertificateIdentity) => FramePort;
+  /** Absent where no client has a certificate. */
+  readonly owners?: ConfinedOwners;
 }
 
 export interface ServedEngine {
@@ -114,7 +122,12 @@ export class ServedNode {
     const check = new CallCheck(guard);
     const client = guard.caller;
     const { engine, coordinator, identity } = this.#deps;
+    const confined =
+      guard.confined &&
+      new ConfinedCalls(guard.confined, must(this.#deps.owners, 'a node has them'));
+    const values = () => engine().largeValues.values;
     const calls = new ServedCalls({
+      confine: confined && ((cursor) => confined.cursor(cursor)),
       shardOf: (group) => this.#replicaOf(group),
       arbiterOf: (group) => coordinator().arbiterOf(group),
       pins: () => engine().pins,
@@ -123,16 +136,17 @@ export class ServedNode {
       checkCompact: () => guard.authorize('compact', ['write']),
     });
     const serviceAt = (group: number) => this.#replicaOf(group).service;
-    const handlers: Handlers = {
+    const plain: Handlers = {
       ...calls.handlers(),
       ...shardHandlers(serviceAt, calls, client),
       ...joinHandlers(serviceAt, (key) => this.#getStale(key), calls),
       ...coordinatorHandlers(coordinator, calls, this.#deps.drains),
-      ...clusterValueHandlers(() => engine().largeValues.values, calls.resources),
+      ...clusterValueHandlers(() => confined?.values(values()) ?? values(), calls.resources),
       ...fragmentHandlers(() => engine().largeValues.fragments),
-      ...relayHandlers((node) => this.#openRelayed(node), guard, calls.resources),
+      ...relayHandlers((node) => this.#openRelayed(node, guard), guard, calls.resources),
       ...this.#nodeHandlers(guard),
     };
+    const handlers = confined?.handlers(plain) ?? plain;
     const limited = admit === undefined ? this.#load?.forClient() : undefined;
     const answerer: Answerer = new Answerer(port, {
       timers: this.#deps.timers,
@@ -184,12 +198,12 @@ export class ServedNode {
   }
 
   /** Behind a load balancer, a client may ask this node for a relay to this node itself. */
-  #openRelayed(node: number): FramePort {
+  #openRelayed(node: number, guard: SessionGuard): FramePort {
     const { identity, openPeer, timers } = this.#deps;
-    if (node !== identity()?.node) return openPeer(node);
+    if (node !== identity()?.node) return openPeer(node, guard.confined?.confinement.identity);
     const [near, far] = memoryFramePorts(timers);
-    // The relay checks the client's rights.
-    this.serve(far, noGuard);
+    // The relay checks the client's roles.
+    this.serve(far, guard.confined ? guard : noGuard);
     return near;
   }
 
@@ -207,6 +221,7 @@ export class ServedNode {
     };
     return handlersOf({
       report: () => deps.report(),
+      keyOfValue: (manifest) => deps.owners?.localKeyOf(manifest),
       archiveProgress: () => deps.archiveProgress?.() ?? null,
       events: (query) => selectEvents(deps.events?.all ?? [], checkEventQuery({ ...query })),
       wallClock: () => (deps.clock ?? nodeClock()).wallMs(),

@@ -1,13 +1,31 @@
 /**
  * Passes the frames of a client on to another node, which the client cannot reach. That node treats
- * the calls as this node's, so the rights of the client are checked here.
+ * the calls as this node's, so the roles of the client are checked here. It gets the identity of
+ * a confined client, and confines the calls itself; a node that cannot is sent nothing.
  */
-import { assert, isThemisError, ThemisError, Waiters } from '../../runtime/base/index.js';
+import {
+  assert,
+  bufferOf,
+  isThemisError,
+  malformed,
+  ThemisError,
+  Waiters,
+} from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { FramePort } from '../../runtime/io/index.js';
-import { type Handlers, RefusedCalls, type Resource, type Resources } from '../frames/index.js';
+import {
+  greetingOf,
+  type Handlers,
+  RefusedCalls,
+  type Resource,
+  type Resources,
+} from '../frames/index.js';
 import { handlersOf } from './calls/binding.js';
+import { releaseIn } from './node-identity.js';
 import { CallCheck, type SessionGuard } from './session-guard.js';
+
+/** The first feature level that confines clients. */
+const confiningLevel = 6;
 
 export function relayHandlers(
   openPeer: (node: number) => FramePort,
@@ -28,6 +46,7 @@ export function relayHandlers(
 class Relay implements Resource {
   readonly #port: FramePort;
   readonly #calls: RefusedCalls;
+  readonly #confined: SessionGuard['confined'];
   readonly #frames: Uint8Array[] = [];
   #bytes = 0;
   #isPaused = false;
@@ -39,6 +58,7 @@ class Relay implements Resource {
   constructor(port: FramePort, guard: SessionGuard) {
     const check = new CallCheck(guard);
     this.#port = port;
+    this.#confined = guard.confined;
     this.#calls = new RefusedCalls((body) => {
       try {
         check.checkRelayed(body);
@@ -60,6 +80,9 @@ class Relay implements Resource {
 
   /** Resolves when there is room for another frame. */
   async send(frame: Buffer): Promise<void> {
+    if (this.#confined && !this.#hasGreeted) {
+      throw this.#ended ?? malformed('A relayed frame came before the hello of its node.');
+    }
     const { passed, failures } = this.#calls.split(frame);
     if (passed.length > 0) this.#hasRoom = this.#port.send(passed);
     if (failures.length > 0) {
@@ -98,6 +121,17 @@ class Relay implements Resource {
   }
 
   #received(frame: Uint8Array): void {
+    if (this.#confined && !this.#hasGreeted) {
+      if (this.#ended !== null) return;
+      if (releaseIn(greetingOf(bufferOf(frame))).level < confiningLevel) {
+        this.#ended = this.#confined.confinement.refusal(
+          'a node of 0.4.0 or earlier',
+          'Upgrade it',
+        );
+        this.close();
+        return;
+      }
+    }
     this.#hasGreeted = true;
     this.#frames.push(frame);
     this.#bytes += frame.length;

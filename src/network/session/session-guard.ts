@@ -3,14 +3,23 @@
 import { groupOf } from '../../protocols/metadata/index.js';
 import { ThemisError } from '../../runtime/base/index.js';
 import type { BodyReader } from '../../runtime/codec/index.js';
-import type { Right } from '../security/index.js';
+import type { Confinement, Right } from '../security/index.js';
 import { shardList } from './calls/commit-codecs.js';
 import { methodOf } from './calls/table.js';
 
 export interface SessionGuard {
   /** The caller's name, for messages. */
   readonly caller: string;
-  /** Throws THEMIS_PERMISSION_DENIED unless the caller has the right. Nobody has the right null. */
+  /** Present for a confined client, whose calls must also pass ConfinedCalls. */
+  readonly confined?: {
+    readonly confinement: Confinement;
+    /** Records a call that ConfinedCalls has refused. */
+    refused(call: string): void;
+  };
+  /**
+   * Throws THEMIS_PERMISSION_DENIED unless the caller has the right, for a confined client in any
+   * sublevel. Nobody has the right null.
+   */
   authorize(call: string, right: Right | null): void;
   /** Records the end of an administrative call; `error` is null if it succeeded. */
   audit(call: string, error: unknown): void;

@@ -15,6 +15,7 @@ export {
   type TopologyUpdate,
   type VersionedTopology,
 } from './cluster-directory.js';
+export { directoryKey } from './directory-record.js';
 export {
   type FoundingPlan,
   type GroupMembers,

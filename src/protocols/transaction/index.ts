@@ -74,7 +74,7 @@ export { CommitWaves, weightOf } from './common/long-commit.js';
 export { defineConflicts, defineTransactionMetrics } from './common/metrics.js';
 export { isInOrderedSublevel } from './common/ordered-keys.js';
 export { type Reader, type Reads, RecentWrites } from './common/recent-writes.js';
-export { isRecordName, receiptKey, recordKeys } from './common/record.js';
+export { isRecordName, receiptKey, recordKeys, transactionOf } from './common/record.js';
 export {
   listingOf,
   type PartsWanted,
@@ -85,6 +85,7 @@ export {
   type TransactionStatus,
   type UnfinishedTransactions,
   unfinishedOver,
+  unfinishedPageParts,
 } from './common/unfinished-transactions.js';
 export { votingAnswer, votingMessage } from './common/voting-wire.js';
 export type { HeldExpiries, OnVersion, WriteCheck } from './common/write-check.js';

@@ -159,6 +159,8 @@ export interface ErrorHints {
   readonly keys?: readonly (readonly unknown[])[] | undefined;
   /** For a `putMany` that one record has failed: the index of that record in the array. */
   readonly record?: number | undefined;
+  /** For THEMIS_PERMISSION_DENIED: the sublevels to which the client is confined. */
+  readonly sublevels?: readonly string[] | undefined;
   /** For THEMIS_NOT_LEADER: the leader, if known. */
   readonly leader?: number | undefined;
   /** How long to wait before the same call may succeed, in milliseconds. */

@@ -4,21 +4,27 @@
  */
 
 import { isInRange, nameOf } from '../../protocols/transaction/index.js';
-import { type KeyRange, lowerBound, ThemisError } from '../../runtime/base/index.js';
+import { assert, type KeyRange, lowerBound, ThemisError } from '../../runtime/base/index.js';
 import {
   commandHeaderBytes,
   commandOperations,
+  expiryBytes,
   isExpiryCommand,
   isShortCommand,
   lapsedCount,
+  lapsedHeader,
   nextOperation,
+  operationBytes,
   operationHeaderBytes,
+  operationKey,
   operationKeyBytes,
   operationKind,
   operationKinds,
   operationValue,
   territoryKey,
   wholeCommandBytes,
+  writeCommandHeader,
+  writeExpiringOperation,
 } from '../../storage/state/index.js';
 
 export interface ChangePage {
@@ -115,6 +121,35 @@ export function* commandsIn({ memory, commands }: ChangePage): Generator<[number
   for (let at = 0; at < commands.length; at++) {
     yield [commands.versionAt(at), memory.subarray(commands.startAt(at), commands.startAt(at + 1))];
   }
+}
+
+/** A copy of the page with only the changes of these keys. Its commands must be whole. */
+export function pageWithin(page: ChangePage, isKept: (key: Uint8Array) => boolean): ChangePage {
+  const builder = new ChangePageBuilder({}, 0);
+  for (const [version, command] of commandsIn(page)) {
+    assert(!isShortCommand(command), 'a feed has made its commands whole');
+    const lapsed = lapsedCount(command);
+    const kept: Uint8Array[] = [];
+    let at = lapsed === null ? commandHeaderBytes : nextOperation(command, commandHeaderBytes);
+    for (let left = lapsed ?? commandOperations(command, 0); left > 0; left--) {
+      const end = nextOperation(command, at);
+      if (isKept(operationKey(command, at))) kept.push(command.subarray(at, end));
+      at = end;
+    }
+    if (kept.length === 0) continue;
+    if (lapsed !== null) {
+      const { key, expiresMs } = lapsedHeader(kept.length);
+      const header = new Uint8Array(operationBytes(key.length, expiryBytes));
+      writeExpiringOperation(header, 0, operationKinds.expire, key, null, expiresMs);
+      kept.unshift(header);
+    }
+    const head = new Uint8Array(commandHeaderBytes);
+    writeCommandHeader(head, 0, kept.length);
+    builder.skipTo(version - 1);
+    builder.add(version, Buffer.concat([head, ...kept]));
+  }
+  builder.skipTo(page.upTo);
+  return builder.build(page.position);
 }
 
 /** The changes of a page, grouped by command. */

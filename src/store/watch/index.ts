@@ -21,6 +21,7 @@ export {
   isOfTerritory,
   PageCommands,
   packPage,
+  pageWithin,
   putsLarge,
   unpackPage,
 } from './change-page.js';

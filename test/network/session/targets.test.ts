@@ -106,6 +106,7 @@ const expected: Partial<Record<keyof typeof methods, string>> = {
   readKeys: '<a> <none> <empty>',
   scanShards: '{gte:<a> lt:<z> reverse:true}',
   joinShards: '{gte:<a> lt:<z> reverse:true} {gte:<r> lt:<s>} <a>',
+  keyOfValue: 'manifest:<manifest>',
 };
 
 test('a row lists the keys, ranges and shared names in its arguments', () => {

@@ -454,6 +454,7 @@ test('every call and its answer have the recorded bytes, and arrive as sent', as
       const condition = { shard: 130, key: b('a'), value: b('1') };
       return shard.joinRanges({ ranges, join, recordsMax: 3, condition });
     },
+    'the key of a value': () => node.keyOfValue(b('manifest')),
   };
   const release = holdProcess();
   try {

@@ -4,6 +4,7 @@
  */
 
 import type { CallPolicy } from '../../../network/resilience/index.js';
+import type { CertificateIdentity } from '../../../network/security/index.js';
 import {
   NodeTable,
   RemoteFragments,
@@ -78,10 +79,20 @@ export class NodePeers {
   }
 
   /** The onward connection of a relay. Throws THEMIS_UNAVAILABLE for an unknown node. */
-  openRelayed(number: number): FramePort {
+  openRelayed(number: number, client?: CertificateIdentity): FramePort {
+    const { environment, record } = this.#node;
     const peer = this.#others.find(({ node }) => node === number);
-    if (peer !== undefined) return this.#table.openDirect(peer);
-    throw new ThemisError('THEMIS_UNAVAILABLE', `This node knows no other node ${number}.`);
+    if (peer === undefined) {
+      throw new ThemisError('THEMIS_UNAVAILABLE', `This node knows no other node ${number}.`);
+    }
+    const open = () => environment.links.openSession(peer.address, record.membership.self, client);
+    return this.#table.openDirect(peer, client && open);
+  }
+
+  /** Asks every other node for the key that refers to a value. */
+  keysOfValue(manifest: Uint8Array): Promise<Uint8Array | undefined>[] {
+    const present = this.#others.filter(isPresent);
+    return present.map((peer) => this.#table.session(peer, 'calls').keyOfValue(manifest));
   }
 
   close(): void {

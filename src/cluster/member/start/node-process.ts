@@ -15,7 +15,7 @@
  */
 
 import { CallPolicy } from '../../../network/resilience/index.js';
-import { featureLevel, ServedNode } from '../../../network/session/index.js';
+import { ConfinedOwners, featureLevel, ServedNode } from '../../../network/session/index.js';
 import type { Introduction, NodeMembership } from '../../../protocols/metadata/index.js';
 import {
   assert,
@@ -176,7 +176,18 @@ export class NodeProcess implements RunningNode, NodeContext {
       archiveProgress: () => environment.archiver?.progress() ?? null,
       comparisons: () => this.comparisons,
       erase: (request) => this.erasure.answer(request),
-      openPeer: (node) => this.#peers.openRelayed(node),
+      openPeer: (node, client) => this.#peers.openRelayed(node, client),
+      owners: new ConfinedOwners({
+        clock: environment.clock,
+        timers: environment.timers,
+        store: () => this.store(),
+        storedKeyOf: async (manifest) => {
+          const replicas = this.#requireEngine().node.hosts.flatMap((host) => host?.replica ?? []);
+          const keys = await Promise.all(replicas.map((replica) => replica.keyOfValue(manifest)));
+          return keys.find((key) => key !== undefined);
+        },
+        askPeers: (manifest) => this.#peers.keysOfValue(manifest),
+      }),
     });
   }
 

@@ -338,6 +338,11 @@ export class ShardReplica implements StoreReplica {
     return this.#values.unnamed(candidates);
   }
 
+  /** The key that has this manifest in the applied state, at a leader or a follower. */
+  async keyOfValue(manifest: Uint8Array): Promise<Uint8Array | undefined> {
+    return this.isReadable ? this.#values.keyOf(manifest) : undefined;
+  }
+
   /** See ShardService. */
   async namedValues(values: readonly number[]): Promise<number[]> {
     await this.#deps.state.client.whenApplied(await this.confirm());

@@ -104,6 +104,13 @@ export class ShardValues implements StoreBlobs {
     return named;
   }
 
+  /** Throws for bytes that are no manifest. */
+  async keyOf(manifest: Uint8Array): Promise<Uint8Array | undefined> {
+    const { blob } = decodeManifest(this.#deps.kernel, manifest);
+    const [entry] = await this.#deps.catalog.list(Math.max(blob - 1, 0), 1);
+    return entry?.manifest.equals(manifest) === true ? entry.key : undefined;
+  }
+
   /** Called when a committed write refers to the values. */
   named(values: readonly number[]): void {
     for (const value of values) {

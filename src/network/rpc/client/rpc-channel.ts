@@ -8,7 +8,7 @@ import type { ClientTls } from '../credentials.js';
 import { ShardingServiceDefinition } from '../generated/themis/v1/sharding.js';
 import { timeoutText } from '../server/grpc-timeout.js';
 import type { ServiceDefinition } from '../server/method.js';
-import { startHeader } from '../server-stream.js';
+import { relayedHeader, startHeader } from '../server-stream.js';
 import { answersOf } from './answers.js';
 import { ClientCall, type ClientConnection, unreadable } from './client-call.js';
 import { Connector, type ConnectorOptions } from './connector.js';
@@ -98,10 +98,13 @@ export class RpcChannel {
   }
 
   /** Opens a session, which carries frames. It ends with an error if the peer is unreachable. */
-  openSession(start?: string): FramePort {
+  openSession(start?: string, relayed?: string): FramePort {
     const { fullName, methods } = ShardingServiceDefinition;
     const path = `/${fullName}/${methods.session.name}`;
-    const call = new ClientCall({ ':path': path, [startHeader]: start }, true);
+    const call = new ClientCall(
+      { ':path': path, [startHeader]: start, [relayedHeader]: relayed },
+      true,
+    );
     this.#begin(call);
     return call;
   }

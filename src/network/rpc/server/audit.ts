@@ -1,6 +1,13 @@
 /** Writes administrative calls to the audit log, and all calls that are refused for their role. */
 
-import { type AuditLog, isAdministrative } from '../../security/index.js';
+import { malformed } from '../../../runtime/base/index.js';
+import {
+  type AuditLog,
+  Confinement,
+  identityIn,
+  identityText,
+  isAdministrative,
+} from '../../security/index.js';
 import type { SessionGuard } from '../../session/index.js';
 import { statusOf } from '../error-status.js';
 import { rightOf } from '../method-rights.js';
@@ -22,25 +29,43 @@ export function auditing(log: AuditLog): Interceptor {
   };
 }
 
-/** Checks calls inside a session, and writes them to the audit log by the same rule. */
-export function sessionGuard({ path, peer }: ServerCall, log: AuditLog): SessionGuard {
-  const entryOf = (call: string, error: unknown) => {
-    const outcome = statusNameOf(error === null ? 0 : statusOf(error).code);
+/**
+ * Checks calls inside a session, and writes them to the audit log by the same rule. Throws
+ * THEMIS_PERMISSION_DENIED unless a caller that relays for a client is a node.
+ */
+export function sessionGuard(call: ServerCall, log: AuditLog): SessionGuard {
+  const { path, peer } = call;
+  const confinement = relayedClient(call) ?? peer.confinement;
+  const name = confinement ? identityText(confinement.identity) : peer.name;
+  const entryOf = (call: string, code: number) => {
     const what = `${path}/${call}`;
-    return { who: peer.name ?? 'unknown', from: peer.address, what, outcome };
+    return { who: name ?? 'unknown', from: peer.address, what, outcome: statusNameOf(code) };
   };
+  const refused = (call: string) => log.recordRefusal(entryOf(call, statusCodes.PERMISSION_DENIED));
   return {
-    caller: peerText(peer),
-    audit: (call, error) => log.record(entryOf(call, error)),
+    caller: peerText({ name, address: peer.address }),
+    ...(confinement && { confined: { confinement, refused } }),
+    audit: (call, error) => log.record(entryOf(call, error === null ? 0 : statusOf(error).code)),
     authorize(call, right) {
       try {
-        peer.authorize(`${path}/${call}`, right);
+        peer.authorize(`${path}/${call}`, confinement ? 'peer' : right);
+        if (confinement && right !== 'peer') confinement.requireRoles(`the call ${call}`, right);
       } catch (error) {
-        if (isAdministrative(right)) log.record(entryOf(call, error));
+        const entry = entryOf(call, statusOf(error).code);
+        if (isAdministrative(right)) log.record(entry);
         // A call without a right is one of a later release, which no role would allow.
-        else if (right !== null) log.recordRefusal(entryOf(call, error));
+        else if (right !== null) log.recordRefusal(entry);
         throw error;
       }
     },
   };
+}
+
+function relayedClient({ path, peer, relayed }: ServerCall): Confinement | null {
+  if (relayed === undefined) return null;
+  peer.authorize(`${path}/relayed`, 'node');
+  const identity = identityIn(relayed.split(' '));
+  const confinement = identity && Confinement.of(identity);
+  if (confinement === null) throw malformed('The relayed client is not a confined one.');
+  return confinement;
 }

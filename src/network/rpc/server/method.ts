@@ -2,6 +2,7 @@
 import { messageOf, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { FramePort } from '../../../runtime/io/index.js';
+import { checkConfined } from '../method-rights.js';
 import type { ServerCall } from './server-call.js';
 
 export type Method = { readonly path: string } & (
@@ -52,7 +53,7 @@ export function unary<Request, Response>(
     kind: 'unary',
     path: `/${service.fullName}/${name}`,
     run: (request, call) => {
-      const asked = decoded(requestType, request);
+      const asked = permitted(requestType, request, call);
       call.request = asked;
       const response = handle(asked, call);
       return response instanceof Promise ? response.then(encode) : encode(response);
@@ -71,7 +72,7 @@ export function list<Request, Response>(
     kind,
     path: `/${service.fullName}/${name}`,
     run: async function* (request, call) {
-      for await (const response of handle(decoded(requestType, request), call)) {
+      for await (const response of handle(permitted(requestType, request, call), call)) {
         yield responseType.encode(response).finish();
       }
     },
@@ -100,6 +101,13 @@ export function port(
 /** The full name of a method's service. */
 export function serviceOf({ path }: Method): string {
   return path.split('/')[1] as string;
+}
+
+/** Decodes a request. Throws THEMIS_PERMISSION_DENIED if it leaves its client's sublevels. */
+function permitted<T>(codec: MessageCodec<T>, bytes: Uint8Array, { path, peer }: ServerCall): T {
+  const request = decoded(codec, bytes);
+  if (peer.confinement) checkConfined(peer.confinement, path, request);
+  return request;
 }
 
 export function decoded<T>(codec: MessageCodec<T>, bytes: Uint8Array): T {

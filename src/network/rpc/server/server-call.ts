@@ -3,10 +3,12 @@
 import { ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { Clock } from '../../../runtime/io/index.js';
+import { confinedError } from '../../session/index.js';
 import { statusOf } from '../error-status.js';
 import {
   type CallStatus,
   type Peer,
+  relayedHeader,
   type ServerStream,
   startHeader,
   succeeded,
@@ -71,6 +73,11 @@ export class ServerCall {
     return this.#stream.headers[startHeader];
   }
 
+  /** See `relayedHeader`. Unchecked: only a node may send it. */
+  get relayed(): string | undefined {
+    return this.#stream.headers[relayedHeader];
+  }
+
   /** Sends a message; false when the caller should wait for `drained`. */
   send(message: Uint8Array): boolean {
     this.#deps.message(this, 'sent');
@@ -88,7 +95,8 @@ export class ServerCall {
   }
 
   fail(error: unknown): void {
-    if (!this.#hasEnded) this.#end(statusOf(error), error);
+    if (this.#hasEnded) return;
+    this.#end(statusOf(this.peer.confinement ? confinedError(error) : error), error);
   }
 
   /** Fails the call as a lost connection would: a running handler may still take effect. */

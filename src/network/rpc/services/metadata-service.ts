@@ -55,7 +55,11 @@ export function metadataService(handlers: MetadataHandlers): Method[] {
 }
 
 function mayRead(peer: Peer): boolean {
-  const authorize = () => peer.authorize(methods.watchCluster.name, ['read']);
+  const { name } = methods.watchCluster;
+  const authorize = () => {
+    if (peer.confinement) peer.confinement.requireRoles(name, ['read']);
+    else peer.authorize(name, ['read']);
+  };
   return unlessRefused(authorize, 'THEMIS_PERMISSION_DENIED') !== null;
 }
 

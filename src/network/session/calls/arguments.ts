@@ -33,11 +33,14 @@ import * as t from './commit-codecs.js';
 import * as j from './join-codecs.js';
 import * as tracked from './tracked-read-codecs.js';
 
-/** Data that an argument refers to. */
+/**
+ * Data that an argument refers to. A confined client needs all roles of the call for it, unless it
+ * has the `use` of a read.
+ */
 export type CallTarget =
-  | { readonly kind: 'key'; readonly key: Uint8Array }
-  /** `{}` is all keys. A span of a transaction or watch includes the end of its range. */
-  | { readonly kind: 'range'; readonly range: KeyRange }
+  | { readonly kind: 'key'; readonly key: Uint8Array; readonly use?: 'read' | 'delete' }
+  /** `{}` is all keys. Only a span has a `use`; it includes the end of the range that was read. */
+  | { readonly kind: 'range'; readonly range: KeyRange; readonly use?: 'read' }
   /** Not a key, but shared by all connections. `name` is as the caller sent it, unchecked. */
   | { readonly kind: SharedKind; readonly name: unknown };
 
@@ -61,7 +64,10 @@ export function plain<T, Written>(codec: Codec<T, Written>): Argument<T, Written
 
 const keyTarget = (key: Uint8Array): CallTarget => ({ kind: 'key', key });
 const rangeTarget = (range: KeyRange): CallTarget => ({ kind: 'range', range });
-const spanTarget = (span: KeySpan): CallTarget => rangeTarget(rangeOf(span));
+const readTarget = (key: Uint8Array): CallTarget => ({ kind: 'key', key, use: 'read' });
+const spanTarget = (span: KeySpan): CallTarget => {
+  return { kind: 'range', range: rangeOf(span), use: 'read' };
+};
 
 /** Null and undefined refer to nothing. */
 function named(kind: SharedKind, name: unknown): CallTarget[] {
@@ -69,18 +75,19 @@ function named(kind: SharedKind, name: unknown): CallTarget[] {
 }
 
 function operationTargets(operations: readonly WriteOperation[]): CallTarget[] {
-  return operations.flatMap((one) => {
+  return operations.flatMap((one): CallTarget[] => {
+    if (one.type === 'del') return [{ kind: 'key', key: one.key, use: 'delete' }];
     return [keyTarget(one.key), ...named('manifest', one.type === 'blob' ? one.value : null)];
   });
 }
 
 function keyAndSpanTargets({ keys, spans }: Reads): CallTarget[] {
-  return [...Array.from(keys, (name) => keyTarget(keyOf(name))), ...spans.map(spanTarget)];
+  return [...Array.from(keys, (name) => readTarget(keyOf(name))), ...spans.map(spanTarget)];
 }
 
 function readTargets({ keys, ranges, tracked }: VersionedReads): CallTarget[] {
   return [
-    ...keys.map(({ key }) => keyTarget(key)),
+    ...keys.map(({ key }) => readTarget(key)),
     ...ranges.map(({ span }) => spanTarget(span)),
     ...(tracked === null ? [] : keyAndSpanTargets(tracked)),
   ];

@@ -1,7 +1,7 @@
 /**
- * Every call of a session, one row each: its number, the roles that a client needs for it, its
- * arguments (arguments.ts), the codec of its answer, and its traits. binding.ts makes both ends of
- * a call from its row, and the methods of gRPC take their rights from rows, too.
+ * Every call of a session, one row each: its number, the roles that a client needs for it with the
+ * rule for confined clients, its arguments (arguments.ts), the codec of its answer, and its traits.
+ * binding.ts makes both ends of a call from its row, and gRPC takes its rights from rows, too.
  *
  * Released rows never change. A new call takes a free number and `since` of a new `featureLevel`.
  */
@@ -61,9 +61,27 @@ import { attemptValues, trackedRead, valueReads } from './tracked-read-codecs.js
 export type ServiceName = 'shard' | 'commits' | 'earlierCommits' | 'moves';
 type ServiceMethod = `${ServiceName}.${string}`;
 
-export interface MethodTraits<Binds = ServiceMethod | null> {
+/**
+ * How a call is served to a client that is confined to sublevels: see confined-calls.ts.
+ *
+ *   refused   never
+ *   open      as it is: it shows no data, and touches only the resources of its connection
+ *   inside    if all its targets are inside; its answer must show nothing but those targets
+ *   lookup    like `inside`; at the metadata shard, only the slot map is read
+ *   scan      like `inside`; its cursor drops all other keys, so it may also list leases
+ *   custom    by a handler of its own, which checks its arguments and filters its answer
+ */
+export const confinementRules = ['refused', 'open', 'inside', 'lookup', 'scan', 'custom'] as const;
+export type ConfinementRule = (typeof confinementRules)[number];
+
+interface CallAccess<Rule = ConfinementRule> {
   /** Null: nodes refuse the call; only the process that has a store open answers it. */
   readonly right: Right | null;
+  readonly confined: Rule;
+}
+
+export interface MethodTraits<Binds = ServiceMethod | null, Rule = ConfinementRule>
+  extends CallAccess<Rule> {
   /**
    * The call writes to the shard that is its first argument, or to a list of shards. Only nodes may
    * write to the metadata shard.
@@ -95,21 +113,32 @@ function row<
   const Takes extends Arguments,
   Read,
   Written,
+  Rule extends ConfinementRule,
   const Binds extends ServiceMethod | null = null,
 >(
   number: number,
-  right: Right | null,
+  access: CallAccess<Rule>,
   takes: Takes,
   gives: AnswerCodec<Read, Written>,
   traits?: ChosenTraits & { readonly binds?: Binds },
-): TableCall<Takes, Read, Written> & MethodTraits<Binds> {
-  return { number, right, takes, gives, binds: null as Binds, ...defaults, ...traits };
+): TableCall<Takes, Read, Written> & MethodTraits<Binds, Rule> {
+  return { number, ...access, takes, gives, binds: null as Binds, ...defaults, ...traits };
 }
 
-const read: Right = ['read'];
-const write: Right = ['write'];
-const both: Right = ['read', 'write'];
-const owner = null;
+/** A right with each rule, so that a row must choose: `read.inside`. */
+function withRules(right: Right | null) {
+  const entries = confinementRules.map((confined) => [confined, { right, confined }]);
+  return Object.fromEntries(entries) as { readonly [Rule in ConfinementRule]: CallAccess<Rule> };
+}
+
+const read = withRules(['read']);
+const write = withRules(['write']);
+const both = withRules(['read', 'write']);
+const peer = withRules('peer');
+// A confined client has none of these rights.
+const admin = withRules(['admin']).refused;
+const node = withRules('node').refused;
+const owner = withRules(null).refused;
 
 const { plain, keys, range } = a;
 /** 0 where the other end is a whole store. */
@@ -154,39 +183,54 @@ const readsSince1 = { ...since1, load: 'read' } as const;
 
 export const methods = {
   // Reads of a shard or of a whole store.
-  get: row(1, read, [shard, point, a.lastKeyView], c.valueOrNone, { load: 'read' }),
-  getMany: row(2, read, [shard, point, a.keyViews, keysOnly], c.values, atPoint(1)),
-  stat: row(3, read, [shard, a.lastKeyView], orDone(undefined, jsonAnswer<ValueStat>())),
+  get: row(1, read.lookup, [shard, point, a.lastKeyView], c.valueOrNone, { load: 'read' }),
+  getMany: row(2, read.lookup, [shard, point, a.keyViews, keysOnly], c.values, atPoint(1)),
+  stat: row(3, read.inside, [shard, a.lastKeyView], orDone(undefined, jsonAnswer<ValueStat>())),
   /** The flag marks the hold of a backup; nodes ignore it. */
-  hold: row(4, read, [shard, resource, lastFlag], aNumber),
+  hold: row(4, read.open, [shard, resource, lastFlag], aNumber),
   /** The last argument is the `wallMs` of a held point. */
-  openCursor: row(5, read, [shard, resource, point, range, a.lastNumber], done, atPoint(2)),
+  openCursor: row(5, read.scan, [shard, resource, point, range, a.lastNumber], done, atPoint(2)),
   /** A count, and a key to seek first. */
-  nextEntries: row(20, read, [resource, a.number, a.seekKey], c.cursorPage, usesPin),
+  nextEntries: row(20, read.open, [resource, a.number, a.seekKey], c.cursorPage, usesPin),
   /** Passes over at least so many entries, and counts them. Fewer mean the end of the cursor. */
-  skipEntries: row(27, read, [resource, a.number], aNumber, { ...usesPin, since: 5 }),
-  close: row(21, 'peer', [resource], done, { ...usesPin, makesRoom: true }),
+  skipEntries: row(27, read.open, [resource, a.number], aNumber, { ...usesPin, since: 5 }),
+  close: row(21, peer.open, [resource], done, { ...usesPin, makesRoom: true }),
   /** A compaction also needs the role `write`. */
-  space: row(10, read, [shard, a.spaceRequest], c.spaceAnswer),
+  space: row(10, read.custom, [shard, a.spaceRequest], c.spaceAnswer),
 
   // Watches. In a whole store, the range selects the shard.
-  version: row(6, read, [shard, range], aNumber),
-  changes: row(7, read, [shard, range, plain(c.feedPosition)], c.changes),
-  areGone: row(8, read, [shard, range, keys], flags),
+  version: row(6, read.open, [shard, range], aNumber),
+  changes: row(7, read.custom, [shard, range, plain(c.feedPosition)], c.changes),
+  areGone: row(8, read.custom, [shard, range, keys], flags),
   /** Answers after the next commit; feature level 0 has it in place of `nextChanges`. */
-  follow: row(9, read, [shard, resource, version, range], done),
-  nextChanges: row(140, read, [shard, range, resource, a.spanEdit], c.followedChanges, since1),
-  wakeChanges: row(141, read, [resource], done, { ...since1, makesRoom: true }),
-  history: row(142, read, [shard, version, range], c.changes, { since: 1, binds: 'shard.history' }),
-  origin: row(143, read, [shard], aNumberOrNull, { since: 1, binds: 'shard.origin' }),
+  follow: row(9, read.refused, [shard, resource, version, range], done),
+  nextChanges: row(
+    140,
+    read.custom,
+    [shard, range, resource, a.spanEdit],
+    c.followedChanges,
+    since1,
+  ),
+  wakeChanges: row(141, read.open, [resource], done, { ...since1, makesRoom: true }),
+  history: row(142, read.custom, [shard, version, range], c.changes, {
+    since: 1,
+    binds: 'shard.history',
+  }),
+  origin: row(143, read.open, [shard], aNumberOrNull, { since: 1, binds: 'shard.origin' }),
 
   // Transactions whose attempts run at the other end: see served-transaction.ts.
-  transaction: row(11, both, [shard, resource, plain(t.budget), plain(t.protocol)], done, changes),
-  readInTransaction: row(22, both, [resource, attempt, keys, keysOnly], attemptValues),
-  versionInTransaction: row(23, both, [resource, attempt, a.lastKey], aNumber),
-  cursorInTransaction: row(24, both, [resource, attempt, resource, range], done),
+  transaction: row(
+    11,
+    both.refused,
+    [shard, resource, plain(t.budget), plain(t.protocol)],
+    done,
+    changes,
+  ),
+  readInTransaction: row(22, both.refused, [resource, attempt, keys, keysOnly], attemptValues),
+  versionInTransaction: row(23, both.refused, [resource, attempt, a.lastKey], aNumber),
+  cursorInTransaction: row(24, both.refused, [resource, attempt, resource, range], done),
   /** Null aborts. The answer says whether another attempt runs. */
-  endAttempt: row(25, both, [resource, attempt, a.operationsOrAbort], c.yesOrNo, {
+  endAttempt: row(25, both.refused, [resource, attempt, a.operationsOrAbort], c.yesOrNo, {
     isWrite: ([, , operations]) => Array.isArray(operations) && operations.length > 0,
   }),
   /** Commits like `endAttempt`. The answer is the version, or null if another attempt runs. */
@@ -196,13 +240,19 @@ export const methods = {
   }),
 
   // Leases. Every request is safe to repeat.
-  lease: row(170, both, [shard, a.leaseRequest], jsonAnswer<LeaseAnswer>(), since1),
-  leaseStatus: row(171, read, [shard, a.leaseName], jsonAnswer<LeaseStatus | null>(), since1),
+  lease: row(170, both.inside, [shard, a.leaseRequest], jsonAnswer<LeaseAnswer>(), since1),
+  leaseStatus: row(
+    171,
+    read.inside,
+    [shard, a.leaseName],
+    jsonAnswer<LeaseStatus | null>(),
+    since1,
+  ),
 
   // Values in chunks.
-  nextChunk: row(47, read, [resource], bytesOrNone),
+  nextChunk: row(47, read.open, [resource], bytesOrNone),
   /** An empty chunk ends the value. */
-  addChunk: row(49, write, [resource, payload], done),
+  addChunk: row(49, write.open, [resource, payload], done),
 
   // Whole stores.
   put: row(40, owner, [a.keyView, payload], done, isWrite),
@@ -239,233 +289,256 @@ export const methods = {
   ask: row(52, owner, [plain(json<{ name: string; argument: unknown }>())], jsonAnswer<unknown>()),
 
   // Writes to a shard: see ShardService.
-  attachSession: row(30, write, [shard, a.writeSessionOrNew], answerOf(c.sessionPosition), {
+  attachSession: row(30, write.custom, [shard, a.writeSessionOrNew], answerOf(c.sessionPosition), {
     ...changes,
     binds: 'shard.attachSession',
   }),
-  writeInSession: row(31, write, [shard, ...inSession, a.operations], done, {
+  writeInSession: row(31, write.inside, [shard, ...inSession, a.operations], done, {
     ...writes,
     load: 'write',
   }),
   writeValuesInSession: row(
     60,
-    write,
+    write.inside,
     [shard, ...inSession, a.operationsWithManifests],
     done,
     writes,
   ),
-  mark: row(32, write, [shard], aNumber, { ...changes, binds: 'shard.mark' }),
-  clearUpTo: row(33, write, [shard, version, a.rangeOrKeys], aNumber, writes),
+  mark: row(32, write.open, [shard], aNumber, { ...changes, binds: 'shard.mark' }),
+  clearUpTo: row(33, write.custom, [shard, version, a.rangeOrKeys], aNumber, writes),
 
   // Reads that followers witness: see router/witnessed-reads.ts.
-  readKey: row(137, read, [shard, plain(c.keyRequest), a.lastKeyView], answerOf(c.keyRead), {
+  readKey: row(137, read.lookup, [shard, plain(c.keyRequest), a.lastKeyView], answerOf(c.keyRead), {
     since: 6,
     load: 'read',
     binds: 'shard.readKey',
   }),
-  readKeys: row(180, read, [shard, plain(c.valuesRequest), a.keyViews], c.valuesRead, {
+  readKeys: row(180, read.lookup, [shard, plain(c.valuesRequest), a.keyViews], c.valuesRead, {
     since: 6,
     load: 'read',
     binds: 'shard.readKeys',
   }),
   /** Opens a range at all shards that a node leads. The load limit of the first one admits it. */
-  scanShards: row(181, read, [shard, resource, a.rangesRequest], c.rangesAnswer, {
+  scanShards: row(181, read.scan, [shard, resource, a.rangesRequest], c.rangesAnswer, {
     since: 6,
     load: 'read',
   }),
   /** The first entries of `scanShards` with their records. It leaves no cursor. */
-  joinShards: row(182, read, [shard, a.joinRequest], j.joinedRanges, { since: 6, load: 'read' }),
+  joinShards: row(182, read.inside, [shard, a.joinRequest], j.joinedRanges, {
+    since: 6,
+    load: 'read',
+  }),
   /** The numbers are shards. */
-  witness: row(138, read, [a.numbers], answerOf(c.witnessAnswers), { since: 6 }),
+  witness: row(138, read.open, [a.numbers], answerOf(c.witnessAnswers), { since: 6 }),
 
   // Reads over several shards at one point in time.
-  confirm: row(36, read, [shard], aNumber, { binds: 'shard.confirm' }),
+  confirm: row(36, read.open, [shard], aNumber, { binds: 'shard.confirm' }),
   /** The longest pause in milliseconds, which feature level 0 neither sends nor reads. */
-  pause: row(12, read, [shard, resource, a.lastNumber], answerOf(c.pausedAt)),
-  resume: row(26, read, [resource], done),
-  openRange: row(131, read, [shard, resource, a.rangeRequest], c.rangeAnswer, readsSince1),
-  promised: row(132, read, [shard], answerOf(c.replicaPromise), {
+  pause: row(12, read.refused, [shard, resource, a.lastNumber], answerOf(c.pausedAt)),
+  resume: row(26, read.refused, [resource], done),
+  openRange: row(131, read.scan, [shard, resource, a.rangeRequest], c.rangeAnswer, readsSince1),
+  promised: row(132, read.open, [shard], answerOf(c.replicaPromise), {
     since: 1,
     binds: 'shard.promised',
   }),
   /** `scanShards` and `joinShards` below feature level 6: see legacy/ranges.ts. */
-  openRanges: row(133, read, [shard, resource, a.earlierRangesRequest], c.earlierRangesAnswer, {
-    since: 2,
-    load: 'read',
-  }),
-  joinRanges: row(136, read, [shard, a.earlierJoinRequest], j.earlierJoinedRanges, {
+  openRanges: row(
+    133,
+    read.scan,
+    [shard, resource, a.earlierRangesRequest],
+    c.earlierRangesAnswer,
+    {
+      since: 2,
+      load: 'read',
+    },
+  ),
+  joinRanges: row(136, read.inside, [shard, a.earlierJoinRequest], j.earlierJoinedRanges, {
     since: 5,
     load: 'read',
   }),
-  openCut: row(126, read, [resource, a.rangeOrAll], done, since1),
-  readCut: row(127, read, [resource, keys, keysOnly], c.values, pinSince1),
-  cursorInCut: row(128, read, [resource, resource, range], done, pinSince1),
-  cutPlaces: row(129, read, [resource], answerOf(c.shardCuts), pinSince1),
+  openCut: row(126, read.custom, [resource, a.rangeOrAll], done, since1),
+  readCut: row(127, read.inside, [resource, keys, keysOnly], c.values, pinSince1),
+  cursorInCut: row(128, read.scan, [resource, resource, range], done, pinSince1),
+  cutPlaces: row(129, read.custom, [resource], answerOf(c.shardCuts), pinSince1),
   /** See Cut. The resource is a cut or a cursor. */
-  mustMove: row(135, read, [resource], c.yesOrNo, { ...usesPin, since: 2 }),
+  mustMove: row(135, read.open, [resource], c.yesOrNo, { ...usesPin, since: 2 }),
 
   // Commits: see NodeCoordinator and ShardCommits.
-  commit: row(125, both, [a.transactionCommit], t.commitFailure, { ...commits, ...since1 }),
-  commitUnderBallot: row(139, both, [a.commitUnderBallot], t.commitFailure, commitsSince2),
-  commitForVersion: row(161, both, [a.commitForVersion], t.commitVersion, commitsSince2),
-  commitOutcome: row(130, both, [a.newTransaction], t.commitOutcome, since1),
-  trackReads: row(120, read, [shard, a.trackRequest], trackedRead, {
+  commit: row(125, both.custom, [a.transactionCommit], t.commitFailure, { ...commits, ...since1 }),
+  commitUnderBallot: row(139, both.custom, [a.commitUnderBallot], t.commitFailure, commitsSince2),
+  commitForVersion: row(161, both.custom, [a.commitForVersion], t.commitVersion, commitsSince2),
+  commitOutcome: row(130, both.custom, [a.newTransaction], t.commitOutcome, since1),
+  trackReads: row(120, read.inside, [shard, a.trackRequest], trackedRead, {
     ...readsSince1,
     binds: 'commits.track',
   }),
-  checkTracked: row(121, read, [shard, a.reads], done, { since: 1, binds: 'commits.checkReads' }),
-  prepareTracked: row(122, both, [shard, a.newTransaction, a.commitRequest], done, {
+  checkTracked: row(121, read.inside, [shard, a.reads], done, {
+    since: 1,
+    binds: 'commits.checkReads',
+  }),
+  prepareTracked: row(122, both.refused, [shard, a.newTransaction, a.commitRequest], done, {
     ...changesSince1,
     binds: 'commits.prepare',
   }),
-  takeTurn: row(123, both, [shard, a.turnKeys], aNumberOrNull, {
+  takeTurn: row(123, both.custom, [shard, a.turnKeys], aNumberOrNull, {
     ...changesSince1,
     binds: 'commits.takeTurn',
   }),
-  leaveTurn: row(124, both, [shard, a.ticket], done, {
+  leaveTurn: row(124, both.custom, [shard, a.ticket], done, {
     ...changesSince1,
     binds: 'commits.leaveTurn',
   }),
-  outlastExpiries: row(134, both, [shard, a.heldExpiries], done, {
+  outlastExpiries: row(134, both.refused, [shard, a.heldExpiries], done, {
     ...changes,
     since: 2,
     binds: 'commits.outlast',
   }),
-  decideCommit: row(74, both, [shard, a.transaction, shards], done, {
+  decideCommit: row(74, both.refused, [shard, a.transaction, shards], done, {
     ...writes,
     binds: 'commits.decide',
   }),
-  stageCommit: row(78, both, [shard, a.transaction, shard, shards], done, {
+  stageCommit: row(78, both.refused, [shard, a.transaction, shard, shards], done, {
     ...writes,
     binds: 'commits.stage',
   }),
-  forgetCommit: row(75, both, [shard, a.transaction], done, {
+  forgetCommit: row(75, both.refused, [shard, a.transaction], done, {
     ...changes,
     binds: 'commits.forget',
   }),
-  areCommitted: row(82, both, [shard, a.transactions], flags, {
+  areCommitted: row(82, both.refused, [shard, a.transactions], flags, {
     ...changes,
     binds: 'commits.areCommitted',
   }),
-  areStaged: row(83, both, [shard, a.transactions], flags, {
+  areStaged: row(83, both.refused, [shard, a.transactions], flags, {
     ...changes,
     binds: 'commits.areStaged',
   }),
-  finishCommits: row(84, both, [shard, a.partEnds], done, {
+  finishCommits: row(84, both.refused, [shard, a.partEnds], done, {
     ...changes,
     binds: 'commits.finishAll',
   }),
-  askVoter: row(80, both, [shard, a.transaction, plain(votingMessage)], answerOf(votingAnswer), {
-    ...changes,
-    binds: 'commits.ask',
+  askVoter: row(
+    80,
+    both.refused,
+    [shard, a.transaction, plain(votingMessage)],
+    answerOf(votingAnswer),
+    {
+      ...changes,
+      binds: 'commits.ask',
+    },
+  ),
+  unfinishedCommits: row(76, read.custom, [shard, a.partsWanted], parts, {
+    binds: 'commits.parts',
   }),
-  unfinishedCommits: row(76, read, [shard, a.partsWanted], parts, { binds: 'commits.parts' }),
-  resolveCommit: row(77, both, [shard, a.transaction], jsonAnswer<boolean | null>(), {
+  resolveCommit: row(77, both.inside, [shard, a.transaction], jsonAnswer<boolean | null>(), {
     ...changes,
     binds: 'commits.resolve',
   }),
 
   // Earlier forms of the calls above: see legacy/commits.ts.
-  readForCommit: row(81, read, [shard, keys], valueReads, { binds: 'commits.read' }),
-  checkReads: row(72, read, [shard, a.untrackedReads], done, {
+  readForCommit: row(81, read.refused, [shard, keys], valueReads, { binds: 'commits.read' }),
+  checkReads: row(72, read.refused, [shard, a.untrackedReads], done, {
     binds: 'earlierCommits.checkReads',
   }),
-  prepareCommit: row(73, both, [shard, a.newTransaction, a.untrackedRequest], done, {
+  prepareCommit: row(73, both.refused, [shard, a.newTransaction, a.untrackedRequest], done, {
     ...changes,
     binds: 'earlierCommits.prepare',
   }),
-  isCommitted: row(70, both, [shard, a.lastTransactions], flags, {
+  isCommitted: row(70, both.refused, [shard, a.lastTransactions], flags, {
     ...changes,
     binds: 'earlierCommits.areCommitted',
   }),
-  isStaged: row(79, both, [shard, a.lastTransactions], flags, {
+  isStaged: row(79, both.refused, [shard, a.lastTransactions], flags, {
     ...changes,
     binds: 'earlierCommits.areStaged',
   }),
-  finishCommit: row(71, both, [shard, a.lastPartEnds], done, {
+  finishCommit: row(71, both.refused, [shard, a.lastPartEnds], done, {
     ...changes,
     binds: 'earlierCommits.finishAll',
   }),
 
   // Large values of a cluster: see ValueService.
-  stageValue: row(37, write, [resource], rawAnswer),
+  stageValue: row(37, write.custom, [resource], rawAnswer),
   /** `stageValue` after the parts that this manifest lists. */
-  continueValue: row(91, write, [resource, a.manifest], rawAnswer),
+  continueValue: row(91, write.custom, [resource, a.manifest], rawAnswer),
   /** Ends the chunks in place of an empty one, if `continueValue` will bring more. */
-  cutValue: row(92, write, [resource], done),
+  cutValue: row(92, write.open, [resource], done),
   /** Feature level 0 ignores the flag `areMoved`, and refuses unreadable values. */
-  keepValues: row(38, write, [a.manifests, lastFlag], flags),
-  abandonValue: row(39, write, [a.manifestView], done),
-  readValue: row(61, read, [resource, byteRange, a.manifest], done),
-  unnamedValues: row(67, 'node', [shard, a.numbers], numbers, { binds: 'shard.unnamedValues' }),
-  namedValues: row(241, 'node', [shard, a.numbers], numbers, {
+  keepValues: row(38, write.custom, [a.manifests, lastFlag], flags),
+  abandonValue: row(39, write.custom, [a.manifestView], done),
+  readValue: row(61, read.custom, [resource, byteRange, a.manifest], done),
+  unnamedValues: row(67, node, [shard, a.numbers], numbers, { binds: 'shard.unnamedValues' }),
+  namedValues: row(241, node, [shard, a.numbers], numbers, {
     since: 6,
     binds: 'shard.namedValues',
   }),
   repairValues: row(
     69,
-    write,
+    write.refused,
     [shard, plain(c.repairStep), plain(c.repairPosition)],
     jsonAnswer<RepairStepReport>(),
     { binds: 'shard.repairValues' },
   ),
 
+  /** The key that refers to a value, if this node can tell: see confined-owners.ts. */
+  keyOfValue: row(250, node, [a.manifest], bytesOrNone, { since: 6 }),
+
   // Their fragments: see FragmentNode.
-  appendFragment: row(62, 'node', [fragment, payload], done),
-  readFragment: row(63, 'node', [plain(c.expectedFragment), a.number], bytesOrNone),
-  findFragments: row(64, 'node', [a.manifests, plain(c.trailing(c.repairFence))], answerOf(c.keys)),
-  verifyFragments: row(90, 'node', [a.number, a.number, a.manifest], aNumber),
-  removeFragments: row(65, 'node', [plain(c.removedBlobs)], done),
-  dropFragment: row(66, 'node', [fragment, plain(c.repairFence)], done),
-  fragmentSpace: row(85, 'node', [], jsonAnswer<FragmentSpace | null>(), { since: 6 }),
-  hasSnapshot: row(68, 'node', [shard], answerOf(flag)),
+  appendFragment: row(62, node, [fragment, payload], done),
+  readFragment: row(63, node, [plain(c.expectedFragment), a.number], bytesOrNone),
+  findFragments: row(64, node, [a.manifests, plain(c.trailing(c.repairFence))], answerOf(c.keys)),
+  verifyFragments: row(90, node, [a.number, a.number, a.manifest], aNumber),
+  removeFragments: row(65, node, [plain(c.removedBlobs)], done),
+  dropFragment: row(66, node, [fragment, plain(c.repairFence)], done),
+  fragmentSpace: row(85, node, [], jsonAnswer<FragmentSpace | null>(), { since: 6 }),
+  hasSnapshot: row(68, node, [shard], answerOf(flag)),
 
   // Moves of slots: see SlotMoves.
-  endGeneration: row(96, 'node', [shard, a.number, a.numbers], aNumber, {
+  endGeneration: row(96, node, [shard, a.number, a.numbers], aNumber, {
     ...changes,
     binds: 'moves.end',
   }),
-  slotEntries: row(97, 'node', [shard, a.keysAfter, a.numbers], answerOf(c.slotPage), {
+  slotEntries: row(97, node, [shard, a.keysAfter, a.numbers], answerOf(c.slotPage), {
     binds: 'moves.entries',
   }),
-  slotChanges: row(98, 'node', [shard, a.numberOrNull], c.changes, { binds: 'moves.changes' }),
-  clearSlots: row(99, 'node', [shard, a.keysAfter], answerOf(orNull(bytes)), {
+  slotChanges: row(98, node, [shard, a.numberOrNull], c.changes, { binds: 'moves.changes' }),
+  clearSlots: row(99, node, [shard, a.keysAfter], answerOf(orNull(bytes)), {
     ...changes,
     binds: 'moves.clear',
   }),
 
   // Frames for another node: see served-relay.ts.
-  openRelay: row(93, 'peer', [resource, a.number], done, { isDirect: true }),
-  sendRelayed: row(94, 'peer', [resource, payload], done),
-  nextRelayed: row(95, 'peer', [resource], rawAnswer),
+  openRelay: row(93, peer.open, [resource, a.number], done, { isDirect: true }),
+  sendRelayed: row(94, peer.open, [resource, payload], done),
+  nextRelayed: row(95, peer.open, [resource], rawAnswer),
 
   // The node itself.
-  report: row(34, 'peer', [], jsonAnswer<NodeReport>()),
+  report: row(34, peer.custom, [], jsonAnswer<NodeReport>()),
   /** Direct, because the node's audit log must name the client. */
-  takeSnapshot: row(35, ['admin'], [], done, { isDirect: true }),
+  takeSnapshot: row(35, admin, [], done, { isDirect: true }),
   /** Needs the role `read`, because the events of clears show keys. */
-  events: row(190, read, [plain(json<object>())], jsonAnswer<ThemisEvent[]>(), since1),
-  wallClock: row(172, 'peer', [], jsonAnswer<number>(), since1),
-  observe: row(200, 'peer', [anyJson], jsonAnswer<Measurements>(), since1),
-  countSagas: row(201, write, [anyJson], done, since1),
-  countGivenUp: row(202, read, [anyJson], done, since1),
+  events: row(190, read.refused, [plain(json<object>())], jsonAnswer<ThemisEvent[]>(), since1),
+  wallClock: row(172, peer.open, [], jsonAnswer<number>(), since1),
+  observe: row(200, peer.open, [anyJson], jsonAnswer<Measurements>(), since1),
+  countSagas: row(201, write.open, [anyJson], done, since1),
+  countGivenUp: row(202, read.open, [anyJson], done, since1),
   /** `observe` with the sampled calls, which show keys. */
-  observeCalls: row(203, read, [anyJson], jsonAnswer<Measurements>(), { since: 2 }),
+  observeCalls: row(203, read.refused, [anyJson], jsonAnswer<Measurements>(), { since: 2 }),
   /** Of one shard, or of all. Direct, like `takeSnapshot`. */
-  compareReplicas: row(210, ['admin'], [a.numberOrNull], jsonAnswer<ShardComparison[]>(), {
+  compareReplicas: row(210, admin, [a.numberOrNull], jsonAnswer<ShardComparison[]>(), {
     since: 3,
     isDirect: true,
   }),
-  comparisonRequest: row(211, 'node', [plain(json<ComparisonRequest>())], jsonAnswer<unknown>(), {
+  comparisonRequest: row(211, node, [plain(json<ComparisonRequest>())], jsonAnswer<unknown>(), {
     since: 3,
   }),
   /** One step of an erasure. Direct, like `takeSnapshot`. */
-  erase: row(240, ['admin'], [anyJson], jsonAnswer<ErasureAnswer>(), {
+  erase: row(240, admin, [anyJson], jsonAnswer<ErasureAnswer>(), {
     since: 6,
     isDirect: true,
   }),
   /** Null unless the node writes the archive, and makes progress. */
-  archiveProgress: row(220, 'node', [], jsonAnswer<ArchiveProgress | null>(), { since: 5 }),
+  archiveProgress: row(220, node, [], jsonAnswer<ArchiveProgress | null>(), { since: 5 }),
 };
 
 export type NamedMethod = SessionMethod & { readonly name: string };

@@ -79,6 +79,14 @@ const issue = command('cert issue', async () => (await import('./issue.js')).iss
       description: 'what a client may do',
     },
     {
+      key: 'sublevel',
+      kind: 'list',
+      isRepeatable: true,
+      placeholder: 'name[=roles]',
+      description: 'confine the roles to this sublevel; several: shop=read+write,catalog=read',
+      defaultText: 'all keys',
+    },
+    {
       key: 'passphraseFile',
       kind: 'text',
       placeholder: 'file',
@@ -91,6 +99,10 @@ const issue = command('cert issue', async () => (await import('./issue.js')).iss
   ],
   examples: [
     { line: 'themis cert issue client web --roles read,write --out ./web', what: 'a client' },
+    {
+      line: 'themis cert issue client shop --roles read,write --sublevel shop --out ./shop',
+      what: 'for one sublevel',
+    },
     { line: 'themis cert issue node 4 --out ./node-4', what: 'one node alone' },
     { line: 'themis cert issue node 1-9 --overwrite', what: 'before the old one expires' },
   ],

@@ -10,6 +10,9 @@ import {
   type Role,
   roles,
   subjectNamesOf,
+  sublevelPattern,
+  sublevelsMax,
+  sublevelsText,
   urisOf,
 } from '../../../network/security/index.js';
 import {
@@ -20,7 +23,7 @@ import {
   usageError,
 } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import { SystemError } from '../../../runtime/io/index.js';
+import { type FileSystem, SystemError } from '../../../runtime/io/index.js';
 import { absolute } from '../common/absolute.js';
 import type { Answer, CommandContext } from '../common/command.js';
 import {
@@ -70,6 +73,7 @@ export async function issue(context: CommandContext): Promise<Answer> {
   const out = settings.text('out');
   const folder = out === null ? source : absolute(context, out);
   const identity = identityIn(context, clusterOf(context, [source, folder]));
+  checkStaysConfined(context, folder, identity);
   const authority = readAuthority(context, source);
   const { certificate, key } = issueFor(context, identity, authority, folder);
   const own = filesOf(identity, { certificate: certificate + authority.intermediates, key });
@@ -85,15 +89,72 @@ export async function issue(context: CommandContext): Promise<Answer> {
 
 function identityIn({ words, settings }: CommandContext, cluster: string): CertificateIdentity {
   const [kind, name = ''] = words;
-  if (kind === 'node') return { kind, cluster, numbers: new Set(numbersIn(name)) };
+  const confining = settings.text('sublevel');
+  if (kind === 'node') {
+    if (confining !== null) throw usageError('--sublevel confines a client, and no node');
+    return { kind, cluster, numbers: new Set(numbersIn(name)) };
+  }
   const given = must(settings.text('roles'), '--roles has a default').split(',');
-  return { kind: 'client', cluster, name, roles: new Set(given.map(roleOf)) };
+  const held = given.map((text) => roleOf('--roles', text));
+  if (confining === null) return { kind: 'client', cluster, name, roles: new Set(held) };
+  return {
+    kind: 'client',
+    cluster,
+    name,
+    roles: new Set(),
+    sublevels: sublevelsIn(confining, held),
+  };
 }
 
-function roleOf(text: string): Role {
+function roleOf(flag: string, text: string): Role {
   const role = roles.find((one) => one === text.trim());
   if (role !== undefined) return role;
-  throw usageError(`--roles: "${text}" is none of ${roles.join(', ')}`);
+  throw usageError(`${flag}: "${text}" is none of ${roles.join(', ')}`);
+}
+
+/** `shop,catalog=read`. A sublevel without roles of its own has those of `--roles`. */
+function sublevelsIn(text: string, fallback: readonly Role[]): Map<string, Set<Role>> {
+  const sublevels = new Map<string, Set<Role>>();
+  for (const part of text.split(',')) {
+    const [name = '', own] = part.split(/=(.*)/s);
+    if (!sublevelPattern.test(name)) {
+      const advice = 'use letters, digits, ".", "_" and "-", and "/" between nested sublevels';
+      throw usageError(`--sublevel: "${name}" cannot be the name of a sublevel here; ${advice}`);
+    }
+    if (sublevels.has(name)) throw usageError(`--sublevel names ${name} twice`);
+    const held = own?.split('+').map((role) => roleOf('--sublevel', role)) ?? fallback;
+    if ([...held, ...fallback].includes('admin')) {
+      throw usageError('The role admin holds for the whole cluster, and cannot have --sublevel');
+    }
+    sublevels.set(name, new Set(held));
+  }
+  if (sublevels.size <= sublevelsMax) return sublevels;
+  throw usageError(`--sublevel: a client has ${sublevelsMax} sublevels at most`);
+}
+
+/** A renewal that omits `--sublevel` must not give the client all keys. */
+function checkStaysConfined(
+  { environment, settings }: CommandContext,
+  folder: string,
+  identity: CertificateIdentity,
+): void {
+  if (identity.kind === 'node' || settings.text('sublevel') !== null) return;
+  const file = join(folder, 'client.crt');
+  const former = formerCertificate(environment.fileSystem, file);
+  const sublevels = sublevelsText((former && identityOf(former)) ?? identity);
+  if (sublevels === '') return;
+  const advice = 'repeat --sublevel, or delete the file to issue a certificate for all keys';
+  throw usageError(`${file} is confined to the sublevels ${sublevels}; ${advice}`);
+}
+
+/** Undefined for a file that is missing or broken. */
+function formerCertificate(fileSystem: FileSystem, file: string): X509Certificate | undefined {
+  try {
+    return readCertificates(fileSystem, file)[0];
+  } catch (error) {
+    if (isThemisError(error, 'THEMIS_CERTIFICATE_INVALID')) return undefined;
+    throw error;
+  }
 }
 
 /** `4`, `1,3` or `1-9`. */
@@ -183,15 +244,10 @@ async function checkUsable(
 function hostsOf({ environment, settings }: CommandContext, folder: string): string[] {
   const given = hostsIn(must(settings.text('hosts'), '--hosts has a default'));
   if (settings.source('hosts') !== 'default') return given;
-  try {
-    const [former] = readCertificates(environment.fileSystem, join(folder, 'node.crt'));
-    if (former === undefined) return given;
-    const { hosts, addresses } = subjectNamesOf(former);
-    return hosts.length + addresses.length > 0 ? [...hosts, ...addresses] : given;
-  } catch (error) {
-    if (isThemisError(error, 'THEMIS_CERTIFICATE_INVALID')) return given;
-    throw error;
-  }
+  const former = formerCertificate(environment.fileSystem, join(folder, 'node.crt'));
+  if (former === undefined) return given;
+  const { hosts, addresses } = subjectNamesOf(former);
+  return hosts.length + addresses.length > 0 ? [...hosts, ...addresses] : given;
 }
 
 function hostsIn(text: string): string[] {

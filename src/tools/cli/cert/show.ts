@@ -15,7 +15,10 @@ import { certsFolder } from './certificate-files.js';
 interface ShownCertificate {
   readonly file: string;
   readonly holder: string;
+  /** The roles for all keys. */
   readonly roles: readonly string[];
+  /** Present for a confined client: its roles by sublevel. */
+  readonly sublevels?: Readonly<Record<string, readonly string[]>>;
   readonly serial: string;
   readonly expires: string;
   /** Advice to the user; empty when the certificate is valid. */
@@ -55,10 +58,13 @@ async function inspect(
     const folder = await CertificateFolder.open({ path, kind, files, clock, timers });
     folder.close();
     const { identity, serial, expiresMs } = folder.material;
+    const confined = Array.from((identity.kind === 'client' && identity.sublevels) || []);
+    const sublevels = Object.fromEntries(confined.map(([name, held]) => [name, [...held]]));
     return {
       file,
       holder: identityText(identity),
       roles: identity.kind === 'client' ? [...identity.roles] : [],
+      ...(confined.length > 0 && { sublevels }),
       serial,
       expires: new Date(expiresMs).toISOString(),
       findings: folder.findings(),
@@ -73,8 +79,11 @@ async function inspect(
 
 function textOf(shown: readonly ShownCertificate[]): string {
   const titles = ['File', 'For', 'Roles', 'Expires', 'Serial number'];
-  const rows = shown.map(({ file, holder, roles, expires, serial }) => {
-    return [file, holder, roles.join(', '), expires.slice(0, 10), serial];
+  const rows = shown.map(({ file, holder, roles, sublevels = {}, expires, serial }) => {
+    const confined = Object.entries(sublevels).map(
+      ([name, held]) => `${held.join('+')} in ${name}`,
+    );
+    return [file, holder, [...roles, ...confined].join(', '), expires.slice(0, 10), serial];
   });
   const findings = shown.flatMap((one) => one.findings.map((finding) => `${finding}\n`));
   const table = renderTable(titles, rows);

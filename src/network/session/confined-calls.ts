@@ -1,0 +1,385 @@
+/**
+ * Serves a client that is confined to sublevels, by the rules in the rows of calls/table.ts. It
+ * wraps the handlers of the connection, so no other client runs any of this.
+ *
+ * Invariants:
+ * - A handler runs only through the wrapper of its rule. Resources belong to one connection, so a
+ *   call that continues a cursor, cut or stream needs no second check.
+ * - A call begins in the tick of its arrival, unless it is `attachSession`: calls keep their order.
+ * - Every error passes `confinedError`, and every refusal is audited.
+ */
+import { leaseRecordKeys } from '../../protocols/leases/index.js';
+import { directoryKey, groupOf } from '../../protocols/metadata/index.js';
+import { nameOf, unfinishedPageParts } from '../../protocols/transaction/index.js';
+import {
+  compareBytes,
+  evictOldest,
+  harmless,
+  isThemisError,
+  type KeyRange,
+  must,
+  ThemisError,
+} from '../../runtime/base/index.js';
+import { bodyOf, bodyReader } from '../../runtime/codec/index.js';
+import { limits } from '../../runtime/config/index.js';
+import { BlobReference, filtered, type StoreCursor } from '../../storage/state/index.js';
+import type { ValueService } from '../../store/contract/index.js';
+import { type ChangePage, pageWithin } from '../../store/watch/index.js';
+import type {
+  ArgumentCodecs,
+  Handler,
+  Handlers,
+  SentArguments,
+  TableCall,
+  TableHandlers,
+} from '../frames/index.js';
+import { type Confinement, type Role, rolesIn } from '../security/index.js';
+import type { CallTarget } from './calls/arguments.js';
+import { handlersOf } from './calls/binding.js';
+import { methodOf, methods, type NamedMethod, targetsOf } from './calls/table.js';
+import { confinedError, confinedReport } from './confined-answers.js';
+import { type ConfinedOwners, claimOf, type OwnerClaim } from './confined-owners.js';
+import {
+  allowsRange,
+  checkTargets,
+  isOwnTransaction,
+  mayRead,
+  targetText,
+} from './confined-targets.js';
+import type { SessionGuard } from './session-guard.js';
+
+type CallRows = typeof methods;
+type CallHandlers = TableHandlers<CallRows>;
+type CustomName = {
+  [Name in keyof CallRows]: CallRows[Name]['confined'] extends 'custom' ? Name : never;
+}[keyof CallRows];
+/** These rows are served by the plain handlers, over the service that `values` returns. */
+type ValueName = 'stageValue' | 'continueValue' | 'keepValues' | 'abandonValue' | 'readValue';
+
+/** Calls the plain handler of a row. */
+type RunPlain = <Takes extends ArgumentCodecs, Read>(
+  row: TableCall<Takes, Read>,
+  ...asked: SentArguments<Takes>
+) => Promise<Read>;
+
+const read: readonly Role[] = ['read'];
+const write: readonly Role[] = ['write'];
+const slotsKey = directoryKey('slots');
+
+export class ConfinedCalls {
+  readonly #confinement: Confinement;
+  readonly #refused: (call: string) => void;
+  readonly #owners: ConfinedOwners;
+  /** The turns that this connection has taken, as `<shard> <ticket>`. */
+  readonly #turns = new Set<string>();
+
+  constructor(
+    { confinement, refused }: NonNullable<SessionGuard['confined']>,
+    owners: ConfinedOwners,
+  ) {
+    this.#confinement = confinement;
+    this.#refused = refused;
+    this.#owners = owners;
+  }
+
+  /** `plain` must serve large values by `values`, and pass each new cursor through `cursor`. */
+  handlers(plain: Handlers): Handlers {
+    const run = runnerOf(plain);
+    const custom = handlersOf({
+      ...this.#logHandlers(run),
+      ...this.#rangeHandlers(run),
+      ...this.#commitHandlers(run),
+      attachSession: (shard, session) => this.#attachSession(run, shard, session),
+      report: () => run(methods.report).then(confinedReport),
+    } satisfies Required<Pick<CallHandlers, Exclude<CustomName, ValueName>>>);
+    const served: Record<number, Handler> = {};
+    for (const [number, handler] of Object.entries(plain)) {
+      const method = must(methodOf(Number(number)), 'a handler has a row');
+      const confined = this.#byRule(method, custom[method.number] ?? handler);
+      const fail = (error: unknown): never => {
+        if (isThemisError(error, 'THEMIS_PERMISSION_DENIED')) this.#refused(method.name);
+        throw confinedError(error);
+      };
+      served[method.number] = (body) => {
+        try {
+          return (confined(body) as Promise<Uint8Array | undefined>).catch(fail);
+        } catch (error) {
+          return fail(error);
+        }
+      };
+    }
+    return served;
+  }
+
+  /** Drops the key after a sublevel, which its scans include, and the leases of others. */
+  cursor(cursor: StoreCursor): StoreCursor {
+    return filtered(cursor, ([key, value]) => {
+      if (!mayRead(this.#confinement, key)) return false;
+      if (value instanceof BlobReference) this.#owners.sent(key, value.manifest);
+      return true;
+    });
+  }
+
+  /** A client may go on with a value that it has staged, and read a value whose key is inside. */
+  values(plain: ValueService): ValueService {
+    const [confinement, owners] = [this.#confinement, this.#owners];
+    const refusal = () => confinement.refusal('this large value');
+    const requireOwn = async (manifest: Uint8Array): Promise<void> => {
+      if (!(await owners.verify(this.#valueClaim(manifest)))) throw refusal();
+    };
+    return {
+      stage: async (chunks, begun) => {
+        if (begun !== undefined) await requireOwn(begun);
+        const manifest = await plain.stage(chunks, begun);
+        await owners.record(this.#valueClaim(manifest));
+        return manifest;
+      },
+      keep: async (manifests) => {
+        for (const manifest of manifests) await requireOwn(manifest);
+        return plain.keep(manifests, false);
+      },
+      abandon: (manifest) => {
+        if (!owners.isKnown(this.#valueClaim(manifest))) throw refusal();
+        plain.abandon(manifest);
+      },
+      async *read(manifest, range) {
+        const key = await owners.keyOf(manifest);
+        if (key === undefined || !mayRead(confinement, key)) throw refusal();
+        yield* plain.read(manifest, range);
+      },
+    };
+  }
+
+  #byRule(method: NamedMethod, handler: Handler): Handler {
+    const rule = method.confined;
+    if (rule === 'open' || rule === 'custom') return handler;
+    return (body) => {
+      if (rule === 'refused') throw this.#confinement.refusalOfCall(`the call ${method.name}`);
+      const targets = targetsOf(method, body);
+      const { bytes, at, left } = body;
+      // Only the rows that begin with a shard look at this number.
+      const shard = bodyReader()
+        .reset(bytes, at, at + left)
+        .varint();
+      if (rule === 'scan') this.#checkScan(targets);
+      else if (rule === 'inside' || groupOf(shard) !== 0) this.#check(method, shard, targets);
+      else if (
+        !targets.every((one) => one.kind === 'key' && compareBytes(one.key, slotsKey) === 0)
+      ) {
+        throw this.#confinement.refusalOfCall('the metadata shard');
+      }
+      return handler(body);
+    };
+  }
+
+  #check(method: NamedMethod, shard: number, targets: readonly CallTarget[]): void {
+    const roles = rolesIn(method.right);
+    if (!targets.some(({ kind }) => kind === 'writeSession')) {
+      checkTargets(this.#confinement, roles, targets);
+      return;
+    }
+    const claims: OwnerClaim[] = [];
+    const others = targets.filter((target) => {
+      if (target.kind === 'writeSession') claims.push(this.#sessionClaim(shard, target.name));
+      else if (target.kind === 'manifest') claims.push(this.#valueClaim(target.name as Uint8Array));
+      else return true;
+      return false;
+    });
+    checkTargets(this.#confinement, roles, others);
+    if (claims.every((claim) => this.#owners.isKnown(claim))) return;
+    // `attachSession` and `keepValues` may wait for a record, which this call may not.
+    const message = 'This node has not seen the session or value. Attach the session, and retry.';
+    throw new ThemisError('THEMIS_SESSION_GAP', message);
+  }
+
+  /** Only all leases may be listed: a scan of a part would show whether others' names are in it. */
+  #checkScan(targets: readonly CallTarget[]): void {
+    const isAllowed = (range: KeyRange): boolean =>
+      isLeaseListing(range) || allowsRange(this.#confinement, read, range, true);
+    const others = targets.filter((one) => one.kind !== 'range' || !isAllowed(one.range));
+    checkTargets(this.#confinement, read, others);
+  }
+
+  /** A read of the log may span several sublevels, or be that of one receipt. */
+  #checkLogRange(range: KeyRange): void {
+    const confinement = this.#confinement;
+    const { gte, gt, lte, lt } = range;
+    const isBound = (key: Uint8Array | undefined): boolean => {
+      if (key === undefined) return false;
+      const name = nameOf(key);
+      return confinement.allowsUntil(read, `${name.slice(0, -1)}!`, name);
+    };
+    const [low, high] = [gte ?? gt, lte ?? lt];
+    if (low !== undefined && high !== undefined && mayRead(confinement, low)) {
+      if (compareBytes(low, high) === 0) return;
+      const isUserKey = (key: Uint8Array) => confinement.allows(read, nameOf(key));
+      if (isUserKey(low) && (isUserKey(high) || isBound(high))) return;
+    }
+    throw confinement.refusal(targetText({ kind: 'range', range }));
+  }
+
+  /** Checks one argument of a custom row. */
+  #checkArgument(
+    { takes, right }: Pick<NamedMethod, 'takes' | 'right'>,
+    at: number,
+    value: unknown,
+  ): void {
+    checkTargets(
+      this.#confinement,
+      rolesIn(right),
+      must(takes[at], 'the row has it').targets(value),
+    );
+  }
+
+  #logHandlers(run: RunPlain) {
+    // A command in the log may have keys of several clients.
+    const inside = (page: ChangePage) => pageWithin(page, (key) => mayRead(this.#confinement, key));
+    return {
+      changes: (shard, range, position) => {
+        this.#checkLogRange(range);
+        return run(methods.changes, shard, range, position).then(inside);
+      },
+      history: (shard, after, range) => {
+        this.#checkLogRange(range);
+        return run(methods.history, shard, after, range).then(inside);
+      },
+      // At a node, the range of these two calls selects nothing.
+      nextChanges: async (shard, range, number, edit) => {
+        this.#checkArgument(methods.nextChanges, 3, edit);
+        const { after, page } = await run(methods.nextChanges, shard, range, number, edit);
+        return { after, page: inside(page) };
+      },
+      areGone: (shard, range, keys) => {
+        this.#checkArgument(methods.areGone, 2, keys);
+        return run(methods.areGone, shard, range, keys);
+      },
+    } satisfies CallHandlers;
+  }
+
+  #rangeHandlers(run: RunPlain) {
+    const confinement = this.#confinement;
+    const isReadable = (key: Uint8Array): boolean => mayRead(confinement, key);
+    return {
+      space: (shard, request) => {
+        const roles = request.kind === 'compact' ? write : read;
+        checkTargets(confinement, roles, methods.space.takes[1].targets(request));
+        return run(methods.space, shard, request);
+      },
+      clearUpTo: (shard, version, what) => {
+        const narrowed = Array.isArray(what) ? what : this.#withoutNextKey(what as KeyRange);
+        this.#checkArgument(methods.clearUpTo, 2, narrowed);
+        return run(methods.clearUpTo, shard, version, narrowed);
+      },
+      openCut: (number, range) => {
+        if (range !== null) this.#checkScan([{ kind: 'range', range }]);
+        return run(methods.openCut, number, range);
+      },
+      cutPlaces: async (number) => {
+        const cuts = await run(methods.cutPlaces, number);
+        return cuts.map((cut) => ({ ...cut, laterKeys: cut.laterKeys.filter(isReadable) }));
+      },
+    } satisfies CallHandlers;
+  }
+
+  #commitHandlers(run: RunPlain) {
+    const failureOf = <T>(answer: T) => (isThemisError(answer) ? confinedError(answer) : answer);
+    return {
+      takeTurn: async (shard, keys) => {
+        this.#checkArgument(methods.takeTurn, 1, keys);
+        const ticket = await run(methods.takeTurn, shard, keys);
+        evictOldest(this.#turns.add(`${shard} ${ticket}`), limits.openResourcesMax);
+        return ticket;
+      },
+      // A turn of an earlier connection ends by its timer.
+      leaveTurn: (shard, ticket) => {
+        return this.#turns.delete(`${shard} ${ticket}`)
+          ? run(methods.leaveTurn, shard, ticket)
+          : null;
+      },
+      commit: (commit) => {
+        this.#checkArgument(methods.commit, 0, commit);
+        return run(methods.commit, commit).then(failureOf);
+      },
+      commitUnderBallot: (commit) => {
+        this.#checkArgument(methods.commitUnderBallot, 0, commit);
+        return run(methods.commitUnderBallot, commit).then(failureOf);
+      },
+      commitForVersion: (commit) => {
+        this.#checkArgument(methods.commitForVersion, 0, commit);
+        return run(methods.commitForVersion, commit).then(failureOf);
+      },
+      commitOutcome: async (name) => {
+        this.#checkArgument(methods.commitOutcome, 0, name);
+        const outcome = await run(methods.commitOutcome, name);
+        return { ...outcome, failure: failureOf(outcome.failure) };
+      },
+      unfinishedCommits: async (shard, wanted) => {
+        const own = [];
+        // A short page ends the listing, so the page must be filled from those that follow.
+        for (let next = wanted; own.length < unfinishedPageParts; ) {
+          const parts = await run(methods.unfinishedCommits, shard, next);
+          own.push(...parts.filter(({ id }) => isOwnTransaction(this.#confinement, id)));
+          const last = parts[unfinishedPageParts - 1];
+          if (last === undefined) break;
+          next = { after: last.number };
+        }
+        return own.slice(0, unfinishedPageParts);
+      },
+    } satisfies CallHandlers;
+  }
+
+  async #attachSession(run: RunPlain, shard: number, session: number | null) {
+    if (session === null) {
+      const position = await run(methods.attachSession, shard, null);
+      await this.#owners.record(this.#sessionClaim(shard, position.client));
+      return position;
+    }
+    const verified = this.#owners.verify(this.#sessionClaim(shard, session));
+    if (await verified.catch(harmless('the client opens another session'))) {
+      return run(methods.attachSession, shard, session);
+    }
+    // Only the leader may end a session: another node may fail to read a record that exists.
+    await run(methods.confirm, shard);
+    throw new ThemisError(
+      'THEMIS_SESSION_EXPIRED',
+      `Session ${session} is not one of this client's. Writes without an answer may or may not ` +
+        'have happened; read them, and open a new session.',
+    );
+  }
+
+  /** A sublevel's `clear` includes the first key after it, which is not the client's to delete. */
+  #withoutNextKey(range: KeyRange): KeyRange {
+    const { lte, ...others } = range;
+    if (lte === undefined || this.#confinement.allows(write, nameOf(lte))) return range;
+    return { ...others, lt: lte };
+  }
+
+  #sessionClaim(shard: number, session: unknown): OwnerClaim {
+    return claimOf(this.#confinement.owner, 'session', `${groupOf(shard)} ${session}`);
+  }
+
+  #valueClaim(manifest: Uint8Array): OwnerClaim {
+    return claimOf(this.#confinement.owner, 'value', manifest);
+  }
+}
+
+function isLeaseListing({ gte, gt, lte, lt }: KeyRange): boolean {
+  const isSame = (key: Uint8Array | undefined, other: Uint8Array | undefined): boolean =>
+    key !== undefined && other !== undefined && compareBytes(key, other) === 0;
+  return !gt && !lte && isSame(gte, leaseRecordKeys.gte) && isSame(lt, leaseRecordKeys.lt);
+}
+
+/** Encodes the arguments again, so that a handler gets exactly the values that were checked. */
+function runnerOf(plain: Handlers): RunPlain {
+  return ({ number, takes, gives }, ...asked) => {
+    const body = bodyOf((out) => {
+      for (const [at, codec] of takes.entries()) codec.write(out, asked[at] as never);
+    });
+    const handler = must(plain[number], 'a node answers the call');
+    return (handler(bodyReader(Buffer.from(body))) as Promise<Uint8Array | undefined>).then(
+      (answer) => {
+        return gives.decode(answer === undefined ? null : bodyReader(Buffer.from(answer)), asked);
+      },
+    );
+  };
+}

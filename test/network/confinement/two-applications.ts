@@ -1,0 +1,155 @@
+/** Three nodes with certificates, and clients of several identities, also without a router. */
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { openChannels } from '../../../src/api/client/cluster-access.js';
+import { thisMachine } from '../../../src/api/client/open-client-store.js';
+import type { RunningNode } from '../../../src/cluster/member/index.js';
+import { connect, startNode, type Themis } from '../../../src/index.js';
+import { Caller } from '../../../src/network/frames/index.js';
+import type { RpcChannel } from '../../../src/network/rpc/client/rpc-channel.js';
+import {
+  type AuditEntry,
+  type CertificateIdentity,
+  Confinement,
+  type Role,
+} from '../../../src/network/security/index.js';
+import { methods } from '../../../src/network/session/index.js';
+import { releaseIn } from '../../../src/network/session/node-identity.js';
+import { RelayedPort } from '../../../src/network/session/relayed-port.js';
+import { readSlots, type SlotMap, slotOf } from '../../../src/protocols/metadata/index.js';
+import { must } from '../../../src/runtime/base/index.js';
+import { type FramePort, holdProcess, noListener } from '../../../src/runtime/io/index.js';
+import { freeAddresses } from '../../api/server/free-ports.js';
+import { eventually } from '../../deploy/eventually.js';
+import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { authority, client, issueFor, node } from '../security/certificates.js';
+
+export function confined(name: string, sublevels: Record<string, Role[]>): CertificateIdentity {
+  const entries = Object.entries(sublevels).map(([path, roles]) => [path, new Set(roles)] as const);
+  return { kind: 'client', cluster: 'shop', name, roles: new Set(), sublevels: new Map(entries) };
+}
+
+export const identities = {
+  admin: client('admin', 'read', 'write', 'admin'),
+  shop: confined('shop', { shop: ['read', 'write'], catalog: ['read'] }),
+  blog: confined('blog', { blog: ['read', 'write'] }),
+};
+export type Who = keyof typeof identities;
+
+export const ownerOf = (who: Who): string => Confinement.of(identities[who])?.owner ?? '';
+
+const engine = { computeThreads: 1, segmentBytes: 32 * 2 ** 20 };
+
+export class TwoApplications {
+  readonly nodes: RunningNode[] = [];
+  readonly #root = temporaryFolder();
+  readonly #machine = thisMachine();
+  readonly #closing: (() => unknown)[] = [holdProcess()];
+  #slots: SlotMap | null = null;
+
+  async start(): Promise<this> {
+    const peers = await freeAddresses(3);
+    const certificates = this.folderOf('node', node(1, 2, 3));
+    for (const [at, listen] of peers.entries()) {
+      const directory = join(this.#root, `n${at}`);
+      this.nodes.push(
+        await startNode({ directory, listen, peers, certificates, shards: 3, engine }),
+      );
+    }
+    await Promise.all(this.nodes.map((one) => one.whenReady()));
+    const caller = await this.atLeader('admin', 0);
+    const get = (key: Uint8Array) => caller.call(methods.get, 0, { kind: 'newest' }, key);
+    this.#slots = await readSlots(get);
+    return this;
+  }
+
+  async stop(): Promise<void> {
+    const [release, ...others] = this.#closing;
+    for (const close of others.reverse()) await close();
+    await Promise.all(this.nodes.map((one) => one.stop()));
+    rmSync(this.#root, { recursive: true, force: true });
+    release?.();
+  }
+
+  folderOf(name: string, identity: CertificateIdentity): string {
+    const folder = join(this.#root, `certs-${name}`);
+    if (mkdirSync(folder, { recursive: true }) === undefined) return folder;
+    const { certificate, key } = issueFor(identity);
+    const files = { 'ca.crt': authority.certificate, 'tls.crt': certificate, 'tls.key': key };
+    for (const [file, text] of Object.entries(files)) writeFileSync(join(folder, file), text);
+    return folder;
+  }
+
+  async connect(who: Who): Promise<Themis> {
+    const addresses = this.nodes.map(({ address }) => address);
+    const db = await connect(addresses, { certificates: this.folderOf(who, identities[who]) });
+    this.#closing.push(() => db.close());
+    return db;
+  }
+
+  async channel(who: Who, at: RunningNode = must(this.nodes[0], 'it runs')): Promise<RpcChannel> {
+    const folder = this.folderOf(who, identities[who]);
+    const channels = await openChannels(folder, 'client', this.#machine);
+    this.#closing.push(() => channels.close());
+    return channels.client.shared(at.address);
+  }
+
+  /** A session without any check of a client. */
+  async caller(who: Who, at?: RunningNode): Promise<Caller> {
+    return this.#callerOn((await this.channel(who, at)).openSession());
+  }
+
+  /** The same, relayed by another node or by `to` itself. */
+  async relayed(who: Who, through: RunningNode, to: RunningNode): Promise<Caller> {
+    const port = new RelayedPort(await this.caller(who, through), numberOf(to));
+    const hello = await new Promise<Uint8Array>((received, ended) => {
+      port.listener = { ...noListener, received, ended };
+    });
+    const caller = this.#callerOn(port);
+    port.listener.received(hello);
+    return caller;
+  }
+
+  shardOf(key: string): number {
+    const slot = slotOf(Buffer.from(key), this.#machine.kernel);
+    return must(this.#slots, 'it has started').ownerOf(slot);
+  }
+
+  leaderOf(shard: number): Promise<RunningNode> {
+    return eventually(async () => {
+      const { groups } = await must(this.nodes[0], 'it runs').health();
+      const { leader } = must(
+        groups.find(({ group }) => group === shard),
+        'it exists',
+      );
+      return must(
+        this.nodes.find((one) => numberOf(one) === leader),
+        'a node leads the shard',
+      );
+    });
+  }
+
+  async atLeader(who: Who, shard: number): Promise<Caller> {
+    return this.caller(who, await this.leaderOf(shard));
+  }
+
+  /** The entries that all nodes have written so far. */
+  audited(): AuditEntry[] {
+    return this.nodes.flatMap((_, at) => {
+      const file = join(this.#root, `n${at}`, 'audit.log');
+      const text = readFileSync(file, { encoding: 'utf8', flag: 'a+' });
+      return text
+        .split('\n')
+        .slice(0, -1)
+        .map((line) => JSON.parse(line));
+    });
+  }
+
+  #callerOn(port: FramePort): Caller {
+    const caller = new Caller(port, { ...this.#machine, releaseIn });
+    this.#closing.push(() => caller.close());
+    return caller;
+  }
+}
+
+export const numberOf = (one: RunningNode): number => must(one.status().node, 'it has joined');
