@@ -68,6 +68,10 @@ export const increments: Topic = {
     ]);
     const sums = results.filter((result) => result !== undefined);
     assert.equal(sums, [11, 13, 8, 7, 10, 101, 102, 1, 2, 7, 'no', 8]);
+    // The value is in memory, and the signal makes the first call wait.
+    const { signal } = new AbortController();
+    assert.is(await add(1), 9);
+    assert.equal(await all([db.increment(a, 1, { signal }), add(10)]), [10, 20]);
   },
 
   'a read sees no increment that was called after it': async ({ db, keys: [a] }) => {

@@ -113,6 +113,7 @@ test('clients need the role of a method, and never those between nodes', () => {
     [`${service}/Session/writeInSession`]: 'write',
     // Both roles, and each client here has one.
     [`${service}/Session/transaction`]: 'none',
+    [`${service}/Increment`]: 'none',
     [`${service}/Session/takeSnapshot`]: 'admin',
     [`${service}/Session/compareReplicas`]: 'admin',
     [`${service}/Session/comparisonRequest`]: 'none',
