@@ -20,28 +20,28 @@ const test: (name: string, run: () => Promise<void>) => void = (name, run) => {
 
 type Transaction = Parameters<Parameters<Themis['transaction']>[0]>[0];
 
-test('a transfer over two shards takes 3 syncs and 4 packets, and a scan one call', async () => {
+test('a transfer over two shards takes 3 syncs and 4 packets, and a scan no packet', async () => {
   const { transfer, scan, connect } = await onNodes(3, 4, countCalls);
   assert.ok(transfer.syncs <= 3 && transfer.packets <= 4, JSON.stringify(transfer));
-  assert.is(scan.calls, 1);
+  // One call to the leader of all shards, and one to their witness.
+  assert.equal(scan, { calls: 2, packets: 0, syncs: 0 });
   // The node may ask another node whether a restore is unfinished.
   assert.ok(connect.calls <= 2, JSON.stringify(connect));
 });
 
-test('a page of an index takes two rounds: a scan, and one read at each shard', async () => {
+test('a page of an index takes one call to its leader, and one to its witness', async () => {
   await onNodes(3, 4, ({ db, answer }) => {
     const definition = { key: ['id'], indexes: { byOwner: ['owner'] } };
     const opened = answer(() => openCollection(db, 'items', definition));
     const items = opened as Collection<object, [number], typeof definition.indexes>;
     answer(() => items.putMany(Array.from({ length: 40 }, (_, id) => ({ id, owner: 'ada' }))));
     const page = () => answer(() => items.by('byOwner').page({ limit: 20 }));
-    page();
+    for (let pages = 0; pages < 20; pages++) page();
     let calls = 0;
     const end = spyOn(CallCheck.prototype, 'check', () => calls++);
     try {
       assert.is(page().records.length, 20);
-      // One more call closes the scan, and is not awaited.
-      assert.ok(calls <= 1 + 4 + 1, `${calls} calls`);
+      assert.is(calls, 2);
     } finally {
       end();
     }
