@@ -4,6 +4,7 @@ import type { PlantedBug } from './run-planted.js';
 const client = 'src/cluster/router/witnessed-reads.js';
 const ranges = 'src/cluster/replica/shards/range-reads.js';
 const played = 'test/cluster/router/witnessed-reads.test.js';
+const scans = 'test/cluster/router/unchanged-range.test.js';
 const simulated = 'test/simulation/nodes/witnessed-reads.test.js';
 
 export const witnessBugs: readonly PlantedBug[] = [
@@ -44,7 +45,7 @@ export const witnessBugs: readonly PlantedBug[] = [
     file: client,
     find: ` && answer.boot === voter.boot`,
     replace: ``,
-    test: 'test/cluster/router/unchanged-range.test.js',
+    test: scans,
     expects: 'if its witness was replaced by a copy',
   },
   {
@@ -52,8 +53,8 @@ export const witnessBugs: readonly PlantedBug[] = [
     file: 'src/cluster/router/leader-round.js',
     find: `check.proves(answer)`,
     replace: `check.confirms ? check.proves(answer) : true`,
-    test: simulated,
-    expects: 'a scan does not return the value of a deposed leader',
+    test: scans,
+    expects: 'if its witness has promised a later ballot',
   },
   {
     name: 'witnesses prove versions of several shards that are later than their answers',
