@@ -29,7 +29,7 @@ export const probes = [
   'call followed a split',
   'witnessed read repeated',
   'snapshot moved',
-  // Short ways of reads, which the simulator and chaos must not bypass
+  // Short ways of reads, which tests must not bypass
   'scan left to witnesses',
   'range read without cursors',
   'page read without cursors',

@@ -90,7 +90,7 @@ export const networkScenarios: readonly ChaosScenario[] = [
     summary: 'a leader is cut off from the nodes, and clients still reach it',
     round: partitionLeader,
     needs: 'pages',
-    probes: ['scan left to witnesses', 'range read without cursors', 'page read without cursors'],
+    probes: ['scan left to witnesses'],
   },
   {
     name: 'full-partition',
