@@ -2,6 +2,7 @@
 import { archiveBugs } from './archive-bugs.js';
 import { plantedBugs } from './bugs.js';
 import { collectionBugs } from './collection-bugs.js';
+import { commandBugs } from './command-bugs.js';
 import { commitBugs } from './commit-bugs.js';
 import { consensusBugs } from './consensus-bugs.js';
 import { engineBugs } from './engine-bugs.js';
@@ -44,6 +45,7 @@ export const testedBugs = [
   ...collectionBugs,
   ...queueBugs,
   ...witnessBugs,
+  ...commandBugs,
 ];
 
 export const simulatedBugs = [

@@ -1,6 +1,7 @@
 /** Bugs that `themis chaos` must find in a cluster of processes, each by a scenario of its own. */
 
 import type { ChaosReport } from '../../src/tools/chaos/index.js';
+import { repeatedCommand } from './command-bugs.js';
 import { forgottenSession } from './outcome-bugs.js';
 import type { Edit, Plantation } from './run-planted.js';
 
@@ -34,6 +35,12 @@ const durability: readonly ChaosBug[] = [
     ...forgottenSession,
     words: 'connection-resets --workloads overwrites',
     checks: ['overwrites'],
+  },
+  {
+    name: 'chaos: an increment whose answer was lost counts twice',
+    ...repeatedCommand,
+    words: 'connection-resets --workloads counters',
+    checks: ['counters'],
   },
   {
     name: 'chaos: a split leaves the last writes behind',

@@ -1,4 +1,5 @@
 /** Bugs of nodes and clients that the simulator must find in its profiles `nodes` and `reads`. */
+import { repeatedCommand } from './command-bugs.js';
 import type { SimulatedBug } from './find-by-seeds.js';
 
 export const nodeBugs: readonly SimulatedBug[] = [
@@ -30,6 +31,11 @@ export const nodeBugs: readonly SimulatedBug[] = [
         replace: '',
       },
     ],
+  },
+  {
+    name: 'an increment whose answer is lost counts twice',
+    profile: 'nodes',
+    edits: [repeatedCommand],
   },
   {
     name: 'a get misses a proposed write that a read of several shards has seen',

@@ -25,6 +25,8 @@ export const probeTable: Readonly<Record<Probe, string>> = {
   'split resumed': nodes,
   'write found in the log': nodes,
   'commit outcome read from the log': nodes,
+  'command found in the log': 'simulation/nodes/commands',
+  'command sent again': nodes,
   'call followed a split': nodes,
   'witnessed read repeated': nodes,
   'scan left to witnesses': nodes,

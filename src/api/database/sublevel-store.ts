@@ -43,6 +43,7 @@ export function sublevelStore(store: PublicStore, sublevel: string): PublicStore
   const keys = new SublevelKeys(sublevel);
   const { stored } = keys;
   const { immediate, writeIfAtOwner, incrementAtLeader, space } = store;
+  const writeIfAtLeader = store.writeIfAtLeader?.bind(store);
   const getString = store.getString?.bind(store);
   const getEntry = store.getEntry?.bind(store);
   const getEach = store.getEach?.bind(store);
@@ -58,6 +59,12 @@ export function sublevelStore(store: PublicStore, sublevel: string): PublicStore
       writeIfAtOwner &&
       ((conditions, operations) =>
         writeIfAtOwner.call(store, keys.operations(conditions), keys.operations(operations))),
+    writeIfAtLeader:
+      writeIfAtLeader &&
+      (({ conditions, operations }, ...others) => {
+        const [checked, written] = [keys.operations(conditions), keys.operations(operations)];
+        return writeIfAtLeader({ conditions: checked, operations: written }, ...others);
+      }),
     incrementAtLeader:
       incrementAtLeader &&
       ((one) => incrementAtLeader.call(store, { ...one, key: keys.written(one.key) })),

@@ -13,7 +13,7 @@ import {
   type TransactionWork,
   type VersionRead,
 } from '../../protocols/transaction/index.js';
-import { invalid, isThemisError, ThemisError } from '../../runtime/base/index.js';
+import { invalid, isThemisError, must, ThemisError } from '../../runtime/base/index.js';
 import type { PublicStore } from '../../store/contract/index.js';
 import { isOptions, shown } from './call-options.js';
 import { quotedKey } from './key-text.js';
@@ -78,14 +78,22 @@ const conditionsAtOnce = 2_048;
  * Throws THEMIS_VERSION_CONFLICT when a condition does not hold, and THEMIS_FENCED; nothing is
  * written then. The caller must not reuse the buffers.
  */
-export function writeUnder(
-  { transactions, arbitration }: Pick<PublicStore, 'transactions' | 'arbitration'>,
+export async function writeUnder(
+  store: Pick<PublicStore, 'transactions' | 'arbitration' | 'writeIfAtLeader'>,
   conditions: readonly VersionRead[],
   operations: readonly TransactionOperation[],
   fences: readonly Fence[],
   sending: BeforeSend = noSignal,
   onVersion?: OnVersion,
 ): Promise<void> {
+  const { transactions, arbitration } = store;
+  // A fence may lie in another shard, and its lease has an arbiter to ask.
+  if (store.writeIfAtLeader !== undefined && fences.length === 0) {
+    const outcome = await store.writeIfAtLeader({ conditions, operations }, sending, onVersion);
+    if (outcome === 'written') return;
+    if (outcome !== null)
+      throw failed(must(conditions[outcome.at], 'it was sent'), outcome.version);
+  }
   const run = async (attempt: Attempt): Promise<void> => {
     for (const fence of fences) await readFence(attempt, arbitration, fence);
     for (let at = 0; at < conditions.length; at += conditionsAtOnce) {
@@ -101,9 +109,12 @@ export function writeUnder(
 /** Throws THEMIS_VERSION_CONFLICT unless the stored value has the version. */
 export async function checkHolds(attempt: Attempt, condition: VersionRead): Promise<void> {
   const version = await attempt.versionOf(condition.key);
-  if (version === condition.version) return;
+  if (version !== condition.version) throw failed(condition, version);
+}
+
+function failed(condition: VersionRead, version: number): ThemisError {
   const state = version === 0 ? 'has no value' : `has a value of version ${version}`;
-  throw versionConflict(condition, state);
+  return versionConflict(condition, state);
 }
 
 export function versionConflict({ key, version }: VersionRead, state: string): ThemisError {

@@ -2,6 +2,7 @@
 import { Readable } from 'node:stream';
 import { isRefused } from '../../protocols/transaction/index.js';
 import { harmless, invalid, ThemisError } from '../../runtime/base/index.js';
+import type { BeforeSend } from '../../store/contract/index.js';
 
 export interface SignalOptions {
   /**
@@ -23,12 +24,7 @@ declare module 'abstract-level' {
   interface AbstractChainedBatchWriteOptions extends SignalOptions {}
 }
 
-/** Called before the irrevocable step of a write. Throws THEMIS_ABORTED. */
-export interface BeforeSend {
-  (): void;
-  /** Called when the store has refused that step; absent without a signal. */
-  readonly refused?: () => void;
-}
+export type { BeforeSend };
 
 export const noSignal: BeforeSend = () => undefined;
 

@@ -8,6 +8,7 @@ import type { SlotMap } from '../../protocols/metadata/index.js';
 import { slotOf } from '../../protocols/metadata/index.js';
 import { type SagaMeter, silentSagaMeter } from '../../protocols/saga/index.js';
 import type {
+  OnVersion,
   TransactionPeer,
   Transactions,
   UnfinishedTransactions,
@@ -34,28 +35,36 @@ import {
   versionFloorKey,
 } from '../../storage/state/index.js';
 import type {
+  BeforeSend,
   BlobSource,
+  ConditionalWrite,
   DataStore,
   KeyEntry,
   NodeCoordinator,
   RemoteClock,
+  ShardCommand,
   StoreSpace,
   ValueStat,
 } from '../../store/contract/index.js';
+import { orIfUnknown } from '../../store/contract/index.js';
 import { SnapshotPins } from '../../store/scans/index.js';
 import { noDevices, ValueWriter } from '../../store/values/index.js';
 import { type ChangeFeed, Watches } from '../../store/watch/index.js';
 import {
   copyOf,
+  type Increment,
+  type IncrementOutcome,
   keysOf,
   notFound,
   type OrderedWrites,
+  payloadBytes,
   type StreamExpiry,
   type StreamSource,
   type WriteHooks,
   type WriteLimits,
   type WriteOperation,
 } from '../../store/writes/index.js';
+import type { FinalOutcome } from './command-sender.js';
 import { coordinate, timedCommit } from './coordinated-commit.js';
 import type { RouterForm } from './cut-taker.js';
 import { FollowedSlots, KeyShards, type SlotSource } from './followed-slots.js';
@@ -239,6 +248,38 @@ export class RoutedStore implements DataStore {
     const number = this.#batches.called();
     return this.order.queue({ operations, hooks }, 'write', async (queued) => {
       await this.#writeAcross(await queued.ready(operations.map(copyOf)), number);
+    });
+  }
+
+  async writeIfAtLeader(write: ConditionalWrite, sending: BeforeSend, onVersion?: OnVersion) {
+    const { conditions, operations } = write;
+    const count = Math.max(conditions.length, operations.length);
+    const isSmall =
+      count <= limits.immediateKeysMax && payloadBytes(operations) <= this.#inlineBytesMax;
+    if (operations.length === 0 || !isSmall) return null;
+    const command = { kind: 'writeIf', ...write, wantsVersion: onVersion !== undefined } as const;
+    const outcome = await this.#sendCommand(command, [...operations, ...conditions], sending);
+    if (outcome.kind !== 'written') return outcome.kind === 'conflict' ? outcome : null;
+    onVersion?.(outcome.result);
+    return outcome.kind;
+  }
+
+  async incrementAtLeader(increment: Increment): Promise<IncrementOutcome | null> {
+    const outcome = await this.#sendCommand({ kind: 'increment', ...increment }, [increment]);
+    if (outcome.kind === 'written') return outcome.result;
+    return outcome.kind === 'not-integer' || outcome.kind === 'overflow' ? outcome.kind : null;
+  }
+
+  #sendCommand(
+    command: ShardCommand,
+    touched: readonly { readonly key: Uint8Array }[],
+    sending?: BeforeSend,
+  ): Promise<FinalOutcome> {
+    return this.#followed.call(() => {
+      const [shard, ...others] = touched.map(({ key }) => this.shardOf(key));
+      if (shard === undefined || others.some((one) => one !== shard)) return declined();
+      // A leader below level 6 takes no commands.
+      return orIfUnknown(this.routeTo(shard).commands.send(command, sending), declined);
     });
   }
 
@@ -443,7 +484,7 @@ export class RoutedStore implements DataStore {
         this.#fitsSession(all) ? null : this.#writeAcross(all, this.#batches.called()),
       blobs: this.#values,
       timers: this.#deps.timers,
-      inlineBytesMax: this.#deps.inlineBytesMax ?? limits.clusterInlineBytesMax,
+      inlineBytesMax: this.#inlineBytesMax,
       rejected: () => undefined,
     });
   }
@@ -527,6 +568,10 @@ export class RoutedStore implements DataStore {
     return route;
   }
 
+  get #inlineBytesMax(): number {
+    return this.#deps.inlineBytesMax ?? limits.clusterInlineBytesMax;
+  }
+
   get #slots(): SlotMap {
     return this.#followed.current;
   }
@@ -570,6 +615,10 @@ function spaceOf(leaders: () => Promise<readonly ShardLeader[]>): StoreSpace {
       }));
     },
   };
+}
+
+async function declined(): Promise<FinalOutcome> {
+  return { kind: 'declined' };
 }
 
 function movedApart(): ThemisError {

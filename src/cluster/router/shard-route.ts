@@ -3,6 +3,7 @@
 import type { ShardCommits } from '../../protocols/transaction/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { ShardService } from '../../store/contract/index.js';
+import { CommandSender } from './command-sender.js';
 import type { KeyShards } from './followed-slots.js';
 import { routedCommits } from './routed-commits.js';
 import { SessionWriter, type SessionWriterDeps } from './session-writer.js';
@@ -12,6 +13,7 @@ import { TransactionWrites } from './transaction-writes.js';
 export interface Route {
   readonly leader: ShardLeader;
   readonly writer: SessionWriter;
+  readonly commands: CommandSender;
   readonly commits: TransactionWrites;
   /** The shard's steps in transactions, at whichever node leads it. */
   readonly calls: ShardCommits;
@@ -39,5 +41,6 @@ export function routeOf(shard: number, deps: RouteDeps, writes: SessionWriterDep
   const leader = new ShardLeader({ ...deps, group: shard, services, leaderWaitMs });
   const writer = new SessionWriter(leader, { ...writes, load: leader.writes });
   const commits = new TransactionWrites(leader, deps.owner);
-  return { leader, writer, commits, calls: routedCommits(leader) };
+  const commands = new CommandSender(leader, { ...deps, leaderWaitMs });
+  return { leader, writer, commands, commits, calls: routedCommits(leader) };
 }

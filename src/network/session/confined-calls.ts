@@ -90,6 +90,11 @@ export class ConfinedCalls {
       ...this.#rangeHandlers(run),
       ...this.#commitHandlers(run),
       attachSession: (shard, session) => this.#attachSession(run, shard, session),
+      openCommands: async (shard) => {
+        const opened = await run(methods.openCommands, shard);
+        await this.#owners.record(this.#sessionClaim(shard, opened.session));
+        return opened;
+      },
       report: () => run(methods.report).then(confinedReport),
     } satisfies Required<Pick<CallHandlers, Exclude<CustomName, ValueName>>>);
     const served: Record<number, Handler> = {};

@@ -117,6 +117,7 @@ export {
 } from './remote-transactions.js';
 export { lockedKeysOf, unchangedCheck, whileUnchanged } from './remote-validation.js';
 export { ResultGroups } from './result-groups.js';
+export { TransactionPermits } from './transaction-permits.js';
 export { TransactionRunner } from './transaction-runner.js';
 export type { TransactionShard, TransactionShards } from './transaction-shard.js';
 export {

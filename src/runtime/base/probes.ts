@@ -26,6 +26,8 @@ export const probes = [
   // Retries
   'write found in the log',
   'commit outcome read from the log',
+  'command found in the log',
+  'command sent again',
   'call followed a split',
   'witnessed read repeated',
   'snapshot moved',

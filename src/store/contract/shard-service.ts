@@ -25,6 +25,7 @@ import type {
 } from '../../storage/state/index.js';
 import type { ChangeFeed, ChangePage } from '../watch/index.js';
 import type { WriteOperation } from '../writes/index.js';
+import type { CommandAnswer, CommandNumber, CommandSession, ShardCommand } from './commands.js';
 import type { NodeCoordinator } from './coordinator.js';
 import type { RepairPosition, RepairStep, RepairStepReport } from './repair-step.js';
 import type { ValueStat } from './status.js';
@@ -137,6 +138,13 @@ export interface ShardService {
    * THEMIS_OUTCOME_UNKNOWN when the leader is lost: attach the session to the next one then.
    */
   write(write: SessionWrite): Promise<void>;
+  /** Opens a session for commands. It ends with this leadership, or with `attachSession`. */
+  openCommands(): Promise<CommandSession>;
+  /**
+   * Checks and commits a write. The caller must not reuse the bytes. After an error other than
+   * THEMIS_OUTCOME_UNKNOWN nothing is written.
+   */
+  command(number: CommandNumber, command: ShardCommand): Promise<CommandAnswer>;
   /** With `keysOnly`, a value may be `omittedValue`. */
   getMany(
     keys: readonly Uint8Array[],

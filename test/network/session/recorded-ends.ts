@@ -20,12 +20,27 @@ import {
   type JoinQuery,
   visitJoined,
 } from '../../../src/storage/state/index.js';
-import type { KeyRequest } from '../../../src/store/contract/index.js';
+import type {
+  CommandNumber,
+  CommandOutcome,
+  KeyRequest,
+} from '../../../src/store/contract/index.js';
 import { SnapshotPins } from '../../../src/store/scans/index.js';
 import { PageCommands } from '../../../src/store/watch/index.js';
 import { StreamSource } from '../../../src/store/writes/index.js';
 
 export const timers = nodeTimers();
+/** By the sequence of the command, from 1. */
+const commandOutcomes: readonly CommandOutcome[] = [
+  { kind: 'written', result: 300 },
+  { kind: 'conflict', at: 0, version: 201 },
+  { kind: 'declined' },
+  { kind: 'closed' },
+  { kind: 'written', result: -200 },
+  { kind: 'not-integer' },
+  { kind: 'overflow' },
+];
+
 export const b = (text: string): Buffer => Buffer.from(text);
 
 /** JSON with sorted keys, and bytes as text in angle brackets. */
@@ -222,6 +237,11 @@ function shard(recorder: Recorder): never {
       version: isEntry ? 300 : 0,
       expiresMs: isEntry ? 5_000 : 0,
       value: isEntry ? b('value') : undefined,
+    }),
+    openCommands: gives({ session: 200, committed: 300 }),
+    command: async ({ sequence }: CommandNumber) => ({
+      committed: 301,
+      outcome: commandOutcomes[sequence - 1],
     }),
     hold: gives(300),
     release: ignores,

@@ -107,6 +107,7 @@ const expected: Partial<Record<keyof typeof methods, string>> = {
   scanShards: '{gte:<a> lt:<z> reverse:true}',
   joinShards: '{gte:<a> lt:<z> reverse:true} {gte:<r> lt:<s>} <a>',
   keyOfValue: 'manifest:<manifest>',
+  command: 'writeSession:200 transaction:"a" <c> <a> <b> <n>',
 };
 
 test('a row lists the keys, ranges and shared names in its arguments', () => {

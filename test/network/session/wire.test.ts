@@ -454,6 +454,22 @@ test('every call and its answer have the recorded bytes, and arrive as sent', as
       const condition = { shard: 130, key: b('a'), value: b('1') };
       return shard.joinRanges({ ranges, join, recordsMax: 3, condition });
     },
+    'open commands': () => shard.openCommands(),
+    'conditional commands': () => {
+      const conditions = [{ key: b('c'), version: 200 }];
+      const command = { kind: 'writeIf', conditions, operations, wantsVersion: true } as const;
+      return Promise.all(
+        [1, 2, 3, 4].map((sequence) =>
+          shard.command({ session: 200, sequence, name: 'a' }, command),
+        ),
+      );
+    },
+    increments: () => {
+      const command = { kind: 'increment', key: b('n'), by: -3, expiresMs: 5_000 } as const;
+      return Promise.all(
+        [5, 6, 7].map((sequence) => shard.command({ session: 200, sequence, name: 'a' }, command)),
+      );
+    },
     'the key of a value': () => node.keyOfValue(b('manifest')),
   };
   const release = holdProcess();

@@ -19,7 +19,14 @@ export interface Counts {
   readonly syncs: number;
 }
 
-export type CountedCall = 'put' | 'get' | 'transfer' | 'scan' | 'connect';
+export type CountedCall =
+  | 'put'
+  | 'conditional'
+  | 'increment'
+  | 'get'
+  | 'transfer'
+  | 'scan'
+  | 'connect';
 
 /** Calls of a kind that are made one after the other. */
 const repeats = 100;
@@ -63,7 +70,7 @@ export function spyOn<T extends object>(owner: T, name: keyof T, called: () => v
 /** The mean counts of each kind of call, with one call in flight. */
 export function countCalls(site: SimSite): Record<CountedCall, Counts> {
   const { db, client, machines, answer, pass } = site;
-  let [calls, syncs] = [0, 0];
+  let [calls, syncs, keys] = [0, 0, 0];
   const spies = [
     spyOn(CallCheck.prototype, 'check', () => calls++),
     spyOn(MembershipRecord.prototype, 'watch', () => calls++),
@@ -94,6 +101,10 @@ export function countCalls(site: SimSite): Record<CountedCall, Counts> {
     const range = { gte: 'scanned/', lt: 'scanned0' };
     return {
       put: counted(() => answer(() => db.put(from, '0'))),
+      conditional: counted(() =>
+        answer(() => db.put(`{${from}}${keys++}`, '', { ifAbsent: true })),
+      ),
+      increment: counted(() => answer(() => db.increment(from))),
       get: counted(() => answer(() => db.get(from))),
       transfer: counted(() => answer(() => transfer(db, from, to))),
       scan: counted(() => answer(() => db.iterator(range).all()), 10),

@@ -10,6 +10,8 @@ const clusters = [
 ];
 const titles: Record<CountedCall, string> = {
   put: 'put',
+  conditional: 'put with a condition',
+  increment: 'increment',
   get: 'get',
   transfer: 'transfer over two shards',
   scan: 'scan of 20',

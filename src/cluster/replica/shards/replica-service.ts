@@ -31,6 +31,9 @@ import {
   transactionKeysStart,
 } from '../../../storage/state/index.js';
 import {
+  type CommandAnswer,
+  type CommandNumber,
+  type CommandSession,
   committing,
   type KeyRead,
   type KeyRequest,
@@ -49,6 +52,7 @@ import {
   type ReplicaPromise,
   type ScanPoint,
   type SessionWrite,
+  type ShardCommand,
   type ShardService,
   type SlotMoves,
   type StoreSpace,
@@ -62,7 +66,11 @@ import {
 import { recordedClear, type Store } from '../../../store/core/index.js';
 import { HoldingCursor } from '../../../store/scans/index.js';
 import { type ChangeFeed, type ChangePage, ChangePageBuilder } from '../../../store/watch/index.js';
-import { throttledBytes, type WriteThrottle } from '../../../store/writes/index.js';
+import {
+  throttledBytes,
+  type WriteOperation,
+  type WriteThrottle,
+} from '../../../store/writes/index.js';
 import { backgroundScan } from './background-scan.js';
 import { claimOf, type LeaderValues, readEntry, readValues, valuesOf } from './key-reads.js';
 import { isUnchanged, openRange, queryRange } from './range-reads.js';
@@ -132,6 +140,40 @@ export class ReplicaService implements ShardService {
     } catch (error) {
       if (isCall) this.#calls.refused(kinds.write, error);
       return Promise.reject(error);
+    }
+  }
+
+  openCommands(): Promise<CommandSession> {
+    return this.#atLeader(() => this.#owning().openCommands());
+  }
+
+  /** A conditional write counts as the transaction that earlier clients run for it. */
+  command(number: CommandNumber, command: ShardCommand): Promise<CommandAnswer> {
+    const kind = command.kind === 'writeIf' ? kinds.transaction : kinds.write;
+    const written: readonly WriteOperation[] =
+      command.kind === 'writeIf' ? command.operations : [{ type: 'del', key: command.key }];
+    const { replica, isServing } = this.#host;
+    const isCall = isServing && replica?.commands.isOpen(number.session) && isUserWrite(written);
+    if (!isCall) return this.#command(number, command);
+    const beganMs = this.#calls.begin(kind);
+    const answer = this.#command(number, command);
+    const delayed = this.#throttle?.delayAnswer(throttledBytes(written), answer);
+    return this.#calls.end(kind, beganMs, delayed ?? answer, written);
+  }
+
+  async #command(number: CommandNumber, command: ShardCommand): Promise<CommandAnswer> {
+    const replica = this.#owning();
+    const shardNow = () => {
+      if (this.#owning() !== replica) throw notLeader(null);
+      return replica.store.transactionShard;
+    };
+    try {
+      const outcome = await replica.commands.run({ shard: this.group, shardNow, number, command });
+      return { outcome, committed: replica.log.committedIndex };
+    } catch (error) {
+      throw isThemisError(error, 'THEMIS_OUTCOME_UNKNOWN')
+        ? error
+        : this.#leaderError(replica, error);
     }
   }
 

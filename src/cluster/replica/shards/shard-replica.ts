@@ -41,6 +41,7 @@ import {
 } from '../../../storage/state/index.js';
 import { isStateBroken } from '../../../storage/tables/index.js';
 import {
+  type CommandSession,
   notLeader,
   type SessionWrite,
   type WriteSessionPosition,
@@ -58,6 +59,7 @@ import type { ClusterValues } from '../values/cluster-values.js';
 import { ShardValues } from '../values/shard-values.js';
 import type { ValueRepair } from '../values/value-repair.js';
 import { GroupChanges, type ReadJournalChanges } from './group-changes.js';
+import { LeaderCommands } from './leader-commands.js';
 import { type GroupMemory, groupBuffers, type NodeMemory, usingMemory } from './node-memory.js';
 import { PreparedWrites, type ShorteningRules } from './prepared-writes.js';
 import { RangeDigests } from './range-digests.js';
@@ -122,6 +124,7 @@ export class ShardReplica implements StoreReplica {
   readonly #memory: GroupMemory;
   readonly #prepared: PreparedWrites;
   readonly #sessions: WriteSessions;
+  readonly commands: LeaderCommands;
   readonly #values: ShardValues;
   /** The bytes of log that `#memory` has been told of. */
   #reportedBytes = 0;
@@ -165,6 +168,7 @@ export class ShardReplica implements StoreReplica {
       ),
     );
     this.#sessions = new WriteSessions(deps.sessions);
+    this.commands = new LeaderCommands(this.log, deps.sessions, backend.timers);
     this.#values = this.#createValues();
     const stateFailed = (error: ThemisError): void => this.stateFailed(error);
     const snapshotDeps = { ...deps, log: this.log, state: state.client, stateFailed };
@@ -321,7 +325,14 @@ export class ShardReplica implements StoreReplica {
   async attachSession(client: number | null): Promise<WriteSessionPosition> {
     const decided = () => this.store.committer.whenCommitted(this.log.proposedIndex);
     const id = client ?? (await this.#openSession());
+    this.commands.close(id);
     return { client: id, newest: await this.#sessions.attach(id, decided) };
+  }
+
+  /** See ShardService. */
+  async openCommands(): Promise<CommandSession> {
+    const session = await this.commands.open(() => this.#openSession());
+    return { session, committed: this.log.committedIndex };
   }
 
   /** Repairs the large values while this replica serves; null while there are none. */

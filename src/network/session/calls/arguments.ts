@@ -29,6 +29,7 @@ import type { JoinQuery } from '../../../storage/state/index.js';
 import type { TransactionCommit } from '../../../store/contract/index.js';
 import type { WriteOperation } from '../../../store/writes/index.js';
 import * as c from './codecs.js';
+import * as commands from './command-codecs.js';
 import * as t from './commit-codecs.js';
 import * as j from './join-codecs.js';
 import * as tracked from './tracked-read-codecs.js';
@@ -166,6 +167,15 @@ export const operationsOrAbort = argument(orNull(c.operations), (all) => {
   return operationTargets(all ?? []);
 });
 export const operationsWithManifests = argument(c.operationsWithManifests, operationTargets);
+
+// Commands.
+export const commandNumber = argument(commands.commandNumber, ({ session, name }) => {
+  return [...named('writeSession', session), ...named('transaction', name)];
+});
+export const command = argument(commands.command, (one) => {
+  if (one.kind === 'increment') return [keyTarget(one.key)];
+  return [...one.conditions.map(({ key }) => keyTarget(key)), ...operationTargets(one.operations)];
+});
 
 // Commits.
 export const conditions = argument(t.conditions, (all) => all.map(({ key }) => keyTarget(key)));

@@ -20,6 +20,7 @@ import {
   type ProtocolName,
   type Reads,
   type ShardPart,
+  type TransactionOperation,
   type VersionedReads,
 } from '../../../protocols/transaction/index.js';
 import { malformed, must, type ThemisError } from '../../../runtime/base/index.js';
@@ -103,17 +104,18 @@ export const untrackedReads = fields<VersionedReads>({
  * A prepared part outlives its call, and views of its operations would keep the whole frame in
  * memory. So they are copied, unless the message is longer than a frame and has its own buffer.
  */
-const copiedOperations: Codec<readonly CommandOperation[]> = {
-  write: operations.write,
-  read: (body) => {
-    if (body.bytes.length > limits.frameBytesMax) return operations.read(body);
-    return operations.read(body).map((operation) => {
-      const key = Buffer.from(operation.key);
-      if (operation.type === 'del') return { ...operation, key };
-      return { ...operation, key, value: Buffer.from(operation.value) };
-    });
-  },
-};
+export const copiedOperations: Codec<readonly TransactionOperation[], readonly CommandOperation[]> =
+  {
+    write: operations.write,
+    read: (body) => {
+      if (body.bytes.length > limits.frameBytesMax) return operations.read(body);
+      return operations.read(body).map((operation) => {
+        const key = Buffer.from(operation.key);
+        if (operation.type === 'del') return { ...operation, key };
+        return { ...operation, key, value: Buffer.from(operation.value) };
+      });
+    },
+  };
 
 const partFields = { reads, operations: copiedOperations, ticket: varintOrNull };
 const shardPart = fields<Omit<ShardPart, 'graceMs'>>(partFields);

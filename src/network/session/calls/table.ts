@@ -50,6 +50,7 @@ import type { Right } from '../../security/index.js';
 import type { Argument, CallTarget } from './arguments.js';
 import * as a from './arguments.js';
 import * as c from './codecs.js';
+import { commandAnswer, commandSession } from './command-codecs.js';
 import * as t from './commit-codecs.js';
 import * as j from './join-codecs.js';
 import { attemptValues, trackedRead, valueReads } from './tracked-read-codecs.js';
@@ -306,6 +307,19 @@ export const methods = {
   ),
   mark: row(32, write.open, [shard], aNumber, { ...changes, binds: 'shard.mark' }),
   clearUpTo: row(33, write.custom, [shard, version, a.rangeOrKeys], aNumber, writes),
+
+  // Writes that the leader checks: see router/command-sender.ts.
+  openCommands: row(164, both.custom, [shard], answerOf(commandSession), {
+    ...changes,
+    since: 6,
+    binds: 'shard.openCommands',
+  }),
+  command: row(165, both.inside, [shard, a.commandNumber, a.command], answerOf(commandAnswer), {
+    ...writes,
+    since: 6,
+    load: 'write',
+    binds: 'shard.command',
+  }),
 
   // Reads that followers witness: see router/witnessed-reads.ts.
   readKey: row(137, read.lookup, [shard, plain(c.keyRequest), a.lastKeyView], answerOf(c.keyRead), {

@@ -1,0 +1,70 @@
+/** Bugs in the conditional writes and increments that leaders check. */
+import type { Edit, PlantedBug } from './run-planted.js';
+
+const leader = 'src/cluster/replica/shards/leader-commands.js';
+const sender = 'src/cluster/router/command-sender.js';
+const test = 'test/simulation/nodes/commands.test.js';
+
+/** A command whose answer is lost is sent again, also if the log has it. */
+export const repeatedCommand: Edit = {
+  file: sender,
+  find: 'newest !== null && newest < sequence',
+  replace: 'true',
+};
+
+export const commandBugs: readonly PlantedBug[] = [
+  {
+    name: 'a command that is in the log is sent again',
+    ...repeatedCommand,
+    test,
+    expects: 'if the leader dies after the commit',
+  },
+  {
+    name: 'a refused command counts as written, because a later one is',
+    file: sender,
+    find: 'newest === sequence && !hasResult',
+    replace: '!hasResult',
+    test,
+    expects: 'a refused command stays refused',
+  },
+  {
+    name: 'a leader refuses a command without confirming its leadership',
+    file: leader,
+    find: '[committed, shard.confirm()]',
+    replace: '[committed]',
+    test,
+    expects: 'a deposed leader refuses no write',
+  },
+  {
+    name: 'a leader refuses a command for a value that is only proposed',
+    file: leader,
+    find: '[committed, shard.confirm()]',
+    replace: '[shard.confirm()]',
+    test,
+    expects: 'a refusal waits for the commit',
+  },
+  {
+    name: 'a waiting command is proposed after its session was closed',
+    file: leader,
+    find: 'throw sessionClosed();',
+    replace: ';',
+    test,
+    expects: 'a command that arrives after its session was attached',
+  },
+  {
+    name: 'a session takes commands under a later ballot',
+    file: leader,
+    find: 'this.#ballots.get(session) === this.#log.ballot',
+    replace: 'this.#ballots.has(session)',
+    test,
+    expects: 'a session stays closed when its leader leads again',
+  },
+  {
+    name: 'a command that has waited for a lock is not checked again',
+    file: leader,
+    find: 'checkUnchanged();',
+    replace: '',
+    test,
+    expects: 'increments that wait for a turn',
+  },
+];

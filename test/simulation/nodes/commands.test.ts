@@ -1,0 +1,314 @@
+/** Conditional writes and increments that leaders check, through lost answers and failovers. */
+import assert from 'node:assert/strict';
+import { test } from 'uvu';
+import { RemoteShard } from '../../../src/network/session/index.js';
+import { CallCheck } from '../../../src/network/session/session-guard.js';
+import { codeOf, KiB, must, ThemisError } from '../../../src/runtime/base/index.js';
+import { loadKernel } from '../../../src/runtime/kernel/index.js';
+import type { ShardService } from '../../../src/store/contract/index.js';
+import { testProbes } from '../probe-table.js';
+import { spyOn } from './call-counts.js';
+import { DirectedCluster } from './directed-cluster.js';
+import { publicStoreOf } from './isolation-user.js';
+import { SimClientProcess } from './sim-client-process.js';
+import type { SimMachine } from './sim-machine.js';
+
+const { kernel } = loadKernel();
+const layout = { shards: 1, snapshotLogBytes: 64 * KiB, segmentBytes: 64 * KiB };
+const withOneShard = (script: (cluster: DirectedCluster) => void) =>
+  DirectedCluster.with(1, script, {}, { layout });
+const outcomeOf = (call: Promise<unknown>) => call.catch(codeOf);
+const ifAbsent = { ifAbsent: true };
+
+function secondClient(cluster: DirectedCluster) {
+  const { land, machines, run } = cluster;
+  const { scheduler, note, fail } = run;
+  const places = machines.map(({ address }) => address);
+  const own = { name: 'writer', places, kernel, random: run.random.stream('writer') };
+  const client = new SimClientProcess({ ...own, scheduler, land, note, fail, lost: () => null });
+  run.until(10_000, 'it connects', () => (client.store === null ? 'it does not' : null));
+  return cluster.wait(publicStoreOf(must(client.store, 'it is connected'), scheduler));
+}
+
+/** The first client's connection to the leader. */
+function leaderService(cluster: DirectedCluster): ShardService {
+  return must(cluster.client.store?.leaders[0]?.current, 'the client knows the leader');
+}
+
+function isolate(cluster: DirectedCluster, leader: SimMachine): void {
+  for (const { address } of cluster.machines.filter((one) => one !== leader)) {
+    cluster.land.cut(leader.address, address);
+    cluster.land.cut(address, leader.address);
+  }
+}
+
+/** The calls that nodes answer while `work` runs. */
+function callsOf(cluster: DirectedCluster, work: () => Promise<unknown>): number {
+  let calls = 0;
+  const end = spyOn(CallCheck.prototype, 'check', () => calls++);
+  try {
+    cluster.wait(work());
+  } finally {
+    end();
+  }
+  return calls;
+}
+
+/** Writes until the logs have dropped their start. */
+function compactLog(cluster: DirectedCluster): void {
+  const writer = secondClient(cluster);
+  const history = () => outcomeOf(leaderService(cluster).history(10, {}));
+  for (let at = 0; cluster.wait(history()) !== 'THEMIS_REVISION_COMPACTED'; at++) {
+    assert.ok(at < 500, 'the log is compacted');
+    cluster.wait(Promise.all([1, 2, 3, 4].map((key) => writer.put(`${key}`, 'x'.repeat(4 * KiB)))));
+    cluster.pass(50);
+  }
+}
+
+test('a command is one call, also if it is refused, and after a long pause', () =>
+  withOneShard((cluster) => {
+    const { db } = cluster;
+    let version = cluster.wait(db.putVersioned('key', '1'));
+    const commands = [
+      async () => {
+        version = await db.putVersioned('key', '2', { ifVersion: version });
+      },
+      () => assert.rejects(db.put('key', '3', ifAbsent), { message: /"key" has a value of/ }),
+      () => db.del('key', { ifVersion: version }),
+      () => db.batch(['a', 'b'].map((key) => ({ type: 'put', key, value: key, ...ifAbsent }))),
+      () => db.increment('count'),
+      () => assert.rejects(db.increment('a'), { code: 'THEMIS_VALUE_NOT_INTEGER' }),
+    ];
+    for (const [at, command] of commands.entries()) {
+      cluster.pass(7_000);
+      assert.equal(callsOf(cluster, command), 1, `command ${at}`);
+    }
+  }));
+
+test('increments of one key by two clients never run again', () =>
+  withOneShard((cluster) => {
+    const clients = [cluster.db, secondClient(cluster)];
+    for (const db of clients) cluster.wait(db.increment('count', 0));
+    const sums: number[] = [];
+    const loops = () =>
+      clients.map(async (db) => {
+        for (let at = 0; at < 20; at++) sums.push(await db.increment('count'));
+      });
+    assert.equal(
+      callsOf(cluster, () => Promise.all(loops())),
+      40,
+    );
+    assert.equal(new Set(sums).size, 40);
+    assert.equal(cluster.wait(cluster.db.get('count')), '40');
+  }));
+
+test('increments that wait for a turn on their key all count', () =>
+  withOneShard((cluster) => {
+    const clients = [cluster.db, secondClient(cluster)];
+    for (const db of clients) cluster.wait(db.increment('count', 0));
+    const { commits } = leaderService(cluster);
+    const ticket = cluster.wait(commits.takeTurn({ keys: ['count'], spans: [] }));
+    const sums = Promise.all(clients.map((db) => db.increment('count')));
+    cluster.pass(20);
+    // No further call shows that neither has fallen back to a transaction.
+    const leave = () => commits.leaveTurn(must(ticket, 'it has a turn')).then(() => sums);
+    assert.equal(callsOf(cluster, leave), 1);
+    assert.deepEqual(cluster.wait(sums).sort(), [1, 2]);
+  }));
+
+/** Each loses the answer to the next command, or the command itself. */
+const faults: Record<string, (cluster: DirectedCluster, call: () => void) => void> = {
+  'the leader dies after the commit': (cluster, call) => {
+    const leader = cluster.leaderOf(1);
+    cluster.land.cut(leader.address, cluster.client.name);
+    call();
+    cluster.pass(50);
+    leader.end('power');
+  },
+  'the leader dies before the commit': (cluster, call) => {
+    const leader = cluster.leaderOf(1);
+    isolate(cluster, leader);
+    call();
+    cluster.pass(50);
+    leader.end('power');
+  },
+  'the answer is lost, and the leader stays': (cluster, call) => {
+    cluster.land.cut(cluster.leaderOf(1).address, cluster.client.name);
+    call();
+  },
+  'the leader freezes with the command in its socket': (cluster, call) => {
+    cluster.pause(cluster.leaderOf(1), 5_000);
+    call();
+  },
+};
+
+for (const [fault, strike] of Object.entries(faults)) {
+  for (const isOld of [false, true]) {
+    const when = `${fault}${isOld ? ', in a session older than the log' : ''}`;
+    test(`commands take effect once, with their results, if ${when}`, () =>
+      withOneShard((cluster) => {
+        const { db } = cluster;
+        cluster.wait(db.increment('count', 40));
+        if (isOld) compactLog(cluster);
+        const calls: Promise<unknown>[] = [];
+        strike(cluster, () => {
+          calls.push(db.increment('count', 2), db.putVersioned('versioned', '', ifAbsent));
+          calls.push(db.put('plain', '', ifAbsent));
+        });
+        const [sum, version] = cluster.wait(Promise.all(calls));
+        cluster.land.heal();
+        cluster.pass(6_000);
+        assert.equal(sum, 42);
+        assert.equal(cluster.wait(db.get('count')), '42');
+        assert.equal(version, cluster.wait(db.getEntry('versioned'))?.version);
+      }));
+  }
+}
+
+test('a refused command stays refused, though a later one of its session is in the log', () =>
+  withOneShard((cluster) => {
+    const { db } = cluster;
+    cluster.wait(db.put('taken', 'first', ifAbsent));
+    const calls: Promise<unknown>[] = [];
+    faults['the leader dies after the commit']?.(cluster, () => {
+      calls.push(...['taken', 'free'].map((key) => outcomeOf(db.put(key, 'second', ifAbsent))));
+    });
+    assert.deepEqual(cluster.wait(Promise.all(calls)), ['THEMIS_VERSION_CONFLICT', undefined]);
+  }));
+
+test('a command that arrives after its session was attached is not written', () =>
+  withOneShard((cluster) => {
+    cluster.wait(cluster.db.put('key', ''));
+    const service = leaderService(cluster);
+    const { session } = cluster.wait(service.openCommands());
+    const key = Buffer.from('count');
+    const increment = { kind: 'increment', key, by: 1, expiresMs: undefined } as const;
+    const send = (sequence: number) =>
+      service.command({ session, sequence, name: `n${sequence}` }, increment);
+    // A turn on the key makes the first command wait at the leader.
+    const ticket = cluster.wait(service.commits.takeTurn({ keys: ['count'], spans: [] }));
+    const waiting = send(1);
+    cluster.pass(20);
+    assert.equal(cluster.wait(service.attachSession(session)).newest, 0);
+    cluster.wait(service.commits.leaveTurn(must(ticket, 'it has a turn')));
+    for (const answer of [waiting, send(2)])
+      assert.equal(cluster.wait(answer).outcome.kind, 'closed');
+    assert.equal(cluster.wait(cluster.db.get('count')), undefined);
+  }));
+
+test('a session stays closed when its leader leads again', () =>
+  withOneShard((cluster) => {
+    cluster.wait(cluster.db.put('key', ''));
+    const [leader, service] = [cluster.leaderOf(1), leaderService(cluster)];
+    const other = must(
+      cluster.machines.find((one) => one !== leader),
+      'there are three',
+    );
+    const { session } = cluster.wait(service.openCommands());
+    for (const [from, to] of [
+      [leader, other],
+      [other, leader],
+    ] as const) {
+      from.handOver(1, to);
+      cluster.pass(300);
+      assert.equal(cluster.leaderOf(1), to);
+    }
+    const late = {
+      kind: 'increment',
+      key: Buffer.from('count'),
+      by: 1,
+      expiresMs: undefined,
+    } as const;
+    assert.equal(
+      cluster.wait(service.command({ session, sequence: 1, name: 'late' }, late)).outcome.kind,
+      'closed',
+    );
+  }));
+
+test('a deposed leader refuses no write for a value that its successor has deleted', () =>
+  withOneShard((cluster) => {
+    const writer = secondClient(cluster);
+    cluster.wait(cluster.db.put('key', 'old', ifAbsent));
+    const [leader, service] = [cluster.leaderOf(1), leaderService(cluster)];
+    isolate(cluster, leader);
+    // The pause hides the election from the leader. The calls keep the connection open.
+    cluster.pause(leader, 1_500);
+    const resumesMs = cluster.nowMs + 1_500;
+    let isDeleted = false;
+    writer.del('key').then(() => (isDeleted = true), cluster.run.fail);
+    while (cluster.nowMs < resumesMs - 100) {
+      service.promised().catch(cluster.run.fail);
+      cluster.pass(100);
+    }
+    cluster.pass(Math.max(0, resumesMs - cluster.nowMs - 10));
+    assert.ok(isDeleted);
+    assert.equal(cluster.wait(outcomeOf(cluster.db.put('key', 'new', ifAbsent))), undefined);
+  }));
+
+test('a refusal waits for the commit of the value that it has read', () =>
+  withOneShard((cluster) => {
+    const writer = secondClient(cluster);
+    cluster.wait(Promise.all([cluster.db, writer].map((db, at) => db.put(`${at}`, '', ifAbsent))));
+    // Confirmations need no disk, so they overtake the write.
+    for (const machine of cluster.machines) machine.slowDown(100);
+    const written = writer.put('key', 'first', ifAbsent);
+    cluster.pass(4);
+    const refused = outcomeOf(cluster.db.put('key', 'second', ifAbsent));
+    assert.equal(cluster.wait(refused), 'THEMIS_VERSION_CONFLICT');
+    const [value] = cluster.wait(
+      leaderService(cluster).getMany([Buffer.from('key')], { kind: 'applied', from: 0 }),
+    );
+    assert.equal(value?.toString(), 'first');
+    cluster.wait(written);
+  }));
+
+test('a command waits for the lock of a prepared transaction, and then sees its write', () =>
+  withOneShard((cluster) => {
+    const { db } = cluster;
+    cluster.wait(db.increment('count'));
+    const { commits } = leaderService(cluster);
+    const operations = ['count', 'key'].map((key) => {
+      return { type: 'put', key: Buffer.from(key), value: Buffer.from('10') } as const;
+    });
+    const reads = { keys: [], ranges: [], tracked: null };
+    cluster.wait(commits.prepare('locking', { home: null, reads, operations, ticket: null }));
+    const calls = Promise.all([db.increment('count'), outcomeOf(db.put('key', '', ifAbsent))]);
+    cluster.pass(200);
+    cluster.wait(commits.decide('locking', []));
+    cluster.wait(commits.finishAll([{ transaction: 'locking', isCommitted: true }]));
+    assert.deepEqual(cluster.wait(calls), [11, 'THEMIS_VERSION_CONFLICT']);
+  }));
+
+test('a leader without commands gets transactions, and reports the outcome of a lost command', () =>
+  withOneShard((cluster) => {
+    const { db } = cluster;
+    cluster.wait(db.increment('count'));
+    const lacking = () => Promise.reject(new ThemisError('THEMIS_CALL_UNKNOWN', 'It is earlier.'));
+    const lost: Promise<number>[] = [];
+    faults['the leader dies after the commit']?.(cluster, () => lost.push(db.increment('count')));
+    for (const service of must(cluster.client.store?.leaders[0], 'there is a shard').services) {
+      assert.ok(service instanceof RemoteShard);
+      Object.assign(service, { openCommands: lacking, command: lacking });
+    }
+    assert.deepEqual(cluster.wait(Promise.all(lost)), [2]);
+    assert.equal(cluster.wait(db.increment('count')), 3);
+    assert.equal(cluster.wait(outcomeOf(db.put('count', '', ifAbsent))), 'THEMIS_VERSION_CONFLICT');
+  }));
+
+test('a signal aborts a command until it is sent', () =>
+  withOneShard((cluster) => {
+    const abortedAfter = (ms: number, key: string) => {
+      const controller = new AbortController();
+      const put = outcomeOf(cluster.db.put(key, '', { ...ifAbsent, signal: controller.signal }));
+      cluster.pass(ms);
+      controller.abort();
+      cluster.pass(1_000);
+      return cluster.wait(Promise.all([put, cluster.db.has(key)]));
+    };
+    cluster.land.delay(cluster.leaderOf(1).address, cluster.client.name, 50);
+    assert.deepEqual(abortedAfter(20, 'while its session opens'), ['THEMIS_ABORTED', false]);
+    assert.deepEqual(abortedAfter(20, 'on its way'), ['THEMIS_OUTCOME_UNKNOWN', true]);
+  }));
+
+testProbes(test, import.meta.url);
+test.run();
