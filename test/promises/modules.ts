@@ -426,6 +426,21 @@ export const adapters: Topic = {
     assert.equal(await sessions.get('a'), shortened);
   },
 
+  'a touch keeps what was saved since its read, and no change of the request': async (trial) => {
+    const [sessions, others] = [sessionsOf(trial), sessionsOf(trial)];
+    const touched = async (between: () => Promise<unknown>) => {
+      const read = Object.assign((await sessions.get('a')) as object, { user: 'changed' });
+      await between();
+      await sessions.touch('a', { ...read, cookie: { path: '/' } });
+      return others.get('a');
+    };
+    await sessions.set('a', { cookie: {}, user: 'ada' });
+    assert.equal(await touched(async () => null), { cookie: { path: '/' }, user: 'ada' });
+    const saved = await touched(() => others.set('a', { cookie: {}, user: 'bob' }));
+    assert.equal(saved, { cookie: { path: '/' }, user: 'bob' });
+    assert.is(await touched(() => others.destroy('a')), undefined);
+  },
+
   "the store for Express is one of express-session's": async ({ db }) => {
     assert.instance(expressStore(expressSession, db), expressSession.Store);
   },

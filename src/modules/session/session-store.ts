@@ -1,5 +1,6 @@
 /** Sessions as JSON with a TTL. After a logout the id has the value `false` for a day. */
 import { isDeepStrictEqual } from 'node:util';
+import { codeOf, evictOldest } from '../../runtime/base/index.js';
 import { globalTiming, queueMicrotask } from '../../runtime/io/index.js';
 import { type AnyDatabase, checkName, optionsAmong, wholeNumber } from '../common/index.js';
 
@@ -42,6 +43,9 @@ const dayMs = 86_400_000;
 /** A read renews a session once this part of its TTL has passed. */
 const renewalPart = 0.01;
 const pageSessions = 256;
+/** Bounds on the sessions that are kept from their read until their touch. */
+const recentSessionsMax = 1_024;
+const recentCharactersMax = 4_096;
 
 /**
  * The store for express-session, whose module is the first argument. Throws THEMIS_CONFIG_INVALID.
@@ -67,7 +71,7 @@ export function sessionStore(db: AnyDatabase, options?: SessionStoreOptions): Se
   const { name = 'sessions', ttlMs = dayMs } = optionsAmong(options, ['name', 'ttlMs']);
   checkName(name, 'a store of sessions');
   wholeNumber('ttlMs', ttlMs, 1, 2 ** 41);
-  const { use, write, end, each } = storedSessions(db, name, ttlMs);
+  const { use, write, touch, end, each } = storedSessions(db, name, ttlMs);
   return {
     get: (id, callback) => answer(use(id), callback),
     set: (id, session, callback) =>
@@ -84,7 +88,7 @@ export function sessionStore(db: AnyDatabase, options?: SessionStoreOptions): Se
     length: (callback) => answer(each(), callback),
     clear: (callback) => answer(each(end), callback),
     touch(id, session, callback) {
-      answer(write(id, session, touched), callback);
+      answer(touch(id, session), callback);
     },
     compareAndSet(id, generation, session, callback) {
       const replace = (old: StoredSession | undefined, own: StoredSession): StoredSession => {
@@ -105,6 +109,7 @@ function storedSessions(db: AnyDatabase, name: string, ttlMs: number) {
   const { clock } = globalTiming();
   /** Logouts that are not durable yet. Without a callback, the next request may come that early. */
   const ending = new Set<string>();
+  const recent: RecentReads = new Map();
 
   /** Fastify without `rolling` only reads a session that is in use. */
   async function use(id: string): Promise<StoredSession | undefined> {
@@ -114,7 +119,7 @@ function storedSessions(db: AnyDatabase, name: string, ttlMs: number) {
     if (withoutExpiry(entry.value) && leftMs < ttlMs * (1 - renewalPart)) {
       // A store that refuses writes still serves its sessions.
       await sessions.update(id, withoutExpiry, { ttlMs }).catch(warnOfFailure);
-    }
+    } else keepRead(recent, id, entry.value, entry.version);
     return entry.value;
   }
 
@@ -142,19 +147,55 @@ function storedSessions(db: AnyDatabase, name: string, ttlMs: number) {
     given: StoredSession,
     change: (old: StoredSession | undefined, own: StoredSession) => StoredSession | undefined,
   ): Promise<void> {
-    // The request may go on changing its object.
-    const own: StoredSession = JSON.parse(JSON.stringify(given));
-    const expiresMs = Date.parse(String(own.cookie?.expires));
-    const leftMs = Number.isNaN(expiresMs) ? ttlMs : expiresMs - clock.wallMs();
-    const lifetime = { ttlMs: Math.min(Math.max(leftMs, 1), 2 ** 41) };
+    const own = copyOf(given);
     const unlessEnded = (old: StoredSession | false | undefined) => {
       const next = change(old || undefined, own);
       return old === false ? undefined : next;
     };
-    await sessions.update(id, unlessEnded, lifetime);
+    await sessions.update(id, unlessEnded, lifetimeOf(own, ttlMs, clock.wallMs()));
   }
 
-  return { use, write, end, each };
+  /** A session that is unchanged since its read needs no second read, which saves a round trip. */
+  async function touch(id: string, given: StoredSession): Promise<void> {
+    const read = recent.get(id);
+    if (read === undefined) return write(id, given, touched);
+    recent.delete(id);
+    const own = copyOf(given);
+    const renewed = touched(JSON.parse(read.json), own);
+    const options = { ...lifetimeOf(own, ttlMs, clock.wallMs()), ifVersion: read.version };
+    if (!renewed || (await hasConflicted(sessions.put(id, renewed, options)))) {
+      await write(id, own, touched);
+    }
+  }
+
+  return { use, write, touch, end, each };
+}
+
+/** By id. As JSON, because a request changes the object that it has read. */
+type RecentReads = Map<string, { readonly json: string; readonly version: number }>;
+
+function keepRead(recent: RecentReads, id: string, session: StoredSession, version: number): void {
+  const json = JSON.stringify(session);
+  if (json.length > recentCharactersMax) return;
+  evictOldest(recent.set(id, { json, version }), recentSessionsMax);
+}
+
+function hasConflicted(put: Promise<void>): Promise<boolean> {
+  return put.then(
+    () => false,
+    (error: unknown) => codeOf(error) === 'THEMIS_VERSION_CONFLICT' || Promise.reject(error),
+  );
+}
+
+function lifetimeOf({ cookie }: StoredSession, ttlMs: number, nowMs: number) {
+  const expiresMs = Date.parse(String(cookie?.expires));
+  const leftMs = Number.isNaN(expiresMs) ? ttlMs : expiresMs - nowMs;
+  return { ttlMs: Math.min(Math.max(leftMs, 1), 2 ** 41) };
+}
+
+/** The request may go on changing its object. */
+function copyOf(session: StoredSession): StoredSession {
+  return JSON.parse(JSON.stringify(session));
 }
 
 function withoutExpiry(session: StoredSession | false | undefined): StoredSession | undefined {
