@@ -3,6 +3,7 @@
  * recorded key by key. Two keys, the twins, are only ever written together.
  */
 
+import { writeUnder } from '../../../src/api/level/index.js';
 import type { RoutedStore } from '../../../src/cluster/router/index.js';
 import type { Attempt, ProtocolName } from '../../../src/protocols/transaction/index.js';
 import { codeOf, messageOf } from '../../../src/runtime/base/index.js';
@@ -136,13 +137,14 @@ export class EngineClient {
     const key = keys[random.below(keys.length)] as string;
     const choice = random.below(20);
     this.#isScanning = choice >= 17;
-    this.#isCommitting = choice >= 13 && choice < 16;
+    this.#isCommitting = choice === 7 || (choice >= 13 && choice < 16);
     if (choice < 7) {
       return this.#read([key], async () => {
         const entry = choice < 2 && store.getEntry && (await store.getEntry(Buffer.from(key)));
         return [entry ? entry.value : await store.get(Buffer.from(key))];
       });
     }
+    if (choice < 8) return this.#putIfAbsent(store, key);
     if (choice < 12) {
       const value = this.#newValue();
       return this.#write([{ f: 'put', key, value }], () =>
@@ -156,6 +158,21 @@ export class EngineClient {
       return this.#read(keys, () => store.getMany(keys.map((one) => Buffer.from(one))));
     if (choice < 19) return this.#scan(store);
     return this.#lookTwice(store);
+  }
+
+  /** A refusal is a read, and must be linearizable, too. */
+  async #putIfAbsent(store: RoutedStore, name: string): Promise<void> {
+    const to = this.#newValue();
+    const key = Buffer.from(name);
+    const put = { type: 'put', key, value: Buffer.from(to) } as const;
+    this.#begin([{ f: 'cas', key: name, from: null, to }]);
+    this.#isWriting = true;
+    const life = this.#life;
+    const isWritten = await writeUnder(store, [{ key, version: 0 }], [put], []).then(
+      () => true,
+      (error) => (codeOf(error) === 'THEMIS_VERSION_CONFLICT' ? false : Promise.reject(error)),
+    );
+    if (life === this.#life) this.#end([isWritten]);
   }
 
   #writeTwins(store: RoutedStore): Promise<void> {

@@ -105,6 +105,7 @@ export class NodesSimulation {
       random,
       recorder: this.#recorder,
       isolation: new IsolationHistory({ ...run, protocol: swarm.protocol ?? 'two-phase' }),
+      increments: [],
       keys: this.#keys,
       nextProcess: () => this.#processes++,
       answered: () => {

@@ -2,6 +2,7 @@
 
 import type { ClientStore } from '../../../src/api/client/client-store.js';
 import type { Random } from '../../../src/runtime/io/index.js';
+import type { CounterEntry } from '../../../src/tools/chaos/workloads/counters.js';
 import type {
   HistoryRecorder,
   KeyValueInput,
@@ -9,6 +10,7 @@ import type {
 } from '../../../src/tools/checker/index.js';
 import { EngineClient } from '../engine/engine-client.js';
 import type { Scheduler } from '../scheduler.js';
+import { CounterUser } from './counter-user.js';
 import { type IsolationHistory, IsolationUser, type UserProcess } from './isolation-user.js';
 import { LargeValueUser } from './large-value-user.js';
 import type { NodesSwarm } from './nodes-swarm.js';
@@ -30,6 +32,7 @@ export interface UsersDeps {
   readonly random: Random;
   readonly recorder: HistoryRecorder<KeyValueInput, KeyValueOutput>;
   readonly isolation: IsolationHistory;
+  readonly increments: CounterEntry[];
   readonly keys: readonly string[];
   readonly nextProcess: () => number;
   readonly answered: () => void;
@@ -56,6 +59,7 @@ export function usersOf(client: number, process: UserProcess, deps: UsersDeps): 
   if (swarm.hasTransactions) {
     const seats = [0, 1, 2].map((seat) => seat * swarm.clients + client);
     users.push(new IsolationUser(deps.isolation, process, seats));
+    users.push(new CounterUser({ ...deps, random: random.stream(`counters ${client}`) }, process));
   }
   if (client === 0 && swarm.hasLargeValues) {
     users.push(new LargeValueUser({ ...deps, random: random.stream('large values'), store }));

@@ -5,6 +5,7 @@ import type { Themis } from '../../../src/api/database/index.js';
 import { ThemisError } from '../../../src/runtime/base/index.js';
 import { evidenceOf } from '../../../src/tools/chaos/evidence.js';
 import { allWorkloads } from '../../../src/tools/chaos/workloads/all-workloads.js';
+import { type CounterEntry, findWrongSums } from '../../../src/tools/chaos/workloads/counters.js';
 import { firstShardOf } from '../../../src/tools/chaos/workloads/first-shards.js';
 import { leases } from '../../../src/tools/chaos/workloads/leases.js';
 import {
@@ -55,9 +56,39 @@ function played(name: WorkloadName, steps: number, methodsOf = (_: Lane): object
 const unknownOutcome = () => Promise.reject(new ThemisError('THEMIS_OUTCOME_UNKNOWN', 'Lost.'));
 
 test('on a sound store each workload gets its evidence, and finds no violation', async () => {
-  for (const name of ['skew', 'scans', 'pages', 'leases'] as const) {
+  for (const name of ['skew', 'scans', 'pages', 'leases', 'counters'] as const) {
     const { violations, lacking } = await played(name, 48);
     assert.equal([violations, lacking], [[], []], name);
+  }
+});
+
+test('counters: the sums are distinct, follow the order of the calls, and add up', () => {
+  // The outcomes of calls that follow each other, the stored value, and the violation.
+  const cases = [
+    ['1 2 refused 3', '3', ''],
+    ['1 unknown 3', '3', ''],
+    ['1 unknown 2', '2', ''],
+    ['1 1', '2', 'two increments returned 1'],
+    ['2 1', '2', 'an increment returned 1 after another one had returned 2'],
+    ['1 2', '1', 'it is 1, but an increment returned 2'],
+    ['1 3', '3', 'it is 3, but at most 2 increments took effect'],
+    ['1 refused', '2', 'it is 2, but at most 1 increments took effect'],
+  ] as const;
+  for (const [outcomes, value, violation] of cases) {
+    const entries = outcomes.split(' ').flatMap((outcome, at): CounterEntry[] => {
+      const begun = {
+        id: `${at}`,
+        key: 'c',
+        invokedAt: 2 * at,
+        outcome: 'unknown',
+        answer: null,
+      } as const;
+      if (outcome === 'unknown' || outcome === 'refused') return [begun, { ...begun, outcome }];
+      const answer = { sum: Number(outcome), returnedAt: 2 * at + 1 };
+      return [begun, { ...begun, outcome: 'done', answer }];
+    });
+    const found = findWrongSums(entries, new Map([['c', value]]));
+    assert.equal(found, violation === '' ? [] : [`c: ${violation}`], outcomes);
   }
 });
 

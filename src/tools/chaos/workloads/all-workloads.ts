@@ -5,6 +5,7 @@ import { machineMs } from '../../../runtime/io/index.js';
 import type { NodesClock } from '../../checker/index.js';
 import { collectionPrefixes, collections } from './collections.js';
 import { commitBeforeRivals, commitBehindPuts, commits, keepCommitting } from './commits.js';
+import { counterPrefix, counters } from './counters.js';
 import { expiry } from './expiry.js';
 import type { KeyRecorder } from './key-recorder.js';
 import { holdBeforeCommit, leases } from './leases.js';
@@ -42,6 +43,7 @@ export const allWorkloads: Readonly<Record<WorkloadName, Workload<unknown>>> = {
   skew,
   scans,
   pages,
+  counters,
 };
 
 /** The calls at which a fault aims, and the workload that judges them. */
@@ -84,5 +86,5 @@ export function placeIn(
 
 /** Every key of a run begins with one of these. */
 export function prefixesOfRun(name: string): string[] {
-  return [`!${name}!`, ...collectionPrefixes(name), queuePrefix(name)];
+  return [`!${name}!`, ...collectionPrefixes(name), queuePrefix(name), counterPrefix(name)];
 }

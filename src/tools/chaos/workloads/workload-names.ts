@@ -17,6 +17,7 @@ export const workloadNames = [
   'skew',
   'scans',
   'pages',
+  'counters',
 ] as const;
 
 export type WorkloadName = (typeof workloadNames)[number];
