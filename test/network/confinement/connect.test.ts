@@ -51,6 +51,16 @@ test('reads, writes, scans, snapshots and clear stay inside the sublevel', async
   assert.equal(await admin.getMany(outside), Array(outside.length).fill('secret'));
 });
 
+test('conditional writes and increments stay inside the sublevel', async () => {
+  const own = shop.sublevel('shop');
+  const version = await own.putVersioned('count', '1', { ifAbsent: true });
+  await own.put('count', '2', { ifVersion: version });
+  assert.is(await own.increment('count'), 3);
+  await own.del('count');
+  await refusalOf(shop.put('!blog!a', 'mine', { ifAbsent: true }));
+  await refusalOf(shop.sublevel('catalog').increment('pen'));
+});
+
 test('a refusal names the sublevels, and is in the audit log', async () => {
   for (const key of outside) {
     await refusalOf(shop.get(key));
