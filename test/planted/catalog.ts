@@ -4,6 +4,7 @@ import { plantedBugs } from './bugs.js';
 import { collectionBugs } from './collection-bugs.js';
 import { commandBugs } from './command-bugs.js';
 import { commitBugs } from './commit-bugs.js';
+import { confinementBugs } from './confinement-bugs.js';
 import { consensusBugs } from './consensus-bugs.js';
 import { engineBugs } from './engine-bugs.js';
 import { erasureBugs } from './erasure-bugs.js';
@@ -37,6 +38,7 @@ export const testedBugs = [
   ...incrementBugs,
   ...outcomeBugs,
   ...commitBugs,
+  ...confinementBugs,
   ...votingBugs,
   ...fiveBugs,
   ...erasureBugs,

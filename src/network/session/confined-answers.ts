@@ -13,6 +13,7 @@ const plainCodes: ReadonlySet<ErrorCode> = new Set([
   'THEMIS_DEADLINE_EXCEEDED',
   'THEMIS_DISK_FULL',
   'THEMIS_FENCED',
+  'THEMIS_INTEGER_OVERFLOW',
   'THEMIS_KEY_TOO_LARGE',
   'THEMIS_LEASE_HELD',
   'THEMIS_MESSAGE_INVALID',
@@ -28,21 +29,28 @@ const plainCodes: ReadonlySet<ErrorCode> = new Set([
   'THEMIS_SESSION_GAP',
   'THEMIS_SLOT_MOVED',
   'THEMIS_SNAPSHOT_EXPIRED',
+  'THEMIS_SNAPSHOT_LIMIT',
   'THEMIS_TRANSACTION_CONFLICT',
   'THEMIS_UNAUTHENTICATED',
+  'THEMIS_VALUE_NOT_INTEGER',
   'THEMIS_VALUE_TOO_LARGE',
   'THEMIS_VERSION_CONFLICT',
 ]);
 
 const withheld = 'The details are withheld from a confined client; "themis health" shows them.';
 
-/** Keeps the code, and the hints by which a caller retries. */
+/** Keeps the code and the hints for a retry. It has no cause, whose hints it would inherit. */
 export function confinedError(error: unknown): ThemisError {
-  if (!isThemisError(error)) return new ThemisError('THEMIS_ASSERTION', withheld, error);
+  if (!isThemisError(error)) return new ThemisError('THEMIS_ASSERTION', withheld);
   if (plainCodes.has(error.code)) return error;
   const { leader, retryAfterMs, wasSent, wasSilent } = error.hints;
   const message = `The node has answered ${error.code}. ${withheld}`;
-  return new ThemisError(error.code, message, error, { leader, retryAfterMs, wasSent, wasSilent });
+  return new ThemisError(error.code, message, undefined, {
+    leader,
+    retryAfterMs,
+    wasSent,
+    wasSilent,
+  });
 }
 
 /** Keeps the numbers, and so the verdict, but no sentence. */

@@ -90,6 +90,21 @@ test('a client gets a folder of its own, with the roles that were asked for', as
   assert.equal([client?.holder, client?.roles], ['client web of shop', ['read', 'write']]);
 });
 
+test('a client is confined to sublevels, and no slip gives it all keys', async () => {
+  const machine = await machineWithCerts();
+  const issue = (...more: string[]) => {
+    return machine.run(['cert', 'issue', 'client', 'web', '--out', 'web', '--overwrite', ...more]);
+  };
+  const flags = ['--roles', 'read,write', '--sublevel', 'shop', '--sublevel', 'blog/posts=read'];
+  assert.is((await issue(...flags)).exit, 0);
+  for (const slip of ['', 'a!b', 'shop,', 'shop=admin', 'shop=', 'shop,shop=read']) {
+    assert.match((await issue('--sublevel', slip)).err, '--sublevel', slip);
+  }
+  assert.match((await issue('--roles', 'read,write')).err, 'repeat --sublevel');
+  const { out } = await machine.run(['cert', 'show', '--certs', 'web']);
+  assert.match(out, 'read in blog/posts, read+write in shop');
+});
+
 test('revoke refuses a file of several certificates, unless they are a chain', async () => {
   const machine = await machineWithCerts();
   await machine.run(['cert', 'init', '--certs', 'next']);

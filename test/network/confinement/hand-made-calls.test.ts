@@ -1,0 +1,305 @@
+/** The node decides: calls of a confined client that no router has checked. */
+// real-time: nodes on sockets, with TLS
+import { randomBytes } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import type { Themis } from '../../../src/index.js';
+import { type Caller, done } from '../../../src/network/frames/index.js';
+import { LeaseServiceDefinition } from '../../../src/network/rpc/generated/themis/v1/lease.js';
+import { ShardingServiceDefinition } from '../../../src/network/rpc/generated/themis/v1/sharding.js';
+import { TransactionServiceDefinition } from '../../../src/network/rpc/generated/themis/v1/transaction.js';
+import { urisOf } from '../../../src/network/security/index.js';
+import { lastView } from '../../../src/network/session/calls/codecs.js';
+import {
+  confinementRules,
+  methodOf,
+  methods,
+  targetsOf,
+} from '../../../src/network/session/calls/table.js';
+import { directoryKey } from '../../../src/protocols/metadata/index.js';
+import { receiptKey } from '../../../src/protocols/transaction/index.js';
+import { codeOf, must } from '../../../src/runtime/base/index.js';
+import { bodyReader } from '../../../src/runtime/codec/index.js';
+import { noListener } from '../../../src/runtime/io/index.js';
+import { BlobReference } from '../../../src/storage/state/index.js';
+import { commitsOf } from '../../../src/store/watch/index.js';
+import { eventually } from '../../deploy/eventually.js';
+import { identities, ownerOf, TwoApplications } from './two-applications.js';
+
+const cluster = new TwoApplications();
+let admin: Themis;
+const b = (text: string): Buffer => Buffer.from(text, 'latin1');
+const newest = { kind: 'newest' } as const;
+const denied = 'THEMIS_PERMISSION_DENIED';
+const outcomeOf = (call: Promise<unknown>) => call.then(() => 'served', codeOf);
+const put = (key: string) => ({ type: 'put', key: b(key), value: b('mine') }) as const;
+
+test.before(async () => {
+  admin = await (await cluster.start()).connect('admin');
+});
+test.after(() => cluster.stop());
+
+/** Rows whose recorded targets are no reason for a refusal; each has a test below, or a reason. */
+const unrefused = new Set([
+  // Their range selects no data at a node, and a seek cannot leave its filtered cursor.
+  ...['version', 'nextChanges', 'nextEntries', 'openCut'],
+  ...['attachSession', 'leaveTurn', 'unfinishedCommits', 'readValue'],
+]);
+
+test('every row has a rule, and refuses each recorded call that names data outside', async () => {
+  const caller = await cluster.caller('shop');
+  const wire = new URL('../../../../test/network/session/wire.txt', import.meta.url);
+  const seen = new Set<string>();
+  for (const [, number, hex = ''] of readFileSync(wire, 'utf8').matchAll(/^> (\d+) ?(\w*)$/gm)) {
+    const method = must(methodOf(Number(number)), 'the call has a row');
+    const { name, confined, right } = method;
+    assert.ok(confinementRules.includes(confined), `${name} has a rule`);
+    seen.add(name);
+    const body = Buffer.from(hex, 'hex');
+    const namesData = targetsOf(method, bodyReader(body)).length > 0 && !unrefused.has(name);
+    if (confined !== 'refused' && !namesData) continue;
+    const raw = { ...method, takes: [lastView], gives: done, isWrite: false, usesPin: false };
+    const outcome = await outcomeOf(caller.call(raw, body));
+    // A node has no handler for most calls of a whole store.
+    if (right !== null || outcome !== 'THEMIS_CALL_UNKNOWN') assert.is(outcome, denied, name);
+  }
+  assert.equal([...seen].sort(), Object.keys(methods).sort());
+});
+
+test('ranges and keys beside the sublevel are refused, directly and through relays', async () => {
+  const shard = cluster.shardOf('!shop"');
+  await admin.put('!shop"', 'secret');
+  const leader = await cluster.leaderOf(shard);
+  const other = must(
+    cluster.nodes.find((one) => one !== leader),
+    'there are three',
+  );
+  for (const caller of [
+    await cluster.caller('shop', leader),
+    await cluster.relayed('shop', other, leader),
+    await cluster.relayed('shop', leader, leader),
+  ]) {
+    const scan = (range: object) => {
+      return outcomeOf(
+        caller.call(methods.openCursor, shard, caller.newResource(), newest, range, undefined),
+      );
+    };
+    const [start, end] = [b('!shop!'), b('!shop"')];
+    assert.is(await scan({ gte: start, lt: end }), 'served');
+    for (const range of [
+      { gte: start },
+      { lt: end },
+      { gt: b('!shop'), lt: end },
+      { gte: start, lte: b('!shop"\0') },
+      { gte: start, gt: b(''), lt: end },
+      { gte: start, lt: end, lte: b('z') },
+      { gte: b('!catalog!'), lt: end },
+    ]) {
+      assert.is(await scan(range), denied, JSON.stringify(Object.entries(range).map(String)));
+    }
+    assert.is(await outcomeOf(caller.call(methods.get, shard, newest, end)), denied);
+    assert.is(
+      await outcomeOf(caller.call(methods.get, shard, newest, directoryKey('slots'))),
+      denied,
+    );
+    assert.is(await outcomeOf(caller.call(methods.get, 0, newest, directoryKey('node/1'))), denied);
+    const cursor = caller.newResource();
+    await caller.call(
+      methods.openCursor,
+      shard,
+      cursor,
+      newest,
+      { gte: b('!shop!~'), lte: end },
+      undefined,
+    );
+    assert.equal(await caller.call(methods.nextEntries, cursor, 10, end), []);
+  }
+});
+
+test('only a node may relay for a client', async () => {
+  const port = (await cluster.channel('shop')).openSession(
+    undefined,
+    urisOf(identities.blog).join(' '),
+  );
+  const error = await new Promise((ended) => {
+    port.listener = { ...noListener, ended };
+  });
+  assert.is(codeOf(error), denied);
+});
+
+test('the log shows no other key of a command', async () => {
+  const shard = cluster.shardOf('{tag}');
+  const caller = await cluster.atLeader('shop', shard);
+  const after = await caller.call(methods.confirm, shard);
+  const keys = ['!blog!{tag}', '!shop!{tag}', '!news!{tag}'];
+  await admin.batch(keys.map((key) => ({ type: 'put', key, value: key })));
+  // The range covers two sublevels of the client, and `news` between them.
+  const range = { gte: b('!catalog!'), lte: b('!shop"') };
+  const page = await caller.call(methods.changes, shard, range, { after, position: null });
+  const changed = [...commitsOf(page)].flatMap(({ changes }) =>
+    changes.map(({ key }) => `${Buffer.from(key)}`),
+  );
+  assert.equal(changed, ['!shop!{tag}']);
+  assert.not.match(Buffer.from(page.memory).toString('latin1'), /blog|news/);
+});
+
+test("another client's write session can be neither attached nor written", async () => {
+  const shard = cluster.shardOf('!blog!a');
+  const [blog, shop] = [
+    await cluster.atLeader('blog', shard),
+    await cluster.atLeader('shop', shard),
+  ];
+  const { client } = await blog.call(methods.attachSession, shard, null);
+  assert.is(
+    await outcomeOf(shop.call(methods.attachSession, shard, client)),
+    'THEMIS_SESSION_EXPIRED',
+  );
+  const taken = shop.call(methods.writeInSession, shard, client, 1, 0, [put('!shop!a')]);
+  assert.is(await outcomeOf(taken), 'THEMIS_SESSION_GAP');
+  await blog.call(methods.writeInSession, shard, client, 1, 0, [put('!blog!a')]);
+  assert.is(await admin.get('!blog!a'), 'mine');
+});
+
+test("another client's transactions cannot be named, and a receipt is only deleted", async () => {
+  const shard = cluster.shardOf('!shop!t');
+  const shop = await cluster.atLeader('shop', shard);
+  const reads = { keys: [], ranges: [], tracked: null };
+  const commit = (name: string, ...operations: ReturnType<typeof put>[]) => {
+    const parts = [{ shard, reads, operations, ticket: null }];
+    return outcomeOf(shop.call(methods.commit, { name, protocol: 'two-phase', parts }));
+  };
+  const [own, foreign] = [`${ownerOf('shop')}1`, `${ownerOf('blog')}1`];
+  assert.is(await commit(own, put('!shop!t')), 'served');
+  assert.is(await commit(foreign, put('!shop!t')), denied);
+  assert.is(await commit(own, put('!catalog!t')), denied);
+  assert.is(await commit(own, put(Buffer.from(receiptKey(own)).toString('latin1'))), denied);
+  assert.is(await outcomeOf(shop.call(methods.commitOutcome, foreign)), denied);
+  assert.is(await outcomeOf(shop.call(methods.resolveCommit, shard, foreign)), denied);
+  const receipt = { gte: receiptKey(foreign), lte: receiptKey(foreign) };
+  assert.is(await outcomeOf(shop.call(methods.history, shard, 0, receipt)), denied);
+});
+
+async function stage(caller: Caller, value: Buffer): Promise<Buffer> {
+  const number = caller.newResource();
+  const staged = caller.call(methods.stageValue, number);
+  await caller.call(methods.addChunk, number, value);
+  await caller.call(methods.addChunk, number, Buffer.alloc(0));
+  return Buffer.from(await staged);
+}
+
+async function firstChunk(caller: Caller, manifest: Uint8Array): Promise<unknown> {
+  const number = caller.newResource();
+  await caller.call(methods.readValue, number, {}, manifest);
+  return caller.call(methods.nextChunk, number);
+}
+
+test("another client's large value cannot be read, named, continued or deleted", async () => {
+  const shard = cluster.shardOf('!blog!large');
+  const [blog, shop] = [
+    await cluster.atLeader('blog', shard),
+    await cluster.atLeader('shop', shard),
+  ];
+  const manifest = await stage(blog, randomBytes(100_000));
+  const write = async (caller: Caller, key: string) => {
+    const { client } = await caller.call(methods.attachSession, shard, null);
+    const operation = { type: 'blob', key: b(key), value: manifest } as const;
+    return caller.call(methods.writeValuesInSession, shard, client, 1, 0, [operation]);
+  };
+  assert.is(await outcomeOf(shop.call(methods.abandonValue, manifest)), denied);
+  assert.is(await outcomeOf(shop.call(methods.keepValues, [manifest], true)), denied);
+  assert.is(
+    await outcomeOf(shop.call(methods.continueValue, shop.newResource(), manifest)),
+    denied,
+  );
+  assert.is(await outcomeOf(write(shop, '!shop!large')), 'THEMIS_SESSION_GAP');
+  await write(blog, '!blog!large');
+  const [cursor, range] = [blog.newResource(), { gte: b('!blog!large'), lte: b('!blog!large') }];
+  await blog.call(methods.openCursor, shard, cursor, newest, range, undefined);
+  assert.instance(
+    (await blog.call(methods.nextEntries, cursor, 1, undefined))[0]?.[1],
+    BlobReference,
+  );
+  for (const at of cluster.nodes) {
+    assert.is(await outcomeOf(firstChunk(await cluster.caller('shop', at), manifest)), denied);
+    const owner = await cluster.caller('blog', at);
+    assert.is(await outcomeOf(firstChunk(owner, manifest)), 'served');
+    assert.equal(await owner.call(methods.keepValues, [manifest], false), [true]);
+  }
+});
+
+test('gRPC serves a confined client inside its sublevels alone', async () => {
+  const channel = await cluster.channel('shop');
+  const [sharding, leases, transactions] = [
+    ShardingServiceDefinition,
+    LeaseServiceDefinition,
+    TransactionServiceDefinition,
+  ];
+  const ask = async (
+    service: { fullName: string; methods: object },
+    name: string,
+    request: object,
+  ) => {
+    const method = Reflect.get(service.methods, name);
+    const defaults = method.requestType.decode(new Uint8Array(0));
+    const answers = channel.list(
+      service as never,
+      method,
+      { ...defaults, ...request },
+      { timeoutMs: 60_000 },
+    );
+    for await (const answer of answers) return answer;
+    return null;
+  };
+  const requestsFor = (name: string) => {
+    const [key, value] = [b(name), b('1')];
+    const operations = [{ operation: { $case: 'put', value: { key, value, ttlMs: 0 } } }];
+    return [
+      [sharding, 'put', { key, value }],
+      [sharding, 'get', { key }],
+      [sharding, 'increment', { key }],
+      [sharding, 'scan', { range: { start: key, end: b(`${name}~`) } }],
+      [sharding, 'watch', { range: { start: key, end: b(`${name}~`) } }],
+      [sharding, 'batch', { operations }],
+      [sharding, 'delete', { key }],
+      [transactions, 'read', { keys: [key] }],
+      [transactions, 'write', { operations }],
+      [transactions, 'write', { conditions: [{ key: b(`${name}-absent`), version: 0 }] }],
+      [leases, 'acquire', { name }],
+      [leases, 'release', { lease: { name, token: 1 } }],
+    ] as const;
+  };
+  for (const [key, expected] of [
+    ['!shop!g', 'served'],
+    ['!blog!g', denied],
+  ] as const) {
+    for (const [service, name, request] of requestsFor(key)) {
+      assert.is(await outcomeOf(ask(service, name, request)), expected, `${name} ${key}`);
+    }
+  }
+  assert.is(await outcomeOf(ask(sharding, 'scan', {})), denied);
+  assert.is(await outcomeOf(ask(transactions, 'listUnfinished', {})), denied);
+  const foreign = await admin.lease('!blog!held');
+  const lease = { name: foreign.name, token: foreign.token };
+  for (const name of ['renew', 'write'])
+    assert.is(await outcomeOf(ask(leases, name, { lease })), denied);
+  assert.not.match(JSON.stringify(await ask(leases, 'list', {})), 'blog');
+  await foreign.release();
+  await eventually(() => assert.ok(cluster.audited().some(({ what }) => what.endsWith('/Put'))));
+});
+
+// The last test, because it drains a node.
+test("a client's write session outlives its leader", async () => {
+  const shard = cluster.shardOf('!blog!a');
+  const leader = await cluster.leaderOf(shard);
+  const blog = await cluster.caller('blog', leader);
+  const { client } = await blog.call(methods.attachSession, shard, null);
+  await blog.call(methods.writeInSession, shard, client, 1, 0, [put('!blog!a')]);
+  const others = cluster.nodes.filter((one) => one !== leader);
+  const callers = await Promise.all(others.map((one) => cluster.caller('blog', one)));
+  await leader.drain();
+  const attach = (caller: Caller) => caller.call(methods.attachSession, shard, client);
+  assert.equal(await eventually(() => Promise.any(callers.map(attach))), { client, newest: 1 });
+});
+
+test.run();

@@ -1,0 +1,65 @@
+/** Bugs in the check of clients that are confined to sublevels. */
+import type { PlantedBug } from './run-planted.js';
+
+const calls = 'src/network/session/confined-calls.js';
+const targets = 'src/network/session/confined-targets.js';
+const test = 'test/network/confinement/hand-made-calls.test.js';
+
+export const confinementBugs: readonly PlantedBug[] = [
+  {
+    name: 'a confined client is served a row that refuses it',
+    file: calls,
+    find: `rule === 'open' || rule === 'custom'`,
+    replace: `rule === 'open' || rule === 'custom' || rule === 'refused'`,
+    test,
+    expects: 'every row has a rule',
+  },
+  {
+    name: 'one bound inside a sublevel admits a range',
+    file: targets,
+    find: `lows.every(isInside)`,
+    replace: `lows.some(isInside)`,
+    test,
+    expects: 'ranges and keys beside the sublevel are refused',
+  },
+  {
+    name: 'a relay passes a confined client on as a node',
+    file: 'src/network/session/served-node.js',
+    find: `openPeer(node, guard.confined?.confinement.identity)`,
+    replace: `openPeer(node)`,
+    test,
+    expects: 'ranges and keys beside the sublevel are refused',
+  },
+  {
+    name: 'a confined client gets whole commands of the log',
+    file: 'src/store/watch/change-page.js',
+    find: `isKept(operationKey(command, at))`,
+    replace: `true`,
+    test,
+    expects: 'the log shows no other key of a command',
+  },
+  {
+    name: 'a confined client writes in any write session',
+    file: calls,
+    find: `this.#owners.isKnown(claim)`,
+    replace: `true`,
+    test,
+    expects: "another client's write session",
+  },
+  {
+    name: 'a confined client names any transaction',
+    file: targets,
+    find: `name.startsWith(owner) && `,
+    replace: ``,
+    test,
+    expects: "another client's transactions cannot be named",
+  },
+  {
+    name: 'a confined client reads any large value',
+    file: calls,
+    find: `key === undefined || !mayRead(confinement, key)`,
+    replace: `key === undefined`,
+    test,
+    expects: "another client's large value",
+  },
+];
