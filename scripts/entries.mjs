@@ -22,6 +22,7 @@ const benchmarks = [
   'blob/compute-thread',
   'check/wake-up-thread',
   'cluster/child',
+  'cluster/neighbour-child',
   'cluster/node-child',
   'consensus/child',
   'cost/child',

@@ -22,6 +22,7 @@ import { percolatorBugs } from './percolator-bugs.js';
 import { placementBugs } from './placement-bugs.js';
 import { queueBugs } from './queue-bugs.js';
 import { sagaBugs } from './saga-bugs.js';
+import { shareBugs } from './share-bugs.js';
 import { valueBugs } from './value-bugs.js';
 import { votingBugs } from './voting-bugs.js';
 import { witnessBugs } from './witness-bugs.js';
@@ -48,6 +49,7 @@ export const testedBugs = [
   ...queueBugs,
   ...witnessBugs,
   ...commandBugs,
+  ...shareBugs,
 ];
 
 export const simulatedBugs = [

@@ -126,6 +126,7 @@ export function checkDeadFiles(tree: Tree): string[] {
   });
   const tools = [
     'bench/cluster/catch-up.ts',
+    'bench/cluster/neighbours.ts',
     'bench/cluster/overload.ts',
     'bench/size/get-bytes.ts',
     'bench/kv/archive-cost.ts',

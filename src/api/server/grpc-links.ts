@@ -2,6 +2,7 @@
 
 import type { NodeHandlers, NodeLinks } from '../../cluster/member/index.js';
 import type { CallFailure } from '../../network/frames/index.js';
+import { ClientShares, type ResourceBounds, within } from '../../network/resilience/index.js';
 import {
   auditing,
   callMetrics,
@@ -63,6 +64,8 @@ export interface GrpcLinksOptions extends Timing {
   readonly events?: EventRecorder;
   /** Limits on connections. The default assumes ample file descriptors. */
   readonly bounds?: ConnectionBounds;
+  /** Default: the bounds of the table of shared resources. */
+  readonly resourceBounds?: ResourceBounds;
   /** Default: sockets of this machine. */
   readonly dial?: Dial;
   readonly serve?: ServeBytes;
@@ -70,6 +73,7 @@ export interface GrpcLinksOptions extends Timing {
 
 /** Invariant: it listens once, and all its connections use one folder of certificates. */
 export class GrpcLinks implements NodeLinks {
+  readonly shares: ClientShares;
   readonly #options: GrpcLinksOptions;
   readonly #certificates: CertificateFolder | null;
   readonly #client: RpcClient;
@@ -97,7 +101,9 @@ export class GrpcLinks implements NodeLinks {
   }
 
   private constructor(options: GrpcLinksOptions, certificates: CertificateFolder | null) {
-    const { timers, clock, files, auditPath, dial } = options;
+    const { timers, clock, files, auditPath, dial, bounds, resourceBounds } = options;
+    const connections = within(bounds?.rpcClients ?? limits.rpcConnectionsMax);
+    this.shares = new ClientShares({ clock, timers }, { connections, ...resourceBounds });
     const client = new RpcClient({ certificates, timers, dial, keepsRefused: true });
     this.#options = options;
     this.#certificates = certificates;
@@ -140,7 +146,7 @@ export class GrpcLinks implements NodeLinks {
         },
       }),
       ...transactionService(transactionHandlers(handlers.store, clock)),
-      ...leaseService(leaseHandlers(handlers.store, clock, timers)),
+      ...leaseService(leaseHandlers(handlers, clock, timers)),
       ...this.#network.methods,
     ];
     methods.push(...healthService(this.#health, methods));
@@ -151,6 +157,7 @@ export class GrpcLinks implements NodeLinks {
       certificates: this.#certificates,
       serve,
       bounds,
+      shares: this.shares,
       clock,
       timers,
       interceptors: [

@@ -1,7 +1,7 @@
 /** LeaseService over the store of a cluster. */
 
-import type { RoutedStore } from '../../cluster/router/index.js';
-import { type LeaseHandlers, peerText } from '../../network/rpc/index.js';
+import type { NodeHandlers } from '../../cluster/member/index.js';
+import { type LeaseHandlers, type Peer, peerText } from '../../network/rpc/index.js';
 import {
   acquire,
   checkFence,
@@ -18,10 +18,11 @@ import { writeRequested } from './transaction-handlers.js';
 
 /** Calls `store` for each request. Throws the store's errors, and THEMIS_MESSAGE_INVALID. */
 export function leaseHandlers(
-  store: () => RoutedStore,
+  { store, leases: counted }: Pick<NodeHandlers, 'store' | 'leases'>,
   clock: Clock,
   timers: Timers,
 ): LeaseHandlers {
+  const arbitrationOf = ({ share }: Peer) => counted.limited(store().arbitration, share);
   return {
     acquire: async (given, { signal, peer }) => {
       const arrivedMs = clock.monotonicMs();
@@ -32,7 +33,7 @@ export function leaseHandlers(
       const request = { kind: 'acquire', name, id, holder, ttlMs, waitMs } as const;
       checkRequest(request);
       const deps = {
-        arbitration: store().arbitration,
+        arbitration: arbitrationOf(peer),
         clock,
         timers,
         keepsPlace: given.requestId !== '',
@@ -40,13 +41,13 @@ export function leaseHandlers(
       const { token, sinceMs } = await acquire(deps, request, signal);
       return { lease: { name, token }, ttlMs, waitedMs: Math.floor(sinceMs - arrivedMs) };
     },
-    renew: async ({ lease }) => {
+    renew: async ({ lease }, { peer }) => {
       const fence = fenceOf(lease);
-      const answer = await store().arbitration.ask({ kind: 'renew', ...fence });
+      const answer = await arbitrationOf(peer).ask({ kind: 'renew', ...fence });
       if (answer.kind !== 'held') throw fenced(fence);
     },
-    release: async ({ lease }) => {
-      await store().arbitration.ask({ kind: 'release', ...fenceOf(lease) });
+    release: async ({ lease }, { peer }) => {
+      await arbitrationOf(peer).ask({ kind: 'release', ...fenceOf(lease) });
     },
     write: async ({ lease, ...request }) => writeRequested(store(), request, clock, fenceOf(lease)),
     list: async (_, { peer: { confinement } }) => {

@@ -3,6 +3,7 @@
 import type { NodeData } from '../../cluster/member/index.js';
 import { peerText, type RequestedWrite, type ShardingHandlers } from '../../network/rpc/index.js';
 import { bufferOf, isBytes, type KeyRange, must } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
 import type { Clock, Timers } from '../../runtime/io/index.js';
 import { valueOfKey } from '../../storage/blob/index.js';
 import { ownRange } from '../../storage/state/index.js';
@@ -47,10 +48,13 @@ export function dataHandlers(store: () => NodeData, clock: Clock, timers: Timers
       return watchAnswers(watches.open(keys, { position }), timers, signal, follow);
     },
     scan: async function* ({ range, limit, reverse }, { peer }) {
-      const found = store().iterate({ ...rangeOf(range), reverse });
-      const holder = { kind: 'iterator', client: peerText(peer) } as const;
-      const cursor = new PinnedCursor(found, store().pins, holder);
+      const holding = peer.share.take('snapshots');
+      let opened: PinnedCursor | undefined;
       try {
+        const found = store().iterate({ ...rangeOf(range), reverse });
+        const holder = { kind: 'iterator', client: peerText(peer), holding } as const;
+        const cursor = new PinnedCursor(found, store().pins, holder);
+        opened = cursor;
         for (let left = limit === 0 ? Number.POSITIVE_INFINITY : limit; left > 0; ) {
           const page = await cursor.nextv(Math.min(left, pageEntries));
           if (page.length === 0) return;
@@ -70,9 +74,11 @@ export function dataHandlers(store: () => NodeData, clock: Clock, timers: Timers
             bytes += key.length + whole.length;
           }
           if (entries.length > 0) yield { entries };
+          if (page.length > limits.sliceKeys) await peer.share.pace()?.();
         }
       } finally {
-        await cursor.close();
+        holding.release();
+        await opened?.close();
       }
     },
   };

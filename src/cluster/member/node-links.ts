@@ -1,7 +1,8 @@
 /** The dependencies of a node: its links to other nodes, its machine and its clocks. */
 
+import type { ClientShares } from '../../network/resilience/index.js';
 import type { AuditEntry, CertificateIdentity } from '../../network/security/index.js';
-import type { SessionGuard } from '../../network/session/index.js';
+import type { ClientLeases, SessionGuard } from '../../network/session/index.js';
 import type {
   MetadataCalls,
   MetadataHandlers,
@@ -38,6 +39,7 @@ export type NodeHandlers = MetadataHandlers & {
   status(): { version: string; node: number; replicas: VoterStatus[] };
   /** The whole cluster, for callers without a router. Throws until the node is ready. */
   store(): NodeData;
+  readonly leases: ClientLeases;
   /** Sets the port's listener at once. `caller` is absent for clients. */
   session(port: FramePort, guard: SessionGuard, caller?: NodeStart | null): void;
 };
@@ -65,6 +67,8 @@ export interface NodeLinks {
   audit(entry: AuditEntry): void;
   /** Whether this node's certificate has expired. Absent: it has none. */
   isExpired?(): boolean;
+  /** Absent where the node has no clients of its own. */
+  readonly shares?: ClientShares;
   /** In Prometheus' text format. */
   metricsText(): Promise<string>;
   /** Sets the status that health checks report. */

@@ -366,6 +366,7 @@ function createHost(
   const { backend, metrics, options, changed, peerOf, slots } = node;
   const { groups } = node.membership;
   const { segmentBytes } = report;
+  const isProcess = node.timedAt === 'replicas';
   const journal = async () => {
     const { position: limit } = await log.status();
     return { ...setting, stream: group, log: { directory: node.directory, segmentBytes, limit } };
@@ -416,6 +417,7 @@ function createHost(
       commandBytesMax: commandBytesMaxOf(report),
       blockBytesMax: blockBytesMaxOf(report),
       ringBytes: options.ringBytes,
+      snapshotsMax: isProcess ? limits.nodeLiveSnapshotsMax : limits.liveSnapshotsMax,
       snapshotLogBytes: Math.min(options.snapshotLogBytes, groupSnapshotLogBytesMax(groups)),
     },
     prepared,

@@ -9,6 +9,7 @@ import {
   CommitWaves,
   commandBytesOf,
   commitProtocols,
+  gatedPart,
   isNeverLogged,
   type TransactionOperation,
   type WriteCheck,
@@ -121,7 +122,7 @@ async function commitAtHome(
   { routeTo, timers }: NodeCommitDeps,
   graceMs: number | undefined,
 ): Promise<void> {
-  const { name, protocol, deadlines } = transaction;
+  const { name, protocol, deadlines, pace } = transaction;
   const parts = graceMs
     ? transaction.parts.map((part) => ({ ...part, graceMs }))
     : transaction.parts;
@@ -165,8 +166,10 @@ async function commitAtHome(
     },
   };
   const waves = graceMs ? new CommitWaves(timers) : null;
-  const paced = (steps: CommittingShard, part: NumberedPart) =>
-    waves?.paced(steps, weightOfPart(part)) ?? steps;
+  const paced = (steps: CommittingShard, part: NumberedPart): CommittingShard => {
+    const sliced = pace ? gatedPart(steps, (step) => Promise.resolve(pace()).then(step)) : steps;
+    return waves?.paced(sliced, weightOfPart(part)) ?? sliced;
+  };
   const others = parts.slice(1).map((part) => paced(partAt(part, routeTo), part));
   const outlast = deadlines && (() => outlastAll(transaction, routeTo));
   return commitProtocols[protocol].commit({ name, home: paced(own, first), others, outlast });

@@ -1,6 +1,7 @@
 /** The version of a shard that a snapshot holds. Only the node that held it can read it. */
 
 import { harmless, type KeyRange } from '../../runtime/base/index.js';
+import type { SlicePace } from '../../runtime/io/index.js';
 import type { StoreCursor } from '../../storage/state/index.js';
 import type { PendingVersion, ReadPoint, ShardService } from '../../store/contract/index.js';
 import { WaitingCursor } from '../../store/scans/index.js';
@@ -13,7 +14,11 @@ export interface HeldShard {
   /** Committed writes that the version lacks. Set when the cut is taken. */
   readonly later: LaterWrites | null;
   getSync(key: Uint8Array): Buffer | undefined;
-  getMany(keys: readonly Uint8Array[], keysOnly?: boolean): Promise<(Buffer | undefined)[]>;
+  getMany(
+    keys: readonly Uint8Array[],
+    keysOnly?: boolean,
+    pace?: SlicePace,
+  ): Promise<(Buffer | undefined)[]>;
   iterate(range: KeyRange): StoreCursor;
   release(): void;
 }

@@ -15,7 +15,7 @@
 
 import { committedWrites, recordKeys } from '../../protocols/transaction/index.js';
 import { harmless, type KeyRange } from '../../runtime/base/index.js';
-import type { Clock } from '../../runtime/io/index.js';
+import type { Clock, SlicePace } from '../../runtime/io/index.js';
 import { pagesOf, type StoreCursor, type StoreEntry } from '../../storage/state/index.js';
 import { committing, type PausedShard, type ShardService } from '../../store/contract/index.js';
 import { WaitingCursor } from '../../store/scans/index.js';
@@ -98,9 +98,13 @@ class PausedVersion implements HeldShard {
     return this.service.getSync(key, null);
   }
 
-  async getMany(keys: readonly Uint8Array[], keysOnly?: boolean): Promise<(Buffer | undefined)[]> {
+  async getMany(
+    keys: readonly Uint8Array[],
+    keysOnly?: boolean,
+    pace?: SlicePace,
+  ): Promise<(Buffer | undefined)[]> {
     await this.#overlaid;
-    const values = await this.service.getMany(keys, pointAt(await this.held), keysOnly);
+    const values = await this.service.getMany(keys, pointAt(await this.held), keysOnly, pace);
     return this.later?.over(keys, values, keysOnly) ?? values;
   }
 

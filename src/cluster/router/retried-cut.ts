@@ -5,6 +5,7 @@
  */
 
 import { assert, harmless, type KeyRange, must, Waiters } from '../../runtime/base/index.js';
+import type { SlicePace } from '../../runtime/io/index.js';
 import { type StoreCursor, skipOf } from '../../storage/state/index.js';
 import type { Cut, ShardCut } from '../../store/contract/index.js';
 import { cutUnavailable } from './cut-errors.js';
@@ -53,9 +54,13 @@ export class RetriedCut implements Cut {
     return this;
   }
 
-  getMany(keys: readonly Uint8Array[], keysOnly?: boolean): Promise<(Buffer | undefined)[]> {
+  getMany(
+    keys: readonly Uint8Array[],
+    keysOnly?: boolean,
+    pace?: SlicePace,
+  ): Promise<(Buffer | undefined)[]> {
     return this.#use(() =>
-      readInParts(keys, (part) => this.#read((cut) => cut.getMany(part, keysOnly))),
+      readInParts(keys, (part) => this.#read((cut) => cut.getMany(part, keysOnly, pace))),
     );
   }
 

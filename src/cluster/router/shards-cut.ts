@@ -3,6 +3,8 @@
  */
 
 import { groupBy, type KeyRange, must } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import { inSlices, type SlicePace } from '../../runtime/io/index.js';
 import type { StoreCursor } from '../../storage/state/index.js';
 import type { Cut, ShardCut } from '../../store/contract/index.js';
 import { BoundedMerge, type ScanMemory } from '../../store/scans/index.js';
@@ -26,10 +28,22 @@ export class ShardsCut implements Cut {
     this.#keyShards = keyShards;
   }
 
-  async getMany(keys: readonly Uint8Array[], keysOnly?: boolean): Promise<(Buffer | undefined)[]> {
-    return readByShard(keys, this.#keyShards, (shard, own) =>
-      this.#held(shard).getMany(own, keysOnly),
-    );
+  async getMany(
+    keys: readonly Uint8Array[],
+    keysOnly?: boolean,
+    pace?: SlicePace,
+  ): Promise<(Buffer | undefined)[]> {
+    const read = (shard: number, own: readonly Uint8Array[]) => {
+      return this.#held(shard).getMany(own, keysOnly, pace);
+    };
+    if (pace === undefined) return readByShard(keys, this.#keyShards, read);
+    const shards: number[] = [];
+    await inSlices(keys.length, limits.sliceCopiedKeys, pace, (from, to) => {
+      const slice = keys.slice(from, to);
+      for (const key of slice) shards.push(this.#keyShards.shardOf(key));
+      return slice.reduce((sum, { length }) => sum + length, 0);
+    });
+    return readGrouped(keys, (at) => shards[at] as number, read);
   }
 
   getSync(key: Uint8Array): Buffer | undefined {
@@ -70,14 +84,24 @@ export class ShardsCut implements Cut {
   }
 }
 
+type ReadShard = (shard: number, keys: readonly Uint8Array[]) => Promise<(Buffer | undefined)[]>;
+
 /** Reads the keys of each shard with one call, all at once. */
-export async function readByShard(
+export function readByShard(
   keys: readonly Uint8Array[],
   keyShards: KeyShards,
-  read: (shard: number, keys: readonly Uint8Array[]) => Promise<(Buffer | undefined)[]>,
+  read: ReadShard,
+): Promise<(Buffer | undefined)[]> {
+  return readGrouped(keys, (at) => keyShards.shardOf(keys[at] as Uint8Array), read);
+}
+
+async function readGrouped(
+  keys: readonly Uint8Array[],
+  shardAt: (index: number) => number,
+  read: ReadShard,
 ): Promise<(Buffer | undefined)[]> {
   const values: (Buffer | undefined)[] = new Array(keys.length).fill(undefined);
-  const byShard = groupBy(keys.keys(), (at) => keyShards.shardOf(keys[at] as Uint8Array));
+  const byShard = groupBy(keys.keys(), shardAt);
   const reads = Array.from(byShard, async ([shard, indexes]) => {
     const wanted = indexes.map((at) => keys[at] as Uint8Array);
     const found = await read(shard, wanted);

@@ -45,6 +45,10 @@ export interface AnswererDeps extends ConnectionDeps {
    * for other calls. It then begins `announcementTurns` later, and so do the calls behind it.
    */
   readonly announce?: (body: BodyReader) => CallEnd | null;
+  /** See ConnectionListener. A thrown error ends the connection. */
+  readonly greeted?: (greeting: BodyReader | null) => void;
+  /** See ConnectionListener. */
+  readonly isContended?: () => boolean;
   /** Called when the caller is gone, to close its open resources. */
   readonly ended: () => void;
 }
@@ -64,6 +68,8 @@ export class Answerer {
   constructor(port: FramePort, deps: AnswererDeps) {
     this.#deps = deps;
     const listener: ConnectionListener = {
+      greeted: (greeting) => deps.greeted?.(greeting),
+      isContended: () => deps.isContended?.() === true,
       isBusy: () => this.#connection.out.waitingBytes > limits.answersWaitingBytesMax,
       received: (kind, number, body) => this.#received(kind, number, body),
       ended: () => {

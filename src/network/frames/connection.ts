@@ -7,7 +7,7 @@ import { type BodyReader, bodyReader } from '../../runtime/codec/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { FramePort, TimerHandle, Timers } from '../../runtime/io/index.js';
 import { headBytes, kinds, mark, protocols, readError, writeError } from './message.js';
-import { FrameOutbox } from './outbox.js';
+import { FrameOutbox, messageFrame } from './outbox.js';
 
 export interface ConnectionDeps {
   readonly timers: Timers;
@@ -24,6 +24,8 @@ export interface ConnectionListener {
   received(kind: number, number: number, body: BodyReader): void;
   /** Whether to stop reading until the other end has read the pending output. */
   isBusy?(): boolean;
+  /** Lowers the messages of the next turn of the event loop, while other connections wait. */
+  isContended?(): boolean;
   /** See FrameListener. */
   fellSilent?(error: ThemisError): boolean;
   /** The last callback. Open calls fail with `error`. */
@@ -160,7 +162,7 @@ export class Connection {
   }
 
   readonly #nextTurn = (): void => {
-    this.#messagesLeft = messagesAtOnce;
+    this.#messagesLeft = this.#listener.isContended?.() ? limits.sliceCalls : messagesAtOnce;
     this.#take();
     if (this.#error === null) this.#adjustPause();
   };
@@ -251,6 +253,14 @@ export function greetingOf(frame: Buffer): BodyReader | null {
   if (frame.length <= start || frame[4] !== kinds.hello) return null;
   const end = Math.min(frame.length, headBytes + frame.readUInt32LE(0));
   return end > start ? bodyReader().reset(frame, start, end) : null;
+}
+
+/** The first frame of a connection with another greeting. The frame must have passed `checkForm`. */
+export function withGreeting(frame: Buffer, greeting: Uint8Array): Buffer {
+  if (frame[4] !== kinds.hello || frame.readUInt32LE(0) < 2) return frame;
+  const body = Buffer.concat([frame.subarray(headBytes, headBytes + 2), greeting]);
+  const hello = messageFrame(kinds.hello, frame.readUInt32LE(5), body);
+  return Buffer.concat([hello, frame.subarray(headBytes + frame.readUInt32LE(0))]);
 }
 
 /** Throws THEMIS_MESSAGE_INVALID unless the frame consists of whole messages. */

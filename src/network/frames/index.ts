@@ -31,7 +31,7 @@ export {
   type TableHandlers,
 } from './call-table.js';
 export { Caller, OpenCalls, type PeerRelease, unknownCall } from './caller.js';
-export { greetingOf } from './connection.js';
+export { greetingOf, withGreeting } from './connection.js';
 export { readError, writeError } from './message.js';
 export { RefusedCalls } from './refused-calls.js';
 export { type Resource, Resources } from './resources.js';

@@ -9,13 +9,14 @@ export interface Resource {
 
 type Kind<T> = abstract new (...args: never[]) => T;
 
-/** Invariants: at most `openResourcesMax` are open. Each resource passed to `add` is closed once. */
+/** Invariants: at most `max` are open. Each resource passed to `add` is closed once. */
 export class Resources {
   readonly #open = new Map<number, Resource>();
+  max: number = limits.openResourcesMax;
 
   add<T extends Resource>(number: number, resource: T): T {
     const isTaken = this.#open.has(number);
-    if (!isTaken && this.#open.size < limits.openResourcesMax) {
+    if (!isTaken && this.#open.size < this.max) {
       this.#open.set(number, resource);
       return resource;
     }

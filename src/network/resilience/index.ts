@@ -5,6 +5,7 @@
  *   PeerCalls     a read at any of several peers: deadline, retries, hedges
  *   LoadLimit     refuses calls past a peer's saturation
  *   SharedLoad    the same at a node, over the calls of many clients
+ *   ClientShares  divides the resources of a node among its clients
  *   SilenceWatch  notices a peer that stops answering
  *
  * The router's ShardLeader applies the same policy to calls that only a leader answers.
@@ -18,7 +19,15 @@
 export { CallAttempt } from './attempt.js';
 export type { CallOutcome } from './breaker.js';
 export { CallPolicy } from './call-policy.js';
+export {
+  type ClientShare,
+  ClientShares,
+  ResourceLedger,
+  type ShareHolding,
+  unlimitedShare,
+} from './client-shares.js';
 export { Deadline } from './deadline.js';
 export { LatencyWindow } from './latency-window.js';
 export { type LoadLimit, LoadShare, type SharedLoad, SilenceWatch } from './load-limit.js';
 export { PeerCalls, type PeerChoice } from './peer-calls.js';
+export { type ResourceBounds, within } from './shared-resources.js';

@@ -9,6 +9,7 @@ import { harmless, KiB, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Clock, TimerHandle, Timing } from '../../runtime/io/index.js';
 import type { Counter } from '../../runtime/telemetry/index.js';
+import type { ResourceLedger } from './client-shares.js';
 import { DepthProbe } from './depth-probe.js';
 
 export interface LoadLimitDeps {
@@ -73,6 +74,11 @@ export class LoadLimit {
 
   get answers(): number {
     return this.#own.answers;
+  }
+
+  /** The open calls from which further calls are refused. */
+  get callsMax(): number {
+    return this.#overload === null ? Number.POSITIVE_INFINITY : callsMaxOf(this.#overload);
   }
 
   /** The latency of a call that finds the queue empty. */
@@ -274,34 +280,40 @@ export class QueueTrend {
 /**
  * Sheds load at a node whose clients each send too little to notice the overload. It refuses calls
  * like a LoadLimit, but never if there are only a few clients, and never the calls of a burst. Such
- * clients detect overload with their own LoadLimit.
+ * clients detect overload with their own LoadLimit. A client with few calls may use a reserve.
  */
 export interface SharedLoad {
   readonly limit: LoadLimit;
-  /** Clients with calls that the limit counts. */
+  /** Connections with calls that the limit counts. */
   clients: number;
+  /** Those calls, by the names of their clients. */
+  readonly ledger: ResourceLedger;
+  readonly refused: () => void;
 }
 
-/** The calls of one client in a shared queue. */
+/** The calls of one connection in a shared queue. */
 export class LoadShare {
   readonly #load: SharedLoad;
+  readonly #client: string;
   /** Weight of the client's open calls: 1 for each call, plus 1 for each KiB. */
   #weight = 0;
   #counted = 0;
   /** The client is sending a burst. Stays true until all of its calls are answered. */
   #isBurst = false;
 
-  constructor(load: SharedLoad) {
+  constructor(load: SharedLoad, client: string) {
     this.#load = load;
+    this.#client = client;
   }
 
   /** Begins a call with arguments of this size. Rejects with THEMIS_OVERLOADED. */
   admit<T>(bytes: number, begin: () => Promise<T>): Promise<T> {
     const load = this.#load;
-    const refusal = this.#isBurst
-      ? null
-      : load.limit.refusal(load.clients >= limits.overloadClientsMin);
-    if (refusal !== null) return refusal;
+    const refusal = this.#isBurst ? null : load.limit.refusal(this.#mayBeRefused);
+    if (refusal !== null) {
+      load.refused();
+      return refusal;
+    }
     const answer = begin();
     const weight = 1 + Math.floor(bytes / KiB);
     this.#weight += weight;
@@ -309,6 +321,7 @@ export class LoadShare {
     if (this.#isBurst) while (this.#counted > 0) this.#uncount();
     else {
       if (this.#counted++ === 0) load.clients++;
+      load.ledger.add(this.#client, 1);
       load.limit.began();
     }
     const ended = (): void => {
@@ -320,7 +333,16 @@ export class LoadShare {
     return answer;
   }
 
+  get #mayBeRefused(): boolean {
+    const { clients, ledger, limit: queue } = this.#load;
+    if (clients < limits.overloadClientsMin) return false;
+    const limit = queue.callsMax;
+    const reserve = Math.ceil(limit / limits.reserveDivisor);
+    return !ledger.admits(this.#client, 1, { limit, reserve });
+  }
+
   #uncount(): void {
+    this.#load.ledger.add(this.#client, -1);
     if (--this.#counted === 0) this.#load.clients--;
     this.#load.limit.ended();
   }

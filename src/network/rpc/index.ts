@@ -37,7 +37,7 @@ export type { Interceptor } from './server/call-runner.js';
 export { fullText } from './server/connection-quota.js';
 export { failureLog } from './server/failure-log.js';
 export { RpcServer } from './server/rpc-server.js';
-export { peerText } from './server-stream.js';
+export { type Peer, peerText } from './server-stream.js';
 export { healthService, ServingStatus } from './services/health-service.js';
 export { metadataService } from './services/metadata-service.js';
 export { startOf, startText } from './services/node-start.js';

@@ -1,4 +1,5 @@
 /** One call as the connection carries it: messages each way, and a status at the end. */
+import type { ClientShare } from '../resilience/index.js';
 import type { Confinement, Right } from '../security/index.js';
 
 /** The other end of a connection. */
@@ -7,6 +8,8 @@ export interface Peer {
   readonly address: string;
   /** The identity in the peer's certificate, for messages; null in plaintext. */
   readonly name: string | null;
+  /** Its share of the node's resources. */
+  readonly share: ClientShare;
   /** The fingerprints of its accepted certificate and of the CAs above it. */
   readonly fingerprints?: string;
   /** Present for a client that is confined to sublevels. */

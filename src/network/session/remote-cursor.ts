@@ -1,6 +1,7 @@
 /** A cursor at the other end of a connection; a scan requests each page ahead of time. */
 
 import { harmless } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
 import {
   BlobReference,
   type StoreCursor,
@@ -14,6 +15,7 @@ import { isUnknownCall } from './legacy/watches.js';
 
 /** Reads of at least this many entries count as a scan. */
 const scanEntriesMin = 100;
+const grownEntriesMax = 1_024;
 /** Entries that one call counts. It must end soon, also if they come from a disk. */
 const skippedEntriesMin = 32_768;
 
@@ -32,6 +34,8 @@ export class RemoteCursor implements StoreCursor {
   #entries: StoreEntry[] = [];
   /** The page that is read ahead. */
   #ahead: Promise<StoreEntry[]> | null = null;
+  /** The count of the page that was last read ahead. */
+  #aheadCount = 0;
   /** Where entries are counted. Up to 0.3.0, the other end can only send them. */
   #counts: 'there' | 'here' | 'ended' = 'there';
 
@@ -98,7 +102,10 @@ export class RemoteCursor implements StoreCursor {
   }
 
   #askAhead(count: number): Promise<StoreEntry[]> {
-    const page = this.#ask(count);
+    // A scan that is read in slices must not pay a round trip for each.
+    const grown = count === limits.sliceKeys ? Math.min(2 * this.#aheadCount, grownEntriesMax) : 0;
+    this.#aheadCount = Math.max(count, grown);
+    const page = this.#ask(this.#aheadCount);
     page.catch(harmless('the next read awaits it'));
     return page;
   }

@@ -4,7 +4,7 @@
  */
 import type { LeaseArbitration } from '../../protocols/leases/index.js';
 import type { Transactions } from '../../protocols/transaction/index.js';
-import { assert, type KeyRange, malformed } from '../../runtime/base/index.js';
+import { assert, harmless, type KeyRange, malformed } from '../../runtime/base/index.js';
 import type { StoreCursor } from '../../storage/state/index.js';
 import type { ReadPoint, ShardService } from '../../store/contract/index.js';
 import {
@@ -16,13 +16,15 @@ import {
   type SnapshotPins,
 } from '../../store/scans/index.js';
 import { type Handlers, type Resource, Resources } from '../frames/index.js';
+import { type ClientShare, unlimitedShare } from '../resilience/index.js';
 import { handlersOf } from './calls/binding.js';
-import { point } from './calls/codecs.js';
+import { keysOnly, keyViews, point, values } from './calls/codecs.js';
 import { methods } from './calls/table.js';
 import { type AdmitPage, ServedCursor } from './served-cursor.js';
 import { ServedTransaction } from './served-transaction.js';
 import { chunkHandlers } from './served-values.js';
 import { watchHandlers } from './served-watch.js';
+import { answerInSlices, hasManyKeys } from './sliced-reads.js';
 import type { SharedOwner } from './store-questions.js';
 
 type SharedReads = 'getMany' | 'iterate' | 'hold' | 'release' | 'stat' | 'space' | 'changes';
@@ -42,6 +44,8 @@ export interface ServedCallsDeps {
   readonly whenSent: (answer: Uint8Array) => Promise<void> | null;
   /** The caller's name, for messages. */
   readonly client: string;
+  /** The caller's share of the node's resources. Default: unlimited. */
+  readonly share?: () => ClientShare;
   /** Throws unless the caller may compact. */
   readonly checkCompact?: () => void;
   /** For a confined client: drops the entries that it may not read. */
@@ -78,7 +82,7 @@ export class ServedCalls {
     return {
       ...this.#readHandlers(),
       ...this.#transactionHandlers(),
-      ...watchHandlers(shardOf, this.resources),
+      ...watchHandlers(shardOf, this.resources, () => this.share),
       ...chunkHandlers(this.resources),
       ...handlersOf({
         close: (number) => this.resources.close(number),
@@ -91,6 +95,19 @@ export class ServedCalls {
       [methods.get.number]: (body) => {
         const shard = shardOf(body.varint());
         return this.readAt(point.read(body), (at) => shard.get(body.rest(), at));
+      },
+      [methods.getMany.number]: (body) => {
+        const [shard, at] = [shardOf(body.varint()), point.read(body)];
+        const pace = at.kind === 'held' && hasManyKeys(body) ? this.share.pace() : undefined;
+        if (pace !== undefined) {
+          const read = (keys: Uint8Array[], only?: boolean) => shard.getMany(keys, at, only, pace);
+          return this.readAt(at, () => answerInSlices(body, pace, read));
+        }
+        const [keys, only] = [keyViews.read(body), keysOnly.read(body)];
+        return this.readAt(at, () => shard.getMany(keys, at, only)).then<
+          Uint8Array | undefined,
+          never
+        >(values.encode);
       },
     };
   }
@@ -112,23 +129,38 @@ export class ServedCalls {
 
   /**
    * Lets the caller read at a version. Calls `release` when the returned function is called, or
-   * when the pin expires.
+   * when the pin expires, or before it throws THEMIS_SNAPSHOT_LIMIT.
    */
   lend(version: number, release: () => void, kind: LeaseKind = 'snapshot'): () => void {
-    const pin = this.pins.grant(this.holder(kind), async () => release());
+    const holder = this.counted(this.holder(kind), 'snapshots', release);
+    const pin = this.pins.grant(holder, async () => release());
     const held = this.#held.get(version) ?? new Set();
     this.#held.set(version, held.add(pin));
     return () => {
       const wasHeld = held.delete(pin);
       assert(wasHeld, 'a version is returned once for each loan');
       if (held.size === 0) this.#held.delete(version);
-      if (pin.close()) release();
+      pin.closeAfterReads();
     };
   }
 
   /** See SharedOwner. A resource that reads at `held` passes, so that its snapshot can end. */
   gate(held?: SnapshotPin): Promise<void> | null | undefined {
     return held === undefined ? this.#deps.gate?.() : null;
+  }
+
+  get share(): ClientShare {
+    return this.#deps.share?.() ?? unlimitedShare;
+  }
+
+  /** The holder with a unit of the caller's share. Calls `refused` before it throws a refusal. */
+  counted(holder: PinHolder, resource: 'snapshots' | 'cursors', refused?: () => void): PinHolder {
+    try {
+      return { ...holder, holding: this.share.take(resource) };
+    } catch (error) {
+      refused?.();
+      throw error;
+    }
   }
 
   get pins(): SnapshotPins {
@@ -149,10 +181,14 @@ export class ServedCalls {
   addCursor(number: number, cursor: StoreCursor, range: KeyRange, holder: PinHolder): ServedCursor {
     const { pins } = this;
     const admit: AdmitPage = (read) => this.#pages.read(pins.memory, read);
+    const counted = this.counted(holder, 'cursors', () => {
+      cursor.close().catch(harmless('the caller gets the refusal'));
+    });
     const served = new ServedCursor(
-      new PinnedCursor(this.#deps.confine?.(cursor) ?? cursor, pins, holder),
+      new PinnedCursor(this.#deps.confine?.(cursor) ?? cursor, pins, counted),
       range,
       admit,
+      this.share.pace,
     );
     this.keep(number, served);
     return served;
@@ -167,10 +203,6 @@ export class ServedCalls {
   #readHandlers(): Handlers {
     const { shardOf, checkCompact, mayBackUp = false } = this.#deps;
     return handlersOf({
-      getMany: (group, at, keys, keysOnly) => {
-        const shard = shardOf(group);
-        return this.readAt(at, () => shard.getMany(keys, at, keysOnly));
-      },
       stat: (shard, key) => shardOf(shard).stat(key),
       hold: async (group, number, isBackup) => {
         const shard = shardOf(group);
@@ -209,7 +241,12 @@ export class ServedCalls {
     return handlersOf({
       transaction: (shard, number, budget, protocol) => {
         const { transactions } = this.#deps.shardOf(shard);
-        const served = resources.add(number, new ServedTransaction(transactions, budget, protocol));
+        const run: Transactions['run'] = (...asked) => {
+          const { share } = this;
+          if (share.client === null) return transactions.run(...asked);
+          return share.run('transactions', shard, () => transactions.run(...asked));
+        };
+        const served = resources.add(number, new ServedTransaction({ run }, budget, protocol));
         return served.outcome.finally(() => resources.close(number));
       },
       readInTransaction: async (number, attempt, keys, keysOnly) => {

@@ -1,11 +1,20 @@
 /** Answers the calls to a node as the coordinator of commits and cuts. */
 
-import { type Cut, type NodeCoordinator, notLeader } from '../../store/contract/index.js';
-import type { SnapshotPin } from '../../store/scans/index.js';
-import type { Handlers, Resource } from '../frames/index.js';
+import { limits } from '../../runtime/config/index.js';
+import {
+  type Cut,
+  type NodeCoordinator,
+  notLeader,
+  type TransactionCommit,
+} from '../../store/contract/index.js';
+import type { PinHolder, SnapshotPin, SnapshotPins } from '../../store/scans/index.js';
+import type { Handler, Handlers, Resource } from '../frames/index.js';
 import { handlersOf } from './calls/binding.js';
+import * as codecs from './calls/codecs.js';
+import { methods } from './calls/table.js';
 import type { ServedCalls } from './served-calls.js';
 import { ServedCursor } from './served-cursor.js';
+import { answerInSlices, hasManyKeys } from './sliced-reads.js';
 
 /** The nodes that are about to stop, as this node knows them. */
 export interface Drains {
@@ -21,26 +30,49 @@ export function coordinatorHandlers(
   drains: Drains | undefined,
 ): Handlers {
   const cutAt = (number: number) => calls.resources.get(number, ServedCut);
-  return handlersOf({
-    commit: (transaction) => coordinator().commit(transaction),
-    commitUnderBallot: (transaction) => coordinator().commit(transaction),
+  const commit = (transaction: TransactionCommit) => {
+    const count = transaction.parts.reduce((sum, { operations }) => sum + operations.length, 0);
+    const pace = count > limits.sliceCopiedKeys ? calls.share.pace() : undefined;
+    return coordinator().commit(pace === undefined ? transaction : { ...transaction, pace });
+  };
+  const readCut: Handler = (body) => {
+    const served = cutAt(body.varint());
+    const pace = hasManyKeys(body) ? calls.share.pace() : undefined;
+    if (pace !== undefined) {
+      return served.use((cut) =>
+        answerInSlices(body, pace, (keys, only) => cut.getMany(keys, only, pace)),
+      );
+    }
+    const [keys, only] = [codecs.keys.read(body), codecs.keysOnly.read(body)];
+    return served
+      .use((cut) => cut.getMany(keys, only))
+      .then<Uint8Array | undefined, never>(codecs.values.encode);
+  };
+  const handlers = handlersOf({
+    commit,
+    commitUnderBallot: commit,
     commitForVersion: async (transaction) => {
       let version = 0;
       const onVersion = (proposed: number): void => {
         version = proposed;
       };
-      return (await coordinator().commit({ ...transaction, onVersion })) ?? version;
+      return (await commit({ ...transaction, onVersion })) ?? version;
     },
     commitOutcome: (name) => coordinator().outcomeOf(name),
     openCut: (number, range) => {
       // The drain would not wait for this cut. The client takes this node for a leader.
       if (drains?.hasHandedOver() === true) throw notLeader(null);
-      const cut = coordinator().cut(range);
-      const kind = range === null ? 'snapshot' : 'iterator';
-      calls.resources.add(number, new ServedCut(cut, calls, kind));
+      const holder = calls.counted(calls.holder(range ? 'iterator' : 'snapshot'), 'snapshots');
+      let cut: Cut;
+      try {
+        cut = coordinator().cut(range);
+      } catch (error) {
+        holder.holding?.release();
+        throw error;
+      }
+      calls.resources.add(number, new ServedCut(cut, calls.pins, holder));
       return cut.taken;
     },
-    readCut: (number, keys, keysOnly) => cutAt(number).use((cut) => cut.getMany(keys, keysOnly)),
     cursorInCut: (number, cursor, range) => {
       const served = cutAt(number);
       return served.use(async (cut) => {
@@ -58,16 +90,17 @@ export function coordinatorHandlers(
       );
     },
   });
+  return { ...handlers, [methods.readCut.number]: readCut };
 }
 
-/** Invariant: the cut is released once, by `close` or when its pin expires. */
+/** Invariant: the cut is released once, after `close` or the pin's expiry and the reads in flight. */
 class ServedCut implements Resource {
   readonly #cut: Cut;
   readonly pin: SnapshotPin;
 
-  constructor(cut: Cut, calls: ServedCalls, kind: 'snapshot' | 'iterator') {
+  constructor(cut: Cut, pins: SnapshotPins, holder: PinHolder) {
     this.#cut = cut;
-    this.pin = calls.pins.grant(calls.holder(kind), async () => cut.release());
+    this.pin = pins.grant(holder, async () => cut.release());
   }
 
   /** Throws THEMIS_SNAPSHOT_EXPIRED. */
@@ -77,6 +110,6 @@ class ServedCut implements Resource {
   }
 
   close(): void {
-    if (this.pin.close()) this.#cut.release();
+    this.pin.closeAfterReads();
   }
 }

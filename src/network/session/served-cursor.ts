@@ -3,6 +3,7 @@
 import { assert, harmless, type KeyRange, KiB, SerialQueue } from '../../runtime/base/index.js';
 import { BodyWriter } from '../../runtime/codec/index.js';
 import { limits } from '../../runtime/config/index.js';
+import type { SlicePace } from '../../runtime/io/index.js';
 import { BlobReference, omittedValue, type StoreEntry } from '../../storage/state/index.js';
 import type { PinnedCursor } from '../../store/scans/index.js';
 import type { Resource } from '../frames/index.js';
@@ -24,18 +25,28 @@ export class ServedCursor implements Resource {
   readonly #cursor: PinnedCursor;
   readonly #keysOnly: boolean;
   readonly #admit: AdmitPage;
+  /** See ClientShare. */
+  readonly #pace: () => SlicePace | undefined;
   /** Entries that were read and did not fit the last page. */
   #ahead: StoreEntry[] = [];
   #aheadAt = 0;
   /** Serializes the reads of pages. */
   readonly #pages = new SerialQueue();
+  /** Entries that were read since the last turn. A short scan needs no turn. */
+  #unpaced = 0;
   #isAtEnd = false;
   /** The last page has reached its size, so the next will probably do so, too. */
   #isFull = false;
   /** A sent entry has a TTL or a large value, so the caller may not reuse it after a seek. */
   #hasVolatile = false;
 
-  constructor(cursor: PinnedCursor, { keysOnly = false }: KeyRange, admit: AdmitPage) {
+  constructor(
+    cursor: PinnedCursor,
+    { keysOnly = false }: KeyRange,
+    admit: AdmitPage,
+    pace: () => SlicePace | undefined = () => undefined,
+  ) {
+    this.#pace = pace;
     this.#admit = admit;
     this.#keysOnly = keysOnly;
     this.#cursor = cursor;
@@ -51,7 +62,10 @@ export class ServedCursor implements Resource {
   skip(least: number): Promise<number> {
     return this.#pages.take(async () => {
       let count = this.#ahead.splice(0).length;
-      for (let step = 1; count < least && step > 0; count += step) step = await this.#cursor.skip();
+      for (let step = 1; count < least && step > 0; count += step) {
+        if (count > 0) await this.#pace()?.();
+        step = await this.#cursor.skip();
+      }
       return count;
     });
   }
@@ -78,8 +92,9 @@ export class ServedCursor implements Resource {
       this.#aheadAt = 0;
     }
     const page = new BodyWriter(this.#isFull ? fullPageBytes : shortPageBytes);
+    const pace = count > limits.sliceKeys ? this.#pace() : undefined;
     for (let left = count; left > 0 && page.at < limits.messagePartBytes; left--) {
-      const next = this.#ahead[this.#aheadAt] ?? (await this.#read(left));
+      const next = this.#ahead[this.#aheadAt] ?? (await this.#read(left, pace));
       this.#isAtEnd = next === undefined;
       if (next === undefined) break;
       const sent = this.#keysOnly ? withoutValue(next) : next;
@@ -95,10 +110,15 @@ export class ServedCursor implements Resource {
   }
 
   /** Refills the buffer once all of it is sent. The cursor may return fewer entries than exist. */
-  async #read(count: number): Promise<StoreEntry | undefined> {
+  async #read(count: number, pace?: SlicePace): Promise<StoreEntry | undefined> {
     assert(this.#aheadAt === this.#ahead.length, 'buffered entries are sent before the next read');
-    this.#ahead = await this.#cursor.nextv(Math.min(count, entriesMax));
+    if (pace !== undefined && this.#unpaced >= limits.sliceKeys) {
+      this.#unpaced = 0;
+      await pace();
+    }
+    this.#ahead = await this.#cursor.nextv(Math.min(count, pace ? limits.sliceKeys : entriesMax));
     this.#aheadAt = 0;
+    this.#unpaced += this.#ahead.length;
     return this.#ahead[0];
   }
 }

@@ -34,20 +34,16 @@ import type {
 } from '../../store/contract/index.js';
 import { checkedErasureRequest } from '../../store/contract/index.js';
 import type { SnapshotPins } from '../../store/scans/index.js';
-import {
-  Answerer,
-  type Handler,
-  type Handlers,
-  type PendingAnswer,
-  unknownCall,
-} from '../frames/index.js';
-import { type CallPolicy, LoadShare, type SharedLoad } from '../resilience/index.js';
+import { Answerer, type Handlers, unknownCall } from '../frames/index.js';
+import type { CallPolicy, ClientShares } from '../resilience/index.js';
 import type { CertificateIdentity } from '../security/index.js';
 import { handlersOf } from './calls/binding.js';
 import { methodOf, methods } from './calls/table.js';
+import { ClientLeases } from './client-leases.js';
 import { ConfinedCalls } from './confined-calls.js';
 import type { ConfinedOwners } from './confined-owners.js';
 import { type NodeIdentity, nodeGreeting } from './node-identity.js';
+import { NodeLoad, SessionAdmission } from './node-load.js';
 import { ServedCalls } from './served-calls.js';
 import { coordinatorHandlers, type Drains } from './served-coordinator.js';
 import { relayHandlers } from './served-relay.js';
@@ -82,6 +78,8 @@ export interface ServedNodeDeps extends Pick<Runtime, 'timers' | 'hold'> {
   readonly meter?: () => Pick<CallMeter, 'client'> | undefined;
   /** Without it, no call is refused for overload. */
   readonly policy?: CallPolicy;
+  /** Without it, only the bounds of each connection limit a client. */
+  readonly shares?: ClientShares | undefined;
   /**
    * A session with another node of the cluster, which serves it as `client` if there is one.
    * Throws THEMIS_UNAVAILABLE for a non-member.
@@ -103,54 +101,58 @@ export interface ServedEngine {
 
 /** Invariant: a call is authorized, and then admitted, before its handler runs. */
 export class ServedNode {
+  /** Counts the leases of all clients, also those of gRPC. */
+  readonly leases: ClientLeases;
   readonly #deps: ServedNodeDeps;
   readonly #shards = new Map<number, ServedReplica>();
   readonly #open = new Set<Answerer>();
   readonly #load: NodeLoad | undefined;
 
   constructor(deps: ServedNodeDeps) {
-    const { policy, serviceOf } = deps;
+    const { policy, serviceOf, shares, timers } = deps;
+    this.leases = new ClientLeases(timers);
     this.#deps = deps;
-    this.#load = policy && new NodeLoad(policy, (shard) => serviceOf(shard) !== undefined);
+    this.#load = policy && new NodeLoad(policy, (shard) => serviceOf(shard) !== undefined, shares);
   }
 
   /**
    * Serves a connection until it ends or is silent for too long. The connection of another node has
-   * `admit`, which may refuse each call; only clients are refused for overload.
+   * `admit`, which may refuse each call; only clients are refused for overload. A relay names
+   * its client in the greeting.
    */
   serve(port: FramePort, guard: SessionGuard, admit?: () => void): void {
     const check = new CallCheck(guard);
     const client = guard.caller;
-    const { engine, coordinator, identity } = this.#deps;
+    const { engine, coordinator, identity, shares } = this.#deps;
+    const share = () => admission.share;
     const confined =
       guard.confined &&
       new ConfinedCalls(guard.confined, must(this.#deps.owners, 'a node has them'));
-    const values = () => engine().largeValues.values;
     const calls = new ServedCalls({
       confine: confined && ((cursor) => confined.cursor(cursor)),
       shardOf: (group) => this.#replicaOf(group),
-      arbiterOf: (group) => coordinator().arbiterOf(group),
+      arbiterOf: (group) => this.leases.limited(coordinator().arbiterOf(group), share()),
       pins: () => engine().pins,
       whenSent: (answer) => answerer.whenSent(answer),
       client,
+      share,
       checkCompact: () => guard.authorize('compact', ['write']),
     });
-    const serviceAt = (group: number) => this.#replicaOf(group).service;
-    const plain: Handlers = {
-      ...calls.handlers(),
-      ...shardHandlers(serviceAt, calls, client),
-      ...joinHandlers(serviceAt, (key) => this.#getStale(key), calls),
-      ...coordinatorHandlers(coordinator, calls, this.#deps.drains),
-      ...clusterValueHandlers(() => confined?.values(values()) ?? values(), calls.resources),
-      ...fragmentHandlers(() => engine().largeValues.fragments),
-      ...relayHandlers((node) => this.#openRelayed(node, guard), guard, calls.resources),
-      ...this.#nodeHandlers(guard),
-    };
-    const handlers = confined?.handlers(plain) ?? plain;
-    const limited = admit === undefined ? this.#load?.forClient() : undefined;
+    const isIdle = (): boolean => answerer.openCalls === 0;
+    const admission: SessionAdmission = new SessionAdmission(
+      this.#load,
+      shares,
+      calls.resources,
+      isIdle,
+    );
+    if (guard.client || admit === undefined) admission.limitAs(guard.client ?? client);
+    const handlers = this.#handlersOf(calls, guard, confined);
     const answerer: Answerer = new Answerer(port, {
       timers: this.#deps.timers,
       greeting: nodeGreeting(identity()),
+      greeted: (greeting) => {
+        if (!guard.client && greeting !== null) admission.relayedFor(greeting.rest().toString());
+      },
       serve: (method, body) => {
         const handler = handlers[method];
         if (handler === undefined) throw unknownCall(packageVersion(), method);
@@ -159,15 +161,17 @@ export class ServedNode {
         const meter = this.#deps.meter?.();
         if (meter !== undefined) meter.client = client;
         try {
-          return limited === undefined ? handler(body) : limited(method, body, handler);
+          return admission.begin(method, body, handler);
         } finally {
           if (meter !== undefined) meter.client = null;
         }
       },
+      isContended: () => share().pace() !== undefined,
       announce: (body) => (isLongWrite(body, check) && this.#deps.expectStalls?.()) || null,
       ended: () => {
         this.#open.delete(answerer);
         calls.close();
+        admission.close();
       },
     });
     this.#open.add(answerer);
@@ -195,6 +199,25 @@ export class ServedNode {
     const error = new ThemisError('THEMIS_UNAVAILABLE', message);
     for (const { transactions } of this.#shards.values()) transactions.close();
     for (const answerer of [...this.#open]) answerer.close(error);
+    this.leases.close();
+  }
+
+  #handlersOf(calls: ServedCalls, guard: SessionGuard, confined?: ConfinedCalls): Handlers {
+    const { engine, coordinator } = this.#deps;
+    const share = () => calls.share;
+    const values = () => engine().largeValues.values;
+    const serviceAt = (group: number) => this.#replicaOf(group).service;
+    const plain: Handlers = {
+      ...calls.handlers(),
+      ...shardHandlers(serviceAt, calls, guard.caller),
+      ...joinHandlers(serviceAt, (key) => this.#getStale(key), calls),
+      ...coordinatorHandlers(coordinator, calls, this.#deps.drains),
+      ...clusterValueHandlers(() => confined?.values(values()) ?? values(), calls.resources, share),
+      ...fragmentHandlers(() => engine().largeValues.fragments),
+      ...relayHandlers((node) => this.#openRelayed(node, guard), guard, calls.resources, share),
+      ...this.#nodeHandlers(guard),
+    };
+    return confined?.handlers(plain) ?? plain;
   }
 
   /** Behind a load balancer, a client may ask this node for a relay to this node itself. */
@@ -280,58 +303,5 @@ function isLongWrite(body: BodyReader, check: CallCheck): boolean {
     throw error;
   } finally {
     body.reset(bytes, at, at + left);
-  }
-}
-
-type AdmitCall = (method: number, body: BodyReader, handler: Handler) => PendingAnswer;
-
-/**
- * Refuses the reads and writes of clients at shards that are overloaded.
- *
- * Invariants: all connections share the queues of a shard. The metadata shard has none.
- */
-export class NodeLoad {
-  readonly #policy: CallPolicy;
-  readonly #isServed: (shard: number) => boolean;
-  /** Keyed by 2 * group for reads, and 2 * group + 1 for writes. */
-  readonly #queues = new Map<number, SharedLoad>();
-
-  constructor(policy: CallPolicy, isServed: (shard: number) => boolean) {
-    this.#policy = policy;
-    this.#isServed = isServed;
-  }
-
-  /** Returns the admission control of one connection. */
-  forClient(): AdmitCall {
-    const shares = new Map<number, LoadShare>();
-    return (method, body, handler) => {
-      const load = methodOf(method)?.load ?? null;
-      if (load === null) return handler(body);
-      const isWrite = load === 'write';
-      const { bytes, at, left } = body;
-      const shard = body.varint();
-      body.reset(bytes, at, at + left);
-      const group = groupOf(shard);
-      const queue = 2 * group + (isWrite ? 1 : 0);
-      let share = shares.get(queue);
-      if (share === undefined) {
-        // Clients read the slot map in group 0.
-        if (group === 0 || !this.#isServed(shard)) return handler(body);
-        share = new LoadShare(
-          this.#queueOf(queue, `${isWrite ? 'Writes to' : 'Reads of'} shard ${group}`),
-        );
-        shares.set(queue, share);
-      }
-      return share.admit<unknown>(left, () => handler(body)) as PendingAnswer;
-    };
-  }
-
-  #queueOf(queue: number, name: string): SharedLoad {
-    const load = this.#queues.get(queue) ?? {
-      limit: this.#policy.newLimit(name, () => undefined),
-      clients: 0,
-    };
-    this.#queues.set(queue, load);
-    return load;
   }
 }

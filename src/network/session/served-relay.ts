@@ -2,6 +2,7 @@
  * Passes the frames of a client on to another node, which the client cannot reach. That node treats
  * the calls as this node's, so the roles of the client are checked here. It gets the identity of
  * a confined client, and confines the calls itself; a node that cannot is sent nothing.
+ * The greeting names every client, so that the other node counts what the client holds.
  */
 import {
   assert,
@@ -19,7 +20,9 @@ import {
   RefusedCalls,
   type Resource,
   type Resources,
+  withGreeting,
 } from '../frames/index.js';
+import type { ClientShare, ShareHolding } from '../resilience/index.js';
 import { handlersOf } from './calls/binding.js';
 import { releaseIn } from './node-identity.js';
 import { CallCheck, type SessionGuard } from './session-guard.js';
@@ -31,9 +34,18 @@ export function relayHandlers(
   openPeer: (node: number) => FramePort,
   guard: SessionGuard,
   resources: Resources,
+  share: () => ClientShare,
 ): Handlers {
   return handlersOf({
-    openRelay: (number, node) => resources.add(number, new Relay(openPeer(node), guard)),
+    openRelay: (number, node) => {
+      const holding = share().take('connections');
+      try {
+        resources.add(number, new Relay(openPeer(node), guard, holding));
+      } catch (error) {
+        holding.release();
+        throw error;
+      }
+    },
     sendRelayed: (number, frame) => resources.get(number, Relay).send(frame),
     nextRelayed: (number) => resources.get(number, Relay).next(),
   });
@@ -48,6 +60,9 @@ class Relay implements Resource {
   readonly #calls: RefusedCalls;
   readonly #confined: SessionGuard['confined'];
   readonly #frames: Uint8Array[] = [];
+  readonly #holding: ShareHolding;
+  /** For the client's hello; null once that has passed. */
+  #greeting: Uint8Array | null;
   #bytes = 0;
   #isPaused = false;
   #hasRoom = true;
@@ -55,8 +70,10 @@ class Relay implements Resource {
   #ended: ThemisError | null = null;
   readonly #changes = new Waiters();
 
-  constructor(port: FramePort, guard: SessionGuard) {
+  constructor(port: FramePort, guard: SessionGuard, holding: ShareHolding) {
     const check = new CallCheck(guard);
+    this.#holding = holding;
+    this.#greeting = Buffer.from(guard.client ?? '');
     this.#port = port;
     this.#confined = guard.confined;
     this.#calls = new RefusedCalls((body) => {
@@ -84,7 +101,7 @@ class Relay implements Resource {
       throw this.#ended ?? malformed('A relayed frame came before the hello of its node.');
     }
     const { passed, failures } = this.#calls.split(frame);
-    if (passed.length > 0) this.#hasRoom = this.#port.send(passed);
+    if (passed.length > 0) this.#hasRoom = this.#port.send(this.#named(passed));
     if (failures.length > 0) {
       // The client must get the other node's hello first. A slow client delays its failures.
       while ((!this.#hasGreeted || this.#isPaused) && this.#ended === null) {
@@ -120,6 +137,12 @@ class Relay implements Resource {
     this.#end(null);
   }
 
+  #named(frame: Uint8Array): Uint8Array {
+    const greeting = this.#greeting;
+    this.#greeting = null;
+    return greeting === null ? frame : withGreeting(bufferOf(frame), greeting);
+  }
+
   #received(frame: Uint8Array): void {
     if (this.#confined && !this.#hasGreeted) {
       if (this.#ended !== null) return;
@@ -143,6 +166,7 @@ class Relay implements Resource {
 
   #end(error: Error | null): void {
     const message = error?.message ?? 'the connection was closed';
+    this.#holding.release();
     this.#ended ??= new ThemisError('THEMIS_UNAVAILABLE', message);
     this.#changes.wake();
   }

@@ -46,7 +46,11 @@ export class ServedTransaction implements Resource {
   /** Calls that wait for the next attempt, or for the end. */
   readonly #waiting = new Waiters();
 
-  constructor(transactions: Transactions, budget: TransactionBudget, protocol: ProtocolName) {
+  constructor(
+    transactions: Pick<Transactions, 'run'>,
+    budget: TransactionBudget,
+    protocol: ProtocolName,
+  ) {
     const run = (attempt: Attempt): Promise<void> => this.#run(attempt);
     const commit = (attempt: Attempt) => attempt.commit(this.#operations, this.#onVersion);
     const isReadOnly = () => this.#operations.length === 0;

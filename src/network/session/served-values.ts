@@ -3,6 +3,7 @@ import { harmless, malformed, ThemisError, Waiters } from '../../runtime/base/in
 import { limits } from '../../runtime/config/index.js';
 import type { ServedFragments, ValueService } from '../../store/contract/index.js';
 import type { Handlers, Resource, Resources } from '../frames/index.js';
+import type { ClientShare, ShareHolding } from '../resilience/index.js';
 import { handlersOf } from './calls/binding.js';
 
 /** Chunks of values that are open under a number. */
@@ -14,11 +15,15 @@ export function chunkHandlers(resources: Resources): Handlers {
   });
 }
 
-export function clusterValueHandlers(values: () => ValueService, resources: Resources): Handlers {
+export function clusterValueHandlers(
+  values: () => ValueService,
+  resources: Resources,
+  share: () => ClientShare,
+): Handlers {
   const stage = async (number: number, begun?: Uint8Array): Promise<Uint8Array> => {
     const chunks = resources.add(number, new ArrivingValue());
     try {
-      return await values().stage(chunks, begun);
+      return await share().run('writtenStreams', 0, () => values().stage(chunks, begun));
     } finally {
       resources.close(number);
     }
@@ -30,7 +35,13 @@ export function clusterValueHandlers(values: () => ValueService, resources: Reso
     keepValues: (manifests, areMoved) => values().keep(manifests, areMoved),
     abandonValue: (manifest) => values().abandon(manifest),
     readValue: (number, range, manifest) => {
-      resources.add(number, new ServedValue(values().read(manifest, range)));
+      const value = resources.add(number, new ServedValue(values().read(manifest, range)));
+      try {
+        value.holding = share().take('readStreams');
+      } catch (error) {
+        resources.close(number);
+        throw error;
+      }
     },
   });
 }
@@ -50,6 +61,8 @@ export function fragmentHandlers(fragments: () => ServedFragments): Handlers {
 
 /** The caller requests each chunk; nothing is read ahead. */
 export class ServedValue implements Resource {
+  /** Released with the value. */
+  holding: ShareHolding | null = null;
   readonly #pieces: AsyncGenerator<Uint8Array, undefined, undefined>;
 
   constructor(chunks: AsyncIterable<Uint8Array>) {
@@ -62,6 +75,7 @@ export class ServedValue implements Resource {
   }
 
   close(): void {
+    this.holding?.release();
     this.#pieces.return(undefined).catch(harmless('the reader is gone'));
   }
 }

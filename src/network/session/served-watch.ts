@@ -1,5 +1,5 @@
 /** Answers the calls of watches. */
-import { invalid, malformed } from '../../runtime/base/index.js';
+import { invalid, type KeyRange, malformed } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { ShardService } from '../../store/contract/index.js';
 import type {
@@ -9,12 +9,19 @@ import type {
   SpanEdit,
 } from '../../store/watch/index.js';
 import type { Handlers, Resource, Resources } from '../frames/index.js';
+import type { ClientShare, ShareHolding } from '../resilience/index.js';
 import { handlersOf } from './calls/binding.js';
 
 export function watchHandlers(
   shardOf: (shard: number) => Pick<ShardService, 'changes'>,
   resources: Resources,
+  share: () => ClientShare,
 ): Handlers {
+  const addFollower = (group: number, number: number, range: KeyRange): ServedFollower => {
+    const shard = shardOf(group);
+    const take = () => share().take('watches', 1, group);
+    return resources.add(number, new ServedFollower(() => shard.changes(range), take));
+  };
   return handlersOf({
     version: async (shard, range) => (await shardOf(shard).changes(range)).version,
     changes: async (shard, range, position) => {
@@ -22,16 +29,12 @@ export function watchHandlers(
     },
     areGone: async (shard, range, keys) => (await shardOf(shard).changes(range)).areGone(keys),
     nextChanges: (group, range, number, edit) => {
-      const shard = shardOf(group);
-      const follower =
-        resources.find(number, ServedFollower) ??
-        resources.add(number, new ServedFollower(() => shard.changes(range)));
+      const follower = resources.find(number, ServedFollower) ?? addFollower(group, number, range);
       return follower.next(edit);
     },
     wakeChanges: (number) => resources.find(number, ServedFollower)?.wake(),
     follow: async (group, number, version, range) => {
-      const shard = shardOf(group);
-      const follower = resources.add(number, new ServedFollower(() => shard.changes(range)));
+      const follower = addFollower(group, number, range);
       try {
         const everything = { number: 0, span: { low: '', high: null } };
         const { page } = await follower.next({ removed: [], added: [everything] });
@@ -50,12 +53,14 @@ export function watchHandlers(
  */
 class ServedFollower implements Resource {
   readonly #open: () => Promise<ChangeFeed>;
-  readonly #spans = new Set<number>();
+  readonly #take: () => ShareHolding;
+  readonly #spans = new Map<number, ShareHolding>();
   #follower: ChangeFollower | null = null;
   #state: 'idle' | 'asked' | 'closed' = 'idle';
 
-  constructor(open: () => Promise<ChangeFeed>) {
+  constructor(open: () => Promise<ChangeFeed>, take: () => ShareHolding) {
     this.#open = open;
+    this.#take = take;
   }
 
   async next(edit: SpanEdit): Promise<FollowedPage> {
@@ -76,6 +81,7 @@ class ServedFollower implements Resource {
 
   close(): void {
     this.#state = 'closed';
+    for (const holding of this.#spans.values()) holding.release();
     this.#follower?.close();
   }
 
@@ -87,8 +93,13 @@ class ServedFollower implements Resource {
     if (this.#state === 'asked') {
       throw malformed('The follower has a pending call already.');
     }
-    for (const number of removed) this.#spans.delete(number);
-    for (const { number } of added) this.#spans.add(number);
+    for (const number of removed) {
+      this.#spans.get(number)?.release();
+      this.#spans.delete(number);
+    }
+    for (const { number } of added) {
+      if (!this.#spans.has(number)) this.#spans.set(number, this.#take());
+    }
     if (this.#spans.size <= limits.watchesMax) return;
     throw invalid(`More than ${limits.watchesMax} watches of this client wait; close some.`);
   }

@@ -10,6 +10,8 @@ import { methodOf } from './calls/table.js';
 export interface SessionGuard {
   /** The caller's name, for messages. */
   readonly caller: string;
+  /** The name under which the caller shares the node's resources. Absent or null: no client. */
+  readonly client?: string | null;
   /** Present for a confined client, whose calls must also pass ConfinedCalls. */
   readonly confined?: {
     readonly confinement: Confinement;

@@ -52,9 +52,13 @@ export const rpcEndMs = 1_000;
 export const rpcTcpKeepaliveMs = 30_000;
 /** Calls that one connection may have open at once. */
 export const rpcStreamsMax = 4_096;
-/** Open calls of a node, idle sessions included; further ones are refused. */
+/** Open calls of the clients of a node, idle sessions included. */
 export const rpcCallsMax = 32_768;
-/** Retry delay that such a refusal suggests. */
+/** The reserve of a shared resource, for clients that hold little, is its limit divided by this. */
+export const reserveDivisor = 16;
+/** How long health names the client that held most of a resource when some was refused. */
+export const shortageFindingMs = 60_000;
+/** Retry delay that the refusal of a shared resource suggests. */
 export const rpcRetryAfterMs = 100;
 /** Memory for messages that have not arrived whole, on all connections of a node. */
 export const rpcPartialBytesMax = shareOfMemory(1 / 16, { least: 64 * MiB, most: 1 * GiB });

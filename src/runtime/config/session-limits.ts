@@ -14,6 +14,18 @@ export const watchesMax = 1 << 20;
 export const openCallsMax = 1 << 20;
 /** Iterators, streams, snapshots and transactions that one connection may have open. */
 export const openResourcesMax = 16_384;
+/** A node slices the long calls of a connection for this long after a call of another client. */
+export const contendedMs = 1_000;
+/** Keys or entries that one slice reads: 0.1 to 0.2 ms of work. */
+export const sliceKeys = 128;
+/** Keys that one slice decodes, routes or encodes. */
+export const sliceCopiedKeys = 512;
+/** A slice has fewer keys if it would copy more than this. */
+export const sliceBytes = 128 * KiB;
+/** Calls of a connection that begin in one turn of the event loop, beside other clients. */
+export const sliceCalls = 256;
+/** After a wait of at least this for a turn, slices run for half of it without another turn. */
+export const sliceBusyMs = 1;
 /** Chunks of a stream that may be in flight. */
 export const streamWindowChunks = 8;
 /** A client that makes no call for this long closes its connections. */

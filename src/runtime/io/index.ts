@@ -165,4 +165,5 @@ export { seededRandom, systemRandom } from './time/random-seeded.js';
 export { atEndOfTick, queueMicrotask, setImmediate } from './time/real-timers.js';
 export { isOutage, maySucceed, retryDelayMs, retrying, throughOutages } from './time/retry.js';
 export { RunDeadline, runTimers } from './time/run-deadline.js';
+export { inSlices, type SlicePace, SliceTurns } from './time/slices.js';
 export { holdProcess, nodeRuntime, nodeTimers } from './time/timers-node.js';

@@ -11,6 +11,7 @@ import type {
   ShardPart,
 } from '../../protocols/transaction/index.js';
 import type { KeyRange, ThemisError } from '../../runtime/base/index.js';
+import type { SlicePace } from '../../runtime/io/index.js';
 import type { StoreCursor, StoreEntry } from '../../storage/state/index.js';
 
 /** The version of one shard in a cut. */
@@ -37,8 +38,12 @@ export interface Cut {
    * were from the start. If it rejects, all reads reject.
    */
   readonly taken: Promise<void> | null;
-  /** With `keysOnly`, a value may be `omittedValue`. */
-  getMany(keys: readonly Uint8Array[], keysOnly?: boolean): Promise<(Buffer | undefined)[]>;
+  /** With `keysOnly`, a value may be `omittedValue`. With `pace`, it reads in slices. */
+  getMany(
+    keys: readonly Uint8Array[],
+    keysOnly?: boolean,
+    pace?: SlicePace,
+  ): Promise<(Buffer | undefined)[]>;
   /** Only within a process. */
   getSync(key: Uint8Array): Buffer | undefined;
   iterate(range: KeyRange): StoreCursor;
@@ -61,6 +66,8 @@ export interface TransactionCommit {
   readonly ballot?: number;
   /** Only for a commit of one part. The version lacks the offset of `shownVersion`. */
   readonly onVersion?: OnVersion;
+  /** At the coordinator: each step of each part is a slice. */
+  readonly pace?: SlicePace;
   /** The first part is at the home shard, which logs the decision. */
   readonly parts: readonly (ShardPart & { readonly shard: number })[];
   /**

@@ -14,6 +14,7 @@ import type {
   TransactionShard,
 } from '../../protocols/transaction/index.js';
 import type { KeyRange } from '../../runtime/base/index.js';
+import type { SlicePace } from '../../runtime/io/index.js';
 import type {
   EntryVisitor,
   JoinedEntry,
@@ -145,11 +146,12 @@ export interface ShardService {
    * THEMIS_OUTCOME_UNKNOWN nothing is written.
    */
   command(number: CommandNumber, command: ShardCommand): Promise<CommandAnswer>;
-  /** With `keysOnly`, a value may be `omittedValue`. */
+  /** With `keysOnly`, a value may be `omittedValue`. `pace` slices a read at a held version. */
   getMany(
     keys: readonly Uint8Array[],
     at: ReadPoint,
     keysOnly?: boolean,
+    pace?: SlicePace,
   ): Promise<(Buffer | undefined)[]>;
   /** Reads the newest value of one key, and names the voters that can witness the read. */
   readKey(request: KeyRequest, key: Uint8Array): Promise<KeyRead>;

@@ -19,6 +19,13 @@ export interface PinHolder {
   readonly client?: string | undefined;
   /** When the snapshot that the holder reads was taken. Default: now. */
   readonly sinceMs?: number | undefined;
+  /** The client's unit of a shared resource. The pin releases it, and expires if it is revoked. */
+  readonly holding?: PinHolding;
+}
+
+interface PinHolding {
+  revoke: ((error: ThemisError) => void) | null;
+  release(): void;
 }
 
 /** The snapshot, iterator or stream that is open for the longest time. */
@@ -58,6 +65,7 @@ export class SnapshotPins {
     const sinceMs = holder.sinceMs ?? clock.monotonicMs();
     const pin = new SnapshotPin(this.#held, holder, sinceMs, release);
     this.#held.add(pin);
+    if (holder.holding !== undefined) holder.holding.revoke = (error) => pin.expire(error);
     if (secondsMax > 0) this.#checks ??= timers.every(limits.pinPollMs, () => this.expireOld());
     return pin;
   }
@@ -176,16 +184,29 @@ export class SnapshotPin {
   expire(error: ThemisError): void {
     assert(this.#error === null, 'a lease expires once');
     this.#error = error;
-    this.#held.delete(this);
+    this.#leave();
     this.#releaseExpired();
   }
 
   /** True when the holder must release the version; false when that has happened already. */
   close(): boolean {
-    this.#held.delete(this);
+    this.#leave();
     const isOwed = !this.#isReleased;
     this.#isReleased = true;
     return isOwed;
+  }
+
+  /** Like `close`, but calls the pin's `release` itself, after the reads in flight. */
+  closeAfterReads(): void {
+    if (this.#error !== null) return;
+    this.#error = closedError;
+    this.#leave();
+    this.#releaseExpired();
+  }
+
+  #leave(): void {
+    this.#held.delete(this);
+    this.holder.holding?.release();
   }
 
   #releaseExpired(): void {
@@ -194,6 +215,8 @@ export class SnapshotPin {
     this.#release().catch(harmless('its reads fail anyway'));
   }
 }
+
+const closedError = new ThemisError('THEMIS_SNAPSHOT_EXPIRED', 'The snapshot is closed.');
 
 function expiredError(kind: LeaseKind, ageMs: number, secondsMax: number): ThemisError {
   const name = kind === 'transaction' ? 'iterator of a transaction' : kind;

@@ -1,9 +1,9 @@
 /** Clients of a shard that answers ten writes a millisecond, in virtual time. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { CallPolicy } from '../../../src/network/resilience/index.js';
+import { CallPolicy, ClientShares } from '../../../src/network/resilience/index.js';
 import { methods } from '../../../src/network/session/calls/table.js';
-import { NodeLoad } from '../../../src/network/session/served-node.js';
+import { NodeLoad } from '../../../src/network/session/node-load.js';
 import { codeOf, must } from '../../../src/runtime/base/index.js';
 import { bodyReader } from '../../../src/runtime/codec/index.js';
 import { seededRandom } from '../../../src/runtime/io/index.js';
@@ -13,12 +13,13 @@ import { VirtualTime } from '../resilience/virtual-time.js';
 const capacity = 10;
 const tripMs = 4;
 
-function world(clientCount: number) {
+function world(clientCount: number, nameOf = (at: number) => `client ${at}`) {
   const { clock, timers } = new VirtualTime();
+  const shares = new ClientShares({ clock, timers });
   const arena = new MetricsArena();
   const policy = new CallPolicy({ clock, timers, random: seededRandom(1), arena });
-  const load = new NodeLoad(policy, () => true);
-  const clients = Array.from({ length: clientCount }, () => load.forClient());
+  const load = new NodeLoad(policy, () => true, shares);
+  const clients = Array.from({ length: clientCount }, (_, at) => load.forClient(nameOf(at)));
   const queue: { readonly sentMs: number; readonly answer: () => void }[] = [];
   const write = () => {
     return new Promise<void>((answer) => queue.push({ sentMs: clock.monotonicMs(), answer }));
@@ -26,7 +27,7 @@ function world(clientCount: number) {
   let next = 0;
   let refused = 0;
   /** The clients take turns. `shard` is the first argument of each call. */
-  return async (durationMs: number, perMs: number, shard = 1, bytes = 100) => {
+  const run = async (durationMs: number, perMs: number, shard = 1, bytes = 100) => {
     const body = Buffer.alloc(bytes, shard);
     const result = { answered: 0, refused: 0, waitMs: 0 };
     for (let passed = 0; passed < durationMs; passed++) {
@@ -40,10 +41,12 @@ function world(clientCount: number) {
       }
       await Promise.resolve();
       for (let call = 0; call < perMs; call++) {
-        const admit = must(clients[next++ % clientCount], 'there is such a client');
+        const at = next++ % clientCount;
+        const admit = must(clients[at], 'there is such a client');
         admit(methods.writeInSession.number, bodyReader(body), write).catch((error: unknown) => {
           assert.is(codeOf(error), 'THEMIS_OVERLOADED');
           result.refused++;
+          refusedClients.add(nameOf(at));
         });
       }
     }
@@ -53,6 +56,8 @@ function world(clientCount: number) {
     assert.is(counted?.value, refused, 'the metric counts the refusals');
     return result;
   };
+  const refusedClients = new Set<string>();
+  return Object.assign(run, { shares, refusedClients });
 }
 
 test('a node refuses many small clients past its capacity, and stays busy', async () => {
@@ -64,6 +69,15 @@ test('a node refuses many small clients past its capacity, and stays busy', asyn
   assert.ok(waitMs <= 5 * tripMs, `${waitMs} ms`);
   await run(1_200, capacity / 2);
   assert.is((await run(1, 5_000)).refused, 0, 'the overload is over');
+});
+
+test('it refuses the client with most calls, over all its connections, and names it', async () => {
+  const run = world(100, (at) => (at === 0 ? 'light' : 'heavy'));
+  await run(3_500, 3 * capacity);
+  run.refusedClients.clear();
+  await run(500, 3 * capacity);
+  assert.equal([...run.refusedClients], ['heavy']);
+  assert.match(run.shares.shortages().join(), 'heavy holds most');
 });
 
 test('it leaves a few clients to their own judgement', async () => {

@@ -483,7 +483,9 @@ export class NodeObserver {
     const own = [...this.#findings(), ...comparisons.findings];
     if (this.restore === 'led') own.push('A restore is unfinished; wait, or run it again.');
     const elections = engine?.running?.losses.finding(environment.clock.monotonicMs());
-    const shared = [...this.#security(), elections, ofArchive, whyNoThreads()].flatMap((problem) =>
+    const shortages = environment.links.shares?.shortages() ?? [];
+    const all = [...this.#security(), elections, ofArchive, whyNoThreads(), ...shortages];
+    const shared = all.flatMap((problem) =>
       problem ? ({ kind: 'shared', nodes: [this.#self], problem } as const) : [],
     );
     return [...own.map(asFinding), ...shared];

@@ -159,6 +159,7 @@ export class NodeProcess implements RunningNode, NodeContext {
       events,
       hold: heldByServer,
       policy: this.#policy,
+      shares: environment.links.shares,
       identity: () => {
         const { current } = this.record;
         return current && { clusterId: current.clusterId, node: current.self.node };
@@ -325,6 +326,7 @@ export class NodeProcess implements RunningNode, NodeContext {
         if (this.gate.whyClosed !== null) throw notServing(this.gate.whyClosed);
         return this.store();
       },
+      leases: this.#served.leases,
       session: (port, guard, caller) => {
         this.#served.serve(port, guard, caller ? () => this.#failover.admit(caller) : undefined);
       },

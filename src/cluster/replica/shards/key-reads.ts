@@ -6,6 +6,7 @@ import { votersOf } from '../../../protocols/consensus/index.js';
 import { nameOf, trackedRead } from '../../../protocols/transaction/index.js';
 import { must } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
+import { inSlices, type SlicePace } from '../../../runtime/io/index.js';
 import { far, type HasExpired, isProbeKey, omittedValues } from '../../../storage/state/index.js';
 import type { KeyEntry, LeaderClaim } from '../../../store/contract/index.js';
 import type { Store } from '../../../store/core/index.js';
@@ -105,4 +106,32 @@ async function readTracked(shardNow: ShardNow, key: Uint8Array): Promise<LeaderE
   const { values, since, lapsedMs = 0 } = await trackedRead(shardNow, request);
   await shardNow().whenCommitted(since);
   return { ...must(values[0], 'a key has an answer'), proof: lapsedMs > 0 ? 'round' : 'witnesses' };
+}
+
+/** Every slice reads the same version, and judges expiry by the same reading of the clock. */
+export async function valuesInSlices(
+  store: Store,
+  keys: readonly Uint8Array[],
+  keysOnly: boolean,
+  version: number,
+  pace: SlicePace,
+): Promise<(Buffer | undefined)[]> {
+  const hasExpired = store.reader.expiredBy(store.reader.wallMs);
+  const values: (Buffer | undefined)[] = [];
+  // The caller may release its version between two slices.
+  store.acquireSnapshot(version);
+  try {
+    await inSlices(keys.length, limits.sliceKeys, pace, async (from, to) => {
+      const asked = [keys.slice(from, to), version, hasExpired] as const;
+      const found = keysOnly
+        ? store.hasMany(...asked).then(omittedValues)
+        : store.getMany(...asked);
+      const slice = await found;
+      values.push(...slice);
+      return slice.reduce((sum, value) => sum + (value?.length ?? 0), 0);
+    });
+  } finally {
+    store.releaseSnapshot(version);
+  }
+  return values;
 }

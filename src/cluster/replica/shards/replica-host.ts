@@ -82,6 +82,8 @@ export interface ReplicaHostOptions
   readonly changed: (group: number) => void;
   /** Size of the ring, which holds the entries that the state has not applied. */
   readonly ringBytes: number;
+  /** Open snapshots and iterators of the state. */
+  readonly snapshotsMax: number;
   /** Frees a part of the log's reserve for a state that found no space to open; never throws. */
   readonly spendReserve?: () => void;
 }
@@ -470,9 +472,9 @@ export class ReplicaHost implements GroupListener {
     prepared: PreparedReplica,
     journalBase = this.#paxos?.journalBase ?? this.#committedIndex,
   ): Promise<ShardReplica> {
-    const { backend, group, ringBytes } = this.#options;
+    const { backend } = this.#options;
     let opened: ShardReplica | undefined;
-    const state = await openReplicaState(backend, prepared, group, ringBytes, {
+    const state = await openReplicaState(backend, prepared, this.#options, {
       ...stateListenerOf(() => opened?.store),
       hasLostKeys: () => opened?.hasLostKeys === true,
     });

@@ -11,6 +11,7 @@ import {
   ThemisError,
 } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
+import type { SlicePace } from '../../../runtime/io/index.js';
 import {
   type CallMeter,
   endsCall,
@@ -72,7 +73,14 @@ import {
   type WriteThrottle,
 } from '../../../store/writes/index.js';
 import { backgroundScan } from './background-scan.js';
-import { claimOf, type LeaderValues, readEntry, readValues, valuesOf } from './key-reads.js';
+import {
+  claimOf,
+  type LeaderValues,
+  readEntry,
+  readValues,
+  valuesInSlices,
+  valuesOf,
+} from './key-reads.js';
 import { isUnchanged, openRange, queryRange } from './range-reads.js';
 import { replicaCommits } from './replica-commits.js';
 import type { ReplicaHost } from './replica-host.js';
@@ -181,14 +189,15 @@ export class ReplicaService implements ShardService {
     keys: readonly Uint8Array[],
     at: ReadPoint,
     keysOnly = false,
+    pace?: SlicePace,
   ): Promise<(Buffer | undefined)[]> {
     const isRedirected = at.kind === 'newest' && !this.#host.isServing;
-    if (isRedirected || !isUserRead(keys)) return this.#getMany(keys, at, keysOnly);
+    if (isRedirected || !isUserRead(keys)) return this.#getMany(keys, at, keysOnly, pace);
     const beganMs = this.#calls.begin(kinds.read);
-    return this.#calls.end(kinds.read, beganMs, this.#getMany(keys, at, keysOnly), keys);
+    return this.#calls.end(kinds.read, beganMs, this.#getMany(keys, at, keysOnly, pace), keys);
   }
 
-  #getMany(keys: readonly Uint8Array[], at: ReadPoint, keysOnly: boolean) {
+  #getMany(keys: readonly Uint8Array[], at: ReadPoint, keysOnly: boolean, pace?: SlicePace) {
     if (at.kind !== 'held') {
       const read = (store: Store, version?: number) => valuesOf(store, keys, keysOnly, version);
       if (at.kind !== 'newest') return this.#readApplied(at.from, read);
@@ -197,7 +206,12 @@ export class ReplicaService implements ShardService {
       return keys.length === 1 ? this.#readOwned(read, keys) : this.#readTogether(read, keys);
     }
     const holder = this.#holderOf(at.version);
-    return this.#ofHolder(holder, () => valuesOf(holder.store, keys, keysOnly, at.version));
+    if (pace === undefined || keys.length <= limits.sliceKeys) {
+      return this.#ofHolder(holder, () => valuesOf(holder.store, keys, keysOnly, at.version));
+    }
+    return this.#ofHolder(holder, () =>
+      valuesInSlices(holder.store, keys, keysOnly, at.version, pace),
+    );
   }
 
   readKey({ isEntry, confirms }: KeyRequest, key: Uint8Array): Promise<KeyRead> {

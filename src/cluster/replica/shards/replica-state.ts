@@ -85,14 +85,13 @@ export interface ReplicaState extends OpenState {
 export async function openReplicaState(
   backend: Backend,
   { setting, prepared }: PreparedReplica,
-  group: number,
-  ringBytes: number,
+  { group, ringBytes, snapshotsMax }: Record<'group' | 'ringBytes' | 'snapshotsMax', number>,
   listener: StateListener & { readonly hasLostKeys: () => boolean },
 ): Promise<ReplicaState> {
   const statePath = stateDirectory(setting.directory);
   const handle = await backend.openReadHandle(statePath);
   const ring = new Uint8Array(new SharedArrayBuffer(ringBytes));
-  const liveSnapshots = new LiveSnapshots();
+  const liveSnapshots = new LiveSnapshots(undefined, snapshotsMax);
   const stateControl = new StateControl();
   const { meta } = prepared;
   stateControl.reset(0, meta.appliedIndex);

@@ -46,6 +46,7 @@ export function sessionGuard(call: ServerCall, log: AuditLog): SessionGuard {
     caller: peerText({ name, address: peer.address }),
     ...(confinement && { confined: { confinement, refused } }),
     audit: (call, error) => log.record(entryOf(call, error === null ? 0 : statusOf(error).code)),
+    client: peer.share.client,
     authorize(call, right) {
       try {
         peer.authorize(`${path}/${call}`, confinement ? 'peer' : right);

@@ -47,8 +47,8 @@ export class BareServerConnection implements ServerConnection, RecordTaker {
   #encryptedBytes = 0;
   /** Whether anything was written since the last keepalive check. */
   #hasWritten = false;
-  /** Memory that is reserved for an incomplete record. */
-  #partialBytes = 0;
+  /** Frees the memory that is reserved for an incomplete record. */
+  #freePartial: (() => void) | null = null;
 
   constructor(socket: ByteSocket, deps: ServerConnectionDeps) {
     this.#socket = socket;
@@ -109,13 +109,12 @@ export class BareServerConnection implements ServerConnection, RecordTaker {
     checkLength(kind, length, stream?.messageBytesMax ?? 0);
     if (isWhole) return true;
     try {
-      this.#deps.partialMessages.add(length);
+      this.#freePartial = this.#deps.partialMessages.add(length, this.#deps.peer.share);
     } catch (error) {
       if (kind !== recordKinds.message) throw error;
       stream?.listener.failed(error);
       return false;
     }
-    this.#partialBytes = length;
     return true;
   }
 
@@ -214,7 +213,7 @@ export class BareServerConnection implements ServerConnection, RecordTaker {
   }
 
   #release(): void {
-    this.#deps.partialMessages.remove(this.#partialBytes);
-    this.#partialBytes = 0;
+    this.#freePartial?.();
+    this.#freePartial = null;
   }
 }

@@ -17,7 +17,7 @@ import { timeoutMsOf } from './grpc-timeout.js';
 import type { Method } from './method.js';
 import { RequestRun } from './request-run.js';
 import { Roster } from './roster.js';
-import { overloaded, ServerCall, type ServerCallDeps } from './server-call.js';
+import { ServerCall, type ServerCallDeps } from './server-call.js';
 
 export interface Interceptor {
   /** Throws to refuse a call before anything was done for it. */
@@ -46,7 +46,6 @@ export class CallRunner {
   readonly #finished = new Waiters();
   /** The error for new finite calls during a shutdown; null while they are accepted. */
   #refusal: Error | null = null;
-  #open = 0;
 
   constructor({ methods, interceptors, clock, timers }: CallRunnerOptions) {
     this.#methods = new Map(methods.map((method) => [method.path, method]));
@@ -60,7 +59,6 @@ export class CallRunner {
       },
       ended: (call, status, error) => {
         this.#ending.delete(call);
-        this.#open--;
         if (this.#refusal !== null) this.#finished.wake();
         for (const interceptor of this.#interceptors) interceptor.end?.(call, status, error);
       },
@@ -96,10 +94,9 @@ export class CallRunner {
     // Only unary calls have a maximum timeout; streams may last indefinitely.
     if (method.kind === 'unary') timeoutMs = Math.min(timeoutMs, limits.rpcTimeoutMs);
     const call = new ServerCall(stream, timeoutMs, this.#deps);
-    this.#open++;
     try {
       call.peer.authorize(path);
-      if (this.#open > limits.rpcCallsMax) throw overloaded('This node has too many open calls');
+      call.holding = call.peer.share.take('calls');
       if (timeoutMs === 0) throw late('before the call began');
       if (this.#refusal !== null && endsByItself(method)) throw this.#refusal;
       for (const interceptor of this.#interceptors) interceptor.begin?.(call);

@@ -7,13 +7,14 @@
  * - Clients cannot use the capacity reserved for operators, nor operators that for nodes.
  * - An admitted connection is never evicted.
  */
-import { ThemisError } from '../../../runtime/base/index.js';
+import { isThemisError, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import {
   type ByteSocket,
   type ConnectionBounds,
   SilentSockets,
 } from '../../../runtime/io/index.js';
+import type { ClientShare } from '../../resilience/index.js';
 import { isAdministrative } from '../../security/index.js';
 import { rightOf } from '../method-rights.js';
 import { type CallerStanding, type CallHeaders, startHeader } from '../server-stream.js';
@@ -38,18 +39,35 @@ export class ConnectionQuota {
   }
 
   /** Admits a connection. Returns null on success, and otherwise the error for its client. */
-  place(socket: ByteSocket, standing: CallerStanding): ThemisError | null {
+  place(socket: ByteSocket, standing: CallerStanding, share: ClientShare): ThemisError | null {
     if (standing !== 'node') {
       const { rpcClients, rpcOperators } = this.#bounds;
-      if (this.#taken.size >= (standing === 'operator' ? rpcOperators : rpcClients)) {
+      // The share comes first, so that health names the client with most connections.
+      const release = standing === 'operator' ? () => undefined : takeConnection(share);
+      const most = standing === 'operator' ? rpcOperators : rpcClients;
+      if (release === null || this.#taken.size >= most) {
+        release?.();
         this.#refused();
         return new ThemisError('THEMIS_UNAVAILABLE', fullText(this.#bounds));
       }
       this.#taken.add(socket);
-      socket.once('close', () => this.#taken.delete(socket));
+      socket.once('close', () => {
+        this.#taken.delete(socket);
+        release();
+      });
     }
     this.#unplaced.heard(socket);
     return null;
+  }
+}
+
+/** Returns the function that releases the connection; null if the client has too many. */
+function takeConnection(share: ClientShare): (() => void) | null {
+  try {
+    return share.take('connections').release;
+  } catch (error) {
+    if (isThemisError(error, 'THEMIS_UNAVAILABLE')) return null;
+    throw error;
   }
 }
 

@@ -35,8 +35,8 @@ export class GrpcStream implements ServerStream {
   #isAwaited = false;
   #waitingBytes = 0;
   #waitingBytesMax = limits.rpcListWaitingBytesMax;
-  /** Received since the last whole message. */
-  #partialBytes = 0;
+  /** One function for each chunk since the last whole message. */
+  readonly #freePartial: (() => void)[] = [];
 
   /** Reads nothing before `resume`. */
   constructor(
@@ -112,8 +112,7 @@ export class GrpcStream implements ServerStream {
 
   #reserve(length: number): void {
     const bytes = Math.max(length, chunkBytesMin);
-    this.#deps.partialMessages.add(bytes);
-    this.#partialBytes += bytes;
+    this.#freePartial.push(this.#deps.partialMessages.add(bytes, this.peer.share));
   }
 
   #take(message: Buffer): void {
@@ -125,8 +124,7 @@ export class GrpcStream implements ServerStream {
   }
 
   #release(): void {
-    this.#deps.partialMessages.remove(this.#partialBytes);
-    this.#partialBytes = 0;
+    for (const free of this.#freePartial.splice(0)) free();
   }
 
   #guarded(task: () => void): void {

@@ -6,6 +6,7 @@ import {
   ThemisError,
   Waiters,
 } from '../../../runtime/base/index.js';
+import { limits } from '../../../runtime/config/index.js';
 import type { ServerStreamListener } from '../server-stream.js';
 import type { MethodOf } from './method.js';
 import type { ServerCall } from './server-call.js';
@@ -31,7 +32,7 @@ export class RequestRun implements ServerStreamListener {
 
   halfClosed(): void {
     if (this.#request === null) throw wrongCount('none');
-    const response = this.#method.run(this.#request, this.#call);
+    const response = this.#run(this.#request);
     if (response instanceof Promise) {
       this.#isRunning = true;
       response.then(
@@ -52,6 +53,22 @@ export class RequestRun implements ServerStreamListener {
       const message = `${messageOf(error)} The call had begun, and may have taken effect.`;
       this.#call.fail(new ThemisError('THEMIS_OUTCOME_UNKNOWN', message, error));
     } else this.#call.fail(error);
+  }
+
+  /** The request counts until its handler has ended, which may be after the call's deadline. */
+  #run(request: Buffer): ReturnType<MethodOf<'unary' | 'list'>['run']> {
+    const bytes = request.length + limits.writerWaitingBytes;
+    const { share } = this.#call.peer;
+    const { release } = share.take('requests', bytes);
+    share.called();
+    let response: ReturnType<MethodOf<'unary' | 'list'>['run']> | undefined;
+    try {
+      response = this.#method.run(request, this.#call);
+      return response;
+    } finally {
+      if (response instanceof Promise) response.then(release, release);
+      else release();
+    }
   }
 
   #answer(response: Uint8Array): void {

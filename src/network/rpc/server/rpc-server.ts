@@ -18,10 +18,12 @@ import {
   serveSockets,
   type TimerHandle,
 } from '../../../runtime/io/index.js';
+import { type ClientShares, unlimitedShare } from '../../resilience/index.js';
 import { readFirstBytes, type Spoken } from '../bare/first-bytes.js';
 import { bareProtocol } from '../bare/records.js';
 import { type Certificates, certifiedPeer, followCertificates, serverTls } from '../credentials.js';
 import { statusOf } from '../error-status.js';
+import type { CallerStanding } from '../server-stream.js';
 import { BareServerConnection } from './bare-connection.js';
 import { CallRunner, type CallRunnerOptions } from './call-runner.js';
 import { ConnectionQuota, standingByCall } from './connection-quota.js';
@@ -39,6 +41,8 @@ export interface RpcServerOptions extends CallRunnerOptions {
   readonly serve?: ServeBytes | undefined;
   /** Connection limits. Default: the limits of a process with ample file descriptors. */
   readonly bounds?: ConnectionBounds | undefined;
+  /** Without it, clients are not limited one by one. */
+  readonly shares?: ClientShares | undefined;
   /**
    * Called for each connection that was not accepted: there are too many, or accept(2) failed.
    * While all file descriptors are in use, libuv closes most connections silently.
@@ -195,21 +199,27 @@ export class RpcServer {
 
   #depsOf(accepted: AcceptedSocket): ServerConnectionDeps {
     const { socket } = accepted;
-    const { certificates, timers } = this.#options;
+    const { certificates, timers, shares } = this.#options;
     const address = peerOf(socket);
-    const { standing, ...peer } =
+    const { standing, ...certified } =
       certificates === null
         ? { name: null, standing: null, authorize: () => undefined }
         : certifiedPeer(socket, certificates, timers, (reason) => endConnection(accepted, reason));
+    const shareAs = (caller: CallerStanding | null) => {
+      return shares?.of(caller === 'node' ? null : (certified.name ?? address)) ?? unlimitedShare;
+    };
+    const peer = { address, ...certified, share: shareAs(standing) };
+    const place = (caller: CallerStanding): ThemisError | null => {
+      peer.share = shareAs(caller);
+      return this.#places.place(socket, caller, peer.share);
+    };
     let isPlaced = false;
     return {
-      peer: { address, ...peer },
+      peer,
       timers,
       partialMessages: this.#partialMessages,
       onCall: (stream) => {
-        const refusal = isPlaced
-          ? null
-          : this.#places.place(socket, standing ?? standingByCall(stream.headers));
+        const refusal = isPlaced ? null : place(standing ?? standingByCall(stream.headers));
         isPlaced = refusal === null;
         if (refusal === null) return this.#runner.run(stream);
         // Close the connection first, so that a `themis/1` client knows that its call never ran.

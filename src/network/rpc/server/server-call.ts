@@ -3,6 +3,7 @@
 import { ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { Clock } from '../../../runtime/io/index.js';
+import type { ClientShare, ShareHolding } from '../../resilience/index.js';
 import { confinedError } from '../../session/index.js';
 import { statusOf } from '../error-status.js';
 import {
@@ -33,6 +34,8 @@ export class ServerCall {
   #hasEnded = false;
   /** The decoded request of a unary call, for the audit log. */
   request: unknown;
+  /** Released at the end of the call. */
+  holding: ShareHolding | null = null;
   /** Index in the CallRunner's Roster. */
   place = -1;
   /** Called once, with the error unless the call succeeded. */
@@ -107,6 +110,7 @@ export class ServerCall {
   #end(status: CallStatus, error: unknown): void {
     if (this.#hasEnded) return;
     this.#hasEnded = true;
+    this.holding?.release();
     this.#stream.finish(status);
     this.#deps.ended(this, status, error);
     this.#abort?.abort();
@@ -128,16 +132,17 @@ const bytesMax = Math.max(
 export class PartialMessages {
   #bytes = 0;
 
-  /** Throws THEMIS_OVERLOADED when there is no room. */
-  add(bytes: number): void {
+  /** Returns the function that frees the memory. Throws THEMIS_OVERLOADED when there is no room. */
+  add(bytes: number, share: ClientShare): () => void {
     if (this.#bytes + bytes > bytesMax) {
       throw overloaded('Too many large messages arrive at once');
     }
+    const holding = share.take('unfinishedMessages', bytes);
     this.#bytes += bytes;
-  }
-
-  remove(bytes: number): void {
-    this.#bytes -= bytes;
+    return () => {
+      this.#bytes -= bytes;
+      holding.release();
+    };
   }
 }
 

@@ -53,20 +53,7 @@ export class CommitWaves {
 
   /** The same part, whose steps with its keys or writes wait for their wave. */
   paced(part: CommittingShard, weight: number): CommittingShard {
-    const inWave = <T>(step: () => T | Promise<T>): Promise<T> => this.#inWave(weight, step);
-    return {
-      ...part,
-      lock: (name) => inWave(async () => void (await part.lock(name))),
-      prepare: (name, home) => inWave(() => part.prepare(name, home)),
-      stage: (name, home, others) => inWave(() => part.stage(name, home, others)),
-      finish: (name, isCommitted) => {
-        return isCommitted ? inWave(() => part.finish(name, true)) : part.finish(name, false);
-      },
-      ask: (name, message) => {
-        const isLong = message.kind === 'prepare' || message.kind === 'finish';
-        return isLong ? inWave(() => part.ask(name, message)) : part.ask(name, message);
-      },
-    };
+    return gatedPart(part, (step) => this.#inWave(weight, step));
   }
 
   #inWave<T>(weight: number, step: () => T | Promise<T>): Promise<T> {
@@ -84,4 +71,24 @@ export class CommitWaves {
     this.#weight += weight;
     return result;
   }
+}
+
+/** The same part, whose steps with its keys or writes run through `gate`. */
+export function gatedPart(
+  part: CommittingShard,
+  gate: <T>(step: () => T | Promise<T>) => Promise<T>,
+): CommittingShard {
+  return {
+    ...part,
+    lock: (name) => gate(async () => void (await part.lock(name))),
+    prepare: (name, home) => gate(() => part.prepare(name, home)),
+    stage: (name, home, others) => gate(() => part.stage(name, home, others)),
+    finish: (name, isCommitted) => {
+      return isCommitted ? gate(() => part.finish(name, true)) : part.finish(name, false);
+    },
+    ask: (name, message) => {
+      const isLong = message.kind === 'prepare' || message.kind === 'finish';
+      return isLong ? gate(() => part.ask(name, message)) : part.ask(name, message);
+    },
+  };
 }

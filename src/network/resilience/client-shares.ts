@@ -1,0 +1,280 @@
+/**
+ * Divides the resources of shared-resources.ts among the clients of a node. A client is the name in
+ * a certificate, over all its connections. In plaintext, each connection is a client.
+ *
+ *   1  Up to a resource's limit, every client is admitted.
+ *   2  Beyond it, a client is admitted while it holds no more than remains of the reserve. So the
+ *      client that holds most is refused first, and no client takes over half of what it finds.
+ *   3  Failing that, the node takes back the oldest revocable unit of the client that holds most,
+ *      if that client still holds at least as much as the asking client afterwards.
+ *
+ * The event loop is shared by turns: beside other clients, a long call runs in slices.
+ *
+ * Invariants: a total is the sum of the clients' amounts, and never exceeds limit plus reserve. A
+ * refusal names no other client; only `shortages` does.
+ */
+import { assert, ThemisError } from '../../runtime/base/index.js';
+import { limits } from '../../runtime/config/index.js';
+import { type Clock, type SlicePace, SliceTurns, type Timing } from '../../runtime/io/index.js';
+import {
+  type ResourceBounds,
+  type ResourceName,
+  type SharedResource,
+  sharedResources,
+} from './shared-resources.js';
+
+/** The shard or lease, for a resource that each of them has. */
+type Scope = number | string;
+
+/** Units that a client has taken. */
+export interface ShareHolding {
+  /** Set by a holder that can give the units up. It must make later uses fail with the error. */
+  revoke: ((error: ThemisError) => void) | null;
+  /** Idempotent. */
+  release(): void;
+}
+
+/** One connection's access to the shared resources. */
+export interface ClientShare {
+  /** Null for a caller that is not limited. */
+  readonly client: string | null;
+  /** Throws the row's code. */
+  take(resource: ResourceName, amount?: number, scope?: Scope): ShareHolding;
+  /** Runs `work` with one unit of a row that has `waitingMax`, as soon as the client may have it. */
+  run<T>(resource: ResourceName, scope: Scope, work: () => Promise<T>): Promise<T>;
+  /** Call it for each call of the connection. */
+  called(): void;
+  /** For a long call that begins now. Undefined while no other connection of a client calls. */
+  pace(): SlicePace | undefined;
+}
+
+/** For the callers of a whole store. */
+export const unlimitedShare: ClientShare = {
+  client: null,
+  take: () => ({ revoke: null, release: () => undefined }),
+  run: (_resource, _scope, work) => work(),
+  called: () => undefined,
+  pace: () => undefined,
+};
+
+export class ClientShares {
+  readonly #clock: Pick<Clock, 'monotonicMs'>;
+  readonly #resources: Record<ResourceName, SharedResource> = { ...sharedResources };
+  /** Has no ledger whose total is 0. */
+  readonly #ledgers = new Map<ResourceName, Map<Scope, ResourceLedger>>();
+  readonly #refusals = new Map<ResourceName, { readonly atMs: number; readonly text: string }>();
+
+  readonly #turns: SliceTurns;
+  /** The connection of the newest call of a client, and the time of that call. */
+  #caller: ClientShare | null = null;
+  #calledMs = Number.NEGATIVE_INFINITY;
+  /** The time of the newest call of any other connection. */
+  #otherCalledMs = Number.NEGATIVE_INFINITY;
+
+  constructor(time: Timing, bounds: ResourceBounds = {}) {
+    this.#clock = time.clock;
+    this.#turns = new SliceTurns(time);
+    for (const name of Object.keys(sharedResources) as ResourceName[]) {
+      this.#resources[name] = { ...sharedResources[name], ...bounds[name] };
+      this.#ledgers.set(name, new Map());
+    }
+  }
+
+  /** For a new connection. Null is another node, which has admitted the calls of its clients. */
+  of(client: string | null): ClientShare {
+    const turn = this.#turns.paceOf(client ?? '');
+    const pace = (): SlicePace | undefined => {
+      const calledMs = this.#caller === share ? this.#otherCalledMs : this.#calledMs;
+      return this.#clock.monotonicMs() - calledMs < limits.contendedMs ? turn : undefined;
+    };
+    const share = client === null ? { ...unlimitedShare, pace } : this.#limited(client, pace);
+    return share;
+  }
+
+  #limited(client: string, pace: ClientShare['pace']): ClientShare {
+    const share: ClientShare = {
+      client,
+      pace,
+      called: () => {
+        if (this.#caller !== share) this.#otherCalledMs = this.#calledMs;
+        this.#caller = share;
+        this.#calledMs = this.#clock.monotonicMs();
+      },
+      take: (name, amount = 1, scope = 0) => this.#take(name, scope, client, amount),
+      run: async (name, scope, work) => {
+        const holding = await this.#wait(name, scope, client);
+        try {
+          return await work();
+        } finally {
+          holding.release();
+        }
+      },
+    };
+    return share;
+  }
+
+  /** A sentence for each resource that is at its limit, or was refused recently. */
+  shortages(): string[] {
+    const sinceMs = this.#clock.monotonicMs() - limits.shortageFindingMs;
+    return [...this.#ledgers].flatMap(([name, ledgers]) => {
+      const { limit, waitingMax } = this.#resources[name];
+      const full = [...ledgers.values()].find(({ total }) => total >= limit);
+      if (full !== undefined && waitingMax === undefined) return this.#shortageText(name, full);
+      const refusal = this.#refusals.get(name);
+      return refusal !== undefined && refusal.atMs > sinceMs ? refusal.text : [];
+    });
+  }
+
+  /** Records a refusal for `shortages`. The search for the largest holder runs once a second. */
+  refused(name: ResourceName, ledger: ResourceLedger): void {
+    const atMs = this.#clock.monotonicMs();
+    if (atMs - (this.#refusals.get(name)?.atMs ?? -Infinity) < limits.healthPollMs) return;
+    this.#refusals.set(name, { atMs, text: this.#shortageText(name, ledger) });
+  }
+
+  #take(name: ResourceName, scope: Scope, client: string, wanted: number): ShareHolding {
+    const resource = this.#resources[name];
+    const ledger = this.#ledgerOf(name, scope);
+    // A single long message must fit beside the others.
+    const amount = Math.min(wanted, Math.ceil(resource.limit / 2));
+    if (!ledger.admits(client, amount, resource)) {
+      this.refused(name, ledger);
+      const taken = ledger.revocableFor(client, amount);
+      if (taken === undefined) throw refusalOf(resource, ledger.heldBy(client));
+      taken.revoke?.(revocationOf(resource));
+      taken.release();
+    }
+    return this.#grant(name, scope, client, amount);
+  }
+
+  #wait(name: ResourceName, scope: Scope, client: string): ShareHolding | Promise<ShareHolding> {
+    const resource = this.#resources[name];
+    const ledger = this.#ledgerOf(name, scope);
+    const queue = ledger.waiting.get(client) ?? new Set();
+    if (queue.size === 0 && ledger.admits(client, 1, resource)) {
+      return this.#grant(name, scope, client, 1);
+    }
+    if (queue.size >= (resource.waitingMax ?? 0)) {
+      this.refused(name, ledger);
+      throw refusalOf(resource, ledger.heldBy(client));
+    }
+    ledger.waiting.set(client, queue);
+    return new Promise((resolve) => queue.add(resolve));
+  }
+
+  #grant(name: ResourceName, scope: Scope, client: string, amount: number): ShareHolding {
+    const ledger = this.#ledgerOf(name, scope);
+    const { holdings } = ledger.add(client, amount);
+    const holding: ShareHolding = {
+      revoke: null,
+      release: () => {
+        if (!holdings.delete(holding)) return;
+        ledger.add(client, -amount);
+        if (ledger.waiting.size > 0) this.#admitWaiting(name, scope, ledger);
+        if (ledger.total === 0) this.#ledgers.get(name)?.delete(scope);
+      },
+    };
+    holdings.set(holding, amount);
+    return holding;
+  }
+
+  /** The waiting client that holds least goes first. Equal clients take turns. */
+  #admitWaiting(name: ResourceName, scope: Scope, ledger: ResourceLedger): void {
+    const [client, queue] = [...ledger.waiting].reduce((least, other) => {
+      return ledger.heldBy(other[0]) < ledger.heldBy(least[0]) ? other : least;
+    });
+    const [admit] = queue;
+    assert(admit !== undefined, 'a listed client has a waiting call');
+    if (!ledger.admits(client, 1, this.#resources[name])) return;
+    queue.delete(admit);
+    ledger.waiting.delete(client);
+    if (queue.size > 0) ledger.waiting.set(client, queue);
+    admit(this.#grant(name, scope, client, 1));
+  }
+
+  #ledgerOf(name: ResourceName, scope: Scope): ResourceLedger {
+    const ledgers = this.#ledgers.get(name) as Map<Scope, ResourceLedger>;
+    let ledger = ledgers.get(scope);
+    if (ledger === undefined) {
+      ledger = new ResourceLedger();
+      ledgers.set(scope, ledger);
+    }
+    return ledger;
+  }
+
+  #shortageText(name: ResourceName, ledger: ResourceLedger): string {
+    const [client, { amount }] = ledger.largest ?? ['no client', { amount: 0 }];
+    const { what } = this.#resources[name];
+    return `${what} run short; ${client} holds most, ${amount} of ${ledger.total}.`;
+  }
+}
+
+interface Account {
+  amount: number;
+  /** With their amounts, oldest first. */
+  readonly holdings: Map<ShareHolding, number>;
+}
+
+/** The amounts that clients hold of one resource. It has no account whose amount is 0. */
+export class ResourceLedger {
+  total = 0;
+  /** The waiting calls of each client, in their order. */
+  readonly waiting = new Map<string, Set<(holding: ShareHolding) => void>>();
+  readonly #accounts = new Map<string, Account>();
+
+  heldBy(client: string): number {
+    return this.#accounts.get(client)?.amount ?? 0;
+  }
+
+  get largest(): [client: string, account: Account] | undefined {
+    let largest: [string, Account] | undefined;
+    for (const entry of this.#accounts) {
+      if (largest === undefined || entry[1].amount > largest[1].amount) largest = entry;
+    }
+    return largest;
+  }
+
+  /** Rules 1 and 2. */
+  admits(client: string, amount: number, bounds: { limit: number; reserve: number }): boolean {
+    const left = bounds.limit - this.total - amount;
+    return left >= 0 || this.heldBy(client) <= left + bounds.reserve;
+  }
+
+  /** Rule 3. */
+  revocableFor(client: string, amount: number): ShareHolding | undefined {
+    const account = this.largest?.[1];
+    if (account === undefined || account.amount < this.heldBy(client) + 2 * amount)
+      return undefined;
+    for (const [holding, held] of account.holdings) {
+      if (holding.revoke !== null && held >= amount) return holding;
+    }
+    return undefined;
+  }
+
+  add(client: string, amount: number): Account {
+    let account = this.#accounts.get(client);
+    if (account === undefined) {
+      account = { amount: 0, holdings: new Map() };
+      this.#accounts.set(client, account);
+    }
+    account.amount += amount;
+    this.total += amount;
+    assert(account.amount >= 0, 'a client returns only what it holds');
+    if (account.amount === 0) this.#accounts.delete(client);
+    return account;
+  }
+}
+
+function refusalOf({ what, code }: SharedResource, held: number): ThemisError {
+  const message =
+    `The node is short of ${what}, and this client has ${held}. Nothing was done; close or await ` +
+    'some of them, or retry later.';
+  return new ThemisError(code, message, undefined, { retryAfterMs: limits.rpcRetryAfterMs });
+}
+
+function revocationOf({ what }: SharedResource): ThemisError {
+  const message =
+    `The node ran short of ${what}, and closed the oldest of the client that had most. Start ` +
+    'again, and close what you open.';
+  return new ThemisError('THEMIS_SNAPSHOT_EXPIRED', message);
+}

@@ -1,0 +1,43 @@
+/** A cluster of one node in this process, whose links a test configures. */
+import { rmSync } from 'node:fs';
+import { GrpcLinks, type GrpcLinksOptions } from '../../../src/api/server/grpc-links.js';
+import { type RunningNode, startNodeOn } from '../../../src/cluster/member/index.js';
+import { nodeMachine } from '../../../src/cluster/replica/index.js';
+import { EventLog } from '../../../src/runtime/events/index.js';
+import { backgroundFilesOver, nodeRuntime } from '../../../src/runtime/io/index.js';
+import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { TestFolder } from '../../network/security/certificates.js';
+import { freeAddresses } from './free-ports.js';
+
+type Settings = Partial<GrpcLinksOptions> & { readonly shards: number };
+
+/** With `certificates: '/certs'`, the node has the certificate of a TestFolder. */
+export async function withLinkedNode(
+  { shards, certificates = null, ...settings }: Settings,
+  work: (address: string, node: RunningNode) => Promise<void>,
+): Promise<void> {
+  const runtime = nodeRuntime();
+  const directory = temporaryFolder();
+  const [listen = ''] = await freeAddresses(1);
+  const links = await GrpcLinks.open({
+    ...runtime,
+    auditPath: '/certs/audit',
+    certificates,
+    callFailed: () => undefined,
+    files: backgroundFilesOver(new TestFolder().files),
+    ...settings,
+  });
+  const engine = { computeThreads: 1, segmentBytes: 32 * 2 ** 20 };
+  const own = { links, machine: nodeMachine(undefined), events: new EventLog(runtime.clock) };
+  const node = await startNodeOn(
+    { directory, listen, peers: [listen], certificates, shards, engine },
+    { ...runtime, ...own, nodeLostMs: 600_000 },
+  );
+  try {
+    await node.whenReady();
+    await work(listen, node);
+  } finally {
+    await node.stop();
+    rmSync(directory, { recursive: true, force: true });
+  }
+}

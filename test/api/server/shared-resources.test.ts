@@ -1,0 +1,293 @@
+/** For each shared resource of a node, one client takes all it can, and another is still served. */
+// real-time: a node elects its leaders by the real clock, and is reached over TLS
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { Caller } from '../../../src/network/frames/index.js';
+import {
+  type ResourceName,
+  sharedResources,
+} from '../../../src/network/resilience/shared-resources.js';
+import { greeting, recordKinds } from '../../../src/network/rpc/bare/records.js';
+import { dial } from '../../../src/network/rpc/client/dial.js';
+import { ClientTls } from '../../../src/network/rpc/credentials.js';
+import { LeaseServiceDefinition as leases } from '../../../src/network/rpc/generated/themis/v1/lease.js';
+import { RpcClient, statusOf } from '../../../src/network/rpc/index.js';
+import type { CertificateFolder } from '../../../src/network/security/index.js';
+import { methods } from '../../../src/network/session/index.js';
+import { releaseIn } from '../../../src/network/session/node-identity.js';
+import { RelayedPort } from '../../../src/network/session/relayed-port.js';
+import { defaultBudget } from '../../../src/protocols/transaction/index.js';
+import { codeOf, KiB } from '../../../src/runtime/base/index.js';
+import { nodeRuntime } from '../../../src/runtime/io/index.js';
+import { opening, record } from '../../network/rpc/records-by-hand.js';
+import { client, issueFor, TestFolder } from '../../network/security/certificates.js';
+import { until } from '../../promises/trial.js';
+import { withLinkedNode } from './linked-node.js';
+
+const runtime = nodeRuntime();
+const shard = 1;
+const newest = { kind: 'newest' } as const;
+const key = Buffer.from('key');
+const ignore = (): undefined => undefined;
+const inTime = { timeoutMs: 60_000 };
+
+/** A client with a certificate of its own. Its sessions take turns, so they count together. */
+class Client {
+  readonly #rpc: RpcClient;
+  readonly #ends: (() => void)[] = [];
+  readonly #sessions: Caller[] = [];
+  readonly #address: string;
+  readonly #certificates: CertificateFolder;
+  #next = 0;
+  #relay: Caller | null = null;
+
+  constructor(address: string, certificates: CertificateFolder) {
+    this.#address = address;
+    this.#certificates = certificates;
+    this.#rpc = new RpcClient({ certificates, timers: runtime.timers });
+  }
+
+  channel() {
+    const channel = this.#rpc.channel(this.#address);
+    this.#ends.push(() => channel.close());
+    return channel;
+  }
+
+  newSession(): Caller {
+    const port = this.#relay ? new RelayedPort(this.#relay, 1) : this.channel().openSession();
+    const caller = new Caller(port, { ...runtime, releaseIn });
+    this.#ends.unshift(() => caller.close());
+    return caller;
+  }
+
+  /** Later sessions pass a relay. */
+  async openRelay(): Promise<void> {
+    const relay = this.newSession();
+    await relay.call(methods.wallClock);
+    this.#relay = relay;
+  }
+
+  /** One of two sessions, and a new number of a resource. */
+  session(): [Caller, number] {
+    const at = this.#next++ % 2;
+    const caller = this.#sessions[at] ?? this.newSession();
+    this.#sessions[at] = caller;
+    return [caller, caller.newResource()];
+  }
+
+  /** Sends the head of a long request, and nothing more. Rejects when the node refuses it. */
+  beginMessage(bytes: number): Promise<never> {
+    const socket = new ClientTls(this.#certificates).connect(this.#address, (tls) =>
+      dial(this.#address, tls),
+    );
+    this.#ends.push(() => socket.destroy());
+    const head = record(recordKinds.message, Buffer.of(0), bytes);
+    socket.write(Buffer.concat([greeting, opening('Put'), head]));
+    return new Promise((_, reject) => {
+      socket.on('error', ignore);
+      socket.on('data', (chunk: Buffer) => {
+        if (chunk.includes('THEMIS_OVERLOADED')) reject({ code: 'THEMIS_OVERLOADED' });
+      });
+    });
+  }
+
+  close(): void {
+    for (const end of this.#ends) end();
+    this.#certificates.close();
+  }
+}
+
+interface Use {
+  /** The amount that one `take` holds, about. Default 1. */
+  readonly amount?: number;
+  /** Holds a part of the resource. The promise may stay pending for as long. */
+  take(client: Client, at: number): Promise<unknown>;
+  /** Uses the resource once. Default: `take`. */
+  use?(client: Client): Promise<unknown>;
+  /** Not a part of a session, so no relay carries it. */
+  readonly isDirect?: true;
+}
+
+function acquire(client: Client, name: string, id: string, waitMs: number) {
+  const request = { kind: 'acquire', name, id, holder: id, ttlMs: 600_000, waitMs } as const;
+  return client.session()[0].call(methods.lease, shard, request);
+}
+
+function acquireByGrpc(client: Client, name: string, waitMs: number) {
+  const request = { name, ttlMs: 600_000, waitMs, holder: 'grpc', requestId: '' };
+  return client.channel().call(leases, leases.methods.acquire, request, inTime);
+}
+
+function stage(client: Client, chunks: readonly Buffer[]): Promise<Buffer> {
+  const [caller, number] = client.session();
+  const staged = caller.call(methods.stageValue, number);
+  for (const chunk of chunks) caller.call(methods.addChunk, number, chunk).catch(ignore);
+  return staged;
+}
+
+function readInTransaction(client: Client): Promise<unknown> {
+  const [caller, number] = client.session();
+  caller.call(methods.transaction, shard, number, defaultBudget, 'two-phase').catch(ignore);
+  return caller.call(methods.readInTransaction, number, 1, [key], undefined);
+}
+
+const wholeValue = [Buffer.alloc(KiB), Buffer.alloc(0)];
+
+/** node-load.test.ts has the row `load`, which needs virtual time. */
+const uses: Record<Exclude<ResourceName, 'load'>, Use> = {
+  connections: { take: (client) => statusOf(client.channel()), isDirect: true },
+  calls: { take: (client) => client.newSession().call(methods.wallClock), isDirect: true },
+  unfinishedMessages: {
+    amount: 256 * KiB,
+    take: (client) => client.beginMessage(256 * KiB),
+    use: (client) => stage(client, [Buffer.alloc(100 * KiB), Buffer.alloc(0)]),
+    isDirect: true,
+  },
+  requests: {
+    amount: 512,
+    take: (client) => acquireByGrpc(client, 'held', 50_000),
+    use: (client) => acquireByGrpc(client, 'free', 0),
+    isDirect: true,
+  },
+  snapshots: {
+    take: (client, at) => {
+      const [caller, number] = client.session();
+      if (at % 3 === 0) return caller.call(methods.openCut, number, null);
+      if (at % 3 === 1) return caller.call(methods.hold, shard, number, false);
+      return caller.call(methods.pause, shard, number, 1);
+    },
+  },
+  cursors: {
+    take: (client) => {
+      const [caller, number] = client.session();
+      return caller.call(methods.openCursor, shard, number, newest, {}, undefined);
+    },
+  },
+  writes: {
+    amount: 512,
+    // Each request waits until the turn before it has timed out.
+    take: (client) => client.session()[0].call(methods.takeTurn, shard, { keys: ['a'], spans: [] }),
+    use: (client) => {
+      const keys = { keys: ['b'.repeat(KiB)], spans: [] };
+      return client.session()[0].call(methods.takeTurn, shard, keys);
+    },
+  },
+  transactions: { take: readInTransaction },
+  watches: {
+    take: (client) => {
+      const [caller, number] = client.session();
+      const added = [{ number: 0, span: { low: '', high: null } }];
+      return caller.call(methods.nextChanges, shard, {}, number, { removed: [], added });
+    },
+  },
+  leases: {
+    take: (client, at) => acquire(client, `lease ${at}`, 'id', 0),
+    use: (client) => acquireByGrpc(client, 'free', 0),
+  },
+  leaseWaiters: { take: (client, at) => acquire(client, 'held', `id ${at}`, 50_000) },
+  writtenStreams: {
+    take: (client) => stage(client, []),
+    use: (client) => stage(client, wholeValue),
+  },
+  readStreams: {
+    take: async (client) => {
+      const manifest = await stage(client, wholeValue);
+      const [caller, number] = client.session();
+      return caller.call(methods.readValue, number, {}, manifest);
+    },
+  },
+};
+
+const limit = 8;
+
+interface Scene {
+  connect(name: string, isRelayed?: boolean): Promise<Client>;
+  findings(): Promise<string>;
+}
+
+function withNode(name: ResourceName, amount: number, play: (scene: Scene) => Promise<void>) {
+  const resourceBounds = { [name]: { limit: limit * amount, reserve: 4 * amount } };
+  return withLinkedNode(
+    { shards: 1, certificates: '/certs', resourceBounds },
+    async (address, node) => {
+      const clients: Client[] = [];
+      const connect = async (own: string, isRelayed = false): Promise<Client> => {
+        const folder = new TestFolder('client', issueFor(client(own, 'read', 'write')));
+        const one = new Client(address, await folder.open());
+        clients.push(one);
+        if (isRelayed) await one.openRelay();
+        return one;
+      };
+      try {
+        await play({ connect, findings: async () => (await node.health()).findings.join('\n') });
+      } finally {
+        for (const one of clients) one.close();
+      }
+    },
+  );
+}
+
+for (const [name, row] of Object.entries(uses) as [keyof typeof uses, Use][]) {
+  const { amount = 1, take, use = (one) => take(one, 99), isDirect = false } = row;
+  const resource = sharedResources[name];
+  test(`a client that takes all ${name} leaves some to others`, async () => {
+    await withNode(name, amount, async ({ connect, findings }) => {
+      const light = await connect('light');
+      if (name === 'requests' || name === 'leaseWaiters') await acquire(light, 'held', 'first', 0);
+      const heavy = [await connect('heavy'), await connect('heavy', !isDirect)];
+      const taken = Array.from({ length: 3 * limit }, async (_, at) => {
+        return take(heavy[at % 2] as Client, at);
+      });
+      const codes: unknown[] = [];
+      for (const one of taken) one.catch((error: unknown) => codes.push(codeOf(error)));
+      if ('waitingMax' in resource) {
+        // These sessions have begun all their calls when they answer a later one.
+        const sessions = heavy.flatMap((one) => [one.session()[0], one.session()[0]]);
+        await Promise.all(sessions.map((caller) => caller.call(methods.wallClock)));
+        assert.is(
+          await Promise.race([taken.at(-1)?.then(() => 'ran'), use(light).then(ignore)]),
+          undefined,
+        );
+        assert.equal(codes, [], 'the heavy client waits');
+        return;
+      }
+      await until('the heavy client is refused', () => codes.length > 0);
+      assert.is(codes[0], resource.code);
+      await use(light);
+      assert.match(await findings(), `${resource.what} run short; client heavy of shop holds most`);
+    });
+  });
+}
+
+test('the node takes back the oldest snapshots of the client that holds most', async () => {
+  await withNode('snapshots', 1, async ({ connect }) => {
+    const hold = async (one: Client) => {
+      const [caller, number] = one.session();
+      await caller.call(methods.openCut, number, null);
+      return () =>
+        caller.call(methods.readCut, number, [key], undefined).then(() => 'read', codeOf);
+    };
+    const holdAll = async (one: Client) => {
+      const reads = [];
+      for (let read = await hold(one); ; ) {
+        reads.push(read);
+        try {
+          read = await hold(one);
+        } catch (error) {
+          assert.is(codeOf(error), 'THEMIS_SNAPSHOT_LIMIT');
+          return reads;
+        }
+      }
+    };
+    const first = await holdAll(await connect('first'));
+    const second = await holdAll(await connect('second'));
+    assert.equal([first.length, second.length], [limit, 5]);
+    const outcomes = await Promise.all([...first, ...second].map((read) => read()));
+    assert.equal(outcomes, [
+      ...Array(3).fill('THEMIS_SNAPSHOT_EXPIRED'),
+      ...Array(10).fill('read'),
+    ]);
+  });
+});
+
+test.run();

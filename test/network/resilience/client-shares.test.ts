@@ -1,0 +1,102 @@
+/** The rules by which a node divides its resources and its event loop. */
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import {
+  type ClientShare,
+  ClientShares,
+  type ShareHolding,
+} from '../../../src/network/resilience/index.js';
+import {
+  type ResourceName,
+  sharedResources,
+} from '../../../src/network/resilience/shared-resources.js';
+import { codeOf } from '../../../src/runtime/base/index.js';
+import { limits } from '../../../src/runtime/config/index.js';
+import { SliceTurns } from '../../../src/runtime/io/index.js';
+import { VirtualTime } from './virtual-time.js';
+
+function takeAll(share: ClientShare, name: ResourceName, amount: number): ShareHolding[] {
+  for (const held: ShareHolding[] = []; ; ) {
+    try {
+      held.push(share.take(name, amount));
+    } catch (error) {
+      assert.is(codeOf(error), sharedResources[name].code);
+      assert.not.match(String(error), 'client first');
+      return held;
+    }
+  }
+}
+
+test('with the real bounds, a lone client gets the limit, and two more get a part', () => {
+  for (const name of Object.keys(sharedResources) as ResourceName[]) {
+    const { limit, reserve } = sharedResources[name];
+    if (name === 'load') continue;
+    const time = new VirtualTime();
+    const shares = new ClientShares(time);
+    const amount = Math.ceil(reserve / 64);
+    const [first = [], ...others] = ['first', 'second', 'third'].map((client) => {
+      return takeAll(shares.of(`client ${client}`), name, amount);
+    });
+    assert.is(first.length, Math.floor(limit / amount), name);
+    assert.ok(
+      others.every(({ length }) => length > 0),
+      name,
+    );
+    assert.ok([first, ...others].flat().length * amount <= limit + reserve, name);
+    assert.match(shares.shortages().join(), 'client first holds most');
+    for (const holding of [first, ...others].flat()) holding.release();
+    time.clock.advance(limits.shortageFindingMs);
+    assert.equal(shares.shortages(), []);
+    assert.is(takeAll(shares.of('client second'), name, amount).length, first.length, name);
+  }
+});
+
+test('a freed unit goes to the waiting client that holds least', async () => {
+  const bounds = { transactions: { limit: 3, reserve: 0 } };
+  const shares = new ClientShares(new VirtualTime(), bounds);
+  const began: string[] = [];
+  const ends: (() => void)[] = [];
+  const runs = ['a1', 'a2', 'a3', 'a4', 'a5', 'b1'].map((name) =>
+    shares.of(name.charAt(0)).run('transactions', 1, () => {
+      began.push(name);
+      return new Promise<void>((end) => ends.push(end));
+    }),
+  );
+  for (let at = 0; at < runs.length; at++) {
+    await new Promise(setImmediate);
+    ends[at]?.();
+  }
+  await Promise.all(runs);
+  assert.equal(began, ['a1', 'a2', 'a3', 'b1', 'a4', 'a5']);
+});
+
+test('clients take turns with their slices, one slice in two turns of the loop', async () => {
+  const { clock, timers } = new VirtualTime();
+  const deferred: (() => void)[] = [];
+  const turns = new SliceTurns({
+    clock,
+    timers: { ...timers, defer: (task) => deferred.push(task) },
+  });
+  let order = '';
+  for (const client of 'aaabc')
+    void turns
+      .paceOf(client)()
+      ?.then(() => (order += client));
+  while (deferred.length > 0) {
+    order += '.';
+    for (const task of deferred.splice(0)) task();
+    await Promise.resolve();
+  }
+  assert.is(order, '..a..b..c..a..a');
+
+  // On a busy loop, a slice earns time in which further slices need no turn.
+  const pace = turns.paceOf('a');
+  void pace();
+  clock.advance(limits.sliceBusyMs);
+  while (deferred.length > 0) deferred.shift()?.();
+  assert.is(pace(), null);
+  clock.advance(limits.sliceBusyMs);
+  assert.is.not(pace(), null);
+});
+
+test.run();

@@ -1,0 +1,33 @@
+/** Bugs in how a node divides its resources and its event loop among clients. */
+import type { PlantedBug } from './run-planted.js';
+
+const shares = 'src/network/resilience/client-shares.js';
+const resources = 'test/api/server/shared-resources.test.js';
+const slices = 'test/api/server/sliced-calls.test.js';
+
+export const shareBugs: readonly PlantedBug[] = [
+  {
+    name: 'the client that holds most may take the reserve',
+    file: shares,
+    find: `this.heldBy(client) <= left + bounds.reserve`,
+    replace: `0 <= left + bounds.reserve`,
+    test: resources,
+    expects: 'a client that takes all leases leaves some to others',
+  },
+  {
+    name: 'a relay does not name its client',
+    file: 'src/network/session/served-relay.js',
+    find: `Buffer.from(guard.client ?? '')`,
+    replace: `Buffer.from('')`,
+    test: resources,
+    expects: 'a client that takes all cursors leaves some to others',
+  },
+  {
+    name: 'each slice of a read judges expiry by its own time',
+    file: 'src/cluster/replica/shards/key-reads.js',
+    find: `[keys.slice(from, to), version, hasExpired]`,
+    replace: `[keys.slice(from, to), version, store.reader.expiredBy(store.reader.wallMs)]`,
+    test: slices,
+    expects: 'all slices of a read see one version, and one time',
+  },
+];
