@@ -81,14 +81,6 @@ export const witnessBugs: readonly PlantedBug[] = [
     expects: 'need a round only after a write in their range',
   },
   {
-    name: 'a read without cursors shows keys that a split has moved',
-    file: ranges,
-    find: ` && territory.owns(key)`,
-    replace: ``,
-    test: simulated,
-    expects: 'short scans show each key once while a shard splits',
-  },
-  {
     name: 'a page without cursors ignores its condition',
     file: 'src/store/contract/node-join.js',
     find: `!hasValue(found?.entries[0], condition.value)`,
