@@ -165,13 +165,14 @@ export class RecordWriter {
   }
 
   /**
-   * Writes a session's frame as a message, in this tick: the frame has gathered the calls of
-   * a tick. The caller must not modify `frame` afterwards.
+   * Writes a frame or a packet as a message, at once: it has gathered the calls or messages of a
+   * tick. The caller must not modify `frame` afterwards.
    */
   writeFrame(frame: Uint8Array): void {
-    if (!this.#isCorked) this.#socket.cork();
+    const isTwoWrites = frame.length > copiedBytesMax;
+    if (isTwoWrites) this.#socket.cork();
     this.#write(recordKinds.message, partHeadBytes(frame.length), frame);
-    if (!this.#isCorked) this.#socket.uncork();
+    if (isTwoWrites) this.#socket.uncork();
   }
 
   /** With `partBytes`, the record is a message whose only part is `body`. */

@@ -44,6 +44,14 @@ interface ConnectionSet {
   readonly idle: Set<ClientConnection>;
 }
 
+interface StreamOptions {
+  /** Identifies the calling node's process. */
+  readonly start?: string | undefined;
+  /** The port takes frames or packets, and sends each at once as the only part of a message. */
+  readonly carriesFrames?: boolean;
+  readonly onOpen?: () => void;
+}
+
 export class RpcChannel {
   readonly #options: RpcChannelOptions;
   #current: ConnectionSet | null = null;
@@ -109,15 +117,15 @@ export class RpcChannel {
     return call;
   }
 
-  /** Opens a bidirectional stream of messages. `start` identifies the calling node's process. */
+  /** Opens a bidirectional stream of messages. */
   openStream(
     service: ServiceDefinition,
     { name }: { readonly name: string },
-    start?: string,
-    onOpen = (): void => undefined,
+    { start, carriesFrames, onOpen }: StreamOptions = {},
   ): FramePort {
-    const call = new ClientCall({ ':path': `/${service.fullName}/${name}`, [startHeader]: start });
-    call.accepted = onOpen;
+    const headers = { ':path': `/${service.fullName}/${name}`, [startHeader]: start };
+    const call = new ClientCall(headers, carriesFrames);
+    if (onOpen !== undefined) call.accepted = onOpen;
     this.#begin(call);
     return call;
   }

@@ -10,15 +10,14 @@
 import type { NodeAddresses, NodeStart } from '../../../protocols/metadata/index.js';
 import { assert } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
-import {
-  type FramePort,
-  type Network,
-  queueMicrotask,
-  type TimerHandle,
-  type Timers,
-  type Transport,
+import type {
+  FramePort,
+  Network,
+  TimerHandle,
+  Timers,
+  Transport,
 } from '../../../runtime/io/index.js';
-import { decodeBytesMessage, encodeBytesMessage } from '../bytes-message.js';
+import { decodeBytesMessage } from '../bytes-message.js';
 import { isCertificateRefused } from '../client/connector.js';
 import type { RpcChannel } from '../client/rpc-channel.js';
 import type { RpcClient } from '../client/rpc-client.js';
@@ -213,8 +212,8 @@ export class PeerStream {
     if (this.#packets.length >= limits.transportPacketsMax || bytes > bytesMax) return;
     this.#packets.push(packet);
     this.#packetBytes = bytes;
-    // The packets of one tick go as one message.
-    if (this.#packets.length === 1) queueMicrotask(() => this.#flush());
+    // The sender has gathered the messages of a tick in this packet.
+    this.#flush();
   }
 
   /** Makes a new handshake at once. An open stream carries the packets until that succeeds. */
@@ -244,9 +243,10 @@ export class PeerStream {
   #connect(): void {
     this.#stopOpening();
     if (this.#state.kind !== 'connected') this.#state = { kind: 'connecting' };
-    const port = this.#channel.openStream(service, service.methods.deliver, this.#start, () => {
-      if (this.#opening === port) this.#switchTo(port);
-      else port.end();
+    const port = this.#channel.openStream(service, service.methods.deliver, {
+      start: this.#start,
+      carriesFrames: true,
+      onOpen: () => (this.#opening === port ? this.#switchTo(port) : port.end()),
     });
     this.#opening = port;
     port.listener = {
@@ -301,21 +301,10 @@ export class PeerStream {
   #flush(): void {
     const state = this.#state;
     while (state.kind === 'connected' && !state.isFull && this.#packets.length > 0) {
-      state.isFull = !state.port.send(encodeBytesMessage(this.#take()));
+      const packet = this.#packets.shift() as Uint8Array;
+      this.#packetBytes -= packet.length;
+      state.isFull = !state.port.send(packet);
     }
-  }
-
-  /** Takes the packets for one message: up to `frameBytesMax` bytes, and at least one packet. */
-  #take(): Uint8Array[] {
-    let count = 0;
-    let bytes = 0;
-    for (const { length } of this.#packets) {
-      if (count > 0 && bytes + length > limits.frameBytesMax) break;
-      bytes += length;
-      count++;
-    }
-    this.#packetBytes -= bytes;
-    return this.#packets.splice(0, count);
   }
 }
 

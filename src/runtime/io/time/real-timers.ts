@@ -37,6 +37,7 @@ export const setInterval = real('setInterval');
 export const setTimeout = real('setTimeout');
 export const { hrtime } = process;
 const nextTick = realOf(process.nextTick, 'nextTick');
+const settled = Promise.resolve();
 
 /**
  * Runs the task once the microtask queue is empty: after every promise chain of this tick, however
@@ -44,5 +45,6 @@ const nextTick = realOf(process.nextTick, 'nextTick');
  */
 export function atEndOfTick(task: () => void): void {
   // Called outside a microtask, nextTick would run before the microtasks.
-  queueMicrotask(() => nextTick(task));
+  // Node's queueMicrotask would also create an AsyncResource.
+  void settled.then(() => nextTick(task));
 }
