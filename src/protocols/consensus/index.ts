@@ -40,7 +40,14 @@ export type { GroupReplica } from './group-replica.js';
 export { readRecord, recordBytes, writeRecord } from './journal-codec.js';
 export type { BaseRecord, JournalRecord } from './journal-record.js';
 export { JournalReplay, type LostSequences } from './journal-replay.js';
-export { type Member, type MemberName, type Membership, memberOf, votersOf } from './membership.js';
+export {
+  type Member,
+  type MemberName,
+  type Membership,
+  memberOf,
+  quorumOf,
+  votersOf,
+} from './membership.js';
 export { decodeMembership, encodeMembership } from './membership-codec.js';
 export type {
   Envelope,

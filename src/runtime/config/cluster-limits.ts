@@ -67,6 +67,8 @@ export const transportBytesMax = 64 * MiB;
 export const journalWaitingBytesMax = 64 * MiB;
 /** A node whose log has not completed a write for this long is unfit to lead. */
 export const logStallMs = 1_000;
+/** While its waits for the log are shorter, a leader polls the log when a follower answers. */
+export const polledWaitMsMax = 10;
 /** A node whose event loop stalled for this long is unfit to lead. */
 export const loopStallMs = 1_000;
 /** How long a node stays unfit after a stall. */

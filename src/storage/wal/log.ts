@@ -112,6 +112,8 @@ export class Log {
   #durable = 0;
   #publishing = false;
   #watching = false;
+  /** The only record in flight is reported after `poll`. */
+  #awaitsPoll = false;
   #ended = false;
   #failing: Promise<void> | null = null;
   #fullListener: (() => void) | null = null;
@@ -239,11 +241,27 @@ export class Log {
     this.#loneAppends =
       this.#inFlight.size > 0 ? 0 : Math.min(this.#loneAppends + 1, loneAppendsMin);
     this.#inFlight.push(this.#ring.head, stream, index);
+    this.#awaitsPoll = false;
     if (++this.#unpublished === publishRecords) this.#publishPart();
     if (this.#publishing) return;
     this.#publishing = true;
     Atomics.store(this.#control, logWords.appending, 1);
     queueMicrotask(this.#endOfTurn);
+  }
+
+  /**
+   * Call it after an append. If no other record is in flight, that record is reported only after the
+   * next `poll` or append. This saves a wake-up of the event loop where another event follows anyway.
+   */
+  reportAfterPoll(): void {
+    this.#awaitsPoll = this.#publishing && this.#inFlight.size === 1;
+  }
+
+  /** Ends `reportAfterPoll`: reports the record now if it is durable, else as soon as it is. */
+  poll(): void {
+    if (!this.#awaitsPoll) return;
+    this.#awaitsPoll = false;
+    this.#report();
   }
 
   /** Frees the ring up to `position`: its records were applied. */
@@ -370,18 +388,21 @@ export class Log {
   }
 
   #watch(): void {
-    if (this.#watching || this.#inFlight.size === 0) return;
+    if (this.#watching || this.#awaitsPoll || this.#inFlight.size === 0) return;
     // Records that could not be written for lack of space stay in flight forever.
     if (Atomics.load(this.#control, logWords.phase) === logPhases.stopped) return;
     this.#watching = true;
     this.#driver.watch(this.#durable, () => {
       this.#watching = false;
-      this.#settle();
-      if (this.#inFlight.size > 0 && this.spaceLevel === spaceLevels.blocked)
-        this.#fullListener?.();
-      if (this.#hasFailed) this.#fail();
-      else this.#watch();
+      this.#report();
     });
+  }
+
+  #report(): void {
+    this.#settle();
+    if (this.#inFlight.size > 0 && this.spaceLevel === spaceLevels.blocked) this.#fullListener?.();
+    if (this.#hasFailed) this.#fail();
+    else this.#watch();
   }
 
   get #hasFailed(): boolean {

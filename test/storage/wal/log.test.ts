@@ -64,6 +64,37 @@ test('appends of one turn are published together and reported by one watermark',
   assertContents(found);
 });
 
+test('a lone record that awaits a poll is written at once, and reported at the poll', async () => {
+  const it = world(folder());
+  it.put(1, 1, 8);
+  it.log.reportAfterPoll();
+  await turn(it);
+  assert.equal([it.loop.batches, it.heard], [[1], []]);
+  it.log.poll();
+  assert.is(it.heard.length, 1);
+});
+
+test('a poll before the sync reports nothing until the record is durable', async () => {
+  const it = world(folder());
+  it.put(1, 1, 8);
+  it.log.reportAfterPoll();
+  await Promise.resolve();
+  it.log.poll();
+  assert.equal(it.heard, []);
+  await turn(it);
+  assert.is(it.heard.length, 1);
+});
+
+test('records need no poll once a second one is in flight', async () => {
+  const it = world(folder());
+  for (const index of [1, 2]) {
+    it.put(1, index, 8);
+    it.log.reportAfterPoll();
+    await turn(it);
+  }
+  assert.is(it.log.inFlight, 0);
+});
+
 test('a fault while nothing is in flight is told at close, which ends well', async () => {
   const it = world(folder());
   it.put(1, 1, 8);

@@ -30,6 +30,7 @@ import {
   type NodeGroupEffect,
   PaxosGroup,
   PaxosNode,
+  quorumOf,
   type RecoveredGroup,
 } from '../../../protocols/consensus/index.js';
 import { assert, isThemisError, messageOf, ThemisError } from '../../../runtime/base/index.js';
@@ -144,6 +145,7 @@ export class ReplicaNode {
       failed: (error) => this.#fail(error),
     };
     transport.receiver = (packets) => {
+      if (this.isRunning) log.poll();
       for (const packet of packets) {
         for (const envelope of this.#decoded(packet)) this.#receive(envelope);
       }
@@ -449,6 +451,7 @@ export class ReplicaNode {
       case 'append':
         hosted.appendedSequence = effect.sequence;
         this.#append(group, effect.sequence, effect.record);
+        if (effect.record.type === 'accept') this.#pollAtAnswer(hosted);
         break;
       case 'truncateJournal':
         assert(hosted.continuesSnapshot, 'the log continues the snapshot that a replica keeps');
@@ -484,6 +487,16 @@ export class ReplicaNode {
   #append(...record: Parameters<JournalQueue['append']>): void {
     this.fitness.appended(this.#options.clock.monotonicMs());
     this.#journal.append(...record);
+  }
+
+  /**
+   * A leader commits nothing before a follower answers, so it polls its log then, or else at its next
+   * timer. That delay counts as a wait for the log, so after a long wait the log reports by itself.
+   */
+  #pollAtAnswer({ replica }: HostedReplica): void {
+    if (!replica.canPropose || this.#journal.isWaiting) return;
+    const isQuick = this.fitness.lastWaitMs < limits.polledWaitMsMax;
+    if (isQuick && quorumOf(replica.membership) > 1) this.#options.log.reportAfterPoll();
   }
 
   #truncate(group: number, sequence: number): void {
@@ -580,6 +593,7 @@ export class ReplicaNode {
     if (timer === null || !this.isRunning) return;
     const nowMs = this.#options.clock.monotonicMs();
     this.fitness.late(nowMs - timer.atMs, nowMs);
+    this.#options.log.poll();
     this.#updateFitness();
     this.#step({ type: 'tick' });
   }

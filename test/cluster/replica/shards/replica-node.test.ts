@@ -4,6 +4,7 @@ import * as assert from 'uvu/assert';
 import { Outbox } from '../../../../src/cluster/replica/shards/replica-node.js';
 import { decodePacket, type Envelope } from '../../../../src/protocols/consensus/index.js';
 import { KiB } from '../../../../src/runtime/base/index.js';
+import { limits } from '../../../../src/runtime/config/index.js';
 import { portableKernel as kernel } from '../../../../src/runtime/kernel/index.js';
 import { command, World } from '../../../api/database/replica-world.js';
 import { FaultyFileSystem } from '../../../doubles/index.js';
@@ -19,6 +20,29 @@ test('nothing is committed before a quorum has it durable', async () => {
   assert.equal(leader.listeners.get(0)?.commands, []);
   world.start({ node: others[0] as number, incarnation: 1 });
   await world.until(() => leader.listeners.get(0)?.commands.length === 1, 'a second node has it');
+});
+
+test('a leader with one follower commits at its answer, without waiting for a timer', async () => {
+  const world = new World();
+  world.startAll();
+  const { node, listeners } = await world.elect();
+  world.kill(node.self.node === 1 ? 2 : 1);
+  for (let count = 1; count <= 5; count++) {
+    node.propose(0, [command(`${count}`)]);
+    await world.pass(5);
+    assert.is(listeners.get(0)?.commands.length, count);
+  }
+});
+
+test('a leader whose followers are silent does not blame its own log', async () => {
+  const world = new World();
+  world.startAll();
+  const { node } = await world.elect();
+  for (const n of [1, 2, 3]) if (n !== node.self.node) world.kill(n);
+  const before = node.durableRecords(0) ?? 0;
+  node.propose(0, [command('unanswered')]);
+  await world.pass(limits.restingHeartbeatMs);
+  assert.ok((node.durableRecords(0) ?? 0) > before);
 });
 
 test('a node alone whose disk was full leads again when there is space', async () => {
