@@ -16,6 +16,15 @@ const compaction = 'test/storage/device/compaction.test.js';
 
 export const plantedBugs: readonly PlantedBug[] = [
   {
+    name: "a leader does not poll its log at a follower's answer",
+    file: 'src/cluster/replica/shards/replica-node.js',
+    find: `if (this.isRunning)
+                log.poll();`,
+    replace: ``,
+    test: 'test/cluster/replica/shards/replica-node.test.js',
+    expects: 'a leader with one follower commits at its answer',
+  },
+  {
     name: 'a leader goes on below a higher promise',
     file: 'src/protocols/consensus/paxos-group.js',
     find: `if (message.ballot > state.promised)

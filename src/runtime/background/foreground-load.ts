@@ -19,7 +19,9 @@ export class ForegroundLoad {
   #previous = new LoadWindow();
   #current = new LoadWindow();
   #endMs = Number.NEGATIVE_INFINITY;
+  /** Windows that ended busy since the last long gap, and the end of the last one. */
   #busyWindows = 0;
+  #busyEndMs = Number.NEGATIVE_INFINITY;
 
   constructor(clock: Pick<Clock, 'monotonicMs'>, bursts: CallBursts) {
     this.#clock = clock;
@@ -60,11 +62,15 @@ export class ForegroundLoad {
     const nowMs = this.#clock.monotonicMs();
     if (nowMs < this.#endMs) return;
     const isAdjacent = nowMs < this.#endMs + limits.loadWindowMs;
-    const wasBusy = isAdjacent && this.#current.calls > 0 && this.#judge() !== 'idle';
-    this.#busyWindows = wasBusy ? this.#busyWindows + 1 : 0;
+    const wasBusy = this.#current.calls > 0 && this.#judge() !== 'idle';
+    if (wasBusy) {
+      this.#busyWindows++;
+      this.#busyEndMs = this.#endMs;
+    }
+    if (nowMs - this.#busyEndMs > limits.steadyGapMsMax) this.#busyWindows = 0;
     this.#previous = isAdjacent ? this.#current : new LoadWindow();
     this.#current = new LoadWindow();
     this.#endMs = (isAdjacent ? this.#endMs : nowMs) + limits.loadWindowMs;
-    if (this.#busyWindows >= limits.steadyWindowsMin) this.onSteady();
+    if (wasBusy && this.#busyWindows >= limits.steadyWindowsMin) this.onSteady();
   }
 }

@@ -30,8 +30,10 @@ export const loadWindowMs = 250;
 /** A store is busy from this many calls in those windows, or from this sum of their durations. */
 export const busyCallsMin = 10;
 export const busyCallsMsMin = 100;
-/** A load is steady after this many windows in a row that ended busy; a probe's calls fill two. */
+/** A load is steady after this many windows that ended busy; a probe's calls fill two. */
 export const steadyWindowsMin = 4;
+/** Their longest gap: an overloaded node ends its calls in bursts. Probes have longer gaps. */
+export const steadyGapMsMax = 3_000;
 /** A thread of a pool exits this long after its last task, and after the end of a steady load. */
 export const threadIdleMs = 10_000;
 /** A background task stops waiting for a busy thread when none has begun for this long. */

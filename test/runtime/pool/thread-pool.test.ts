@@ -129,7 +129,7 @@ test('behind hung threads, a task starts another: a background task after a wait
   await threads.close();
 });
 
-test('an idle thread outlasts a steady load, but not rare bursts of calls', async () => {
+test('an idle thread outlasts a steady load, also in bursts, but not those of probes', async () => {
   const keepsThread = async (periodMs: number): Promise<boolean> => {
     const { clock, keeper, threads } = poolInVirtualTime();
     const load = new ForegroundLoad(clock, { begin: () => undefined } as never);
@@ -143,7 +143,7 @@ test('an idle thread outlasts a steady load, but not rare bursts of calls', asyn
     await threads.close();
     return before === after;
   };
-  assert.equal([await keepsThread(100), await keepsThread(2_000)], [true, false]);
+  assert.equal(await Promise.all([100, 2_000, 5_000].map(keepsThread)), [true, true, false]);
 });
 
 test.run();

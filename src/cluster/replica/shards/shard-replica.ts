@@ -387,7 +387,8 @@ export class ShardReplica implements StoreReplica {
     const { backend, node } = this.#deps;
     // A follower serves no calls, but those of its leader wait for its log.
     if (!this.isServing && this.#hasSlots) {
-      backend.background.load.observe(node.fitness.lastWaitMs, 1);
+      const entries = index + 1 - (blocks[0]?.firstIndex ?? index);
+      backend.background.load.observe(node.fitness.lastWaitMs, entries);
     }
     if (digests.query === null) snapshots.committed(blocks, index);
     else digests.committed(blocks, index, (...part) => snapshots.committed(...part));
