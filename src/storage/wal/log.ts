@@ -250,8 +250,8 @@ export class Log {
   }
 
   /**
-   * Call it after an append. If no other record is in flight, that record is reported only after the
-   * next `poll` or append. This saves a wake-up of the event loop where another event follows anyway.
+   * Call it after an append. If no other record is in flight, that record is reported only after
+   * the next `poll` or append. This saves a wake-up where another event follows anyway.
    */
   reportAfterPoll(): void {
     this.#awaitsPoll = this.#publishing && this.#inFlight.size === 1;

@@ -10,13 +10,12 @@ test('a frame leaves in its tick, as the message that gRPC would carry', () => {
   for (const length of [0, 1, 127, 128, 2_048, 2_049, 16_383, 16_384, 2 ** 21 - 1, 2 ** 21]) {
     const frame = Buffer.alloc(length, 7);
     const socket = new FedSocket();
-    let sent = Buffer.alloc(0);
-    socket.uncork = () => {
-      sent = Buffer.concat(socket.written);
-    };
+    let corks = 0;
+    socket.cork = () => void corks++;
+    socket.uncork = () => void corks--;
     new RecordWriter(socket, new BusyLoop().timers).writeFrame(frame);
     const expected = record(recordKinds.message, Buffer.from(encodeBytesMessage([frame])));
-    assert.ok(sent.equals(expected), `${length} bytes`);
+    assert.ok(corks === 0 && Buffer.concat(socket.written).equals(expected), `${length} bytes`);
   }
 });
 

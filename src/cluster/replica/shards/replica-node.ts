@@ -490,8 +490,8 @@ export class ReplicaNode {
   }
 
   /**
-   * A leader commits nothing before a follower answers, so it polls its log then, or else at its next
-   * timer. That delay counts as a wait for the log, so after a long wait the log reports by itself.
+   * A leader commits nothing before a follower answers, so it polls its log then, or at its next
+   * timer. That delay counts as a wait for the log, so after a long wait the log reports at once.
    */
   #pollAtAnswer({ replica }: HostedReplica): void {
     if (!replica.canPropose || this.#journal.isWaiting) return;
