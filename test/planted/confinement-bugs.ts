@@ -12,7 +12,7 @@ export const confinementBugs: readonly PlantedBug[] = [
     find: `rule === 'open' || rule === 'custom'`,
     replace: `rule === 'open' || rule === 'custom' || rule === 'refused'`,
     test,
-    expects: 'every row has a rule',
+    expects: 'ranges and keys beside the sublevel are refused',
   },
   {
     name: 'one bound inside a sublevel admits a range',

@@ -5,9 +5,9 @@ import type { BatchRequest, ScanRequest } from './generated/themis/v1/sharding.j
 /** Lists the targets of a decoded request. The answer must show nothing but those targets. */
 export type RequestTargets = (request: never) => readonly CallTarget[];
 
-type Keyed = { readonly key: Uint8Array };
+type KeyedRequest = { readonly key: Uint8Array };
 
-export const ofKey = ({ key }: Keyed): CallTarget[] => [{ kind: 'key', key }];
+export const ofKey = ({ key }: KeyedRequest): CallTarget[] => [{ kind: 'key', key }];
 
 export function ofKeys({ keys }: { readonly keys: readonly Uint8Array[] }): CallTarget[] {
   return keys.flatMap((key) => ofKey({ key }));
@@ -31,7 +31,7 @@ export function ofBatch({ operations }: Pick<BatchRequest, 'operations'>): CallT
 }
 
 export function ofWrite(
-  request: Pick<BatchRequest, 'operations'> & { readonly conditions: readonly Keyed[] },
+  request: Pick<BatchRequest, 'operations'> & { readonly conditions: readonly KeyedRequest[] },
 ): CallTarget[] {
   const written = ofBatch(request);
   // Without operations, the record of an idempotency key is written for the first condition.

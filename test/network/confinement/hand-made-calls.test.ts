@@ -104,6 +104,7 @@ test('ranges and keys beside the sublevel are refused, directly and through rela
       denied,
     );
     assert.is(await outcomeOf(caller.call(methods.get, 0, newest, directoryKey('node/1'))), denied);
+    assert.is(await outcomeOf(caller.call(methods.pause, shard, caller.newResource(), 1)), denied);
     const cursor = caller.newResource();
     await caller.call(
       methods.openCursor,

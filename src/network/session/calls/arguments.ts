@@ -174,7 +174,7 @@ export const commandNumber = argument(commands.commandNumber, ({ session, name }
 });
 export const command = argument(commands.command, (one) => {
   if (one.kind === 'increment') return [keyTarget(one.key)];
-  return [...one.conditions.map(({ key }) => keyTarget(key)), ...operationTargets(one.operations)];
+  return [...one.conditions.map(({ key }) => readTarget(key)), ...operationTargets(one.operations)];
 });
 
 // Commits.
