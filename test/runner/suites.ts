@@ -64,6 +64,7 @@ const seedsOf: Readonly<Record<Profile, readonly [seeds: number, parts: number]>
   archive: [20, 1],
   nodes: [15, 6],
   reads: [15, 1],
+  'one-round': [4, 1],
   five: [4, 1],
   'two-away': [2, 1],
 };

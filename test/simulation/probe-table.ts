@@ -37,7 +37,7 @@ export const probeTable: Readonly<Record<Probe, string>> = {
   'home asked for an outcome': nodes,
   'home finished an abandoned commit': nodes,
   'half-logged commit aborted': 'chaos',
-  'read-only keys staged': nodes,
+  'read-only keys staged': 'simulation/nodes/one-round-seeds',
   'staging refused after a pause': 'simulation/nodes/read-only-keys',
   'saga resumed': 'simulation/sagas/saga-seeds',
   'repair ended': 'chaos',

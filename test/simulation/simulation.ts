@@ -141,7 +141,7 @@ export function simulate(options: SimulationOptions): SimulationResult {
     if (['engine', 'percolator', 'restarts'].includes(options.profile)) {
       return simulateEngine(options, loaded);
     }
-    if (['nodes', 'reads', 'five', 'two-away'].includes(options.profile)) {
+    if (['nodes', 'reads', 'one-round', 'five', 'two-away'].includes(options.profile)) {
       return new NodesSimulation(options, loaded).run();
     }
     if (options.profile === 'values') return new ValuesSimulation(options, loaded).run();

@@ -64,6 +64,7 @@ export const profiles = [
   'archive',
   'nodes',
   'reads',
+  'one-round',
   'five',
   'two-away',
 ] as const;

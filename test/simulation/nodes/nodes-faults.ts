@@ -135,6 +135,31 @@ export class NodesFaults {
       this.#later(300 + draw.below(6_000), () => land.heal());
     });
     plan.every('lag', swarm.lagMs, (draw) => this.#lag(draw));
+    if (swarm.gatherMs !== undefined)
+      plan.every('gather', swarm.gatherMs, (draw) => this.#gather(draw));
+  }
+
+  /** The successor's messages are late, so its recovery of a restored part takes a while. */
+  #gather(draw: RandomStream): void {
+    const { machines, swarm, land, note } = this.#deps;
+    const leads = (machine: SimMachine) => machine.replicaOf(1)?.role.kind === 'leader';
+    const leader = machines.find(leads);
+    if (leader === undefined) return;
+    const others = machines.filter((one) => one !== leader);
+    const successor = others[draw.below(others.length)] as SimMachine;
+    const [moved, lateMs] = [1 + draw.below(swarm.shards), draw.below(60)];
+    const gather = (): void => {
+      for (let shard = 1; shard <= swarm.shards; shard++) {
+        for (const other of others) other.handOver(shard, leader);
+      }
+    };
+    note(`node ${leader.number} hands shard ${moved} to node ${successor.number}, then gets all`);
+    leader.handOver(moved, successor);
+    land.delay(successor.address, leader.address, lateMs);
+    this.#later(handOverMs + lateMs, () => {
+      land.delay(successor.address, leader.address, 0);
+      gather();
+    });
   }
 
   /**

@@ -27,6 +27,7 @@ import {
   leadingLastOf,
   type NodesSwarm,
   nodesSwarmOf,
+  oneRoundSwarmOf,
   readsSwarmOf,
   twoAwaySwarmOf,
 } from './nodes-swarm.js';
@@ -55,6 +56,7 @@ const endings: ReadonlySet<string> = new Set([
 
 const swarms: Partial<Record<SimulationOptions['profile'], typeof nodesSwarmOf>> = {
   reads: readsSwarmOf,
+  'one-round': oneRoundSwarmOf,
   five: fiveSwarmOf,
   'two-away': twoAwaySwarmOf,
 };

@@ -56,6 +56,8 @@ export interface NodesSwarm {
   readonly lateMs: number;
   /** The messages of a node to the other nodes are late, and then their disks are slow. */
   readonly lagMs: number;
+  /** One node gets the leadership of all shards, and loses one of them soon. Absent for never. */
+  readonly gatherMs?: number;
   readonly diskErrorMs: number;
   readonly fullDiskMs: number;
   /** Syncs take up to 200 times as long. */
@@ -187,6 +189,20 @@ export function readsSwarmOf(random: RandomStream): NodesSwarm {
     ...{ misfortuneMs: never, copyMs: never, twinMs: never, splitMs: never },
     ...{ joinMs: never, leaveMs: never, moveMs: never },
     lagMs: 200 + random.below(200),
+  };
+}
+
+/**
+ * The profile `one-round`. One node mostly leads all shards, so transactions commit in one round.
+ * Single shards change their leader in the middle of those commits, beside cuts.
+ */
+export function oneRoundSwarmOf(random: RandomStream): NodesSwarm {
+  return {
+    ...readsSwarmOf(random),
+    ...{ hasAudits: false, hasTransactions: true, protocol: 'two-phase', areBusy: false },
+    ...{ lagMs: never, lateMs: never, computeMaxMs: 0.5 },
+    splitMs: random.chance(0.3) ? 3_000 : never,
+    gatherMs: 200 + random.below(200),
   };
 }
 

@@ -4,19 +4,37 @@
  */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { must, type Probe, reachedProbes } from '../../../src/runtime/base/index.js';
-import type { RandomStream } from '../../../src/runtime/io/index.js';
+import { Participant } from '../../../src/protocols/transaction/participant/participant.js';
+import { Deferred, must, type Probe, reachedProbes } from '../../../src/runtime/base/index.js';
+import { type RandomStream, seededRandom } from '../../../src/runtime/io/index.js';
 import { shuffled } from '../../../src/tools/chaos/workloads/reads.js';
+import { ArchiveOracles, contentsOf } from '../archive/archive-oracles.js';
+import { SimBucket } from '../archive/sim-bucket.js';
 import { testProbes } from '../probe-table.js';
+import type { Scheduler } from '../scheduler.js';
+import { SimClock } from '../sim-clock.js';
 import { DirectedCluster } from './directed-cluster.js';
-import { clientsOf, failovers, ReadOnlyRace, type Step, shards } from './read-only-race.js';
+import {
+  clientsOf,
+  failovers,
+  type RacePlan,
+  ReadOnlyRace,
+  readWays,
+  type Step,
+  shards,
+} from './read-only-race.js';
+import { SimLife } from './sim-life.js';
 
 /** The read shard has no write, alone or beside a third shard; or it has a write of another key. */
 const shapes = [[], [2], [3]] as const;
 const randomRaces = 40;
 
 /** Runs races on one cluster, and counts their probes and the calls that succeeded. */
-async function counted(races: number, scheduleOf: (random: RandomStream) => readonly Step[]) {
+async function counted(
+  races: number,
+  scheduleOf: (random: RandomStream) => readonly Step[],
+  waysOf = (_race: number): RacePlan['ways'] => readWays,
+) {
   const counts = new Map<unknown, number>();
   const count = (name: unknown) => counts.set(name, 1 + (counts.get(name) ?? 0));
   const script = (cluster: DirectedCluster): void => {
@@ -25,7 +43,7 @@ async function counted(races: number, scheduleOf: (random: RandomStream) => read
     for (let race = 0; race < races; race++) {
       const alsoWritten = must(shapes[race % shapes.length], 'it is an index');
       const plan = { prefix: `${race}/`, schedule: scheduleOf(random), alsoWritten, random };
-      new ReadOnlyRace(cluster, clients, plan).run().forEach(count);
+      new ReadOnlyRace(cluster, clients, { ...plan, ways: waysOf(race) }).run().forEach(count);
     }
   };
   reachedProbes.subscribe(count);
@@ -80,6 +98,103 @@ for (const [name, { schedule, refused }] of Object.entries(directed)) {
     assert.is(countOf('staging refused after a pause') > 0, refused);
   });
 }
+
+/** The read key changes at its next leader while the transaction is undecided, and yet it commits. */
+const undecided = (change: Step): Step[] => [
+  'commit',
+  'delay the successor',
+  'hand over the read shard',
+  change,
+  'read',
+  'log the late part',
+];
+/** Other reads may take a cut. It refuses the late part, and the next attempt may be fenced. */
+const unpaused = ['get', 'getMany'] as const;
+
+for (const change of ['overwrite', 'expire', 'release the lease'] as const) {
+  test(`no read misses an undecided transaction after the step '${change}'`, async () => {
+    const ways = change === 'release the lease' ? unpaused : readWays;
+    const wayOf = (race: number) => ways.slice(race, race + 1);
+    const countOf = await counted(ways.length, () => undecided(change), wayOf);
+    assert.is(countOf('transaction'), ways.length);
+    assert.ok(countOf('read-only keys staged') >= unpaused.length);
+  });
+}
+
+const splits: Record<string, Step[]> = {
+  'waits for an empty part': [
+    'commit',
+    'split the read shard',
+    'find the split waiting',
+    'overwrite',
+    'log the late part',
+    'read',
+  ],
+  'after a failover': [
+    ...undecided('overwrite').slice(0, -2),
+    'split the read shard',
+    'log the late part',
+    'read',
+  ],
+};
+
+for (const [name, schedule] of Object.entries(splits)) {
+  test(`a split of the read shard ${name}`, async () => {
+    const countOf = await counted(
+      1,
+      () => schedule,
+      () => ['snapshot'],
+    );
+    assert.is(countOf('transaction'), 1);
+    assert.is(countOf('read-only keys staged'), 1);
+  });
+}
+
+test('a restore point has a commit with an empty part that no shard has applied', async () => {
+  let bucket: SimBucket | undefined;
+  const archiverFor = (life: SimLife, scheduler: Scheduler) => {
+    bucket ??= new SimBucket(scheduler, seededRandom(1).stream('bucket'));
+    return bucket.archiverFor(life);
+  };
+  const { finish } = Participant.prototype;
+  const mayFinish = new Deferred<void>();
+  let restored: unknown;
+  const script = (cluster: DirectedCluster): void => {
+    const { db, run } = cluster;
+    const operator = new SimLife('operator', new SimClock(run.scheduler, 1, 0));
+    const oracles = new ArchiveOracles(
+      must(bucket, 'the nodes run'),
+      operator,
+      Number.POSITIVE_INFINITY,
+    );
+    const read = Array.from({ length: 32 }, (_, at) => `read ${at}`);
+    for (const shard of shards) cluster.leaderOf(shard).handOver(shard, cluster.leaderOf(1));
+    cluster.pass(1_000);
+    Participant.prototype.finish = function (...all) {
+      return mayFinish.promise.then(() => finish.apply(this, all));
+    };
+    cluster.wait(db.transaction((tx) => tx.getMany(read).then(() => tx.put('written', '1'))));
+    // Longer than the interval of restore points; shorter than the wait for an abandoned commit.
+    cluster.pass(1_500);
+    const atMs = oracles.nowMs;
+    mayFinish.resolve();
+    cluster.pass(3_000);
+    restored = cluster.wait(
+      contentsOf(must(cluster.wait(oracles.pointAt(atMs)), 'it is archived')),
+    );
+  };
+  const reached = new Set<unknown>();
+  const note = (probe: unknown) => reached.add(probe);
+  reachedProbes.subscribe(note);
+  try {
+    await DirectedCluster.with(1, script, {}, { archiverFor, layout: { shards: shards.length } });
+  } finally {
+    Participant.prototype.finish = finish;
+    reachedProbes.unsubscribe(note);
+  }
+  assert.ok(reached.has('read-only keys staged'));
+  assert.equal(restored, { written: '1' });
+});
 
 function randomSchedule(random: RandomStream): Step[] {
   const sometimes = (step: Step): Step[] => (random.chance(0.4) ? [step] : []);

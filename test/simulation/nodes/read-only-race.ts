@@ -6,6 +6,7 @@
 import type { ClientStore } from '../../../src/api/client/client-store.js';
 import { pauseShards } from '../../../src/cluster/router/paused-shards.js';
 import type { Themis } from '../../../src/index.js';
+import { fenceKeyOf, type Lease } from '../../../src/protocols/leases/index.js';
 import { Participant } from '../../../src/protocols/transaction/participant/participant.js';
 import { codeOf, Deferred, must } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
@@ -13,7 +14,7 @@ import type { RandomStream } from '../../../src/runtime/io/index.js';
 import { loadKernel } from '../../../src/runtime/kernel/index.js';
 import type { PausedShard, ShardService } from '../../../src/store/contract/index.js';
 import { type ClientRecord, judge } from '../../../src/tools/chaos/workloads/observations.js';
-import { storeReads } from '../../../src/tools/chaos/workloads/reads.js';
+import { readSomehow, storeReads } from '../../../src/tools/chaos/workloads/reads.js';
 import { isAbort, type ListStep, rangeOf } from '../../../src/tools/checker/index.js';
 import { SimClock } from '../sim-clock.js';
 import type { DirectedCluster } from './directed-cluster.js';
@@ -28,6 +29,10 @@ export const failovers = [
   'kill the leader',
 ] as const;
 
+/** A backup, a restore point and a watch since a snapshot begin with a snapshot. */
+export const readWays = ['get', 'getMany', 'scan', 'snapshot', 'two-phase', 'percolator'] as const;
+type ReadWay = (typeof readWays)[number];
+
 export type Step =
   | (typeof failovers)[number]
   /** The transaction has read its key before the first step. */
@@ -39,7 +44,15 @@ export type Step =
   | 'overwrite'
   /** A transaction that reads the home shard's key, and so invites a write skew. */
   | 'read and overwrite'
+  /** With this step, the read key has a TTL. */
+  | 'expire'
+  /** With this step, the read key is the fence of a lease that the transaction names. */
+  | 'release the lease'
   | 'read'
+  /** The cluster then takes no further race. */
+  | 'split the read shard'
+  /** Fails if the split ends. */
+  | 'find the split waiting'
   | 'pause the read shard'
   | 'pause the other shards';
 
@@ -48,6 +61,10 @@ const [home, , readShard] = shards;
 /** The time that a step gets for its call or its election. Then the next step begins beside it. */
 const stepMs = 100;
 const successorLateMs = 400;
+/** Ends after the steps up to a commit, and before a delayed successor can abort that commit. */
+const ttlMs = 2.5 * stepMs;
+/** Longer than the split of an idle shard, and shorter than the wait for an abandoned commit. */
+const splitMs = 1_500;
 const { kernel } = loadKernel();
 
 interface Client {
@@ -78,6 +95,8 @@ export interface RacePlan {
   readonly schedule: readonly Step[];
   /** The shards that the transaction writes beside its home, which may include the read shard. */
   readonly alsoWritten: readonly number[];
+  /** The choices of the step `read`. */
+  readonly ways: readonly ReadWay[];
   readonly random: RandomStream;
 }
 
@@ -95,6 +114,9 @@ export class ReadOnlyRace {
   readonly #mayCommit = new Deferred<void>();
   readonly #mayLog = new Deferred<void>();
   readonly #repairs: (() => void)[] = [];
+  #lease: Lease | null = null;
+  #isReleased = false;
+  #expiredAtMs = 0;
   #cutBeganAt = 0;
   #ticks = 0;
 
@@ -116,6 +138,8 @@ export class ReadOnlyRace {
     const cluster = this.#cluster;
     const { schedule } = this.#plan;
     this.#gatherLeaders();
+    if (schedule.includes('expire')) this.#putExpiring();
+    if (schedule.includes('release the lease')) this.#acquireLease();
     try {
       if (schedule.includes('log the late part')) this.#delayHomePart();
       this.#await(this.#transaction());
@@ -125,6 +149,9 @@ export class ReadOnlyRace {
     }
     cluster.wait(Promise.all(this.#calls));
     cluster.whenWhole();
+    if (schedule.includes('split the read shard')) {
+      cluster.run.until(30_000, 'the shard splits', () => (this.#isSplit() ? null : 'it has not'));
+    }
     cluster.wait(this.#read('getMany'));
     const [anomaly] = judge(this.#history);
     if (anomaly !== undefined)
@@ -152,9 +179,18 @@ export class ReadOnlyRace {
     },
     overwrite: () => this.#await(this.#overwrite()),
     'read and overwrite': () => this.#await(this.#readAndOverwrite()),
+    expire: () => this.#expire(),
+    'release the lease': () => this.#await(this.#releaseLease()),
     read: () => {
-      const ways = ['get', 'getMany', 'scan', 'snapshot'] as const;
-      this.#await(this.#read(must(ways[this.#plan.random.below(ways.length)], 'it is an index')));
+      const { ways, random } = this.#plan;
+      this.#await(this.#read(must(ways[random.below(ways.length)], 'it is an index')));
+    },
+    'split the read shard': () => {
+      this.#cluster.wait(this.#cluster.change({ kind: 'split', shard: readShard }));
+    },
+    'find the split waiting': () => {
+      this.#cluster.pass(splitMs);
+      if (this.#isSplit()) throw new Error('the split did not wait for a part');
     },
     'pause the read shard': () => this.#pause([readShard]),
     'pause the other shards': () => this.#pause(shards.filter((shard) => shard !== readShard)),
@@ -170,6 +206,43 @@ export class ReadOnlyRace {
     }
     const keys = shards.map((shard) => this.#keyIn(shard, 'sessions/'));
     cluster.wait(cluster.db.batch(keys.map((key) => ({ type: 'put', key, value: '' }))));
+  }
+
+  #isSplit(): boolean {
+    const events = this.#cluster.machines.flatMap((machine) => machine.events);
+    return events.some(({ event }) => event === 'split ended');
+  }
+
+  #putExpiring(): void {
+    this.#cluster.wait(this.#clients.writer.db.put(this.#readKey, '', { ttlMs }));
+    this.#expiredAtMs = this.#cluster.nowMs + ttlMs + 1;
+  }
+
+  /** The history has the expiry as a write that began before all calls. */
+  #expire(): void {
+    const appends = [appendTo(this.#readKey)];
+    this.#cluster.pass(Math.max(0, this.#expiredAtMs - this.#cluster.nowMs));
+    this.#await(this.#record('expiry', appends, async () => appends, 0));
+  }
+
+  #acquireLease(): void {
+    const name = this.#keyIn(readShard, `${this.#plan.prefix}lease/`, fenceKeyOf);
+    this.#lease = this.#cluster.wait(this.#clients.writer.db.lease(name));
+  }
+
+  #releaseLease(): Promise<void> {
+    const appends = [appendTo(this.#readKey)];
+    return this.#record('release', appends, async () => {
+      await must(this.#lease, 'it was acquired').release();
+      this.#isReleased = true;
+      return appends;
+    });
+  }
+
+  /** The read key has its append once it has expired, or else once it has a value. */
+  #found(key: string, value: string | undefined): ListStep {
+    const expires = key === this.#readKey && this.#expiredAtMs > 0;
+    return { f: 'read', key, list: (value === undefined) === expires ? [1] : [] };
   }
 
   #delayHomePart(): void {
@@ -207,13 +280,15 @@ export class ReadOnlyRace {
 
   #transaction(): Promise<void> {
     const appends = this.#written.map(appendTo);
+    const lease = this.#lease;
+    const options = lease === null ? {} : { lease: { name: lease.name, token: lease.token } };
     return this.#record('transaction', appends, () =>
       this.#cluster.db.transaction(async (tx) => {
-        const value = await tx.get(this.#readKey);
+        const value = lease === null ? await tx.get(this.#readKey) : undefined;
         await this.#mayCommit.promise;
         for (const key of this.#written) await tx.put(key, '1');
-        return [readOf(this.#readKey, value), ...appends];
-      }),
+        return [this.#found(this.#readKey, value), ...appends];
+      }, options),
     );
   }
 
@@ -232,21 +307,26 @@ export class ReadOnlyRace {
       this.#clients.writer.db.transaction(async (tx) => {
         const value = await tx.get(key);
         await tx.put(this.#readKey, '1');
-        return [readOf(key, value), ...appends];
+        return [this.#found(key, value), ...appends];
       }),
     );
   }
 
-  #read(way: 'get' | keyof typeof storeReads): Promise<void> {
+  #read(way: ReadWay): Promise<void> {
     const { db } = this.#clients.reader;
     const { prefix, random } = this.#plan;
     const [first = ''] = this.#written;
-    const keys = [this.#readKey, ...this.#written];
+    const wanted = { keys: [this.#readKey, ...this.#written], range: rangeOf(prefix) };
+    // No read returns a fence. A read that begins after the release counts as one that finds it.
+    const keys = this.#lease === null ? wanted.keys : this.#written;
+    const released = this.#isReleased ? [this.#found(this.#readKey, '1')] : [];
     return this.#record(way, [], async () => {
-      if (way === 'get') return [readOf(first, await db.get(first))];
+      if (way === 'get') return [this.#found(first, await db.get(first))];
       const deps = { random, pause: async () => undefined };
-      const found = await storeReads[way](db, { keys, range: rangeOf(prefix) }, deps);
-      return keys.map((key) => readOf(key, found.get(key)));
+      const found = await (way === 'two-phase' || way === 'percolator'
+        ? db.transaction((tx) => readSomehow(tx, wanted, deps), { protocol: way })
+        : storeReads[way](db, wanted, deps));
+      return [...released, ...keys.map((key) => this.#found(key, found.get(key)))];
     });
   }
 
@@ -277,7 +357,7 @@ export class ReadOnlyRace {
       const bytes = Buffer.from(key);
       const held = cut.shards.find(({ service }) => service.group === store.shardOf(bytes));
       const [value] = await must(held, 'the cut has every shard').getMany([bytes]);
-      return readOf(key, value?.toString());
+      return this.#found(key, value?.toString());
     };
     try {
       await cut.taken;
@@ -331,10 +411,14 @@ export class ReadOnlyRace {
     });
   }
 
-  #keyIn(shard: number, prefix: string): string {
+  #keyIn(
+    shard: number,
+    prefix: string,
+    storedAs = (name: string): Uint8Array => Buffer.from(name),
+  ): string {
     const { store } = this.#clients.reader;
     for (let at = 0; ; at++) {
-      if (store.shardOf(Buffer.from(`${prefix}${at}`)) === shard) return `${prefix}${at}`;
+      if (store.shardOf(storedAs(`${prefix}${at}`)) === shard) return `${prefix}${at}`;
     }
   }
 }
@@ -342,10 +426,6 @@ export class ReadOnlyRace {
 /** Each key is a list that gets one append. */
 function appendTo(key: string): ListStep {
   return { f: 'append', key, value: 1 };
-}
-
-function readOf(key: string, value: string | undefined): ListStep {
-  return { f: 'read', key, list: value === undefined ? [] : [1] };
 }
 
 function ignore(): void {}
