@@ -1,4 +1,4 @@
-/** docs/internals/TRANSACTIONS.md: calls on `tx` that are not awaited one by one. */
+/** docs/reference/TRANSACTIONS.md: calls on `tx` that are not awaited one by one. */
 import { setImmediate } from 'node:timers/promises';
 import * as assert from 'uvu/assert';
 import type { Transaction } from '../../src/index.js';
