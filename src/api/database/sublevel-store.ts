@@ -19,7 +19,12 @@ import type {
 } from '../../protocols/transaction/index.js';
 import { invalid, isThemisError } from '../../runtime/base/index.js';
 import { far } from '../../storage/state/index.js';
-import type { BlobSource, ImmediateWrites, PublicStore } from '../../store/contract/index.js';
+import type {
+  BlobSource,
+  ImmediateWrites,
+  PublicStore,
+  WriteIfAtLeader,
+} from '../../store/contract/index.js';
 import type { StoreWatches } from '../../store/watch/index.js';
 import { isKeyList, notFound, type WriteOrder } from '../../store/writes/index.js';
 import { SublevelKeys } from './sublevel-keys.js';
@@ -59,12 +64,7 @@ export function sublevelStore(store: PublicStore, sublevel: string): PublicStore
       writeIfAtOwner &&
       ((conditions, operations) =>
         writeIfAtOwner.call(store, keys.operations(conditions), keys.operations(operations))),
-    writeIfAtLeader:
-      writeIfAtLeader &&
-      (({ conditions, operations }, ...others) => {
-        const [checked, written] = [keys.operations(conditions), keys.operations(operations)];
-        return writeIfAtLeader({ conditions: checked, operations: written }, ...others);
-      }),
+    writeIfAtLeader: writeIfAtLeader && writeIfIn(keys, writeIfAtLeader),
     incrementAtLeader:
       incrementAtLeader &&
       ((one) => incrementAtLeader.call(store, { ...one, key: keys.written(one.key) })),
@@ -109,6 +109,13 @@ export function sublevelStore(store: PublicStore, sublevel: string): PublicStore
   });
   wholeStores.set(own, store);
   return own;
+}
+
+function writeIfIn(keys: SublevelKeys, writeIf: WriteIfAtLeader): WriteIfAtLeader {
+  return ({ conditions, operations }, ...others) => {
+    const [checked, written] = [keys.operations(conditions), keys.operations(operations)];
+    return writeIf({ conditions: checked, operations: written }, ...others);
+  };
 }
 
 /** The members that take no key. */
