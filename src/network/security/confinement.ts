@@ -63,10 +63,7 @@ export class Confinement {
   }
 
   /** `what` is what the client has asked for, and must show no data of others. */
-  refusal(
-    what: string,
-    advice = 'Use one of these sublevels, or another certificate',
-  ): ThemisError {
+  refusal(what: string, advice = this.#optionAdvice): ThemisError {
     const { identity } = this;
     const message =
       `${identityText(identity)} is confined to the sublevels ${sublevelsText(identity)}, and ` +
@@ -77,6 +74,16 @@ export class Confinement {
 
   refusalOfCall(call: string): ThemisError {
     return this.refusal(call, 'That needs a certificate without sublevels');
+  }
+
+  /** The likely cause of a refused key is a program or command that names no sublevel. */
+  get #optionAdvice(): string {
+    const all = [...(this.identity.sublevels ?? [])];
+    const [name] = all.find(([, roles]) => roles.has('write')) ?? all[0] ?? [];
+    return (
+      `Name one of them, as in connect(nodes, { sublevel: '${name}' }) or --sublevel ${name}, or ` +
+      'use another certificate'
+    );
   }
 
   /** A nested sublevel also has the roles of its parent. No list of roles is empty. */
