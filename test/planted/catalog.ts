@@ -23,6 +23,7 @@ import { placementBugs } from './placement-bugs.js';
 import { queueBugs } from './queue-bugs.js';
 import { sagaBugs } from './saga-bugs.js';
 import { shareBugs } from './share-bugs.js';
+import { sublevelBugs } from './sublevel-bugs.js';
 import { valueBugs } from './value-bugs.js';
 import { votingBugs } from './voting-bugs.js';
 import { witnessBugs } from './witness-bugs.js';
@@ -31,6 +32,7 @@ export const testedBugs = [
   ...plantedBugs,
   ...percolatorBugs,
   ...sagaBugs,
+  ...sublevelBugs,
   ...leaseBugs,
   ...momentBugs,
   ...moveBugs,

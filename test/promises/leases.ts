@@ -92,8 +92,8 @@ export const leases: Topic = {
   }) => {
     const lease = await db.lease(`{${a}}`, lasting);
     const longest = (tag: string) => times(65_536, (at) => del(`{${tag}}${at}`));
-    await refused('THEMIS_BATCH_TOO_LARGE', db.batch([...longest(a), del(a)], { lease }));
-    await refused('THEMIS_BATCH_TOO_LARGE', db.batch([...longest(a), del(a), del(b)]));
+    await refused('THEMIS_BATCH_TOO_LARGE', db.batch([...longest(a), del(`{${a}}`)], { lease }));
+    await refused('THEMIS_BATCH_TOO_LARGE', db.batch([...longest(a), del(`{${a}}`), del(b)]));
     // The shard of the lease, and another one.
     for (const tag of [a, b]) {
       await db.put(`{${tag}}0`, 'v');

@@ -1,9 +1,8 @@
 /** Nodes on real sockets and disks, and a client whose messages to one of them can be delayed. */
 
 import { execFile } from 'node:child_process';
-import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { rmSync } from 'node:fs';
-import type { Socket } from 'node:net';
+import { Socket } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
@@ -123,8 +122,12 @@ export class Nodes {
 
   async lateClient(options: { readonly timeoutMs?: number } = {}): Promise<LateClient> {
     const sockets: Socket[] = [];
-    const record = (message: unknown) => sockets.push((message as { socket: Socket }).socket);
-    subscribe('net.client.socket', record);
+    // The diagnostics channel `net.client.socket` leaves out the sockets of TLS.
+    const dial = Socket.prototype.connect;
+    Socket.prototype.connect = function (this: Socket, ...given: unknown[]) {
+      sockets.push(this);
+      return Reflect.apply(dial, this, given);
+    };
     const db = await openWith(
       { open, openMemory, connect },
       this.accessOf('application'),
@@ -136,7 +139,7 @@ export class Nodes {
       options.timeoutMs === undefined
         ? Promise.all([db.getMany(keys), db.info()])
         : db.transaction((tx) => tx.getMany(keys));
-    await used.finally(() => unsubscribe('net.client.socket', record));
+    await used.finally(() => Object.assign(Socket.prototype, { connect: dial }));
     const hold: LateClient['hold'] = (key) => {
       const address = this.addresses[this.leaderOf(key)];
       const toLeader = sockets.filter(

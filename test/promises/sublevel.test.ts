@@ -1,6 +1,12 @@
-/** The promises of the docs, in a plain store that is opened with the option `sublevel`. */
+/** The promises of immediate reads and writes, in a plain store that is opened with the option `sublevel`. */
 // real-time: values expire by the real clock
 import { notInSublevel } from './neighbours.js';
 import { runPromises } from './suite.js';
 
-runPromises('plain', { except: notInSublevel });
+runPromises('plain', {
+  except: {
+    ...notInSublevel,
+    'the confined client runs them, and a plain store has no other way for them':
+      /^(?!versions:|increments:|record writes:|pages:|ranges:|options: put)/,
+  },
+});

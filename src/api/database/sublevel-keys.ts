@@ -24,7 +24,7 @@ import {
 } from '../../storage/state/index.js';
 import { checkKey } from '../../store/writes/index.js';
 
-interface Keyed {
+interface HasKey {
   readonly key: Uint8Array;
 }
 
@@ -37,7 +37,7 @@ export class SublevelKeys {
   readonly #joins = new WeakMap<StampedJoin, StampedJoin>();
   readonly #conditions = new WeakMap<QueryCondition, QueryCondition>();
   /** The stored form of each conditional write, which the order recognizes by its identity. */
-  readonly #conditional = new WeakMap<readonly Keyed[], Keyed[]>();
+  readonly #conditional = new WeakMap<readonly HasKey[], HasKey[]>();
 
   constructor(sublevel: string) {
     this.prefix = `!${sublevel.replaceAll('/', '!!')}!`;
@@ -66,7 +66,7 @@ export class SublevelKeys {
   }
 
   /** Throws as `written`. */
-  operations<T extends Keyed>(operations: readonly T[]): T[] {
+  operations<T extends HasKey>(operations: readonly T[]): T[] {
     const stored = operations.map((one) => ({ ...one, key: this.written(one.key) }));
     const known = this.#conditional.get(operations);
     // The writer may have replaced an operation in its array.
@@ -74,13 +74,13 @@ export class SublevelKeys {
   }
 
   /** `unprefixed` for a conditional write. `operations` maps the result back to the same array. */
-  conditional<T extends Keyed>(stored: readonly T[]): T[] {
+  conditional<T extends HasKey>(stored: readonly T[]): T[] {
     const own = this.unprefixed(stored);
     this.#conditional.set(own, stored as T[]);
     return own;
   }
 
-  unprefixed<T extends Keyed>(stored: readonly T[]): T[] {
+  unprefixed<T extends HasKey>(stored: readonly T[]): T[] {
     return stored.map((one) => ({ ...one, key: one.key.subarray(this.prefix.length) }));
   }
 

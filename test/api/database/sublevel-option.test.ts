@@ -52,8 +52,9 @@ test('a sublevel has the keys of a whole database behind its prefix, and its sag
     await machine.use(storedKeys),
     [...own, saga].map((key) => prefix + key),
   );
+  await machine.use((db) => db.put('!', 'of a neighbour'));
   await machine.use((db) => db.clear(), { sublevel: 'shop' });
-  assert.equal(await machine.use(storedKeys), [prefix + saga]);
+  assert.equal(await machine.use(storedKeys), ['21', prefix + saga]);
 });
 
 test('commands with --sublevel act as that application', async () => {

@@ -1,0 +1,24 @@
+/** The promises of the docs, through a client whose certificate confines it to a sublevel. */
+// real-time: nodes elect leaders by the real clock, and values expire by it
+import { notInSublevel } from './neighbours.js';
+import { runPromises } from './suite.js';
+
+runPromises('connect', {
+  except: {
+    ...notInSublevel,
+    'they make a call on the whole store, which is refused': new RegExp(
+      [
+        'traffic names a busy key',
+        'watches, leases, sagas and repairs',
+        'kept beyond a snapshot of the state',
+        'diskBytes of contents',
+        'no transaction stays unfinished',
+        'the store reports its contents',
+      ].join('|'),
+    ),
+    'they connect without certificates':
+      /^outages:|^client: (one address|the nearest|bad end|each doc)/,
+    'they take long, and use no further call':
+      /^(migrations|patterns|bad input|explanations|record writes):|^options: (?!.*lease)/,
+  },
+});
