@@ -23,6 +23,14 @@ export const confinementBugs: readonly PlantedBug[] = [
     expects: 'ranges and keys beside the sublevel are refused',
   },
   {
+    name: 'a range without cursors skips the filter of a confined client',
+    file: 'src/network/session/served-shard.js',
+    find: `calls.sendable(whole.entries)`,
+    replace: `whole.entries`,
+    test,
+    expects: 'no row that scans sends the key after the sublevel',
+  },
+  {
     name: 'a relay passes a confined client on as a node',
     file: 'src/network/session/served-node.js',
     find: `openPeer(node, guard.confined?.confinement.identity)`,

@@ -22,7 +22,7 @@ import {
 } from '../../runtime/base/index.js';
 import { bodyOf, bodyReader } from '../../runtime/codec/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { BlobReference, filtered, type StoreCursor } from '../../storage/state/index.js';
+import { BlobReference, type StoreEntry } from '../../storage/state/index.js';
 import type { ValueService } from '../../store/contract/index.js';
 import { type ChangePage, pageWithin } from '../../store/watch/index.js';
 import type {
@@ -82,7 +82,7 @@ export class ConfinedCalls {
     this.#owners = owners;
   }
 
-  /** `plain` must serve large values by `values`, and pass each new cursor through `cursor`. */
+  /** `plain` must serve large values by `values`, and send only entries that pass `maySend`. */
   handlers(plain: Handlers): Handlers {
     const run = runnerOf(plain);
     const custom = handlersOf({
@@ -116,13 +116,11 @@ export class ConfinedCalls {
     return served;
   }
 
-  /** Drops the key after a sublevel, which its scans include, and the leases of others. */
-  cursor(cursor: StoreCursor): StoreCursor {
-    return filtered(cursor, ([key, value]) => {
-      if (!mayRead(this.#confinement, key)) return false;
-      if (value instanceof BlobReference) this.#owners.sent(key, value.manifest);
-      return true;
-    });
+  /** False for the key after a sublevel, which its scans include, and for the leases of others. */
+  maySend([key, value]: StoreEntry): boolean {
+    if (!mayRead(this.#confinement, key)) return false;
+    if (value instanceof BlobReference) this.#owners.sent(key, value.manifest);
+    return true;
   }
 
   /** A client may go on with a value that it has staged, and read a value whose key is inside. */

@@ -5,7 +5,7 @@
 import type { LeaseArbitration } from '../../protocols/leases/index.js';
 import type { Transactions } from '../../protocols/transaction/index.js';
 import { assert, harmless, type KeyRange, malformed } from '../../runtime/base/index.js';
-import type { StoreCursor } from '../../storage/state/index.js';
+import { filtered, type StoreCursor, type StoreEntry } from '../../storage/state/index.js';
 import type { ReadPoint, ShardService } from '../../store/contract/index.js';
 import {
   type LeaseKind,
@@ -48,8 +48,8 @@ export interface ServedCallsDeps {
   readonly share?: () => ClientShare;
   /** Throws unless the caller may compact. */
   readonly checkCompact?: () => void;
-  /** For a confined client: drops the entries that it may not read. */
-  readonly confine?: ((cursor: StoreCursor) => StoreCursor) | undefined;
+  /** For a confined client: whether a scan may send it this entry. */
+  readonly maySend?: ((entry: StoreEntry) => boolean) | undefined;
   /** Whether the caller may mark a hold as that of a backup, which never expires. */
   readonly mayBackUp?: boolean;
   readonly gate?: () => SharedOwner['gate'] | undefined;
@@ -184,14 +184,21 @@ export class ServedCalls {
     const counted = this.counted(holder, 'cursors', () => {
       cursor.close().catch(harmless('the caller gets the refusal'));
     });
+    const { maySend } = this.#deps;
     const served = new ServedCursor(
-      new PinnedCursor(this.#deps.confine?.(cursor) ?? cursor, pins, counted),
+      new PinnedCursor(maySend ? filtered(cursor, maySend) : cursor, pins, counted),
       range,
       admit,
       this.share.pace,
     );
     this.keep(number, served);
     return served;
+  }
+
+  /** The entries of a scan leave a node through `addCursor`, or through this method. */
+  sendable(entries: readonly StoreEntry[]): readonly StoreEntry[] {
+    const { maySend } = this.#deps;
+    return maySend ? entries.filter(maySend) : entries;
   }
 
   /** Registers a resource, or closes it if the connection has ended meanwhile. */

@@ -129,7 +129,7 @@ export class ServedNode {
       guard.confined &&
       new ConfinedCalls(guard.confined, must(this.#deps.owners, 'a node has them'));
     const calls = new ServedCalls({
-      confine: confined && ((cursor) => confined.cursor(cursor)),
+      maySend: confined && ((entry) => confined.maySend(entry)),
       shardOf: (group) => this.#replicaOf(group),
       arbiterOf: (group) => this.leases.limited(coordinator().arbiterOf(group), share()),
       pins: () => engine().pins,

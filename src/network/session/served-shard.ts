@@ -78,7 +78,8 @@ function scanHandlers(serviceAt: ServiceAt, calls: ServedCalls): Handlers {
     if (whole !== null) {
       probe('range read without cursors');
       const roomBytes = whole.bytes + whole.entries.length * entryHeadBytes;
-      const page = bodyOf((body) => codecs.entries.write(body, whole.entries), roomBytes);
+      const entries = calls.sendable(whole.entries);
+      const page = bodyOf((body) => codecs.entries.write(body, entries), roomBytes);
       return { leaders: await whole.answer(), state: 'whole' as const, page };
     }
     const { leaders, cursor } = await openRanges(reads, calls.pins.memory);

@@ -118,6 +118,43 @@ test('ranges and keys beside the sublevel are refused, directly and through rela
   }
 });
 
+test('no row that scans sends the key after the sublevel', async () => {
+  const shard = cluster.shardOf('!shop"');
+  await admin.put('!shop"', 'secret');
+  const caller = await cluster.atLeader('shop', shard);
+  const range = { gte: b('!shop!~'), lte: b('!shop"') };
+  const start = { range, count: 10, since: null, confirms: true };
+  const ranges = { ...start, leadsAll: true, shards: [{ ...start, shard }] };
+  const firstPage = async (answer: Promise<{ state: string; page: unknown[] }>) => {
+    const { state, page } = await answer;
+    assert.is(state, 'whole');
+    return page;
+  };
+  const next = (cursor: number) => caller.call(methods.nextEntries, cursor, 10, undefined);
+  const scans: Record<string, (cursor: number) => Promise<unknown>> = {
+    openCursor: async (cursor) => {
+      await caller.call(methods.openCursor, shard, cursor, newest, range, undefined);
+      return next(cursor);
+    },
+    cursorInCut: async (cursor) => {
+      const cut = caller.newResource();
+      await caller.call(methods.openCut, cut, range);
+      await caller.call(methods.cursorInCut, cut, cursor, range);
+      return next(cursor);
+    },
+    openRange: (cursor) =>
+      firstPage(caller.call(methods.openRange, shard, cursor, { ...start, isOnlyShard: true })),
+    openRanges: (cursor) =>
+      firstPage(caller.call(methods.openRanges, shard, cursor, { ...ranges, promisesOf: [] })),
+    scanShards: (cursor) => firstPage(caller.call(methods.scanShards, shard, cursor, ranges)),
+  };
+  for (const [name, { confined }] of Object.entries(methods)) {
+    if (confined !== 'scan') continue;
+    const scan = must(scans[name], `the test has a scan by ${name}`);
+    assert.equal(await scan(caller.newResource()), [], name);
+  }
+});
+
 test('only a node may relay for a client', async () => {
   const port = (await cluster.channel('shop')).openSession(
     undefined,

@@ -69,7 +69,7 @@ type ServiceMethod = `${ServiceName}.${string}`;
  *   open      as it is: it shows no data, and touches only the resources of its connection
  *   inside    if all its targets are inside; its answer must show nothing but those targets
  *   lookup    like `inside`; at the metadata shard, only the slot map is read
- *   scan      like `inside`; its cursor drops all other keys, so it may also list leases
+ *   scan      like `inside`; its answers drop all other keys, so it may also list leases
  *   custom    by a handler of its own, which checks its arguments and filters its answer
  */
 export const confinementRules = ['refused', 'open', 'inside', 'lookup', 'scan', 'custom'] as const;
