@@ -44,7 +44,7 @@ interface ConnectionSet {
   readonly idle: Set<ClientConnection>;
 }
 
-interface StreamOptions {
+interface LongCallOptions {
   /** Identifies the calling node's process. */
   readonly start?: string | undefined;
   /** The port takes frames or packets, and sends each at once as the only part of a message. */
@@ -121,7 +121,7 @@ export class RpcChannel {
   openStream(
     service: ServiceDefinition,
     { name }: { readonly name: string },
-    { start, carriesFrames, onOpen }: StreamOptions = {},
+    { start, carriesFrames, onOpen }: LongCallOptions = {},
   ): FramePort {
     const headers = { ':path': `/${service.fullName}/${name}`, [startHeader]: start };
     const call = new ClientCall(headers, carriesFrames);
