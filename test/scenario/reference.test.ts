@@ -54,7 +54,7 @@ test('the reference lists every option of open, with its default and its values'
     if ('min' in range) assert.match(row, rangeText(range));
     if (range.kind !== 'choice') continue;
     const isForced = name === 'kernel' || name === 'coder';
-    const text = isForced ? section('internals/CALLS', 'Forcing an implementation') : row;
+    const text = isForced ? section('reference/CALLS', 'Forcing an implementation') : row;
     for (const choice of range.choices) assert.match(text, `\`${choice}\``);
   }
 });
