@@ -216,7 +216,7 @@ function addFlags(parser: Parser, flags: readonly Flag[]): void {
     const option = new Option(flagSyntax(flag));
     // Commander would report `--no-color` as `color: false`, and not under the flag's key.
     option.negate = false;
-    if (flag.kind === 'list' && flag.isRepeatable === true) {
+    if (flag.isRepeatable === true) {
       option.argParser((value, before?: string) =>
         before === undefined ? value : `${before},${value}`,
       );

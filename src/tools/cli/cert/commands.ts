@@ -80,7 +80,7 @@ const issue = command('cert issue', async () => (await import('./issue.js')).iss
     },
     {
       key: 'sublevel',
-      kind: 'list',
+      kind: 'text',
       isRepeatable: true,
       placeholder: 'name[=roles]',
       description: 'confine the roles to this sublevel; several: shop=read+write,catalog=read',

@@ -18,18 +18,15 @@ interface FlagBase {
   readonly letter?: string;
   /** Shown in `--help` where the value itself is left to the engine. */
   readonly defaultText?: string;
+  /** The values of a repeated flag are joined by commas. Default: the last one counts. */
+  readonly isRepeatable?: boolean;
 }
 
 export type Flag =
   | (FlagBase & { readonly kind: 'switch' })
   | (FlagBase & { readonly kind: 'text'; readonly placeholder: string; readonly default?: string })
   /** Comma-separated strings; in a file, also a JSON array. */
-  | (FlagBase & {
-      readonly kind: 'list';
-      readonly placeholder: string;
-      /** A repeated flag adds to the list. Default: the last one counts. */
-      readonly isRepeatable?: boolean;
-    })
+  | (FlagBase & { readonly kind: 'list'; readonly placeholder: string })
   | (FlagBase & { readonly kind: 'size'; readonly min: number; readonly max: number })
   | (FlagBase & {
       readonly kind: 'choice';
