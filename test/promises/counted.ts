@@ -39,7 +39,7 @@ const rows: Readonly<Record<string, Row>> = {
   transaction: [(db, [a]) => db.transaction((tx) => tx.put(a, 'v')), 't'],
   'transaction that only reads': [(db, [a]) => db.transaction((tx) => tx.get(a)), 't', 'r'],
   update: [(db, [a]) => db.update(a, () => 'w'), 't', 'rt'],
-  increment: [(db, [a]) => db.increment(`${a}+`), 'w', 'r?t'],
+  increment: [(db, [a]) => db.increment(`${a}+`), 'w'],
 };
 
 /** The owner of a shared store counts as a plain store does, except for these. */
