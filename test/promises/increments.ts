@@ -194,7 +194,7 @@ export const increments: Topic = {
       level.increment('a'),
     ]);
     assert.equal([sums, await level.get('copy')], [[1, undefined, 8], 8]);
-    assert.equal(announced.sort(), [1, 7, 8]);
+    assert.equal(announced, [1, 7, 8]);
   },
 
   'a transaction commits its increments with its other writes, or none': async ({ db, keys }) => {
