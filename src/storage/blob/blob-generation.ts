@@ -24,6 +24,7 @@ export async function startGeneration(
   const { generation, nonce } = await devices.startGeneration(knownBlobMax);
   const first = generation * countersPerGeneration;
   assert(Number.isSafeInteger(first + countersPerGeneration), 'generations last for a lifetime');
+  assert(first >= knownBlobMax, 'a new generation names no blob that exists');
   let counter = 0;
   const next = (): number => {
     counter += 1;

@@ -9,6 +9,7 @@
  */
 import type { WorkMeter } from '../../runtime/background/index.js';
 import {
+  assert,
   type ErrorCode,
   isLeaderLost,
   isThemisError,
@@ -70,6 +71,7 @@ async function repairStripe(
       const name = { blob: value.manifest.blob, stripe, number };
       const staying = kept ?? (await appends.get(number));
       if (staying === undefined) return;
+      assert(!surplus.includes(staying), 'repair never deletes the copy that it verifies');
       const defect = await value.verify(name, staying);
       if (defect !== null) {
         if (kept === null) await value.drop(name, staying);

@@ -100,6 +100,11 @@ export class SlabAllocator {
     if (at < 0) at = this.#free.length;
     const before = this.#free[at - 1];
     const after = this.#free[at];
+    const [from, to] = [
+      before ? before.offset + before.bytes : 0,
+      after?.offset ?? this.byteLength,
+    ];
+    assert(from <= freed.offset && freed.offset + freed.bytes <= to, 'a freed slot was not free');
     if (after !== undefined && freed.offset + freed.bytes === after.offset) {
       freed.bytes += after.bytes;
       this.#free.splice(at, 1);

@@ -9,7 +9,7 @@
  * A stripe with that spread moves a fragment to a much emptier place, if the spread stays as even.
  */
 
-import { must } from '../../runtime/base/index.js';
+import { assert, must } from '../../runtime/base/index.js';
 import type { FragmentCopy, LocatedValue, PlaceZones } from './fragment-hosts.js';
 import { crowdOf, leastCrowded, oneZone } from './fragment-placement.js';
 import { fragmentStride, stripeCount } from './stripe-layout.js';
@@ -171,6 +171,7 @@ export function chooseTargets(
     const former = free.find((one) => surplus.some((copy) => copy.place === one));
     const place = movesTo ?? former ?? bestTarget(free, taken, zones);
     if (place === undefined) continue;
+    assert(!taken.has(place), 'a rebuilt fragment shares no place with another of its stripe');
     taken.add(place);
     chosen.set(number, place);
   }

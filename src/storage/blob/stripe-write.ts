@@ -74,6 +74,7 @@ export class StripeWrite {
     const placed = [...devices.keys()].filter((number) => devices[number] !== nowhere);
     this.#pending = placed.length;
     for (const number of placed) this.#tried.add(must(devices[number], 'a device each'));
+    assert(this.#tried.size === placed.length, 'each fragment of a stripe has its own device');
     for (const number of placed) this.#append(number, must(devices[number], 'a device each'));
   }
 
@@ -122,6 +123,7 @@ export class StripeWrite {
     }
     this.#pending -= 1;
     this.#decide(null);
+    assert(this.#pending > 0 || this.#verdict !== 'open', 'the last answer decides a stripe');
     if (this.#pending === 0) this.#listener.answered(this);
   }
 

@@ -137,6 +137,7 @@ export class AppendQueue {
       this.#refused(volume.fault, [first]);
       return;
     }
+    assert(!volume.value.isSealed, 'a sealed volume is never written');
     if (first.kind === 'copy') await this.#copy(first, volume.value);
     else await this.#append(volume.value);
   }
@@ -187,6 +188,7 @@ export class AppendQueue {
       this.#refused(fullFault, group);
       return;
     }
+    assert(volume.end === position, 'only the write in flight moves the end of a volume');
     this.#deps.book.advance(volume, end);
     this.#deps.appended(group, volume.number, position);
     for (const { done } of group) done(null);

@@ -9,7 +9,7 @@
  *   the owner outdated.
  * - The sequence of a device that is away or refused never rises.
  */
-import { bufferOf, must, type ThemisError } from '../../runtime/base/index.js';
+import { assert, bufferOf, must, type ThemisError } from '../../runtime/base/index.js';
 import { type FolderMark, markFolder } from '../../runtime/io/index.js';
 import type { Device } from './device.js';
 import { faultError } from './device-fault.js';
@@ -126,6 +126,8 @@ export class DeviceOwnership {
     const isOwned = () => this.#records.get(device) === before && device.state !== 'failed';
     if (!isOwned()) return;
     const record = { ...before, sequence: before.sequence + 1, keptUpTo: this.#keptUpTo };
+    const inTable = this.#sequences.get(device.id) ?? 0;
+    assert(record.sequence <= inTable, 'a sequence is in the table before it is on its device');
     const written = await device.call.run('write-owner', { record });
     if (written.kind === 'fault' || !isOwned()) return;
     this.#records.set(device, record);

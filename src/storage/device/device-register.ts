@@ -5,7 +5,7 @@
  * - A number stands for one device forever; a device that replaces another has a new one.
  * - The last table written records for every device whether it holds all of its fragments.
  */
-import { SerialQueue, ThemisError } from '../../runtime/base/index.js';
+import { assert, SerialQueue, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { RandomStream } from '../../runtime/io/index.js';
 import { Device, type DeviceListener } from './device.js';
@@ -224,6 +224,7 @@ export class DeviceRegister {
 
   #takeNumber(): number {
     const number = this.#table.nextNumber;
+    assert(!this.#devices.has(number), 'the number of a device is never reused');
     this.#table = { ...this.#table, nextNumber: number + 1 };
     return number;
   }

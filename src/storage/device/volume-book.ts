@@ -189,6 +189,7 @@ export class VolumeBook {
     const footprint = sign * fragmentFootprint(bytes);
     volume.liveBytes += footprint;
     volume.fragments += sign;
+    assert(volume.fragments >= 0 && volume.liveBytes >= 0, 'a removed fragment was counted');
     this.#liveBytes += footprint;
     this.#fragments += sign;
   }

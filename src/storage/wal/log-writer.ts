@@ -202,6 +202,7 @@ export class LogWriter {
   /** Continues after the batches that the event loop appended to `tail`, one record each. */
   resume({ chain, number, syncedPosition, offset, stream, index }: LentTail): void {
     const records = number - this.#number;
+    assert(records >= 0 && offset >= this.#offset, 'the log thread writes nothing during a loan');
     this.#chain = chain;
     this.#number = number;
     this.#syncedPosition = syncedPosition;
@@ -433,6 +434,7 @@ export class LogWriter {
 
   #begin(recordsBytes: number): void {
     assert(recordsBytes <= this.batchBytesMax, 'a batch fits its segment and the staging memory');
+    assert(this.#unwrittenBytes === 0, 'a failed batch is written again before the next begins');
     const bytes = batchBlockBytes(batchHeaderBytes + recordsBytes);
     if (this.#lostUpTo > this.position) this.#rotate(bytes);
     while (this.#isRotating || this.#offset + bytes > this.#fileBytes) this.#rotate(bytes);
@@ -452,6 +454,7 @@ export class LogWriter {
 
   #writeSealed(): void {
     const bytes = this.#unwrittenBytes;
+    assert(this.#state.kind === 'open', 'a log that has ended writes nothing');
     const { staging } = this.#deps;
     const { pattern } = this.#store;
     const roomBytes = Math.min(staging.length & ~4095, this.#fileBytes - this.#offset);
@@ -476,6 +479,7 @@ export class LogWriter {
     if (!this.#isRotating) {
       requireInPlace(this.#handle);
       this.#syncFile();
+      assert(this.#syncedPosition === this.position, 'a segment is synced before the next begins');
       const header = {
         identity,
         sequence,

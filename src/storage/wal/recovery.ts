@@ -11,7 +11,7 @@
  * Damage is returned, not thrown: only the engine can check whether the state already contains the
  * damaged records. It must not use the log unless that is proved.
  */
-import { defect, probe, ThemisError } from '../../runtime/base/index.js';
+import { assert, defect, probe, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { coded, type FileSystem, withFile } from '../../runtime/io/index.js';
 import type { Damage, StreamRange } from './damage.js';
@@ -141,6 +141,8 @@ function recoverFrom(store: SegmentStore, deps: RecoverLogDeps): RecoveredLog {
   }
   const skipped = skipApplied(scan, segments, store, deps);
   const stop = scanAll(scan, segments.slice(skipped.length), deps);
+  const mayCut = deps.acceptLoss === true || deps.dropsAll === true;
+  assert(stop.end.kind !== 'cut' || mayCut, 'recovery cuts the log only if a loss is accepted');
   // Records written after a cut may reuse indexes that are in the history.
   if (stop.end.kind === 'cut') store.dropHistory();
   const missing = withoutRanges(gaps, givenUp);

@@ -1,4 +1,5 @@
 /** The segments before the current one, and which streams still need them. */
+import { assert } from '../../runtime/base/index.js';
 import type { SegmentExtent } from './log-tail.js';
 
 export class SealedSegments {
@@ -18,6 +19,8 @@ export class SealedSegments {
   }
 
   add(segment: SegmentExtent): void {
+    const newest = this.#segments.at(-1)?.sequence ?? -1;
+    assert(segment.sequence > newest, 'segments are sealed in the order of their sequences');
     this.#segments.push(segment);
   }
 

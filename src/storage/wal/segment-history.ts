@@ -6,6 +6,7 @@
  * `<sequence>.old.partial`, and renames that to `.old.ready` after a sync. Only the log's queue of
  * changes (file-changes.ts) replaces the segment, so a dropped file never returns.
  */
+import { assert } from '../../runtime/base/index.js';
 import { type FileSystem, unlessRefused } from '../../runtime/io/index.js';
 import { isCompressed } from './compressed-segment.js';
 import type { FileChanges } from './file-changes.js';
@@ -103,6 +104,7 @@ export class SegmentHistory {
   /** Moves the log's oldest segment into the history. Idempotent. */
   add(sequence: number): void {
     const { fileSystem, folder, changes, fullBytes } = this.#deps;
+    assert(sequence >= this.#lastAdded, 'segments leave the log oldest first');
     const retired = `${folder}/${segmentName(sequence)}`;
     const bytes = fileSystem.stat(retired)?.bytes;
     if (bytes !== undefined && sequence !== this.#lastAdded) {

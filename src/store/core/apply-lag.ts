@@ -7,7 +7,7 @@
  * the age of the oldest write would not do: all writes age while writers wait, so writers would
  * wait until none is left.
  */
-import { KiB } from '../../runtime/base/index.js';
+import { assert, KiB } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { Clock } from '../../runtime/io/index.js';
 
@@ -52,6 +52,7 @@ export class ApplyLag {
     let bytes = 0;
     while (steps[0] !== undefined && steps[0].index <= index) bytes += steps.shift()?.bytes ?? 0;
     this.#stepsBytes -= bytes;
+    assert(steps.length > 0 || this.#stepsBytes === 0, 'only unapplied writes count as lag');
     const nowMs = this.#clock.monotonicMs();
     if (this.#busySinceMs !== null) {
       const spentMs = nowMs - this.#busySinceMs;

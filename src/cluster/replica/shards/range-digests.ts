@@ -2,6 +2,7 @@
 import { type EntryBlock, markIn, rangeMark, splitAt } from '../../../protocols/consensus/index.js';
 import type { BackgroundPass } from '../../../runtime/background/index.js';
 import {
+  assert,
   Deferred,
   isThemisError,
   messageOf,
@@ -107,6 +108,7 @@ export class RangeDigests {
   async #hash(mark: number, query: DigestQuery): Promise<RangeDigest | ThemisError> {
     const { backend, setting, log, state, stateFailed } = this.#deps;
     const pass = must(this.#pass, 'a mark was expected');
+    assert(this.#running === null, 'one range is hashed at a time');
     const held = new HeldState(state, backend.timers);
     const read = { ...query, statePath: stateDirectory(setting.directory), begun: held.begun };
     try {

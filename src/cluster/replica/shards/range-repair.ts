@@ -12,7 +12,7 @@
  * as lost only once every voter has answered that it lacks them, and its own log does, too.
  */
 import { votersOf } from '../../../protocols/consensus/index.js';
-import { compareKeys, probe } from '../../../runtime/base/index.js';
+import { assert, compareKeys, probe } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { pause, type TimerHandle } from '../../../runtime/io/index.js';
 import {
@@ -234,6 +234,7 @@ export class RangeRepair {
 
   async #discard(): Promise<void> {
     const { backend, setting, replica } = this.#deps;
+    assert(this.#deps.acceptsLoss, 'ranges are discarded only if their loss is accepted');
     this.#record('error', 'ranges discarded', `discards the damaged ${this.#rangesText}.`);
     const name = `${replica.group}/${backend.clock.wallMs()}`;
     await backend.compute('discard-ranges', { ...setting, name });

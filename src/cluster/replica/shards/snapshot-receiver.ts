@@ -13,6 +13,7 @@ import {
   type SnapshotPart,
 } from '../../../protocols/consensus/index.js';
 import {
+  assert,
   bufferOf,
   harmless,
   isThemisError,
@@ -232,6 +233,7 @@ export class SnapshotReceiver {
   async #install(receiving: Receiving): Promise<void> {
     const { backend, setting, install } = this.#options;
     const { list, index } = receiving;
+    assert(receiving === this.#receiving, 'no other copy begins while a part is handled');
     const snapshot = this.#snapshotOf(receiving);
     if (list !== null) {
       await this.#keeping;

@@ -181,6 +181,7 @@ export class SnapshotSender {
     const part = { offset, totalBytes: head.length + state.bytes, checksum, bytes };
     const message = { type: 'snapshot', group, ballot, index, entryBallot, chain } as const;
     if (ballot !== 0) this.#options.node().send(to, { ...message, ...part });
+    assert(sending.timer === null, 'a transfer has one read or one timer');
     sending.timer = backend.timers.after(probeMs, () => {
       sending.probes++;
       this.#sendNext(sending);

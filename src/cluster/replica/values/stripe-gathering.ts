@@ -2,7 +2,7 @@
  * Fetches fragments of a stripe from nodes into the slab, and reconstructs those that no node has.
  * Every fragment is verified against the manifest.
  */
-import { isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
+import { assert, isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
 import {
   type BlobCompute,
   digestOf,
@@ -69,12 +69,18 @@ class Gathering {
 
   async run(wanted: readonly number[]): Promise<void> {
     for (;;) {
+      const sourcesBefore = this.#sourceCount;
       const made = wanted.filter((number) => !this.#isAvailable(number));
       const needed = made.length === 0 ? wanted : this.#sourcesFor(wanted);
       const fetched = needed.filter((number) => !this.#fetched.has(number));
       const came = await Promise.all(fetched.map((number) => this.#fetch(number)));
       if (came.every(Boolean) && (await this.#join(needed, made))) return;
+      assert(this.#sourceCount < sourcesBefore, 'each failed attempt removes a source');
     }
+  }
+
+  get #sourceCount(): number {
+    return this.#sources.reduce((sum, nodes) => sum + nodes.length, 0);
   }
 
   #isAvailable(number: number): boolean {

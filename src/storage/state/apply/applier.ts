@@ -217,11 +217,13 @@ export class Applier {
     if (this.#failed) return this.#written;
     if (!this.hasGathered && !options.sync) return this.#written;
     const gathering = this.#gathering;
+    assert(!gathering.writing, 'a buffer is flushed again only after its batch is written');
     this.#gathering = this.#other;
     this.#other = gathering;
     gathering.writing = true;
     const index = this.#appendedIndex;
     const written = this.#write(gathering, this.#written, options.sync).then(() => {
+      assert(index >= this.#appliedIndex, 'batches are written in the order of the log');
       this.#appliedIndex = index;
       if (options.sync) this.#syncedIndex = index;
     });
@@ -236,6 +238,7 @@ export class Applier {
    */
   async prune(): Promise<boolean> {
     await this.#written;
+    assert(!this.#other.writing, 'history is pruned only between batches');
     const more = await this.#history.prune();
     this.#reportUnreferenced();
     return more;

@@ -8,7 +8,7 @@
  * While one batch is written, the next one is gathered; under load batches grow up to their bounds.
  * Steps of pruning alternate with them.
  */
-import { defect, harmless, ThemisError } from '../../../runtime/base/index.js';
+import { assert, defect, harmless, ThemisError } from '../../../runtime/base/index.js';
 import { type RingReader, unitsBetween } from '../../wal/index.js';
 import type { LiveSnapshots } from '../records/live-snapshots.js';
 import type { Applier } from './applier.js';
@@ -113,6 +113,7 @@ export class StateLoop {
       if (isOtherWork && unitsBetween(start, this.#position) >= dueUnits) break;
     }
     await this.#land();
+    assert(applier.appliedIndex === applier.appendedIndex, 'only applied records leave the ring');
     // Records that carry nothing for the state still free their room in the ring.
     if (control.appliedPosition !== this.#position) {
       control.publishApplied(this.#position, applier.appliedIndex);
@@ -162,6 +163,7 @@ export class StateLoop {
   async #sync(request: number): Promise<void> {
     const { applier, control } = this.#deps;
     await applier.flush({ sync: true });
+    assert(applier.syncedIndex === applier.appliedIndex, 'a sync covers every applied record');
     control.publishSynced(request, applier.syncedIndex);
   }
 

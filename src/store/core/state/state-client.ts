@@ -313,6 +313,7 @@ export class StateClient {
     const position = this.#control.appliedPosition;
     const index = this.#control.appliedIndex;
     if (position !== this.#appliedPosition || index !== this.#appliedIndex) {
+      assert(index >= this.#appliedIndex, 'the applied index never falls, even in a restart');
       this.#appliedPosition = position;
       this.#appliedIndex = Math.min(index, this.#committedIndex);
       this.#listener.applied(this.#appliedIndex, position);

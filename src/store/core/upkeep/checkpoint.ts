@@ -17,7 +17,7 @@
  * resort of a full disk.
  */
 import type { BackgroundPass, ThreadThrottle } from '../../../runtime/background/index.js';
-import { harmless, isThemisError, MiB, ThemisError } from '../../../runtime/base/index.js';
+import { assert, harmless, isThemisError, MiB, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { asThemisError } from '../../../storage/blob/index.js';
 import { tablesDamaged } from '../../../storage/tables/index.js';
@@ -273,6 +273,7 @@ export class Checkpoint {
   async dropLinks(): Promise<void> {
     if (this.newest?.kind !== 'links') return;
     await this.#requireSoundTables();
+    assert(this.isRunning, 'links are dropped only while no snapshot can begin');
     this.#shedIndex = Math.max(this.#shedIndex, this.index);
     this.#snapshots = [];
     this.#failure = unprotected();
@@ -368,6 +369,7 @@ export class Checkpoint {
     const applied = await options.syncState();
     const oldest = this.#snapshots[kept - 1]?.index ?? 0;
     const needless = Math.min(oldest, applied);
+    assert(needless <= written.index, 'the log is truncated only up to a snapshot');
     if (needless > 0) await options.truncateLog(needless);
     this.#failure = this.#isUnprotected ? unprotected() : null;
     if (!this.#isUnprotected) this.conditions.snapshotTaken();

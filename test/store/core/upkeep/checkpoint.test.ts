@@ -249,10 +249,12 @@ test('a full disk gives up a linked snapshot only over verified tables', async (
       verifyTables: async () => damaged,
       stateDamaged: ({ message }) => steps.push(message.slice(0, 10)),
     });
-    const isDropped = await checkpoint.dropLinks().then(
-      () => true,
-      () => false,
-    );
+    const isDropped = await checkpoint
+      .alone(() => checkpoint.dropLinks())
+      .then(
+        () => true,
+        () => false,
+      );
     assert.equal([isDropped, steps], damaged.length === 0 ? [true, ['prune']] : [false, damaged]);
     assert.is(checkpoint.conditions.plan.verdict, isDropped ? 'degraded' : 'healthy');
   }
