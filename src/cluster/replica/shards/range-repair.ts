@@ -224,8 +224,11 @@ export class RangeRepair {
     const summary = await backend.compute('summarize-range', { ...setting, range });
     for (let attempt = 0; attempt < limits.rangePageAttemptsMax; attempt++) {
       const answer = await exchange.ask(peer, { kind: 'page', index, summary });
-      if (answer?.kind === 'page' && compareKeys(answer.page.to, range.from) > 0)
-        return answer.page;
+      if (answer?.kind === 'page') {
+        // An older page would undo writes that this state has applied.
+        const { page } = answer;
+        return page.index >= index && compareKeys(page.to, range.from) > 0 ? page : null;
+      }
       if (answer?.kind !== 'busy') break;
       await pause(backend.timers, limits.rangeRetryMs);
     }

@@ -16,6 +16,7 @@ import {
   assert,
   bufferOf,
   harmless,
+  invalidMessage,
   isThemisError,
   must,
   probe,
@@ -267,13 +268,9 @@ export class SnapshotReceiver {
   #snapshotOf({ head, index, entryBallot, chain }: Receiving): InstalledSnapshot {
     const { kernel } = this.#options.backend.kernel;
     const [members, sessions] = partsOf(head);
-    const membership = decodeMembership(must(members, 'a head has members'), kernel);
-    return {
-      index,
-      entryBallot,
-      chain,
-      membership,
-      sessions: must(sessions, 'a head has sessions'),
-    };
+    if (members === undefined || sessions === undefined) {
+      throw invalidMessage('The head of a snapshot', 'it lacks the members or the sessions');
+    }
+    return { index, entryBallot, chain, membership: decodeMembership(members, kernel), sessions };
   }
 }
