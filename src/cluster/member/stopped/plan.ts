@@ -1,17 +1,11 @@
 /**
- * Decides how stopped nodes continue. Pure; test/cluster/member/stopped/plan.test.ts tries every
- * combination of facts. The first row that applies decides:
+ * Decides how stopped nodes continue. The first row of `rows` that matches the facts gives a
+ * refusal or a procedure, and `procedures` says which groups that procedure forces. Forcing makes
+ * the node with the best log the only voter (replica/unsafe-recover.ts).
  *
- *   logs contradict each other                   refuse, unless a recovery is resumed
- *   a majority is absent, and may have more      refuse, unless losses are accepted
- *   for each group:
- *     a quorum can elect a leader                leave it: damage heals by consensus
- *     the best log has every accepted entry      force that log, without loss
- *     otherwise                                  force it if losses are accepted, or refuse
- *
- * Forcing makes the node with the best log the only voter (replica/unsafe-recover.ts). A store with
- * replicas forces every group when a majority is absent, because it fences those nodes.
+ * Pure; test/cluster/member/stopped/plan.test.ts tries every combination of facts.
  */
+import { must } from '../../../runtime/base/index.js';
 
 export interface GroupFacts {
   readonly canElect: boolean;
@@ -57,6 +51,63 @@ export type StoppedPlan<Group> =
       readonly raisesVersions: boolean;
     };
 
+interface Procedure {
+  /** `stuck`: the groups that cannot elect; damage in the others heals by consensus. */
+  readonly forces: 'stuck' | 'all';
+  /** The forced logs that count as lossless. `proven`: those with `hasAll`. */
+  readonly lossless: 'all' | 'proven' | 'none';
+  /** Without it, a forced log that is not lossless refuses the plan. */
+  readonly acceptsLoss: boolean;
+  /** The plan if no group is forced. */
+  readonly otherwise: 'start' | 'recover';
+}
+
+/**
+ * A store with replicas fences an absent majority, so it then forces every group. A node of
+ * processes starts only beside a majority and without a mark, so `unblock` always recovers.
+ */
+// biome-ignore format: a table
+const procedures = {
+  takeOver:    { forces: 'all',   lossless: 'all',    acceptsLoss: false, otherwise: 'start' },
+  forceAll:    { forces: 'all',   lossless: 'proven', acceptsLoss: true,  otherwise: 'start' },
+  forceProven: { forces: 'stuck', lossless: 'proven', acceptsLoss: false, otherwise: 'start' },
+  forceStuck:  { forces: 'stuck', lossless: 'proven', acceptsLoss: true,  otherwise: 'start' },
+  command:     { forces: 'stuck', lossless: 'none',   acceptsLoss: true,  otherwise: 'start' },
+  unblock:     { forces: 'stuck', lossless: 'none',   acceptsLoss: true,  otherwise: 'recover' },
+} as const satisfies Record<string, Procedure>;
+
+type Facts = RecoveryFacts<GroupFacts>;
+
+/** Matches every value of its column. */
+const _ = null;
+type PlanCell<Value> = Value | typeof _;
+
+type PlanRow = readonly [
+  request: PlanCell<Facts['request']>,
+  absent: PlanCell<Absence>,
+  mark: PlanCell<Facts['mark']>,
+  isForked: PlanCell<boolean>,
+  /** The present nodes provably have every entry of every group, and every large value. */
+  isComplete: PlanCell<boolean>,
+  action: 'refuse fork' | 'refuse minority' | keyof typeof procedures,
+];
+
+/** With a mark a fork is no refusal: the interrupted recovery has rewritten some of the logs. */
+// biome-ignore format: a table
+const rows: readonly PlanRow[] = [
+  // request      absent           mark        forked complete action
+  [_,             _,               'none',     true,  _,       'refuse fork'],
+  [_,             'all',           _,          _,     _,       'refuse minority'],
+  ['command',     'minority',      'none',     _,     _,       'command'],
+  ['command',     _,               _,          _,     _,       'unblock'],
+  [_,             _,               'lossless', _,     _,       'takeOver'],
+  [_,             'majority lost', _,          _,     true,    'takeOver'],
+  ['open',        'minority',      _,          _,     _,       'forceProven'],
+  ['open',        _,               _,          _,     _,       'refuse minority'],
+  ['unsafe open', 'minority',      _,          _,     _,       'forceStuck'],
+  ['unsafe open', _,               _,          _,     _,       'forceAll'],
+];
+
 export function absenceOf(present: number, missing: readonly { kind: 'lost' | 'away' }[]): Absence {
   if (present === 0) return 'all';
   if (missing.length < present) return 'minority';
@@ -64,29 +115,24 @@ export function absenceOf(present: number, missing: readonly { kind: 'lost' | 'a
 }
 
 export function planFor<Group extends GroupFacts>(facts: RecoveryFacts<Group>): StoppedPlan<Group> {
-  const { request, absent, mark } = facts;
-  // The interrupted recovery has compared the logs, and has rewritten some of them since.
-  if (facts.isForked && mark === 'none') return { kind: 'refuse fork' };
-  const isCommand = request === 'command';
-  const acceptsLoss = request !== 'open';
-  const lacksMajority = absent !== 'minority';
-  const isTakeover = !isCommand && (mark === 'lossless' || canTakeOver(facts));
-  if (absent === 'all' || (lacksMajority && !isTakeover && !acceptsLoss)) {
-    return { kind: 'refuse minority' };
-  }
-  const forcesAll = !isCommand && (lacksMajority || isTakeover);
+  const action = actionFor(facts);
+  if (action === 'refuse fork' || action === 'refuse minority') return { kind: action };
+  const { forces, lossless, acceptsLoss, otherwise }: Procedure = procedures[action];
   const forced = facts.groups.flatMap((logs) => {
-    if (logs === null || (logs.canElect && !forcesAll)) return [];
-    return { logs, isLossless: !isCommand && (isTakeover || logs.hasAll) };
+    if (logs === null || (logs.canElect && forces === 'stuck')) return [];
+    return { logs, isLossless: lossless === 'proven' ? logs.hasAll : lossless === 'all' };
   });
   const lossy = forced.find(({ isLossless }) => !isLossless);
   if (lossy !== undefined && !acceptsLoss) return { kind: 'refuse unknown end', logs: lossy.logs };
-  // A node of processes also needs a majority of all nodes to start, and no mark in its folder.
-  const isBlocked = isCommand && (lacksMajority || mark !== 'none');
-  if (forced.length === 0 && !isBlocked) return { kind: 'start' };
-  return { kind: 'recover', forced, isTakeover, raisesVersions: acceptsLoss && !isTakeover };
+  if (forced.length === 0 && otherwise === 'start') return { kind: 'start' };
+  const isTakeover = action === 'takeOver';
+  return { kind: 'recover', forced, isTakeover, raisesVersions: acceptsLoss };
 }
 
-function canTakeOver({ absent, risksValues, groups }: RecoveryFacts<GroupFacts>): boolean {
-  return absent === 'majority lost' && !risksValues && groups.every((logs) => logs?.hasAll);
+function actionFor({ request, absent, mark, isForked, risksValues, groups }: Facts): PlanRow[5] {
+  const isComplete = !risksValues && groups.every((logs) => logs?.hasAll);
+  const values = [request, absent, mark, isForked, isComplete];
+  const matches = (row: PlanRow) => values.every((value, at) => row[at] === _ || row[at] === value);
+  const [, , , , , action] = must(rows.find(matches), 'the plan has a row for all facts');
+  return action;
 }
