@@ -1,31 +1,44 @@
 /**
- * A watch before decoding: the commits of a range from all its shards, each once. It has a
- * subscription at each shard (a leg), and waits through outages.
+ * A watch before decoding: returns each commit of a key range once, from all shards that own a part
+ * of it. It has one *source* for each of these shards: a subscription, which the shard's shared
+ * reader fills while the stream waits. Calls to the shards are retried through outages.
  *
- * After a split it reads the former owner's log up to its end, and only then the new shard's log
- * from its origin. So the changes of a key keep their order, and the copies of the move stay
- * hidden.
+ *   1  start    the versions come from the store, or from a caller's position, which is validated
+ *   2  match    the sources are matched with the slot map, again whenever the map changes
+ *   3  read     `next` takes the buffered commits of the sources in rotation
+ *   4  split    a new shard gets its source only when its parent's log was read to the end. So the
+ *               changes of a key keep their order, and the copies of the move stay hidden
+ *
+ * Sources and positions count log indexes. Two numbers of the store (version-floor.ts) give an
+ * index its meaning:
+ *
+ *   version floor   is added to an index, which gives the version that users see
+ *   era             changes when a recovery discards writes and reuses their indexes. A position is
+ *                   valid only in its own era
+ *
+ * Invariants: a group has at most one source; `position` covers exactly the commits that `next` has
+ * returned.
  */
 
 import { generationOf, groupOf, shownVersion } from '../../protocols/metadata/index.js';
 import { isInOrderedSublevel, isInRange, nameOf } from '../../protocols/transaction/index.js';
 import { assert, type KeyRange, ThemisError, Waiters } from '../../runtime/base/index.js';
 import { throughOutages } from '../../runtime/io/index.js';
-import type { ChangeHub } from './change-hub.js';
-import { type RawChange, Subscription } from './subscription.js';
+import type { SharedReader } from './shared-reader.js';
+import { type RawChange, type ShardCommit, Subscription } from './subscription.js';
 import {
   checkEra,
   type GivenPosition,
+  hashesText,
   indexesOf,
-  markOf,
-  marksText,
+  keyHashOf,
   positionInvalid,
   positionOf,
   soleShard,
   type Versions,
   versionAmbiguous,
 } from './watch-position.js';
-import type { StartVersions, WatchedLogs } from './watched-logs.js';
+import type { WatchedLogs } from './watched-logs.js';
 
 export interface RawCommit {
   /** As `getEntry` shows it. */
@@ -34,20 +47,19 @@ export interface RawCommit {
   readonly changes: readonly RawChange[];
 }
 
-export interface ChangeStreamDeps {
-  readonly logs: WatchedLogs;
-  readonly hubOf: (shard: number) => ChangeHub;
-  /** Reads the version floor at a shard. */
-  readonly floorOf: (shard: number) => Promise<number>;
-  readonly eraOf: (shard: number) => Promise<number>;
-  /** The era of the log (version-floor.ts); null if it has to be read with `eraOf`. */
-  readonly era: number | null;
-  /** Replaces the era in positions, if the log is a temporary copy that is deleted at the close. */
-  readonly scratchEra: number | null;
-  readonly isOpen: () => boolean;
+export interface ChangeStreamOptions {
   readonly range: KeyRange;
   /** The stream is refused, or ends, unless the commits of the range have one order. */
   readonly isOrdered: boolean;
+  readonly logs: WatchedLogs;
+  readonly isOpen: () => boolean;
+  readonly readerOf: (shard: number) => SharedReader;
+  readonly readVersionFloor: (shard: number) => Promise<number>;
+  readonly readEra: (shard: number) => Promise<number>;
+  /** The era, if it cannot change while the store is open. */
+  readonly fixedEra: number | null;
+  /** Replaces the era in positions, if the log is a temporary copy that is deleted at the close. */
+  readonly scratchEra: number | null;
 }
 
 export type StreamStart =
@@ -55,14 +67,16 @@ export type StreamStart =
   | { readonly kind: 'position'; readonly given: GivenPosition }
   | { readonly kind: 'store'; readonly snapshot: number | undefined };
 
-interface StreamLeg {
+interface ShardSource {
+  /** Changes when the shard is split; its group stays. */
   shard: number;
   readonly subscription: Subscription;
-  hub: ChangeHub | null;
+  /** Null until the stream first waits. */
+  reader: SharedReader | null;
 }
 
-/** A new shard, which is read once its parent has delivered everything up to `parentEnd`. */
-interface Succession {
+/** The new shard is read from `origin` on, once `parent` has delivered up to `parentEnd`. */
+interface PendingSplit {
   readonly shard: number;
   readonly origin: number;
   readonly parent: Subscription;
@@ -70,60 +84,57 @@ interface Succession {
 }
 
 type StreamState =
-  | { readonly kind: 'unchecked'; readonly given: GivenPosition }
-  /** Waits for answers of the shards. */
-  | { readonly kind: 'preparing' }
-  | { readonly kind: 'reading'; readonly mapVersion: number | null }
-  | { readonly kind: 'draining'; readonly succession: Succession }
+  /** The first `next` validates the caller's position. */
+  | { readonly kind: 'unvalidated'; readonly given: GivenPosition }
+  /** A call to the shards is running. Its result is the next state. */
+  | { readonly kind: 'asking' }
+  /** The sources were not matched with a slot map yet. */
+  | { readonly kind: 'unmatched' }
+  | { readonly kind: 'reading'; readonly mapVersion: number }
+  | { readonly kind: 'draining'; readonly split: PendingSplit }
   | { readonly kind: 'failed'; readonly error: unknown };
 
-/**
- * Invariants: a group has at most one leg; `position` covers exactly the commits that `next` has
- * returned.
- */
+const unmatched: StreamState = { kind: 'unmatched' };
+
 export class ChangeStream {
-  readonly #deps: ChangeStreamDeps;
-  /** The caller's position, until the legs are chosen. */
-  #given: GivenPosition | null = null;
-  /** The version floor. It is read late, because a restore may set it after the watch began. */
-  #floor: number | null = null;
-  /** Known before the first leg. */
+  readonly #options: ChangeStreamOptions;
+  #state: StreamState = unmatched;
+  #sources: ShardSource[] = [];
+  /** Index of the source that was tried last. */
+  #rotation = 0;
+  /** The caller's position, until the sources replace it. */
+  #givenPosition: string | null = null;
+  readonly #skipped = new SkippedChanges();
+  /** Read before the first commit, because a restore may set it after the watch began. */
+  #versionFloor: number | null = null;
+  /** Read before the first source is added. */
   #era: number;
-  #legs: StreamLeg[] = [];
-  #lastLeg = 0;
-  /** Hashes of the keys whose next change is skipped, because the starting snapshot shows it. */
-  readonly #shown = new Set<number>();
-  /** `#shown` as a part of a position; null after a change. */
-  #shownText: string | null = null;
-  #state: StreamState = { kind: 'reading', mapVersion: null };
   #isClosed = false;
+  /** Ends the wait of `next`. */
   #resume: (() => void) | null = null;
   readonly #wake = (): void => this.#resume?.();
-  readonly #isWanted = (): boolean => !this.#isClosed && this.#deps.isOpen();
+  readonly #isWanted = (): boolean => !this.#isClosed && this.#options.isOpen();
   /** Woken when the start is known, has failed, or is no longer wanted. */
   readonly #onStarted = new Waiters();
 
   /** Throws THEMIS_ACROSS_SHARDS. */
-  constructor(deps: ChangeStreamDeps, start: StreamStart) {
-    this.#deps = deps;
-    checkOrder(deps);
-    this.#era = deps.era ?? 0;
-    if (start.kind === 'position') {
-      this.#given = start.given;
-      for (const mark of start.given.marks) this.#shown.add(mark);
-      this.#state = { kind: 'unchecked', given: start.given };
+  constructor(options: ChangeStreamOptions, start: StreamStart) {
+    this.#options = options;
+    checkOrder(options);
+    this.#era = options.fixedEra ?? 0;
+    if (start.kind === 'store') {
+      this.#startAtStore(start.snapshot);
       return;
     }
-    const { logs, range } = deps;
-    const shown = (key: Uint8Array): void => {
-      if (isInRange(nameOf(key), range)) this.#shown.add(markOf(key));
-    };
-    this.#begin(logs.start({ range, snapshot: start.snapshot, isWanted: this.#isWanted, shown }));
+    const { given } = start;
+    this.#givenPosition = given.text;
+    for (const hash of given.skippedKeys) this.#skipped.add(hash);
+    this.#state = { kind: 'unvalidated', given };
   }
 
   /** Follows the last commit that `next` returned; undefined until the start is known. */
   get position(): string | undefined {
-    if (this.#given === null && this.#legs.length === 0) return undefined;
+    if (this.#givenPosition === null && this.#sources.length === 0) return undefined;
     return this.#position();
   }
 
@@ -139,16 +150,10 @@ export class ChangeStream {
   async next(): Promise<RawCommit | null> {
     while (this.#isWanted()) {
       this.#advance();
+      if (this.#versionFloor === null) this.#askVersionFloor();
       const state = this.#state;
       if (state.kind === 'failed') throw state.error;
-      if (this.#floor === null && state.kind !== 'preparing') {
-        const leg = this.#legs.find(({ subscription }) => subscription.hasCommit);
-        if (leg !== undefined) {
-          this.#prepare(this.#readFloor(leg.shard).then(() => state));
-          continue;
-        }
-      }
-      const commit = state.kind === 'preparing' ? null : this.#take();
+      const commit = state.kind === 'asking' ? null : this.#take();
       if (commit !== null) return commit;
       await this.#wait(state);
     }
@@ -157,103 +162,79 @@ export class ChangeStream {
 
   close(): void {
     this.#isClosed = true;
-    for (const { hub, subscription } of this.#legs) hub?.remove(subscription);
+    for (const { reader, subscription } of this.#sources) reader?.remove(subscription);
     this.#wake();
     this.#onStarted.wake();
   }
 
   #position(): string {
-    if (this.#given !== null) return this.#given.text;
-    const versions = this.#legs.map((leg) => [leg.shard, leg.subscription.takenUpTo] as const);
-    this.#shownText ??= marksText(this.#shown);
-    const { logs, scratchEra } = this.#deps;
-    return positionOf(new Map(versions), logs.storeId, scratchEra ?? this.#era) + this.#shownText;
+    if (this.#givenPosition !== null) return this.#givenPosition;
+    const { logs, scratchEra } = this.#options;
+    const versions = new Map(this.#sources.map((one) => [one.shard, one.subscription.takenUpTo]));
+    return positionOf(versions, logs.storeId, scratchEra ?? this.#era) + this.#skipped.text;
   }
 
-  #begin(versions: StartVersions): void {
-    const chosen = (known: Versions): StreamState => {
-      this.#chooseLegs(known);
-      return replan;
-    };
-    if (this.#deps.era === null) {
-      this.#prepare(Promise.all([versions, this.#readEra()]).then(([known]) => chosen(known)));
-    } else if (versions instanceof Promise) this.#prepare(versions.then(chosen));
-    else chosen(versions);
-  }
-
-  /** Each shard of the range begins at its own version, or else at its closest ancestor's. */
-  #chooseLegs(versions: Versions): void {
-    const { logs, range } = this.#deps;
-    const byGroup = new Map(Array.from(versions, (pair) => [groupOf(pair[0]), pair]));
-    const chosen = new Map<number, number>();
-    for (const owner of logs.shardsOf(range)) {
-      let shard: number | null = owner;
-      while (shard !== null && !byGroup.has(groupOf(shard))) shard = logs.parentOf(shard);
-      const pair = shard === null ? undefined : byGroup.get(groupOf(shard));
-      if (pair === undefined) throw positionInvalid(positionOf(versions, logs.storeId));
-      chosen.set(...pair);
+  /** Makes the transition that is due, if any. */
+  #advance(): void {
+    const state = this.#state;
+    switch (state.kind) {
+      case 'unvalidated':
+        this.#ask(this.#startAtPosition(state.given));
+        break;
+      case 'unmatched':
+        this.#matchSlotMap();
+        break;
+      case 'reading':
+        if (state.mapVersion !== this.#options.logs.mapVersion) this.#matchSlotMap();
+        break;
+      case 'draining': {
+        const { shard, origin, parent, parentEnd } = state.split;
+        if (parent.takenUpTo < parentEnd) break;
+        this.#addSource(shard, origin);
+        this.#matchSlotMap();
+        break;
+      }
     }
-    for (const [shard, version] of chosen) this.#addLeg(shard, version);
-    this.#given = null;
   }
 
-  #addLeg(shard: number, after: number): void {
-    assert(this.#legOf(shard) === undefined, 'a group has one leg');
-    const subscription = new Subscription(this.#deps.range, { after, era: this.#era }, this.#wake);
-    this.#legs.push({ shard, subscription, hub: null });
-  }
-
-  #legOf(shard: number): StreamLeg | undefined {
-    return this.#legs.find((leg) => groupOf(leg.shard) === groupOf(shard));
-  }
-
-  #prepare(next: Promise<StreamState>): void {
+  /** Returns no commit until `next` has settled. */
+  #ask(next: Promise<StreamState>): void {
     const enter = (state: StreamState): void => {
       this.#state = state;
       this.#wake();
       this.#onStarted.wake();
     };
-    this.#state = { kind: 'preparing' };
+    this.#state = { kind: 'asking' };
     next.then(enter, (error: unknown) => enter({ kind: 'failed', error }));
   }
 
-  #advance(): void {
-    const state = this.#state;
-    if (state.kind === 'unchecked') this.#prepare(this.#check(state.given));
-    else if (state.kind === 'reading' && state.mapVersion !== this.#deps.logs.mapVersion) {
-      this.#plan();
-    } else if (state.kind === 'draining') {
-      const { shard, origin, parent, parentEnd } = state.succession;
-      if (parent.takenUpTo < parentEnd) return;
-      this.#addLeg(shard, origin);
-      this.#plan();
-    }
+  // 1  start
+
+  /** Synchronous where it can be, so that `position` is defined when the constructor returns. */
+  #startAtStore(snapshot: number | undefined): void {
+    const { logs, range, fixedEra } = this.#options;
+    const shown = (key: Uint8Array): void => {
+      if (isInRange(nameOf(key), range)) this.#skipped.add(keyHashOf(key));
+    };
+    const versions = logs.start({ range, snapshot, isWanted: this.#isWanted, shown });
+    const startAt = (known: Versions): StreamState => {
+      this.#addFirstSources(known);
+      return unmatched;
+    };
+    if (fixedEra === null) {
+      this.#ask(Promise.all([versions, this.#readEra()]).then(([known]) => startAt(known)));
+    } else if (versions instanceof Promise) this.#ask(versions.then(startAt));
+    else startAt(versions);
   }
 
-  #retried<T>(work: () => Promise<T>): Promise<T> {
-    return throughOutages(this.#deps.logs.timers, this.#isWanted, work);
-  }
-
-  async #readFloor(shard: number): Promise<number> {
-    this.#floor = await this.#retried(() => this.#deps.floorOf(shard));
-    return this.#floor;
-  }
-
-  async #readEra(): Promise<void> {
-    const { logs, range, eraOf } = this.#deps;
-    this.#era = await this.#retried(() => eraOf(logs.shardsOf(range)[0] ?? 0));
-  }
-
-  /**
-   * Validates a caller's position. Asking the leaders also updates the slot map, which may be older
-   * than the position.
-   */
-  async #check(given: GivenPosition): Promise<StreamState> {
-    const { logs, range, scratchEra } = this.#deps;
+  /** Asking the leaders also updates the slot map, which may be older than the position. */
+  async #startAtPosition(given: GivenPosition): Promise<StreamState> {
+    const { logs, range, scratchEra } = this.#options;
     const [first = 0] = logs.shardsOf(range);
     // Reads the era before the floor, so that a recovery between the two reads ends the watch.
     await this.#readEra();
-    const versions = indexesOf(given, given.kind === 'own' ? 0 : await this.#readFloor(first));
+    const versionFloor = given.kind === 'own' ? 0 : await this.#readVersionFloor(first);
+    const versions = indexesOf(given, versionFloor);
     checkEra(given, [this.#era, scratchEra ?? this.#era]);
     const newest = await this.#retried(() => {
       const asked = logs.shardsOf(range).map(async (shard) => {
@@ -261,103 +242,184 @@ export class ChangeStream {
       });
       return Promise.all(asked);
     });
-    const isBare = given.kind === 'version' || versions.has(soleShard);
-    if (isBare && logs.shardsOf(range).some((shard) => generationOf(shard) > 0)) {
+    const namesNoShard = given.kind === 'version' || versions.has(soleShard);
+    if (namesNoShard && logs.shardsOf(range).some((shard) => generationOf(shard) > 0)) {
       throw versionAmbiguous(given);
     }
-    this.#chooseLegs(versions);
+    this.#addFirstSources(versions);
     for (const [shard, version] of newest) {
-      const after = this.#legOf(shard)?.subscription.after ?? 0;
+      const after = this.#sourceOf(shard)?.subscription.after ?? 0;
       if (after > version) throw notReached(after, version);
     }
-    return replan;
+    return unmatched;
   }
 
-  /** Looks for a shard of the range that has no leg yet. */
-  #plan(): void {
-    const { logs, range } = this.#deps;
-    checkOrder(this.#deps);
+  /** Each shard of the range begins at its own version, or else at its closest ancestor's. */
+  #addFirstSources(versions: Versions): void {
+    const { logs, range } = this.#options;
+    const byGroup = new Map(Array.from(versions, (start) => [groupOf(start[0]), start]));
+    const starts = new Map<number, number>();
+    for (const owner of logs.shardsOf(range)) {
+      let shard: number | null = owner;
+      while (shard !== null && !byGroup.has(groupOf(shard))) shard = logs.parentOf(shard);
+      const start = shard === null ? undefined : byGroup.get(groupOf(shard));
+      if (start === undefined) throw positionInvalid(positionOf(versions, logs.storeId));
+      starts.set(...start);
+    }
+    for (const [shard, version] of starts) this.#addSource(shard, version);
+    this.#givenPosition = null;
+  }
+
+  // 2  match
+
+  /** Begins a split for a shard without a source, or else drops the sources without keys. */
+  #matchSlotMap(): void {
+    const { logs, range } = this.#options;
+    checkOrder(this.#options);
     const owners = logs.shardsOf(range);
-    const missing = owners.find((shard) => this.#legOf(shard) === undefined);
+    const missing = owners.find((shard) => this.#sourceOf(shard) === undefined);
     if (missing !== undefined) {
-      this.#prepare(this.#successionTo(missing));
+      this.#ask(this.#findSplit(missing));
       return;
     }
     const kept = owners.flatMap((shard) => {
-      const leg = this.#legOf(shard);
+      const source = this.#sourceOf(shard);
+      if (source === undefined) return [];
       // Only raises the generation: the position may be of a later map than the router's.
-      if (leg !== undefined && generationOf(shard) > generationOf(leg.shard)) leg.shard = shard;
-      return leg ?? [];
+      if (generationOf(shard) > generationOf(source.shard)) source.shard = shard;
+      return source;
     });
-    for (const leg of this.#legs) if (!kept.includes(leg)) leg.hub?.remove(leg.subscription);
-    this.#legs = kept;
+    for (const source of this.#sources) {
+      if (!kept.includes(source)) source.reader?.remove(source.subscription);
+    }
+    this.#sources = kept;
     this.#state = { kind: 'reading', mapVersion: logs.mapVersion };
   }
 
-  async #successionTo(shard: number): Promise<StreamState> {
-    const { logs } = this.#deps;
-    const parent = logs.parentOf(shard);
-    if (parent === null) throw positionInvalid(this.#position());
-    const leg = this.#legOf(parent);
-    if (leg === undefined) return this.#successionTo(parent);
-    const [origin, parentEnd] = await this.#retried(() => {
-      return Promise.all([logs.originOf(shard), logs.newestOf(parent)]);
-    });
-    if (origin === null) throw positionInvalid(this.#position());
-    return { kind: 'draining', succession: { shard, origin, parent: leg.subscription, parentEnd } };
+  #addSource(shard: number, after: number): void {
+    assert(this.#sourceOf(shard) === undefined, 'a group has one source');
+    const { range } = this.#options;
+    const subscription = new Subscription(range, { after, era: this.#era }, this.#wake);
+    this.#sources.push({ shard, subscription, reader: null });
   }
 
-  /** Takes from the shards in rotation, so that a busy shard starves no other. */
+  #sourceOf(shard: number): ShardSource | undefined {
+    return this.#sources.find((source) => groupOf(source.shard) === groupOf(shard));
+  }
+
+  // 3  read
+
+  /** Asks the first source that has a commit, and then returns to the present state. */
+  #askVersionFloor(): void {
+    const state = this.#state;
+    if (state.kind === 'asking' || state.kind === 'failed') return;
+    const source = this.#sources.find(({ subscription }) => subscription.hasCommit);
+    if (source !== undefined) this.#ask(this.#readVersionFloor(source.shard).then(() => state));
+  }
+
+  /** The rotation keeps a busy shard from starving the others. */
   #take(): RawCommit | null {
-    const legs = this.#legs;
-    for (let left = legs.length; left > 0; left--) {
-      this.#lastLeg = (this.#lastLeg + 1) % legs.length;
-      const { shard, subscription } = legs[this.#lastLeg] as StreamLeg;
-      const commit = this.#takeFrom(subscription);
+    const sources = this.#sources;
+    for (let left = sources.length; left > 0; left--) {
+      this.#rotation = (this.#rotation + 1) % sources.length;
+      const { shard, subscription } = sources[this.#rotation] as ShardSource;
+      const commit = this.#skipped.takeFrom(subscription);
       if (commit === undefined) continue;
-      const version = (this.#floor ?? 0) + shownVersion(shard, commit.version);
+      const version = (this.#versionFloor ?? 0) + shownVersion(shard, commit.version);
       return { version, changes: commit.changes, position: this.#position() };
     }
-    for (const { subscription } of legs) {
+    for (const { subscription } of sources) {
       if (subscription.failure !== null) throw subscription.failure.error;
     }
     return null;
   }
 
-  #takeFrom(subscription: Subscription): Omit<RawCommit, 'position'> | undefined {
-    for (;;) {
-      const commit = subscription.take();
-      if (commit === undefined || this.#shown.size === 0) return commit;
-      const marks = commit.changes.map(({ key }) => markOf(key));
-      const changes = commit.changes.filter((_, at) => !this.#shown.has(marks[at] as number));
-      for (const mark of marks) if (this.#shown.delete(mark)) this.#shownText = null;
-      if (changes.length > 0) return { ...commit, changes };
-    }
-  }
-
+  /** Waits for a commit, a failure, the close, or the end of `asking`. */
   async #wait(state: StreamState): Promise<void> {
-    const { logs, hubOf } = this.#deps;
+    const { logs, readerOf } = this.#options;
     const release = logs.hold();
-    const legs = state.kind === 'preparing' ? [] : this.#legs;
-    const succession = state.kind === 'draining' ? state.succession : null;
+    const sources = state.kind === 'asking' ? [] : this.#sources;
+    const split = state.kind === 'draining' ? state.split : null;
     await new Promise<void>((resolve) => {
       this.#resume = resolve;
-      for (const leg of legs) {
-        leg.hub = hubOf(leg.shard);
-        const isParent = leg.subscription === succession?.parent;
-        leg.hub.wait(leg.subscription, isParent ? succession.parentEnd : null);
+      for (const source of sources) {
+        source.reader = readerOf(source.shard);
+        const isParent = source.subscription === split?.parent;
+        source.reader.wait(source.subscription, isParent ? split.parentEnd : null);
       }
     });
     this.#resume = null;
-    for (const { hub, subscription } of legs) hub?.rest(subscription);
+    for (const { reader, subscription } of sources) reader?.rest(subscription);
     release();
+  }
+
+  // 4  split
+
+  /** The oldest split on the way from a shard that has a source to `shard`. */
+  async #findSplit(shard: number): Promise<StreamState> {
+    const { logs } = this.#options;
+    const parent = logs.parentOf(shard);
+    if (parent === null) throw positionInvalid(this.#position());
+    const source = this.#sourceOf(parent);
+    if (source === undefined) return this.#findSplit(parent);
+    const [origin, parentEnd] = await this.#retried(() => {
+      return Promise.all([logs.originOf(shard), logs.newestOf(parent)]);
+    });
+    if (origin === null) throw positionInvalid(this.#position());
+    return { kind: 'draining', split: { shard, origin, parent: source.subscription, parentEnd } };
+  }
+
+  // Calls to the shards
+
+  async #readVersionFloor(shard: number): Promise<number> {
+    this.#versionFloor = await this.#retried(() => this.#options.readVersionFloor(shard));
+    return this.#versionFloor;
+  }
+
+  async #readEra(): Promise<void> {
+    const { logs, range, readEra } = this.#options;
+    this.#era = await this.#retried(() => readEra(logs.shardsOf(range)[0] ?? 0));
+  }
+
+  #retried<T>(work: () => Promise<T>): Promise<T> {
+    return throughOutages(this.#options.logs.timers, this.#isWanted, work);
   }
 }
 
-const replan: StreamState = { kind: 'reading', mapVersion: null };
+/**
+ * The keys whose next change is skipped, because the starting snapshot already shows it (see
+ * ShardCut). Positions carry them, so they are kept as hashes.
+ */
+class SkippedChanges {
+  readonly #hashes = new Set<number>();
+  #cachedText: string | null = null;
+
+  /** The suffix of a position. */
+  get text(): string {
+    this.#cachedText ??= hashesText(this.#hashes);
+    return this.#cachedText;
+  }
+
+  add(hash: number): void {
+    this.#hashes.add(hash);
+    this.#cachedText = null;
+  }
+
+  /** The next commit that has a change left, without its skipped changes. */
+  takeFrom(subscription: Subscription): ShardCommit | undefined {
+    for (;;) {
+      const commit = subscription.take();
+      if (commit === undefined || this.#hashes.size === 0) return commit;
+      const hashes = commit.changes.map(({ key }) => keyHashOf(key));
+      const changes = commit.changes.filter((_, at) => !this.#hashes.has(hashes[at] as number));
+      for (const hash of hashes) if (this.#hashes.delete(hash)) this.#cachedText = null;
+      if (changes.length > 0) return { ...commit, changes };
+    }
+  }
+}
 
 /** A store with one shard passes until it is split. */
-function checkOrder({ isOrdered, range, logs }: ChangeStreamDeps): void {
+function checkOrder({ isOrdered, range, logs }: ChangeStreamOptions): void {
   if (!isOrdered || isInOrderedSublevel(range) || logs.shardsOf({}).length === 1) return;
   const message =
     'The store has several shards, so the commits of this range have no single order. Keep its ' +

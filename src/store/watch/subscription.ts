@@ -78,7 +78,7 @@ export class Subscription {
 
   /** Makes the subscription live: `after` rises with the head, at no cost for each page. */
   join(head: { readonly version: number }): void {
-    assert(this.#head === null, 'a subscription is live at one hub');
+    assert(this.#head === null, 'a subscription is live at one reader');
     this.#head = head;
   }
 

@@ -7,8 +7,8 @@
  *   "52"                         the only shard of the range, without a tag
  *
  * The part 999999998 has the era (version-floor.ts), unless that is 0. Parts from 900000000 on have
- * the marks of keys whose next change is left out, because the snapshot of the start had it. Tag,
- * era and marks have the form of a shard, so that 0.1.0b accepts them.
+ * the hashes of keys whose next change is skipped, because the starting snapshot had it. Tag, era
+ * and hashes have the form of a shard, so that 0.1.0b accepts them.
  */
 import { createHash } from 'node:crypto';
 import { ThemisError } from '../../runtime/base/index.js';
@@ -21,7 +21,7 @@ export const soleShard = 0;
 
 const tagShard = 999_999_999;
 const eraShard = 999_999_998;
-const firstMarkShard = 900_000_000;
+const firstHashShard = 900_000_000;
 const advice = 'Read the entries at a snapshot, and watch since that snapshot.';
 const versionPattern = /^[0-9]{1,16}$/;
 const partPattern = /^([0-9]{1,9}):([0-9]{1,16})$/;
@@ -35,20 +35,21 @@ export function positionOf(versions: Versions, storeId: string | null, era = 0):
 }
 
 /** A 48-bit hash of a key. */
-export function markOf(key: Uint8Array): number {
+export function keyHashOf(key: Uint8Array): number {
   return createHash('sha256').update(key).digest().readUIntBE(0, 6);
 }
 
-/** Formats marks as the suffix of a position. */
-export function marksText(marks: Iterable<number>): string {
-  return Array.from(marks, (mark, at) => `,${firstMarkShard + at}:${mark}`).join('');
+/** Formats hashes as the suffix of a position. */
+export function hashesText(hashes: Iterable<number>): string {
+  return Array.from(hashes, (hash, at) => `,${firstHashShard + at}:${hash}`).join('');
 }
 
 /** A caller's position. */
 export interface GivenPosition {
   readonly text: string;
   readonly versions: Versions;
-  readonly marks: readonly number[];
+  /** The hashes of the keys whose next change is skipped. */
+  readonly skippedKeys: readonly number[];
   readonly era: number;
   /** `version`: a bare number, as commits and `getEntry` show it. `untagged`: from 0.1.0b. */
   readonly kind: 'own' | 'foreign' | 'untagged' | 'version';
@@ -67,10 +68,10 @@ export function readPosition(position: string, storeId: string | null): GivenPos
   const era = versions.get(eraShard) ?? 0;
   versions.delete(tagShard);
   versions.delete(eraShard);
-  const marked = [...versions].filter(([shard]) => shard >= firstMarkShard);
-  for (const [shard] of marked) versions.delete(shard);
+  const hashed = [...versions].filter(([shard]) => shard >= firstHashShard);
+  for (const [shard] of hashed) versions.delete(shard);
   if (versions.size === 0) return null;
-  const given = { text: position, versions, era, marks: marked.map(([, mark]) => mark) };
+  const given = { text: position, versions, era, skippedKeys: hashed.map(([, hash]) => hash) };
   if (tag === undefined) return { ...given, kind: whole === position ? 'untagged' : 'version' };
   return { ...given, kind: storeId === null || tag === tagOf(storeId) ? 'own' : 'foreign' };
 }

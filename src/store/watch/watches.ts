@@ -2,8 +2,8 @@
 import { generationOf, groupOf } from '../../protocols/metadata/index.js';
 import { harmless, type KeyRange } from '../../runtime/base/index.js';
 import { eraOf, floorOf, versionFloorKey } from '../../storage/state/index.js';
-import { ChangeHub } from './change-hub.js';
-import { ChangeStream, type StreamStart } from './change-stream.js';
+import { ChangeStream, type ChangeStreamOptions, type StreamStart } from './change-stream.js';
+import { SharedReader } from './shared-reader.js';
 import {
   type GivenPosition,
   positionInvalid,
@@ -18,7 +18,7 @@ export interface WatchSince {
   readonly position?: string | undefined;
   /** A number from `acquireSnapshot`. */
   readonly snapshot?: number | undefined;
-  /** See ChangeStreamDeps. */
+  /** See ChangeStreamOptions. */
   readonly isOrdered?: boolean;
 }
 
@@ -38,12 +38,12 @@ export interface StoreWatches {
 
 export type CommitStream = Pick<ChangeStream, 'position' | 'whenStarted' | 'next' | 'close'>;
 
-/** Invariant: a group has at most one hub, which leaves the map when it closes. */
+/** Invariant: a group has at most one reader, which leaves the map when it closes. */
 export class Watches implements StoreWatches {
   readonly logs: WatchedLogs;
   originalEnds: readonly number[] | undefined;
   /** By group, while it has subscriptions. */
-  readonly #hubs = new Map<number, ChangeHub>();
+  readonly #readers = new Map<number, SharedReader>();
   readonly #floorRecords = new Map<number, Promise<Uint8Array | undefined>>();
   readonly #isOpen: () => boolean;
   #era: number | null = null;
@@ -75,32 +75,38 @@ export class Watches implements StoreWatches {
       position === undefined
         ? { kind: 'store', snapshot }
         : { kind: 'position', given: this.#given(position, range) };
-    const hubOf = (shard: number) => this.#hubOf(shard);
-    const deps = { logs: this.logs, range, isOrdered, hubOf, isOpen: this.#isOpen };
-    const versions = {
-      era: this.#era,
+    const options: ChangeStreamOptions = {
+      range,
+      isOrdered,
+      logs: this.logs,
+      isOpen: this.#isOpen,
+      readerOf: (shard) => this.#readerOf(shard),
+      readVersionFloor: (shard) => this.#floorRecordOf(shard).then(floorOf),
+      readEra: (shard) => this.#eraOf(shard),
+      fixedEra: this.#era,
       scratchEra: this.#scratchEra,
-      eraOf: (shard: number) => this.#eraOf(shard),
-      floorOf: (shard: number) => this.#floorRecordOf(shard).then(floorOf),
     };
-    return new ChangeStream({ ...deps, ...versions }, start);
+    return new ChangeStream(options, start);
   }
 
   /** Ends all streams. */
   close(): void {
     this.#isClosed = true;
-    for (const hub of [...this.#hubs.values()]) hub.close();
+    for (const reader of [...this.#readers.values()]) reader.close();
   }
 
-  #hubOf(shard: number): ChangeHub {
+  #readerOf(shard: number): SharedReader {
     const group = groupOf(shard);
-    let hub = this.#hubs.get(group);
-    if (hub === undefined) {
-      const ended = () => this.#hubs.delete(group);
-      hub = new ChangeHub({ logs: this.logs, readEra: () => this.#eraOf(shard), ended }, shard);
-      this.#hubs.set(group, hub);
+    let reader = this.#readers.get(group);
+    if (reader === undefined) {
+      const ended = () => this.#readers.delete(group);
+      reader = new SharedReader(
+        { logs: this.logs, readEra: () => this.#eraOf(shard), ended },
+        shard,
+      );
+      this.#readers.set(group, reader);
     }
-    return hub;
+    return reader;
   }
 
   async #eraOf(shard: number): Promise<number> {

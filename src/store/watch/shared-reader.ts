@@ -20,15 +20,15 @@ import type { WatchedLogs } from './watched-logs.js';
 
 type PageCommits = readonly { version: number; changes: readonly LoggedChange[] }[];
 
-interface HubMember {
+interface ReaderMember {
   readonly number: number;
   readonly unindex: () => void;
 }
 
-export interface ChangeHubDeps {
+export interface SharedReaderDeps {
   readonly logs: WatchedLogs;
   readonly readEra: () => Promise<number>;
-  /** Called when the hub has no members left, and closes. */
+  /** Called when the reader has no members left, and closes. */
   readonly ended: () => void;
 }
 
@@ -37,12 +37,12 @@ const idleMs = 1_000;
 
 /**
  * Invariants: a member is either live or behind; the index has exactly the members' spans; a closed
- * hub has no members.
+ * reader has no members.
  */
-export class ChangeHub {
-  readonly #deps: ChangeHubDeps;
+export class SharedReader {
+  readonly #deps: SharedReaderDeps;
   readonly #shard: number;
-  readonly #members = new Map<Subscription, HubMember>();
+  readonly #members = new Map<Subscription, ReaderMember>();
   readonly #index = new SpanIndex<Subscription>();
   /** Changes of spans that were not yet sent to the follower: new members, and removed numbers. */
   #unsent = new Set<Subscription>();
@@ -65,7 +65,7 @@ export class ChangeHub {
   #isCatchingUp = false;
   #isOpen = true;
 
-  constructor(deps: ChangeHubDeps, shard: number) {
+  constructor(deps: SharedReaderDeps, shard: number) {
     this.#deps = deps;
     this.#shard = shard;
     this.#mapVersion = deps.logs.mapVersion;
@@ -119,7 +119,7 @@ export class ChangeHub {
       this.#drop(subscription);
       subscription.wake();
     }
-    assert(this.#members.size + this.#behind.size === 0, 'a closed hub has no members');
+    assert(this.#members.size + this.#behind.size === 0, 'a closed reader has no members');
   }
 
   #drop(subscription: Subscription): void {
