@@ -11,7 +11,7 @@ const order = 'test/storage/tables/level-order.test.js';
 export const readBugs: readonly PlantedBug[] = [
   {
     name: 'without the addon, a split key is not written again',
-    file: 'src/storage/tables/stale-keys.js',
+    file: 'src/storage/tables/classic-order.js',
     find: `key === split || newest !== versions[0]`,
     replace: `newest !== versions[0]`,
     test: order,

@@ -6,12 +6,11 @@
  * without that device, and the first result wins. Reads avoid the device until it answers. A read
  * is planned again if a fragment has moved meanwhile.
  */
-import { must, ThemisError } from '../../runtime/base/index.js';
+import { MiB, must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { TimerHandle, Timing } from '../../runtime/io/index.js';
 import type { BlobDevices } from './blob-ports.js';
 import type { BlobCompute } from './blob-tasks.js';
-import { HedgeDelay } from './hedge-delay.js';
 import type { Manifest } from './manifest.js';
 import { PathTable, type PiecePlan, planPiece } from './piece-plan.js';
 import { type PieceResult, pieceBytes, pieceLayout, type ReadArgument } from './read-pieces.js';
@@ -242,4 +241,43 @@ export class BlobReader {
     request.includesSlow = true;
     return request.attempts < limits.blobReadAttempts && mayChange(this.#deps, plan);
   }
+}
+
+/** Gains of RFC 6298, and its factor for the deviation. */
+const meanGain = 1 / 8;
+const deviationGain = 1 / 4;
+const deviations = 4;
+
+/**
+ * The delay before a read is hedged: mean plus deviation of recent reads, scaled by size, as TCP
+ * estimates its retransmission timeout (RFC 6298).
+ */
+class HedgeDelay {
+  #mean = 0;
+  #deviation = 0;
+  #isFirst = true;
+
+  /** The hedge delay for a read of `bytes`, in milliseconds. */
+  after(bytes: number): number {
+    const each = this.#mean + deviations * this.#deviation;
+    return Math.max(limits.blobHedgeMsMin, each * unitsOf(bytes));
+  }
+
+  observe(bytes: number, tookMs: number): void {
+    const each = tookMs / unitsOf(bytes);
+    if (this.#isFirst) {
+      this.#isFirst = false;
+      this.#mean = each;
+      this.#deviation = each / 2;
+      return;
+    }
+    const error = Math.abs(each - this.#mean);
+    this.#deviation += deviationGain * (error - this.#deviation);
+    this.#mean += meanGain * (each - this.#mean);
+  }
+}
+
+/** The fixed cost of a read is about that of one MiB. */
+function unitsOf(bytes: number): number {
+  return 1 + bytes / MiB;
 }

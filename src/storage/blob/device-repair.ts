@@ -14,18 +14,20 @@ import {
   DeviceFragmentHosts,
   type DeviceFragmentHostsDeps,
   type ScrubbedStripe,
+  slotBytesOf,
   type ValueStripe,
 } from './device-fragment-hosts.js';
 import { HotSpares } from './hot-spare.js';
+import type { Manifest } from './manifest.js';
 import { type JobProgress, type RepairJob, RepairJobs, type RepairRequest } from './repair-jobs.js';
 import { shardId, showRedundancy } from './repair-metrics.js';
 import type { BlobListing, RepairDeviceView } from './repair-ports.js';
 import { allBlobs, type RepairOutcomes } from './repair-watch.js';
 import { Scrub, type ScrubStep, scheduled } from './scrub.js';
-import { scrubBatches } from './scrub-batches.js';
 import type { ScrubNote } from './scrub-note.js';
 import type { ShardHealthReport } from './shard-health-report.js';
 import { ShardRepair, type ShardRepairDeps } from './shard-repair.js';
+import { stripeCount } from './stripe-layout.js';
 
 export interface DeviceRepairDeps
   extends DeviceFragmentHostsDeps,
@@ -309,4 +311,37 @@ function parityError(blob: number, stripe: number): ThemisError {
     `Every fragment of stripe ${stripe} of blob ${blob} is as it was written, and yet its parity ` +
     'is not that of its data: it was written wrong. Write the value again, and report this.';
   return new ThemisError('THEMIS_BLOB_LOST', message);
+}
+
+export interface ScrubBatch {
+  readonly stripes: readonly ValueStripe[];
+  /** The first blob that has stripes in a later batch; Infinity in the last batch. */
+  readonly nextBlob: number;
+}
+
+/**
+ * Divides the stripes of consecutive values among the steps of a scrub.
+ *
+ * A batch has up to `stripesMax` stripes and `repairTaskBytes`, or one larger stripe. Values
+ * without any stripe give one empty batch.
+ */
+export function* scrubBatches(
+  manifests: readonly Manifest[],
+  stripesMax: number,
+): Generator<ScrubBatch> {
+  let stripes: ValueStripe[] = [];
+  let bytes = 0;
+  for (const manifest of manifests) {
+    for (let stripe = 0; stripe < stripeCount(manifest); stripe++) {
+      const stripeBytes = slotBytesOf({ manifest, stripe });
+      const isFull = stripes.length === stripesMax || bytes + stripeBytes > limits.repairTaskBytes;
+      if (isFull && stripes.length > 0) {
+        yield { stripes, nextBlob: manifest.blob };
+        [stripes, bytes] = [[], 0];
+      }
+      stripes.push({ manifest, stripe });
+      bytes += stripeBytes;
+    }
+  }
+  yield { stripes, nextBlob: Number.POSITIVE_INFINITY };
 }

@@ -23,10 +23,9 @@ import type { BlobEntry } from '../state/index.js';
 import { repairStripes } from './blob-repair.js';
 import { CatalogLookup, catalogPages } from './catalog-lookup.js';
 import type { CatalogValue, FragmentHosts, LocatedValue, ValueCode } from './fragment-hosts.js';
-import { namingKey } from './lost-value.js';
+import { namingKey, quotedKey } from './lost-value.js';
 import { decodeManifest, type Manifest } from './manifest.js';
 import { PlacementTally } from './placement-tally.js';
-import { RepairEvents } from './repair-events.js';
 import type { RepairMetrics } from './repair-metrics.js';
 import type { BlobListing, RepairBlobs } from './repair-ports.js';
 import { RepairQueue } from './repair-queue.js';
@@ -533,3 +532,51 @@ const queueFull = new ThemisError(
   'THEMIS_OVERLOADED',
   'More values lack fragments than the repair queue holds. Repair continues; run it again later.',
 );
+
+/** Records a period in which large values lack fragments: its start, first failure and end. */
+class RepairEvents {
+  readonly #events: EventRecorder | undefined;
+  readonly #shard: string;
+  /** Null while every value is whole. */
+  #period: { repaired: number; hasFailed: boolean; readonly named: Set<number> } | null = null;
+
+  constructor(events: EventRecorder | undefined, shard: string) {
+    this.#events = events;
+    this.#shard = shard;
+  }
+
+  incomplete(): void {
+    if (this.#period !== null) return;
+    this.#period = { repaired: 0, hasFailed: false, named: new Set() };
+    const message = `Large values of shard ${this.#shard} lack fragments; their repair begins.`;
+    this.#events?.record('warn', 'repair started', message, { shard: Number(this.#shard) });
+  }
+
+  unreadable(blob: number, key: Uint8Array): void {
+    const named = this.#period?.named;
+    if (named === undefined || named.has(blob) || named.size >= limits.lostKeysNamedMax) return;
+    named.add(blob);
+    const message = `The value of the key ${quotedKey(key)} cannot be read now: too many of its fragments are damaged or out of reach.`;
+    this.#events?.record('error', 'value unreadable', message, { shard: Number(this.#shard) });
+  }
+
+  repaired(): void {
+    if (this.#period !== null) this.#period.repaired += 1;
+  }
+
+  failed({ code, message }: ThemisError): void {
+    if (this.#period === null || this.#period.hasFailed) return;
+    this.#period.hasFailed = true;
+    const level = code === 'THEMIS_BLOB_LOST' ? 'error' : 'warn';
+    const text = `A repair in shard ${this.#shard} failed, and is retried: ${message}`;
+    this.#events?.record(level, 'repair failed', text, { shard: Number(this.#shard), code });
+  }
+
+  whole(): void {
+    if (this.#period === null) return;
+    const { repaired } = this.#period;
+    this.#period = null;
+    const message = `All large values of shard ${this.#shard} are whole; ${repaired} repaired.`;
+    this.#events?.record('info', 'repair ended', message, { shard: Number(this.#shard), repaired });
+  }
+}

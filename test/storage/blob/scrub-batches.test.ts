@@ -4,8 +4,8 @@ import * as assert from 'uvu/assert';
 import { KiB, MiB, must } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
 import { slotBytesOf } from '../../../src/storage/blob/device-fragment-hosts.js';
+import { scrubBatches } from '../../../src/storage/blob/device-repair.js';
 import { decodeManifest, type RepairJob, stripeCount } from '../../../src/storage/blob/index.js';
-import { scrubBatches } from '../../../src/storage/blob/scrub-batches.js';
 import {
   damages,
   freshDisk,

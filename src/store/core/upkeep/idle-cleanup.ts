@@ -58,7 +58,7 @@ export class IdleCleanup {
     if (isPaused && !this.#isRunning && cleanupPauses.includes(++this.#pauses)) void this.#run();
   }
 
-  /** A full disk has its own relief (space-relief.ts). */
+  /** A full disk has its own relief (disk-watch.ts). */
   #isPausedSince(bytes: number): boolean {
     const { appendedBytes, spaceLevel } = this.#deps.log;
     if (this.#isClosed || spaceLevel > spaceLevels.ok) return false;
