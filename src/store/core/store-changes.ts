@@ -6,7 +6,7 @@
 import type { ReplicatedLog } from '../../protocols/consensus/index.js';
 import { nameOf } from '../../protocols/transaction/index.js';
 import { assert, closingError, type KeyRange, MiB } from '../../runtime/base/index.js';
-import type { TimerHandle } from '../../runtime/io/index.js';
+import type { TimerHandle, Timers } from '../../runtime/io/index.js';
 import type { VersionedReader } from '../../storage/state/index.js';
 import { RingReader } from '../../storage/wal/index.js';
 import {
@@ -21,7 +21,6 @@ import {
   type SpanEdit,
   SpanIndex,
 } from '../watch/index.js';
-import type { Backend } from './backend/backend.js';
 import type { StateClient } from './state/state-client.js';
 import { TailPages } from './tail-pages.js';
 
@@ -31,14 +30,6 @@ export type ReadChanges = (
   range: KeyRange,
   upTo: number,
 ) => Promise<ChangePage>;
-
-export interface StoreChangesDeps {
-  readonly log: Pick<ReplicatedLog, 'committedIndex' | 'memory'>;
-  readonly reader: Pick<VersionedReader, 'newestVersions'>;
-  readonly state: Pick<StateClient, 'whenApplied'>;
-  readonly backend: Pick<Backend, 'timers'>;
-  readonly readChanges: ReadChanges;
-}
 
 interface LogFollower {
   readonly spans: SpanIndex<null>;
@@ -59,7 +50,11 @@ const progressMs = 1_000;
  * time.
  */
 export class StoreChanges implements ChangeFeed {
-  readonly #deps: StoreChangesDeps;
+  readonly #log: ReplicatedLog;
+  readonly #reader: VersionedReader;
+  readonly #state: StateClient;
+  readonly #timers: Timers;
+  readonly #readChanges: ReadChanges;
   readonly #ring: RingReader;
   readonly #index = new SpanIndex<LogFollower>();
   readonly #waiting = new Map<LogFollower, () => void>();
@@ -75,19 +70,29 @@ export class StoreChanges implements ChangeFeed {
   #progress: TimerHandle | null = null;
   #isClosed = false;
 
-  constructor(deps: StoreChangesDeps) {
-    this.#deps = deps;
-    this.#ring = new RingReader(deps.log.memory);
+  constructor(
+    log: ReplicatedLog,
+    reader: VersionedReader,
+    state: StateClient,
+    timers: Timers,
+    readChanges: ReadChanges,
+  ) {
+    this.#log = log;
+    this.#reader = reader;
+    this.#state = state;
+    this.#timers = timers;
+    this.#readChanges = readChanges;
+    this.#ring = new RingReader(log.memory);
   }
 
   get version(): number {
-    return this.#deps.log.committedIndex;
+    return this.#log.committedIndex;
   }
 
   async read(place: FeedPosition, range: KeyRange): Promise<ChangePage> {
     const recent = this.#recent;
     if (recent === null || place.after < recent.after) {
-      return this.#deps.readChanges(place, range, this.version);
+      return this.#readChanges(place, range, this.version);
     }
     const page = new ChangePageBuilder(range, place.after);
     recent.fill(page);
@@ -100,7 +105,7 @@ export class StoreChanges implements ChangeFeed {
   }
 
   async areGone(keys: readonly Uint8Array[]): Promise<boolean[]> {
-    const { state, reader } = this.#deps;
+    const [state, reader] = [this.#state, this.#reader];
     await state.whenApplied(this.version);
     return (await reader.newestVersions(keys)).map((version) => version === 0);
   }
@@ -164,7 +169,7 @@ export class StoreChanges implements ChangeFeed {
   }
 
   #reportProgress(): void {
-    this.#progress ??= this.#deps.backend.timers.after(progressMs, () => this.wakeAll());
+    this.#progress ??= this.#timers.after(progressMs, () => this.wakeAll());
   }
 
   #notify(version: number, command: Uint8Array): void {

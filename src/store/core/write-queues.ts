@@ -150,13 +150,6 @@ export class WriterQueue {
   }
 }
 
-interface ParkedWritesDeps {
-  readonly locks: KeyLocks;
-  readonly timers: Timers;
-  /** Called when the first parked write of a session has waited too long. */
-  readonly overdue: (session: number) => void;
-}
-
 interface ParkedWrite {
   readonly write: WaitingWrite;
   readonly claim: Claim;
@@ -179,14 +172,19 @@ interface ParkedWriteSession {
  * parked write.
  */
 export class ParkedWrites {
-  readonly #deps: ParkedWritesDeps;
+  readonly #locks: KeyLocks;
+  readonly #timers: Timers;
+  readonly #overdue: (session: number) => void;
   /** In the order of their calls. */
   readonly #writes = new Set<ParkedWrite>();
   readonly #sessions = new Map<number, ParkedWriteSession>();
   #ordered = 0;
 
-  constructor(deps: ParkedWritesDeps) {
-    this.#deps = deps;
+  /** `overdue` is called when the first parked write of a session has waited too long. */
+  constructor(locks: KeyLocks, timers: Timers, overdue: (session: number) => void) {
+    this.#locks = locks;
+    this.#timers = timers;
+    this.#overdue = overdue;
   }
 
   get size(): number {
@@ -202,22 +200,20 @@ export class ParkedWrites {
 
   /** Whether a new write must be parked: a key is locked, or its session has a parked write. */
   mustWait(operations: readonly WriteOperation[], session?: number, ticket?: number): boolean {
-    const { locks } = this.#deps;
-    if (!locks.areHeld) return false;
+    if (!this.#locks.areHeld) return false;
     if (session !== undefined && this.#sessions.has(session)) return true;
-    return operations.some(({ key }) => !locks.isWritable(nameOf(key), ticket));
+    return operations.some(({ key }) => !this.#locks.isWritable(nameOf(key), ticket));
   }
 
   add(write: WaitingWrite): void {
-    const { locks, timers, overdue } = this.#deps;
     const keys = write.operations?.map(({ key }) => nameOf(key)) ?? [];
-    this.#writes.add({ write, claim: locks.claim({ keys, spans: [] }) });
+    this.#writes.add({ write, claim: this.#locks.claim({ keys, spans: [] }) });
     if (write.isOrdered) this.#ordered++;
     const { session } = write;
     if (session === undefined) return;
     const known = this.#sessions.get(session) ?? {
       count: 0,
-      timer: timers.after(limits.lockedSessionMs, () => overdue(session)),
+      timer: this.#timers.after(limits.lockedSessionMs, () => this.#overdue(session)),
     };
     known.count++;
     this.#sessions.set(session, known);
@@ -225,13 +221,12 @@ export class ParkedWrites {
 
   /** Passes the unblocked writes to `take`, in order. Stops and returns false when `take` does. */
   offer(take: (write: WaitingWrite) => boolean): boolean {
-    const { locks } = this.#deps;
     const stuck = new Set<number | undefined>();
     for (const parked of this.#writes) {
       const { write, claim } = parked;
       if (stuck.has(write.session)) continue;
       const ticket = write.ticket ?? claim.ticket;
-      if (claim.names.every((name) => locks.isWritable(name, ticket))) {
+      if (claim.names.every((name) => this.#locks.isWritable(name, ticket))) {
         if (!take(write)) return false;
         this.#remove(parked);
       } else if (write.session !== undefined) stuck.add(write.session);
@@ -250,7 +245,7 @@ export class ParkedWrites {
   #remove(parked: ParkedWrite): void {
     this.#writes.delete(parked);
     if (parked.write.isOrdered) this.#ordered--;
-    this.#deps.locks.leave(parked.claim);
+    this.#locks.leave(parked.claim);
     const { session } = parked.write;
     const known = session === undefined ? undefined : this.#sessions.get(session);
     if (session === undefined || known === undefined || --known.count > 0) return;

@@ -77,13 +77,6 @@ interface VersionList {
   readonly record: Buffer;
 }
 
-export interface HistoryWriterDeps {
-  readonly store: KeyValueStore;
-  readonly kernel: Kernel;
-  readonly liveSnapshots: LiveSnapshots;
-  readonly registry: BlobRegistry;
-}
-
 export class HistoryWriter {
   readonly #store: KeyValueStore;
   readonly #kernel: Kernel;
@@ -98,13 +91,13 @@ export class HistoryWriter {
   /** The history records with a blob that the current batch deletes. */
   #dropped: { readonly key: Uint8Array; readonly version: number }[] = [];
 
-  constructor(deps: HistoryWriterDeps) {
-    this.#store = deps.store;
-    this.#kernel = deps.kernel;
-    this.#live = deps.liveSnapshots;
-    this.#registry = deps.registry;
+  constructor(store: KeyValueStore, kernel: Kernel, live: LiveSnapshots, registry: BlobRegistry) {
+    this.#store = store;
+    this.#kernel = kernel;
+    this.#live = live;
+    this.#registry = registry;
     // An earlier writer, on another LevelDB, may have left history records.
-    this.#count = deps.liveSnapshots.historyRecords;
+    this.#count = live.historyRecords;
     this.#isPassDue = this.#count > 0;
   }
 

@@ -121,8 +121,9 @@ export class Applier {
     this.#format = Math.min(options.meta.format, expiringStateFormat);
     this.#stream = options.stream;
     this.#batchBytesMax = options.batchBytesMax ?? limits.applyBytesMax;
-    this.#registry = new BlobRegistry(options.store, options.kernel);
-    this.#history = new HistoryWriter({ ...options, registry: this.#registry });
+    const { store, kernel, liveSnapshots } = options;
+    this.#registry = new BlobRegistry(store, kernel);
+    this.#history = new HistoryWriter(store, kernel, liveSnapshots, this.#registry);
     this.#gathering = emptyGathering(options.store);
     this.#other = emptyGathering(options.store);
     this.#appendedIndex = options.meta.appliedIndex;

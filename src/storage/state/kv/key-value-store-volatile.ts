@@ -27,19 +27,16 @@ interface TreapNode {
 
 type Treap = TreapNode | null;
 
-interface VolatileDeps {
-  readonly random: RandomStream;
-  /** Schedules the answer of a read, as a thread would. */
-  readonly defer: (task: () => void) => void;
-}
+/** Schedules the answer of a read, as a thread would. */
+type DeferAnswer = (task: () => void) => void;
 
-export function volatileStores(deps: VolatileDeps): KeyValueStores {
+export function volatileStores(random: RandomStream, defer: DeferAnswer): KeyValueStores {
   const states = new Map<string, { root: Treap }>();
   return {
     open: async (path) => {
       const state = states.get(path) ?? { root: null };
       states.set(path, state);
-      return new VolatileStore(state, deps);
+      return new VolatileStore(state, random, defer);
     },
     exists: (path) => states.has(path),
     rename: (from, to) => {
@@ -70,12 +67,14 @@ class VolatileBatch implements KeyValueBatch {
 /** A handle. Invariant: every call after `close` throws THEMIS_CLOSED. */
 class VolatileStore implements KeyValueStore {
   readonly #state: { root: Treap };
-  readonly #deps: VolatileDeps;
+  readonly #random: RandomStream;
+  readonly #defer: DeferAnswer;
   #isOpen = true;
 
-  constructor(state: { root: Treap }, deps: VolatileDeps) {
+  constructor(state: { root: Treap }, random: RandomStream, defer: DeferAnswer) {
     this.#state = state;
-    this.#deps = deps;
+    this.#random = random;
+    this.#defer = defer;
   }
 
   batch(): KeyValueBatch {
@@ -154,7 +153,7 @@ class VolatileStore implements KeyValueStore {
   }
 
   #answer<T>(result: T): Promise<T> {
-    return new Promise((resolve) => this.#deps.defer(() => resolve(result)));
+    return new Promise((resolve) => this.#defer(() => resolve(result)));
   }
 
   #change(key: string, value: Uint8Array | null): void {
@@ -162,7 +161,7 @@ class VolatileStore implements KeyValueStore {
     const leaf = value && {
       key,
       value,
-      rank: this.#deps.random.below(2 ** 30),
+      rank: this.#random.below(2 ** 30),
       left: null,
       right: null,
     };

@@ -25,7 +25,7 @@ export function volatileBackends(callTiming: Timing): (options: ValidatedOptions
   const defer = eagerDefer();
   const fileSystem = volatileFileSystem();
   const stores: RepairableStores = {
-    ...volatileStores({ random: random.stream('state'), defer }),
+    ...volatileStores(random.stream('state'), defer),
     repair: (path) =>
       stores.exists(path) ? { kind: 'sound', files: 0, bytes: 0 } : { kind: 'absent' },
   };

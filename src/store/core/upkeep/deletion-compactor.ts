@@ -5,19 +5,17 @@ import { AuditLoop, type AuditLoopStep } from './audit-loop.js';
 import type { Checkpoint } from './checkpoint.js';
 import type { OrderAuditDeps } from './order-audit.js';
 
-export interface DeletionCompactorDeps extends OrderAuditDeps {
-  readonly checkpoint: Checkpoint;
-}
-
 /** Shares the rate of the audits. Invariant: no step begins on a full disk or a damaged state. */
 export class DeletionCompactor {
-  readonly #deps: DeletionCompactorDeps;
+  readonly #deps: OrderAuditDeps;
+  readonly #checkpoint: Checkpoint;
   readonly #loop: AuditLoop;
   /** Bytes that probes have read since the last compaction or pause. */
   #fruitlessBytes = 0;
 
-  constructor(deps: DeletionCompactorDeps) {
+  constructor(deps: OrderAuditDeps, checkpoint: Checkpoint) {
     this.#deps = deps;
+    this.#checkpoint = checkpoint;
     this.#loop = new AuditLoop(deps, {
       job: 'tombstones',
       firstDelayMs: limits.deletionPauseMs,
@@ -32,8 +30,8 @@ export class DeletionCompactor {
   }
 
   async #step(): Promise<AuditLoopStep> {
-    const { state, checkpoint } = this.#deps;
-    const { tables } = state.store;
+    const checkpoint = this.#checkpoint;
+    const { tables } = this.#deps.state.store;
     if (tables === undefined || !checkpoint.mayCompact) return this.#endPass(0);
     try {
       const { probedBytes, writtenBytes, freedBytes, endsPass } = await tables.compactDeletions();

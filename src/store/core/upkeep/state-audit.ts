@@ -56,7 +56,7 @@ export class StateAudit {
       step: (meter) => this.#step(meter),
     });
     this.#order = new OrderAudit(deps);
-    this.#deletions = new DeletionCompactor(deps);
+    this.#deletions = new DeletionCompactor(deps, deps.checkpoint);
     deps.checkpoint.conditions.onChange = () => this.#protectLater(limits.repairRetryMsMin);
     this.#protectLater(0);
   }

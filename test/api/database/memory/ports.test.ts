@@ -20,7 +20,7 @@ fileSystemContract(test, 'volatile', () => {
 keyValueStoreContract(test, 'volatile', () => {
   let folders = 0;
   return {
-    stores: volatileStores({ random: seededRandom(1).stream('rank'), defer: queueMicrotask }),
+    stores: volatileStores(seededRandom(1).stream('rank'), queueMicrotask),
     path: () => `/${folders++}`,
   };
 });
