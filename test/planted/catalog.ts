@@ -12,6 +12,7 @@ import { expiryBugs } from './expiry-bugs.js';
 import { fiveBugs } from './five-bugs.js';
 import { immediateBugs } from './immediate-bugs.js';
 import { incrementBugs } from './increment-bugs.js';
+import { invariantBugs } from './invariant-bugs.js';
 import { leaseBugs } from './lease-bugs.js';
 import { momentBugs } from './moment-bugs.js';
 import { moveBugs } from './move-bugs.js';
@@ -39,6 +40,7 @@ export const testedBugs = [
   ...orderBugs,
   ...immediateBugs,
   ...incrementBugs,
+  ...invariantBugs,
   ...outcomeBugs,
   ...commitBugs,
   ...confinementBugs,
