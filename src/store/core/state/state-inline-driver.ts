@@ -50,8 +50,9 @@ export class StateInlineDriver implements StateDriver {
 
   /** After a stop request: runs the last turn and closes the store. */
   async close(): Promise<void> {
+    // A turn that is scheduled already must queue behind this one.
+    this.#turning = this.#turn(this.#turning);
     await this.#turning;
-    if (!this.#stopped) await this.#turn(null);
     this.#stopped = true;
     this.#changed = null;
     await this.#options.store.close();

@@ -1,7 +1,8 @@
 /** The state's loop driven inline: turns, watchers and failures. */
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { isThemisError, ThemisError } from '../../../../src/runtime/base/index.js';
+import { Deferred, isThemisError, ThemisError } from '../../../../src/runtime/base/index.js';
 import { StateControl, type StateLoop } from '../../../../src/storage/state/index.js';
 import { StateInlineDriver } from '../../../../src/store/core/state/state-inline-driver.js';
 import { MemoryStores } from '../../../doubles/index.js';
@@ -60,6 +61,22 @@ test('a turn that fails is told, and no other follows', async () => {
   await settle();
   assert.is(turns, 1);
   await driver.close();
+});
+
+test('the last turn of a close does not overlap a turn that was scheduled before it', async () => {
+  const write = new Deferred();
+  let turns = 0;
+  const { driver, settle } = await scene(async () => {
+    turns++;
+    await write.promise;
+    return false;
+  });
+  driver.wake();
+  const closed = driver.close();
+  await settle();
+  write.resolve();
+  await closed;
+  assert.is(turns, 1);
 });
 
 test('an error without a code gets one', async () => {
