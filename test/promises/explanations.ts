@@ -94,6 +94,12 @@ export const explanations: Topic = {
     },
   ),
 
+  'such a sublevel takes a prefix': async ({ db, prefix }) => {
+    const level = db.sublevel(prefix, { valueEncoding: 'json' }).sublevel('s');
+    await Promise.all(['a1', 'b1'].map((key) => level.put(key, 'v')));
+    assert.equal(await level.keys({ prefix: 'a' }).all(), ['a1']);
+  },
+
   'a write beside tx is a warning in memory': marked(
     { forms: ['memory'] },
     async ({ db, keys: [a, b, c] }) => {

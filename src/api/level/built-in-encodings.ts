@@ -196,7 +196,10 @@ export function addEncodings(level: object, options: LevelEncodings): void {
   }
   for (const option of ['keyEncoding', 'valueEncoding'] as const) {
     const own = (level as EncodingLevel)[option]();
-    if (Reflect.get(own, 'encode') === warningUtf8[option].encode) Reflect.set(own, origin, utf8);
+    // Beside a `utf8` that warns, the other default is abstract-level's own.
+    const isDefault = (options?.[option] || 'utf8') === 'utf8' && !custom.includes('utf8');
+    const isWarning = Reflect.get(own, 'encode') === warningUtf8[option].encode;
+    if (isDefault || isWarning) Reflect.set(own, origin, utf8);
   }
   for (const [alias, name] of aliases) {
     if (custom.includes(alias)) continue;
