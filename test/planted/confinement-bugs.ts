@@ -31,6 +31,14 @@ export const confinementBugs: readonly PlantedBug[] = [
     expects: 'no row that scans sends the key after the sublevel',
   },
   {
+    name: 'a confined client writes a key to any shard',
+    file: calls,
+    find: `slots.shardOf?.(key) === shard`,
+    replace: `true`,
+    test,
+    expects: 'a key or a lease is stored in no shard but its own',
+  },
+  {
     name: 'a relay passes a confined client on as a node',
     file: 'src/network/session/served-node.js',
     find: `openPeer(node, guard.confined?.confinement.identity)`,

@@ -155,6 +155,7 @@ export class RoutedStore implements DataStore {
     outcomeOf: (name) => this.#recentCommits.outcomeOf(name),
     arbiterOf: (shard) => this.arbitration.arbiterOf(shard),
     shardOf: (key) => this.#deps.source.slots.ownerOf(slotOf(key, this.#deps.kernel)),
+    shards: () => this.#deps.source.slots.shards,
   };
   readonly unfinished: UnfinishedTransactions;
   readonly sagaMeter: SagaMeter;

@@ -6,10 +6,11 @@
  * - A handler runs only through the wrapper of its rule. Resources belong to one connection, so a
  *   call that continues a cursor, cut or stream needs no second check.
  * - A call begins in the tick of its arrival, unless it is `attachSession`: calls keep their order.
+ * - A key is stored only in the shard of its slot. A second copy would break scans and backups.
  * - Every error passes `confinedError`, and every refusal is audited.
  */
-import { leaseRecordKeys } from '../../protocols/leases/index.js';
-import { directoryKey, groupOf } from '../../protocols/metadata/index.js';
+import { leaseRecordKeys, recordKeyOf } from '../../protocols/leases/index.js';
+import { directoryKey, generationOf, groupOf } from '../../protocols/metadata/index.js';
 import { nameOf, unfinishedPageParts } from '../../protocols/transaction/index.js';
 import {
   compareBytes,
@@ -23,7 +24,12 @@ import {
 import { bodyOf, bodyReader } from '../../runtime/codec/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { BlobReference, type StoreEntry } from '../../storage/state/index.js';
-import type { ValueService } from '../../store/contract/index.js';
+import {
+  type NodeCoordinator,
+  notLeader,
+  type TransactionCommit,
+  type ValueService,
+} from '../../store/contract/index.js';
 import { type ChangePage, pageWithin } from '../../store/watch/index.js';
 import type {
   ArgumentCodecs,
@@ -70,16 +76,19 @@ export class ConfinedCalls {
   readonly #confinement: Confinement;
   readonly #refused: (call: string) => void;
   readonly #owners: ConfinedOwners;
+  readonly #coordinator: () => NodeCoordinator;
   /** The turns that this connection has taken, as `<shard> <ticket>`. */
   readonly #turns = new Set<string>();
 
   constructor(
     { confinement, refused }: NonNullable<SessionGuard['confined']>,
     owners: ConfinedOwners,
+    coordinator: () => NodeCoordinator,
   ) {
     this.#confinement = confinement;
     this.#refused = refused;
     this.#owners = owners;
+    this.#coordinator = coordinator;
   }
 
   /** `plain` must serve large values by `values`, and send only entries that pass `maySend`. */
@@ -171,6 +180,7 @@ export class ConfinedCalls {
       ) {
         throw this.#confinement.refusalOfCall('the metadata shard');
       }
+      if (rolesIn(method.right).includes('write')) this.#checkShard(shard, storedKeys(targets));
       return handler(body);
     };
   }
@@ -193,6 +203,26 @@ export class ConfinedCalls {
     // `attachSession` and `keepValues` may wait for a record, which this call may not.
     const message = 'This node has not seen the session or value. Attach the session, and retry.';
     throw new ThemisError('THEMIS_SESSION_GAP', message);
+  }
+
+  /** Each shard number stands for fixed slots, so this node's map decides if it has the number. */
+  #checkShard(shard: number, keys: readonly Uint8Array[]): void {
+    const slots = this.#coordinator();
+    if (keys.every((key) => slots.shardOf?.(key) === shard)) return;
+    const known = slots.shards?.().find((one) => groupOf(one) === groupOf(shard));
+    if (known === shard || groupOf(shard) === 0) {
+      throw this.#confinement.refusalOfCall(`shard ${groupOf(shard)} for a key of another shard`);
+    }
+    // The replica refuses an older number. A newer one is in a map that has yet to arrive here.
+    if (known === undefined || generationOf(known) < generationOf(shard)) throw notLeader(null);
+  }
+
+  #checkCommit(row: Pick<NamedMethod, 'takes' | 'right'>, commit: TransactionCommit): void {
+    this.#checkArgument(row, 0, commit);
+    for (const { shard, operations } of commit.parts) {
+      const keys = operations.flatMap(({ type, key }) => (type === 'del' ? [] : [key]));
+      this.#checkShard(shard, keys);
+    }
   }
 
   /** Only all leases may be listed: a scan of a part would show whether others' names are in it. */
@@ -300,15 +330,15 @@ export class ConfinedCalls {
           : null;
       },
       commit: (commit) => {
-        this.#checkArgument(methods.commit, 0, commit);
+        this.#checkCommit(methods.commit, commit);
         return run(methods.commit, commit).then(failureOf);
       },
       commitUnderBallot: (commit) => {
-        this.#checkArgument(methods.commitUnderBallot, 0, commit);
+        this.#checkCommit(methods.commitUnderBallot, commit);
         return run(methods.commitUnderBallot, commit).then(failureOf);
       },
       commitForVersion: (commit) => {
-        this.#checkArgument(methods.commitForVersion, 0, commit);
+        this.#checkCommit(methods.commitForVersion, commit);
         return run(methods.commitForVersion, commit).then(failureOf);
       },
       commitOutcome: async (name) => {
@@ -364,6 +394,14 @@ export class ConfinedCalls {
   #valueClaim(manifest: Uint8Array): OwnerClaim {
     return claimOf(this.#confinement.owner, 'value', manifest);
   }
+}
+
+/** The keys that a write with these checked targets may store. */
+function storedKeys(targets: readonly CallTarget[]): Uint8Array[] {
+  return targets.flatMap((target) => {
+    if (target.kind === 'lease') return [recordKeyOf(target.name as string)];
+    return target.kind === 'key' && target.use === undefined ? [target.key] : [];
+  });
 }
 
 function isLeaseListing({ gte, gt, lte, lt }: KeyRange): boolean {

@@ -100,4 +100,6 @@ export interface NodeCoordinator {
   arbiterOf(shard: number): LeaseArbitration;
   /** Within a process: the shard of a key, by a slot map that may be outdated. */
   shardOf?(key: Uint8Array): number;
+  /** The shards of that map. */
+  shards?(): readonly number[];
 }

@@ -218,6 +218,27 @@ test("another client's transactions cannot be named, and a receipt is only delet
   assert.is(await outcomeOf(shop.call(methods.history, shard, 0, receipt)), denied);
 });
 
+test('a key or a lease is stored in no shard but its own', async () => {
+  const key = '!shop!{twice}';
+  const shard = (cluster.shardOf(key) % 3) + 1;
+  const shop = await cluster.atLeader('shop', shard);
+  const [name, operations] = [`${ownerOf('shop')}2`, [put(key)]];
+  const { client } = await shop.call(methods.attachSession, shard, null);
+  const { session } = await shop.call(methods.openCommands, shard);
+  const parts = [
+    { shard, reads: { keys: [], ranges: [], tracked: null }, operations, ticket: null },
+  ];
+  const increment = { kind: 'increment', key: b(key), by: 1, expiresMs: undefined } as const;
+  const calls = [
+    shop.call(methods.writeInSession, shard, client, 1, 0, operations),
+    shop.call(methods.commit, { name, protocol: 'two-phase', parts }),
+    shop.call(methods.command, shard, { session, sequence: 1, name }, increment),
+    shop.call(methods.lease, shard, { kind: 'release', name: key } as never),
+  ];
+  assert.equal(await Promise.all(calls.map(outcomeOf)), Array(calls.length).fill(denied));
+  assert.equal(await admin.keys({ gte: key, lte: `${key}~` }).all(), []);
+});
+
 async function stage(caller: Caller, value: Buffer): Promise<Buffer> {
   const number = caller.newResource();
   const staged = caller.call(methods.stageValue, number);
