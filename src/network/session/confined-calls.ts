@@ -150,9 +150,9 @@ export class ConfinedCalls {
         for (const manifest of manifests) await requireOwn(manifest);
         return plain.keep(manifests, false);
       },
+      // A key may name the value all the same, so only the collection of garbage deletes it.
       abandon: (manifest) => {
         if (!owners.isKnown(this.#valueClaim(manifest))) throw refusal();
-        plain.abandon(manifest);
       },
       async *read(manifest, range) {
         const key = await owners.keyOf(manifest);

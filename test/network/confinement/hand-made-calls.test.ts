@@ -284,7 +284,9 @@ test("another client's large value cannot be read, named, continued or deleted",
     const owner = await cluster.caller('blog', at);
     assert.is(await outcomeOf(firstChunk(owner, manifest)), 'served');
     assert.equal(await owner.call(methods.keepValues, [manifest], false), [true]);
+    await owner.call(methods.abandonValue, manifest);
   }
+  assert.is((await admin.get('!blog!large', { valueEncoding: 'view' }))?.length, 100_000);
 });
 
 test('gRPC serves a confined client inside its sublevels alone', async () => {

@@ -57,6 +57,13 @@ export class TwoApplications {
       );
     }
     await Promise.all(this.nodes.map((one) => one.whenReady()));
+    // Hand-made calls follow no change of leader, so the leaders must have gathered at one node.
+    await eventually(async () => {
+      const { groups } = await must(this.nodes[0], 'it runs').health();
+      const leaders = new Set(groups.filter(({ group }) => group > 0).map(({ leader }) => leader));
+      if (leaders.size > 1 || leaders.has(null))
+        throw new Error(`The leaders are ${[...leaders]}.`);
+    });
     const caller = await this.atLeader('admin', 0);
     const get = (key: Uint8Array) => caller.call(methods.get, 0, { kind: 'newest' }, key);
     this.#slots = await readSlots(get);
