@@ -412,9 +412,11 @@ export const collections: Topic = {
 
   'a page sees one point in time': alone(async (trial) => {
     const orders = await openOrders(trial);
+    // On a stalled host, a write of the same handle may overtake a page, which then fails.
+    const theirs = await openOrders({ ...trial, db: await trial.another() });
     let round = 0;
     const write = () =>
-      orders
+      theirs
         .putMany(
           times(6, (id) =>
             order(id, 'ada', { cents: BigInt(round), placed: day((id + round) % 6) }),
