@@ -53,8 +53,16 @@ export const witnessBugs: readonly PlantedBug[] = [
     file: 'src/cluster/router/leader-round.js',
     find: `check.proves(answer)`,
     replace: `check.confirms ? check.proves(answer) : true`,
-    test: scans,
-    expects: 'if its witness has promised a later ballot',
+    test: simulated,
+    expects: 'a scan does not return the value of a deposed leader',
+  },
+  {
+    name: 'a page ignores its witnesses',
+    file: 'src/cluster/router/leader-round.js',
+    find: `check.proves(answer)`,
+    replace: `check.confirms ? check.proves(answer) : true`,
+    test: simulated,
+    expects: 'a page does not return the entries of a deposed leader',
   },
   {
     name: 'witnesses prove versions of several shards that are later than their answers',
@@ -79,6 +87,14 @@ export const witnessBugs: readonly PlantedBug[] = [
     replace: `if (false)`,
     test: simulated,
     expects: 'need a round only after a write in their range',
+  },
+  {
+    name: 'a read without cursors shows keys that a split has moved',
+    file: ranges,
+    find: ` && territory.owns(key)`,
+    replace: ``,
+    test: simulated,
+    expects: 'short scans skip the keys that a split has left in the old shard',
   },
   {
     name: 'a page without cursors ignores its condition',

@@ -1,6 +1,7 @@
 /** Reads that followers witness, at leaders that are cut off or deposed. */
 import assert from 'node:assert/strict';
 import { test } from 'uvu';
+import { ShardTerritory } from '../../../src/cluster/replica/shards/shard-territory.js';
 import { typed } from '../../../src/index.js';
 import { must } from '../../../src/runtime/base/index.js';
 import { loadKernel } from '../../../src/runtime/kernel/index.js';
@@ -60,7 +61,10 @@ function readAtDeposed<T>(
 ): T {
   chooseWitnesses(cluster, read);
   // The pause hides the election from the leader. The calls keep the connections open.
-  cluster.pause(isolateLeader(cluster), 1_500);
+  const deposed = isolateLeader(cluster);
+  cluster.pause(deposed, 1_500);
+  // A scan would wait for a write that the deposed leader has proposed, and never be stale.
+  cluster.land.cut('writer', deposed.address);
   const resumesMs = cluster.nowMs + 1_500;
   const { services } = must(cluster.client.store?.leaders[0], 'there is a shard');
   const written = write();
@@ -168,6 +172,33 @@ test('short scans show each key once while a shard splits', () =>
     cluster.run.until(30_000, 'the shard splits', () => (isSplit() ? null : 'it has not'));
     cluster.pass(300);
     stop();
+  }));
+
+test('short scans skip the keys that a split has left in the old shard', () =>
+  withOneShard((cluster) => {
+    const { db } = cluster;
+    const keys = Array.from({ length: 20 }, (_, at) => `key${10 + at}`);
+    const putAll = (value: string) => Promise.all(keys.map((key) => db.put(key, value)));
+    cluster.wait(putAll('old'));
+    const { clear } = ShardTerritory.prototype;
+    let isClearing = false;
+    ShardTerritory.prototype.clear = () => {
+      isClearing = true;
+      return new Promise(() => undefined);
+    };
+    try {
+      cluster.wait(cluster.change({ kind: 'split', shard: 1 }));
+      cluster.run.until(30_000, 'the slots move', () => (isClearing ? null : 'they have not'));
+    } finally {
+      ShardTerritory.prototype.clear = clear;
+    }
+    cluster.wait(putAll('new'));
+    for (let scans = 0; scans < 5; scans++) {
+      assert.deepEqual(
+        cluster.wait(db.iterator({ gte: 'key', lt: 'kez' }).all()),
+        keys.map((key) => [key, 'new']),
+      );
+    }
   }));
 
 testProbes(test, import.meta.url);
