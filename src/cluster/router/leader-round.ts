@@ -5,6 +5,7 @@
  * Witnesses prove that the leaders still led at that instant (witnessed-reads.ts).
  *
  * Each node gets one call, and merges the shards that it leads (store/contract/node-ranges.ts).
+ * The same call asks the node as a witness of the other shards.
  */
 
 import type { TrackedPoint } from '../../protocols/transaction/index.js';
@@ -25,7 +26,7 @@ import type {
   ShardService,
 } from '../../store/contract/index.js';
 import type { ShardLeader } from './shard-leader.js';
-import type { LeaderCheck, WitnessedReads } from './witnessed-reads.js';
+import { type LeaderCheck, Question, type WitnessedReads } from './witnessed-reads.js';
 
 /** The state that a client keeps between its scans. Those that skip their try pause the shards. */
 export class ScanPoints extends SkippedTries {
@@ -71,12 +72,16 @@ export async function askLeaders<Answer extends RangeLeaders>(
   round: LeaderRound<Answer>,
 ): Promise<AnswerOfNode<Answer>[]> {
   const { leaders, services, scans, isRefusal, discard } = round;
+  const carried = new Map<number, Question>();
+  for (const { node } of services) if (!carried.has(node)) carried.set(node, new Question());
   const all = services.map((service, at): ScannedShard => {
     const leader = must(leaders[at], 'a service has its leader');
-    return { leader, service, check: scans.witnessed.check(leader, service) };
+    return { leader, service, check: scans.witnessed.check(leader, service, carried) };
   });
   const byNode = groupBy(all, ({ service }) => service.node);
-  const calls = Array.from(byNode.values(), (shards) => callNode(round, shards));
+  const calls = Array.from(byNode, ([node, shards]) => {
+    return callNode(round, shards, must(carried.get(node), 'a call has its question'));
+  });
   try {
     const answers = await Promise.all(calls.map(unlessDeposed));
     if (answers.some(isRefusal)) {
@@ -98,6 +103,7 @@ export async function askLeaders<Answer extends RangeLeaders>(
 function callNode<Answer extends RangeLeaders>(
   { leaders, scans, ask }: LeaderRound<Answer>,
   shards: readonly ScannedShard[],
+  question: Question,
 ): NodeCall<Answer> {
   const services = shards.map(({ service }) => service);
   const answer = ask(services, {
@@ -105,7 +111,9 @@ function callNode<Answer extends RangeLeaders>(
     shards: shards.map(({ service: { group }, check: { confirms } }) => {
       return { shard: group, since: scans.points.get(group) ?? null, confirms };
     }),
+    promisesOf: question.shards,
   }).then((opened) => {
+    question.answers = opened.witnessed ?? [];
     for (const [at, { group }] of services.entries()) scans.points.set(group, leaderAt(opened, at));
     return opened;
   });

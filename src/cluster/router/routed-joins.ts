@@ -91,9 +91,9 @@ export class RoutedJoins {
       leaders,
       services: leaders.map((leader) => leader.callNow((service) => service)),
       scans,
-      ask: ([first], { leadsAll, shards }) => {
+      ask: ([first], { leadsAll, shards, promisesOf }) => {
         const answer = first?.joinRanges?.({
-          ranges: { range: { gte, lt, reverse }, count: limit, leadsAll, shards },
+          ranges: { range: { gte, lt, reverse }, count: limit, leadsAll, shards, promisesOf },
           join,
           recordsMax: Math.min(limit, likelyShare(limit, 1 / (share * shards.length))),
           condition: shards.some(({ shard }) => shard === condition?.shard)

@@ -27,6 +27,13 @@ export interface LeaderCheck {
 
 const byLeader: LeaderCheck = { confirms: true, proves: ({ isConfirmed }) => isConfirmed };
 
+/**
+ * By node: the questions that a scan sends within its own calls, in the tick of its checks. The
+ * scan sets their answers before it calls `proves`. Other reads do not share them, since a scan's
+ * answer may be slow.
+ */
+type CarriedQuestions = ReadonlyMap<number, Question>;
+
 /** A failure of the witnesses postpones later races, until so many witnessed reads have passed. */
 const failurePenaltyReads = 16;
 
@@ -40,11 +47,11 @@ export class WitnessedReads {
   }
 
   /** Call it in the tick that sends the read to `leader`. */
-  check(route: ShardLeader, leader: ShardService): LeaderCheck {
+  check(route: ShardLeader, leader: ShardService, carried?: CarriedQuestions): LeaderCheck {
     const known = this.#shards.get(route);
     const shard = known ?? new ShardWitnesses(route, this.#questions, this.#timing);
     if (known === undefined) this.#shards.set(route, shard);
-    return shard.check(leader);
+    return shard.check(leader, carried);
   }
 
   /** A linearizable read of one shard. It is repeated if the witnesses do not prove it. */
@@ -97,12 +104,14 @@ class ShardWitnesses {
     this.#timing = timing;
   }
 
-  check(leader: ShardService): LeaderCheck {
-    const witnesses = this.#witnessesOf(leader);
+  check(leader: ShardService, carried?: CarriedQuestions): LeaderCheck {
+    const witnesses = this.#witnessesOf(leader, carried);
     if (this.#readsUntilRace-- === 0) return this.#race(leader);
     if (witnesses === null) return byLeader;
     const candidates = this.#candidates;
-    const asked = witnesses.map((witness) => this.#questions.ask(witness));
+    const asked = witnesses.map((witness) => {
+      return carried?.get(witness.node)?.add(witness) ?? this.#questions.ask(witness);
+    });
     const count = (claim: LeaderClaim): boolean => {
       const isProved = missingVotes(claim, leader, asked) <= 0;
       if (isProved) this.#pauseReads = Math.max(1, this.#pauseReads - 1);
@@ -117,8 +126,8 @@ class ShardWitnesses {
     return { confirms: false, proves };
   }
 
-  /** Prefers the nodes that are asked about other shards anyway, and then the fastest. */
-  #witnessesOf(leader: ShardService): ShardService[] | null {
+  /** Prefers the nodes that the scan calls, then those with an unsent question, then the fastest. */
+  #witnessesOf(leader: ShardService, carried?: CarriedQuestions): ShardService[] | null {
     const candidates = this.#candidates;
     if (candidates === null) return null;
     const direct = candidates.followers.filter(isDirect);
@@ -126,8 +135,11 @@ class ShardWitnesses {
       this.#dropCandidates();
       return null;
     }
-    const rank = ({ node }: ShardService): number => (this.#questions.willAsk(node) ? 0 : 1);
-    if (!this.#questions.isEmpty) direct.sort((a, b) => rank(a) - rank(b));
+    const rank = ({ node }: ShardService): number => {
+      if (carried?.has(node)) return 0;
+      return this.#questions.willAsk(node) ? 1 : 2;
+    };
+    if (carried !== undefined || !this.#questions.isEmpty) direct.sort((a, b) => rank(a) - rank(b));
     return direct.slice(0, candidates.needed);
   }
 
@@ -214,29 +226,31 @@ class Questions {
   }
 
   ask(witness: ShardService): AskedWitness {
-    const { node, group } = witness;
-    const question =
-      this.#unsent.get(node) ?? new Question(witness, () => this.#unsent.delete(node));
-    this.#unsent.set(node, question);
-    const known = question.shards.indexOf(group);
-    return { witness, question, at: known < 0 ? question.shards.push(group) - 1 : known };
+    const { node } = witness;
+    let question = this.#unsent.get(node);
+    if (question === undefined) {
+      question = new Question();
+      this.#unsent.set(node, question);
+      question.settled = question.send(witness, () => this.#unsent.delete(node));
+    }
+    return question.add(witness);
   }
 }
 
-/** One call to one node, about any number of shards. */
-class Question {
+/** A question to one node, about any number of shards. */
+export class Question {
   readonly shards: number[] = [];
   /** One for each of `shards`; none after a failure. Null while the call is open. */
   answers: readonly (WitnessAnswer | null)[] | null = null;
-  /** Never rejects. */
-  readonly settled: Promise<void>;
+  /** The result of `send`; null for a question that a scan carries. */
+  settled: Promise<void> | null = null;
   #waiting: Promise<void> | null = null;
   #wake: (() => void) | null = null;
   #lateTimer: TimerHandle | null = null;
 
-  /** Sends the question in a microtask, right after the call of `sending`. */
-  constructor(node: ShardService, sending: () => void) {
-    this.settled = this.#send(node, sending);
+  add(witness: ShardService): AskedWitness {
+    const known = this.shards.indexOf(witness.group);
+    return { witness, question: this, at: known < 0 ? this.shards.push(witness.group) - 1 : known };
   }
 
   /** Resolves when the call is settled, or `witnessLateMs` after the first call of this. */
@@ -249,7 +263,8 @@ class Question {
     return this.#waiting;
   }
 
-  async #send(node: ShardService, sending: () => void): Promise<void> {
+  /** Makes a call in a microtask, right after the call of `sending`. Never rejects. */
+  async send(node: ShardService, sending: () => void): Promise<void> {
     await null;
     sending();
     try {

@@ -97,16 +97,20 @@ function scanHandlers(serviceAt: ServiceAt, calls: ServedCalls): Handlers {
       const { cursor, ...leader } = await serviceAt(shard).openRange(request);
       return { ...leader, ...(await firstPage(calls, number, cursor, request)) };
     },
-    scanShards: (_, number, request) => scanShards(number, request),
+    scanShards: async (_, number, request) => {
+      const witnessed = promisesAt(serviceAt, request.promisesOf);
+      return { witnessed, ...(await scanShards(number, request)) };
+    },
     openRanges: (_, number, request) => {
       return withPromises(scanShards(number, request), serviceAt, request);
     },
-    witness: (shards) => {
-      if (shards.length > limits.shardsOfClusterMax)
-        throw malformed('A call names too many shards.');
-      return shards.map((shard) => promiseAt(serviceAt, shard));
-    },
+    witness: (shards) => promisesAt(serviceAt, shards),
   });
+}
+
+function promisesAt(serviceAt: ServiceAt, shards: readonly number[]): (WitnessAnswer | null)[] {
+  if (shards.length > limits.shardsOfClusterMax) throw malformed('A call names too many shards.');
+  return shards.map((shard) => promiseAt(serviceAt, shard));
 }
 
 function promiseAt(serviceAt: ServiceAt, shard: number): WitnessAnswer | null {
@@ -136,7 +140,10 @@ export function joinHandlers(
     return joinRanges({ serviceOf, getStale, memory: calls.pins.memory }, request);
   };
   return handlersOf({
-    joinShards: (_, request) => join(request),
+    joinShards: async (_, request) => {
+      const witnessed = promisesAt(serviceOf, request.ranges.promisesOf);
+      return { witnessed, ...(await join(request)) };
+    },
     joinRanges: (_, request) => withPromises(join(request), serviceOf, request.ranges),
   });
 }

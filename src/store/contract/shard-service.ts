@@ -260,6 +260,8 @@ export interface RangesRequest extends Pick<RangeRequest, 'range' | 'count'> {
   readonly leadsAll: boolean;
   /** The shards that the node leads; at least one. */
   readonly shards: readonly ScannedShardRequest[];
+  /** Shards of other leaders, of which the node is a witness. */
+  readonly promisesOf: readonly number[];
 }
 
 interface ScannedShardRequest extends Pick<RangeRequest, 'since' | 'confirms'> {
@@ -284,6 +286,8 @@ export interface JoinedRanges extends RangeLeaders {
 export interface RangeLeaders {
   /** One for each of the request's `shards`. */
   readonly leaders: readonly RangeLeader[];
+  /** One for each of the request's `promisesOf`. Absent below feature level 6. */
+  readonly witnessed?: readonly (WitnessAnswer | null)[];
 }
 
 export interface OpenedRanges extends RangeLeaders {

@@ -26,8 +26,11 @@ function playedCluster(nodes: number, leaderOf: (group: number) => number) {
     answer: agreed as WitnessAnswer | null,
     isDeposed: false,
     rounds: 0,
+    /** In calls of their own. */
     questions: [] as string[],
+    carried: [] as string[],
   };
+  const answerOf = (shard: number) => (shard === 2 ? state.answer : agreed);
   const round = async (): Promise<void> => {
     state.rounds++;
     for (let turn = 0; turn < 20; turn++) await null;
@@ -41,14 +44,15 @@ function playedCluster(nodes: number, leaderOf: (group: number) => number) {
       commits: { checkReads: round } as Partial<ShardCommits> as ShardCommits,
       witness: async (shards) => {
         state.questions.push(`node ${node}: ${shards}`);
-        return shards.map((shard) => (shard === 2 ? state.answer : agreed));
+        return shards.map(answerOf);
       },
-      openRanges: async ({ shards }) => {
+      openRanges: async ({ shards, promisesOf }) => {
+        if (promisesOf.length > 0) state.carried.push(`node ${node}: ${promisesOf}`);
         await Promise.all(shards.filter(({ confirms }) => confirms).map(round));
         const leaders = shards.map(({ confirms }) => {
           return { isConfirmed: confirms, ballot: agreed.ballot, version: 1, voters };
         });
-        return { leaders, cursor: new ListCursor([], {}) };
+        return { leaders, witnessed: promisesOf.map(answerOf), cursor: new ListCursor([], {}) };
       },
     };
     return played as ShardService;
@@ -65,7 +69,7 @@ function playedCluster(nodes: number, leaderOf: (group: number) => number) {
   const clock = new ManualClock();
   const scans = new ScanPoints(new WitnessedReads({ clock, timers: memoryTimers(clock) }));
   const scan = (): Promise<unknown> => {
-    Object.assign(state, { rounds: 0, questions: [] });
+    Object.assign(state, { rounds: 0, questions: [], carried: [] });
     const cut = new UnchangedRange({ range: {}, leaders, scans, wanted: () => 1 });
     return cut.taken.then(() => 'taken', codeOf);
   };
@@ -85,9 +89,11 @@ test('a scan asks each witness once for all shards, and two among five replicas'
   assert.equal(state.questions, ['node 2: 1,2,3', 'node 3: 1,2,3']);
 });
 
-test('leaders at three nodes share their witnesses', async () => {
+test('a node that a scan calls anyway witnesses within that call', async () => {
   const { state } = await withWitnesses(3, (group) => group);
-  assert.equal(state.questions, ['node 2: 1,3', 'node 3: 2']);
+  assert.equal([state.carried, state.questions], [['node 2: 1,3', 'node 3: 2'], []]);
+  const five = (await withWitnesses(5, (group) => (group === 1 ? 4 : 5))).state;
+  assert.equal([five.carried, five.questions], [['node 4: 2,3', 'node 5: 1'], ['node 1: 1,2,3']]);
 });
 
 const answers: Record<string, WitnessAnswer | null> = {

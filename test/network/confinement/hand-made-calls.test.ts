@@ -124,7 +124,7 @@ test('no row that scans sends the key after the sublevel', async () => {
   const caller = await cluster.atLeader('shop', shard);
   const range = { gte: b('!shop!~'), lte: b('!shop"') };
   const start = { range, count: 10, since: null, confirms: true };
-  const ranges = { ...start, leadsAll: true, shards: [{ ...start, shard }] };
+  const ranges = { ...start, leadsAll: true, promisesOf: [], shards: [{ ...start, shard }] };
   const firstPage = async (answer: Promise<{ state: string; page: unknown[] }>) => {
     const { state, page } = await answer;
     assert.is(state, 'whole');
@@ -144,8 +144,7 @@ test('no row that scans sends the key after the sublevel', async () => {
     },
     openRange: (cursor) =>
       firstPage(caller.call(methods.openRange, shard, cursor, { ...start, isOnlyShard: true })),
-    openRanges: (cursor) =>
-      firstPage(caller.call(methods.openRanges, shard, cursor, { ...ranges, promisesOf: [] })),
+    openRanges: (cursor) => firstPage(caller.call(methods.openRanges, shard, cursor, ranges)),
     scanShards: (cursor) => firstPage(caller.call(methods.scanShards, shard, cursor, ranges)),
   };
   for (const [name, { confined }] of Object.entries(methods)) {

@@ -446,11 +446,13 @@ test('every call and its answer have the recorded bytes, and arrive as sent', as
     witness: () => shard.witness([130, 9]),
     'read keys': () => shard.readKeys({ keysOnly: false, confirms: false }, keys),
     'scan shards': () => {
-      const request = { range, count: 5, leadsAll: false, shards: shardsOf([130], false) };
+      const shards = shardsOf([130], false);
+      const request = { range, count: 5, leadsAll: false, shards, promisesOf: [130, 9] };
       return shard.openRanges(request).then(scanned);
     },
     'join shards': () => {
-      const ranges = { range, count: 5, leadsAll: false, shards: shardsOf([130], false) };
+      const shards = shardsOf([130], false);
+      const ranges = { range, count: 5, leadsAll: false, shards, promisesOf: [130] };
       const condition = { shard: 130, key: b('a'), value: b('1') };
       return shard.joinRanges({ ranges, join, recordsMax: 3, condition });
     },

@@ -29,6 +29,11 @@ test('a transfer over two shards takes 3 syncs and 4 packets, and a scan no pack
   assert.ok(connect.calls <= 2, JSON.stringify(connect));
 });
 
+test('a scan of nine nodes asks its witnesses within its calls to the leaders', async () => {
+  const { calls, packets } = (await onNodes(9, 9, countCalls)).scan;
+  assert.ok(calls <= 9 && packets === 0, `${calls} calls, ${packets} packets`);
+});
+
 test('a page of an index takes one call to its leader, and one to its witness', async () => {
   await onNodes(3, 4, ({ db, answer }) => {
     const definition = { key: ['id'], indexes: { byOwner: ['owner'] } };

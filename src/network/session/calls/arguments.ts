@@ -137,14 +137,8 @@ export const rangeOrKeys = argument(c.rangeOrKeys, (what) => {
 // Requests with keys and ranges inside.
 export const rangeRequest = argument(c.rangeRequest, ({ range }) => [rangeTarget(range)]);
 export const rangesRequest = argument(c.rangesRequest, ({ range }) => [rangeTarget(range)]);
-export const earlierRangesRequest = argument(c.earlierRangesRequest, ({ range }) => [
-  rangeTarget(range),
-]);
 export const joinRequest = argument(j.joinRequest, ({ ranges, join, condition }) => {
   return joinTargets(ranges.range, join, condition);
-});
-export const earlierJoinRequest = argument(j.earlierJoinRequest, (request) => {
-  return joinRequest.targets(request);
 });
 export const joinQuery = argument(j.joinQuery, ({ gte, lt, join, condition }) => {
   return joinTargets({ gte, lt }, join, condition);

@@ -324,23 +324,11 @@ export const rangeRequest = fields<Omit<RangeRequest, 'isOneTick'>>({
   confirms: flag,
 });
 
-const rangesFields = {
+export const rangesRequest = fields<RangesRequest>({
   range,
   count: varint,
   leadsAll: flag,
   shards: listOf(fields({ shard: varint, since: orNull(trackedPoint), confirms: flag })),
-};
-
-export const rangesRequest = fields<RangesRequest>(rangesFields);
-
-/** Below feature level 6. */
-export interface EarlierRangesRequest extends RangesRequest {
-  /** Shards of other leaders, for which the node reports its promise. */
-  readonly promisesOf: readonly number[];
-}
-
-export const earlierRangesRequest = fields<EarlierRangesRequest>({
-  ...rangesFields,
   promisesOf: listOf(varint),
 });
 
@@ -404,8 +392,11 @@ export const keyRead = fields<KeyRead>({
     read: (body) => (flag.read(body) ? retainable(body.rest()) : undefined),
   },
 });
-export const rangeLeaders = listOf(fields<RangeLeader>({ ...claimFields, version: varint }));
-export const rangesAnswer = withFirstPage(fields<RangeLeaders>({ leaders: rangeLeaders }));
+export const leadersFields = {
+  leaders: listOf(fields<RangeLeader>({ ...claimFields, version: varint })),
+  witnessed: witnessAnswers,
+};
+export const rangesAnswer = withFirstPage(fields<Required<RangeLeaders>>(leadersFields));
 
 /** A field that an earlier feature level does not send, and that is read as this value. */
 function absent<T>(value: T): Codec<T> {

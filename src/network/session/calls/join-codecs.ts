@@ -18,13 +18,7 @@ import type {
 } from '../../../storage/state/index.js';
 import type { JoinedRanges, JoinRangesRequest } from '../../../store/contract/index.js';
 import { answerOf } from '../../frames/index.js';
-import {
-  earlierLeadersFields,
-  earlierRangesRequest,
-  rangeLeaders,
-  rangesRequest,
-  trailing,
-} from './codecs.js';
+import { earlierLeadersFields, leadersFields, rangesRequest, trailing } from './codecs.js';
 
 /** Room for an answer of a usual page, in bytes. */
 const answerBytes = 4_000;
@@ -53,14 +47,12 @@ export const joinQuery = fields<JoinQuery>({
   condition: trailing(fields<QueryCondition>({ key: bytes, value: bytes })),
 });
 
-const joinFields = {
+export const joinRequest = fields<JoinRangesRequest>({
+  ranges: rangesRequest,
   join,
   recordsMax: entryCount,
   condition: orNull(fields({ shard: varint, key: bytes, value: bytes })),
-};
-
-export const joinRequest = fields<JoinRangesRequest>({ ranges: rangesRequest, ...joinFields });
-export const earlierJoinRequest = fields({ ranges: earlierRangesRequest, ...joinFields });
+});
 
 /** Views. */
 const entries = orNull(
@@ -82,7 +74,7 @@ const entries = orNull(
 export const joinedEntries = answerOf(entries, () => answerBytes);
 
 export const joinedRanges = answerOf(
-  fields<JoinedRanges>({ leaders: rangeLeaders, entries }),
+  fields<Required<JoinedRanges>>({ ...leadersFields, entries }),
   () => answerBytes,
 );
 

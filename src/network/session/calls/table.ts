@@ -356,17 +356,11 @@ export const methods = {
     binds: 'shard.promised',
   }),
   /** `scanShards` and `joinShards` below feature level 6: see legacy/ranges.ts. */
-  openRanges: row(
-    133,
-    read.scan,
-    [shard, resource, a.earlierRangesRequest],
-    c.earlierRangesAnswer,
-    {
-      since: 2,
-      load: 'read',
-    },
-  ),
-  joinRanges: row(136, read.inside, [shard, a.earlierJoinRequest], j.earlierJoinedRanges, {
+  openRanges: row(133, read.scan, [shard, resource, a.rangesRequest], c.earlierRangesAnswer, {
+    since: 2,
+    load: 'read',
+  }),
+  joinRanges: row(136, read.inside, [shard, a.joinRequest], j.earlierJoinedRanges, {
     since: 5,
     load: 'read',
   }),

@@ -9,9 +9,8 @@ import type {
   ReplicaPromise,
   ShardService,
 } from '../../../store/contract/index.js';
-import type { EarlierRangesRequest } from '../calls/codecs.js';
 
-export function confirmedByLeaders(request: RangesRequest): EarlierRangesRequest {
+export function confirmedByLeaders(request: RangesRequest): RangesRequest {
   const shards = request.shards.map((shard) => ({ ...shard, confirms: true }));
   return { ...request, shards, promisesOf: [] };
 }
@@ -25,7 +24,7 @@ export function asConfirmed<Answer extends RangeLeaders>(answer: Answer): Answer
 export async function withPromises<Answer>(
   answer: Promise<Answer>,
   serviceAt: (shard: number) => ShardService,
-  { promisesOf }: EarlierRangesRequest,
+  { promisesOf }: RangesRequest,
 ): Promise<Answer & { readonly promises: (ReplicaPromise | null)[] }> {
   const asked = promisesOf.map(async (shard) => serviceAt(shard).promised());
   const found = asked.map((one) => one.catch(harmless('the client has the leader confirm')));
