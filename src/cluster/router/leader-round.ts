@@ -122,7 +122,8 @@ function callNode<Answer extends RangeLeaders>(
 
 /** The node's answer. Rejects as soon as one of its shards has another leader. */
 function unlessDeposed<Answer>({ shards, answer }: NodeCall<Answer>): Promise<Answer> {
-  return Promise.race(shards.map(({ leader, service }) => leader.unlessDeposed(service, answer)));
+  const each = shards.map(({ leader, service }) => leader.unlessDeposed(service, answer));
+  return each.length > 1 ? Promise.race(each) : (each[0] ?? answer);
 }
 
 export function leaderAt({ leaders }: RangeLeaders, at: number): RangeLeader {

@@ -560,7 +560,8 @@ export class RoutedStore implements DataStore {
   routeTo(shard: number): Route {
     let route = this.#routes.get(shard);
     if (route === undefined) {
-      route = routeOf(shard, this.#deps, {
+      const deps = { ...this.#deps, isClient: this.#deps.form === 'client' };
+      route = routeOf(shard, deps, {
         moved: () => void this.#followed.moved(shard).catch(harmless('the writers get the error')),
         writeAlone: (operations) => writeBlind(this.#runner, operations),
       });

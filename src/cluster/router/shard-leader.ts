@@ -40,6 +40,8 @@ export interface ShardLeaderDeps extends Pick<Runtime, 'timers' | 'hold'> {
   readonly leaderWaitMs: number;
   /** Called repeatedly while none of the nodes leads: the shard may have moved to others. */
   readonly leaderMissing?: (() => void) | undefined;
+  /** In a client: every node is behind a connection. */
+  readonly isClient?: boolean;
   /** Absent where all nodes are in this process. */
   readonly policy?: CallPolicy | undefined;
 }
@@ -115,6 +117,7 @@ export class ShardLeader {
 
   /** The last known leader; a local node that leads takes precedence. */
   get current(): ShardService | null {
+    if (this.#deps.isClient === true) return this.#leader;
     const served = this.served ?? this.services.find(({ version }) => version !== null);
     return served ?? this.#leader;
   }

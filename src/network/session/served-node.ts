@@ -30,6 +30,7 @@ import type {
   ServedFragments,
   ShardComparison,
   ShardService,
+  StaleValue,
   ValueService,
 } from '../../store/contract/index.js';
 import { checkedErasureRequest } from '../../store/contract/index.js';
@@ -265,7 +266,7 @@ export class ServedNode {
     });
   }
 
-  #getStale(key: Uint8Array): Promise<Buffer | undefined> | undefined {
+  #getStale(key: Uint8Array): StaleValue {
     const shard = this.#deps.coordinator().shardOf?.(key);
     return shard === undefined ? undefined : this.#deps.serviceOf(shard)?.getStale?.(key);
   }

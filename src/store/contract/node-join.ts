@@ -23,12 +23,13 @@ import type {
   JoinRangesRequest,
   RangeRequest,
   ShardService,
+  StaleValue,
 } from './shard-service.js';
 
 export interface JoiningNode {
   readonly serviceOf: (shard: number) => ShardService;
   /** `ShardService.getStale` at this node's replica of the key's shard, if it has one. */
-  readonly getStale: (key: Uint8Array) => Promise<Buffer | undefined> | undefined;
+  readonly getStale: (key: Uint8Array) => StaleValue;
   readonly memory: ScanMemory;
 }
 
@@ -84,14 +85,17 @@ async function addRecords(
   let bytes = 0;
   while (entries.length > 0 && bytes <= limits.messagePartBytes) {
     const some = entries.splice(0, recordsAtOnce);
-    const stale = await Promise.all(
-      some.map(({ pointer }) => node.getStale(recordKeyOf(join, pointer))),
-    );
+    const read = some.map(({ pointer }) => node.getStale(recordKeyOf(join, pointer)));
+    const stale = read.every(isAtHand) ? read : await Promise.all(read);
     for (const [at, entry] of some.entries()) {
       entry.record = stampedRecord(join, entry.pointer, stale[at]);
       bytes += stale[at]?.length ?? 0;
     }
   }
+}
+
+function isAtHand(value: StaleValue): value is Buffer | undefined {
+  return !(value instanceof Promise);
 }
 
 async function scan(

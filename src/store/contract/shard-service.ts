@@ -187,7 +187,7 @@ export interface ShardService {
   /** Behind a connection: the function `joinRanges`, run by this shard's node. */
   joinRanges?(request: JoinRangesRequest): Promise<JoinedRanges>;
   /** Within a process: a small value that the key has had, if this replica can read one. */
-  getStale?(key: Uint8Array): Promise<Buffer | undefined>;
+  getStale?(key: Uint8Array): StaleValue;
   /** The replica's highest promise, whether or not it leads. */
   promised(): Promise<ReplicaPromise>;
   /**
@@ -282,6 +282,9 @@ export interface JoinedRanges extends RangeLeaders {
   /** `count` entries, or all that there are. Null if a shard has refused, or the condition failed. */
   readonly entries: readonly JoinedEntry[] | null;
 }
+
+/** No promise if the value is in memory. */
+export type StaleValue = Buffer | undefined | Promise<Buffer | undefined>;
 
 export interface RangeLeaders {
   /** One for each of the request's `shards`. */

@@ -4,11 +4,17 @@
  */
 import { votersOf } from '../../../protocols/consensus/index.js';
 import { nameOf, trackedRead } from '../../../protocols/transaction/index.js';
-import { must } from '../../../runtime/base/index.js';
+import { isBytes, isThemisError, must } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { inSlices, type SlicePace } from '../../../runtime/io/index.js';
-import { far, type HasExpired, isProbeKey, omittedValues } from '../../../storage/state/index.js';
-import type { KeyEntry, LeaderClaim } from '../../../store/contract/index.js';
+import {
+  far,
+  type HasExpired,
+  isProbeKey,
+  omittedValues,
+  type StoredValue,
+} from '../../../storage/state/index.js';
+import type { KeyEntry, LeaderClaim, StaleValue } from '../../../store/contract/index.js';
 import type { Store } from '../../../store/core/index.js';
 import type { ShardReplica } from './shard-replica.js';
 
@@ -73,6 +79,25 @@ export async function valuesOf(
   if (isProbeKey(first)) return [await store.getRecord(first)];
   if (keysOnly) return omittedValues([await store.has(first, version, hasExpired)]);
   return [await store.get(first, version, hasExpired)];
+}
+
+/** See `ShardService.getStale`. The replica need not lead. */
+export function readStale({ reader, committedIndex }: Store, key: Uint8Array): StaleValue {
+  try {
+    const value = reader.get(key, committedIndex, () => false);
+    return value instanceof Promise ? value.then(ifInline, unreadable) : ifInline(value);
+  } catch (error) {
+    return unreadable(error);
+  }
+}
+
+function ifInline(value: StoredValue | undefined): Buffer | undefined {
+  return isBytes(value) ? value : undefined;
+}
+
+/** The reader has reported the failure, and the caller asks the leader. */
+function unreadable(error: unknown): undefined {
+  if (!isThemisError(error)) throw error;
 }
 
 type ShardNow = () => Store['transactionShard'];

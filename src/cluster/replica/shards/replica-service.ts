@@ -3,7 +3,7 @@
 import { shardNumber, shownVersion } from '../../../protocols/metadata/index.js';
 import type { ShardCommits, TransactionShard } from '../../../protocols/transaction/index.js';
 import type { KeyRange } from '../../../runtime/base/index.js';
-import { harmless, isBytes, isThemisError, ThemisError } from '../../../runtime/base/index.js';
+import { harmless, isThemisError, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import type { SlicePace } from '../../../runtime/io/index.js';
 import { kinds } from '../../../runtime/slo/index.js';
@@ -42,6 +42,7 @@ import {
   type ShardCommand,
   type ShardService,
   type SlotMoves,
+  type StaleValue,
   type StoreSpace,
   type ValueService,
   type ValueStat,
@@ -63,6 +64,7 @@ import {
   claimOf,
   type LeaderValues,
   readEntry,
+  readStale,
   readValues,
   valuesInSlices,
   valuesOf,
@@ -330,18 +332,9 @@ export class ReplicaService implements ShardService {
     return this.#calls.end(kinds.scan, beganMs, confirmed, query.gte);
   }
 
-  async getStale(key: Uint8Array): Promise<Buffer | undefined> {
+  getStale(key: Uint8Array): StaleValue {
     const { replica } = this.#host;
-    if (replica?.isReadable !== true) return undefined;
-    const { reader, committedIndex } = replica.store;
-    try {
-      const value = await reader.get(key, committedIndex, () => false);
-      return isBytes(value) ? value : undefined;
-    } catch (error) {
-      // The reader has reported the failure, and the caller asks the leader.
-      if (isThemisError(error)) return undefined;
-      throw error;
-    }
+    return replica?.isReadable === true ? readStale(replica.store, key) : undefined;
   }
 
   openRange(request: RangeRequest): Promise<OpenedRange> {
@@ -363,8 +356,9 @@ export class ReplicaService implements ShardService {
     const replica = this.#owning();
     const queried = queryRange(replica, request);
     if (queried === null) return null;
-    const answer = () => this.#calls.paged(request.range, () => this.#atLeader(queried.answer));
-    return { ...queried, answer };
+    // Only a round can fail because the replica has stopped leading.
+    const read = request.confirms ? () => this.#atLeader(queried.answer) : queried.answer;
+    return { ...queried, answer: () => this.#calls.paged(request.range, read) };
   }
 
   async promised(): Promise<ReplicaPromise> {
