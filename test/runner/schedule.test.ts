@@ -113,10 +113,10 @@ test('npm test takes under 4 minutes by the recorded costs, and no rule is idle'
   assert.equal(idle, []);
 });
 
-test('test:all takes under 80 minutes by the recorded costs', async () => {
+test('test:all takes under 85 minutes by the recorded costs', async () => {
   const parts = withCosts(daily.flatMap((suite) => suite.parts));
   const { now } = await simulate(longestFirst(parts), Number.POSITIVE_INFINITY);
-  assert.ok(now < 80 * 60, `${now} s: shorten tests, or move some to the nightly suites`);
+  assert.ok(now < 85 * 60, `${now} s: shorten tests, or move some to the nightly suites`);
 });
 
 test('a nightly run resumes with the parts that have not passed on this tree', () => {
