@@ -21,6 +21,11 @@ interface GrantedSublevel {
 /** Of base64url, so 96 bits. */
 const ownerCharacters = 16;
 
+/** The advice of a refusal whose cause is a role, and not a sublevel. */
+export function lackingText(roles: readonly Role[]): string {
+  return `It lacks the role ${roles.join(' and the role ')} there; use a certificate that has it`;
+}
+
 export class Confinement {
   readonly identity: ClientIdentity;
   /**
@@ -47,7 +52,10 @@ export class Confinement {
 
   /** Throws THEMIS_PERMISSION_DENIED unless the right consists of roles that hold somewhere. */
   requireRoles(what: string, right: Right | null): void {
-    if (!this.#holds(rolesIn(right), () => true)) throw this.refusal(what, 'It needs other roles');
+    const roles = rolesIn(right);
+    if (this.#holds(roles, () => true)) return;
+    const lacking = roles.filter((role) => !this.#holds([role], () => true));
+    throw this.refusal(what, lacking.length > 0 ? lackingText(lacking) : 'It needs other roles');
   }
 
   /** Whether the roles hold for a key, or for the name of a lease. */

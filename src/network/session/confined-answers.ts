@@ -37,7 +37,8 @@ const plainCodes: ReadonlySet<ErrorCode> = new Set([
   'THEMIS_VERSION_CONFLICT',
 ]);
 
-const withheld = 'The details are withheld from a confined client; "themis health" shows them.';
+const withheld =
+  'The details are withheld from a confined client; "themis status" shows them to an operator.';
 
 /** Keeps the code and the hints for a retry. It has no cause, whose hints it would inherit. */
 export function confinedError(error: unknown): ThemisError {

@@ -12,7 +12,7 @@ import { nameOf, receiptKey, transactionOf } from '../../protocols/transaction/i
 import { compareBytes, type KeyRange, printableText } from '../../runtime/base/index.js';
 import { isReserved, isVersionFloor } from '../../storage/state/index.js';
 import { restoreKey } from '../../store/contract/index.js';
-import type { Confinement, Role } from '../security/index.js';
+import { type Confinement, lackingText, type Role } from '../security/index.js';
 import type { CallTarget } from './calls/arguments.js';
 
 const read: readonly Role[] = ['read'];
@@ -32,6 +32,9 @@ export function checkTargets(
 ): void {
   for (const target of targets) {
     if (isAllowed(confinement, roles, target)) continue;
+    if (roles.includes('write') && isAllowed(confinement, read, target)) {
+      throw confinement.refusal(targetText(target), lackingText(['write']));
+    }
     if (target.kind !== 'transaction') throw confinement.refusal(targetText(target));
     const advice =
       'Transactions and batches over several shards need a client after 0.4.0 whose own ' +

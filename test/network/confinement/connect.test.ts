@@ -69,6 +69,7 @@ test('a refusal names the sublevels, and is in the audit log', async () => {
   const { message, hints } = await refusalOf(shop.sublevel('catalog').del('pen'));
   assert.match(message, 'confined to the sublevels catalog (read), shop (read, write)');
   assert.equal(hints.sublevels, ['catalog', 'shop']);
+  assert.match(message, 'It lacks the role write there');
   await refusalOf(shop.keys().all());
   await refusalOf(shop.clear());
   await refusalOf(shop.events());
