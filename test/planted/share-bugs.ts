@@ -23,6 +23,14 @@ export const shareBugs: readonly PlantedBug[] = [
     expects: 'a client that takes all cursors leaves some to others',
   },
   {
+    name: 'a stripe that is read again begins with bytes that were sent',
+    file: 'src/network/session/striped-value.js',
+    find: `part.from + this.#answeredBytes`,
+    replace: `part.from`,
+    test: 'test/network/session/striped-value.test.js',
+    expects: 'stalled readers stay within the limit, and go on where they paused',
+  },
+  {
     name: 'each slice of a read judges expiry by its own time',
     file: 'src/cluster/replica/shards/key-reads.js',
     find: `[keys.slice(from, to), version, hasExpired]`,

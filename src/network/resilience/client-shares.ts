@@ -8,6 +8,9 @@
  *   3  Failing that, the node takes back the oldest revocable unit of the client that holds most,
  *      if that client still holds at least as much as the asking client afterwards.
  *
+ * In a row with `waitingMax`, a client waits in place of rule 3. Freed units go to the waiting
+ * client that holds least.
+ *
  * The event loop is shared by turns: beside other clients, a long call runs in slices.
  *
  * Invariants: a total is the sum of the clients' amounts, and never exceeds limit plus reserve. A
@@ -31,7 +34,7 @@ export interface ShareHolding {
   /** Set by a holder that can give the units up. It must make later uses fail with the error. */
   revoke: ((error: ThemisError) => void) | null;
   /** Idempotent. */
-  release(): void;
+  readonly release: () => void;
 }
 
 /** One connection's access to the shared resources. */
@@ -40,7 +43,13 @@ export interface ClientShare {
   readonly client: string | null;
   /** Throws the row's code. */
   take(resource: ResourceName, amount?: number, scope?: Scope): ShareHolding;
-  /** Runs `work` with one unit of a row that has `waitingMax`, as soon as the client may have it. */
+  /** For work that may be left out: null unless half of the limit stays free. */
+  takeSpare(resource: ResourceName, amount: number): ShareHolding | null;
+  /** Takes units of a row that has `waitingMax`, as soon as the client may have them. */
+  wait(resource: ResourceName, amount: number): ShareHolding | Promise<ShareHolding>;
+  /** Whether a call waits for the resource. The caller must then release its idle units. */
+  mustYield(resource: ResourceName): boolean;
+  /** Runs `work` with one unit, for which it waits like `wait`. */
   run<T>(resource: ResourceName, scope: Scope, work: () => Promise<T>): Promise<T>;
   /** Call it for each call of the connection. */
   called(): void;
@@ -48,10 +57,15 @@ export interface ClientShare {
   pace(): SlicePace | undefined;
 }
 
+const uncounted = (): ShareHolding => ({ revoke: null, release: () => undefined });
+
 /** For the callers of a whole store. */
 export const unlimitedShare: ClientShare = {
   client: null,
-  take: () => ({ revoke: null, release: () => undefined }),
+  take: uncounted,
+  takeSpare: uncounted,
+  wait: uncounted,
+  mustYield: () => false,
   run: (_resource, _scope, work) => work(),
   called: () => undefined,
   pace: () => undefined,
@@ -101,8 +115,20 @@ export class ClientShares {
         this.#calledMs = this.#clock.monotonicMs();
       },
       take: (name, amount = 1, scope = 0) => this.#take(name, scope, client, amount),
+      takeSpare: (name, amount) => {
+        const total = this.#ledgers.get(name)?.get(0)?.total ?? 0;
+        const isSpare = total + amount <= this.#resources[name].limit / 2;
+        return isSpare ? this.#grant(name, 0, client, amount) : null;
+      },
+      wait: (name, amount) => this.#wait(name, 0, client, amount),
+      mustYield: (name) => {
+        const ledger = this.#ledgers.get(name)?.get(0);
+        if (ledger === undefined || ledger.waiting.size === 0) return false;
+        this.refused(name, ledger);
+        return true;
+      },
       run: async (name, scope, work) => {
-        const holding = await this.#wait(name, scope, client);
+        const holding = await this.#wait(name, scope, client, 1);
         try {
           return await work();
         } finally {
@@ -113,13 +139,20 @@ export class ClientShares {
     return share;
   }
 
-  /** A sentence for each resource that is at its limit, or was refused recently. */
+  /**
+   * A sentence for each resource that is at its limit, or was refused recently. Short waits are
+   * normal under load, so a row with `waitingMax` is at its limit only once a call has waited long.
+   */
   shortages(): string[] {
-    const sinceMs = this.#clock.monotonicMs() - limits.shortageFindingMs;
+    const nowMs = this.#clock.monotonicMs();
+    const sinceMs = nowMs - limits.shortageFindingMs;
     return [...this.#ledgers].flatMap(([name, ledgers]) => {
-      const { limit, waitingMax } = this.#resources[name];
-      const full = [...ledgers.values()].find(({ total }) => total >= limit);
-      if (full !== undefined && waitingMax === undefined) return this.#shortageText(name, full);
+      const { limit, waitingMax, waitFindingMs = limits.waitFindingMs } = this.#resources[name];
+      const full = [...ledgers.values()].find((ledger) => {
+        if (waitingMax === undefined) return ledger.total >= limit;
+        return nowMs - ledger.waitingSinceMs >= waitFindingMs;
+      });
+      if (full !== undefined) return this.#shortageText(name, full);
       const refusal = this.#refusals.get(name);
       return refusal !== undefined && refusal.atMs > sinceMs ? refusal.text : [];
     });
@@ -135,8 +168,7 @@ export class ClientShares {
   #take(name: ResourceName, scope: Scope, client: string, wanted: number): ShareHolding {
     const resource = this.#resources[name];
     const ledger = this.#ledgerOf(name, scope);
-    // A single long message must fit beside the others.
-    const amount = Math.min(wanted, Math.ceil(resource.limit / 2));
+    const amount = countedAmount(resource, wanted);
     if (!ledger.admits(client, amount, resource)) {
       this.refused(name, ledger);
       const taken = ledger.revocableFor(client, amount);
@@ -147,19 +179,26 @@ export class ClientShares {
     return this.#grant(name, scope, client, amount);
   }
 
-  #wait(name: ResourceName, scope: Scope, client: string): ShareHolding | Promise<ShareHolding> {
+  #wait(
+    name: ResourceName,
+    scope: Scope,
+    client: string,
+    wanted: number,
+  ): ShareHolding | Promise<ShareHolding> {
     const resource = this.#resources[name];
     const ledger = this.#ledgerOf(name, scope);
     const queue = ledger.waiting.get(client) ?? new Set();
-    if (queue.size === 0 && ledger.admits(client, 1, resource)) {
-      return this.#grant(name, scope, client, 1);
+    const amount = countedAmount(resource, wanted);
+    if (queue.size === 0 && ledger.admits(client, amount, resource)) {
+      return this.#grant(name, scope, client, amount);
     }
     if (queue.size >= (resource.waitingMax ?? 0)) {
       this.refused(name, ledger);
       throw refusalOf(resource, ledger.heldBy(client));
     }
     ledger.waiting.set(client, queue);
-    return new Promise((resolve) => queue.add(resolve));
+    const sinceMs = this.#clock.monotonicMs();
+    return new Promise((admit) => queue.add({ amount, sinceMs, admit }));
   }
 
   #grant(name: ResourceName, scope: Scope, client: string, amount: number): ShareHolding {
@@ -170,7 +209,7 @@ export class ClientShares {
       release: () => {
         if (!holdings.delete(holding)) return;
         ledger.add(client, -amount);
-        if (ledger.waiting.size > 0) this.#admitWaiting(name, scope, ledger);
+        while (ledger.waiting.size > 0 && this.#admitWaiting(name, scope, ledger));
         if (ledger.total === 0) this.#ledgers.get(name)?.delete(scope);
       },
     };
@@ -178,18 +217,19 @@ export class ClientShares {
     return holding;
   }
 
-  /** The waiting client that holds least goes first. Equal clients take turns. */
-  #admitWaiting(name: ResourceName, scope: Scope, ledger: ResourceLedger): void {
+  /** The waiting client that holds least goes first. Equal clients take turns. False if it must wait. */
+  #admitWaiting(name: ResourceName, scope: Scope, ledger: ResourceLedger): boolean {
     const [client, queue] = [...ledger.waiting].reduce((least, other) => {
       return ledger.heldBy(other[0]) < ledger.heldBy(least[0]) ? other : least;
     });
-    const [admit] = queue;
-    assert(admit !== undefined, 'a listed client has a waiting call');
-    if (!ledger.admits(client, 1, this.#resources[name])) return;
-    queue.delete(admit);
+    const [call] = queue;
+    assert(call !== undefined, 'a listed client has a waiting call');
+    if (!ledger.admits(client, call.amount, this.#resources[name])) return false;
+    queue.delete(call);
     ledger.waiting.delete(client);
     if (queue.size > 0) ledger.waiting.set(client, queue);
-    admit(this.#grant(name, scope, client, 1));
+    call.admit(this.#grant(name, scope, client, call.amount));
+    return true;
   }
 
   #ledgerOf(name: ResourceName, scope: Scope): ResourceLedger {
@@ -209,6 +249,12 @@ export class ClientShares {
   }
 }
 
+interface WaitingCall {
+  readonly amount: number;
+  readonly sinceMs: number;
+  readonly admit: (holding: ShareHolding) => void;
+}
+
 interface Account {
   amount: number;
   /** With their amounts, oldest first. */
@@ -219,11 +265,20 @@ interface Account {
 export class ResourceLedger {
   total = 0;
   /** The waiting calls of each client, in their order. */
-  readonly waiting = new Map<string, Set<(holding: ShareHolding) => void>>();
+  readonly waiting = new Map<string, Set<WaitingCall>>();
   readonly #accounts = new Map<string, Account>();
 
   heldBy(client: string): number {
     return this.#accounts.get(client)?.amount ?? 0;
+  }
+
+  /** When the oldest waiting call began to wait; Infinity if none waits. */
+  get waitingSinceMs(): number {
+    let sinceMs = Number.POSITIVE_INFINITY;
+    for (const [oldest] of this.waiting.values()) {
+      sinceMs = Math.min(sinceMs, oldest?.sinceMs ?? sinceMs);
+    }
+    return sinceMs;
   }
 
   get largest(): [client: string, account: Account] | undefined {
@@ -263,6 +318,11 @@ export class ResourceLedger {
     if (account.amount === 0) this.#accounts.delete(client);
     return account;
   }
+}
+
+/** A single long message or stripe must fit beside the others. */
+function countedAmount({ limit }: SharedResource, wanted: number): number {
+  return Math.min(wanted, Math.ceil(limit / 2));
 }
 
 function refusalOf({ what, code }: SharedResource, held: number): ThemisError {

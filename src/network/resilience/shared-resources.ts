@@ -28,9 +28,11 @@ export interface SharedResource {
   readonly code: ErrorCode;
   /** Present if a client waits in place of a refusal: its most waiting calls. */
   readonly waitingMax?: number;
+  /** Replaces `limits.waitFindingMs`. */
+  readonly waitFindingMs?: number;
 }
 
-type Bounds = Pick<SharedResource, 'limit' | 'reserve'>;
+type Bounds = Pick<SharedResource, 'limit' | 'reserve' | 'waitFindingMs'>;
 
 /** The reserve comes on top of the limit. */
 function above(limit: number): Bounds {
@@ -90,6 +92,21 @@ export const sharedResources = {
     waitingMax: limits.blobStreamsWaitingMax,
   },
   readStreams: { what: 'large values being read', ...above(limits.openResourcesMax), code },
+  /** Stripes in memory. A paused reader gives them up: see striped-value.ts. */
+  readBuffers: {
+    what: 'bytes of large values being read',
+    ...within(limits.readBuffersBytesMax, 8),
+    code,
+    // `readStreams` bounds the waiting reads.
+    waitingMax: Number.POSITIVE_INFINITY,
+  },
+  /** Keeps the queue for the node's decoding memory short, which serves in the order of arrival. */
+  stripeReads: {
+    what: 'reads of stripes',
+    ...within(limits.stripeReadsMax, 6),
+    code,
+    waitingMax: Number.POSITIVE_INFINITY,
+  },
   /** Each shard, for reads and for writes. A LoadLimit sets the limit during an overload. */
   load: { what: 'queued calls of a shard', limit: Number.POSITIVE_INFINITY, reserve: 0, code },
 } as const satisfies Record<string, SharedResource>;

@@ -27,8 +27,8 @@ import { BlobReference, type StoreEntry } from '../../storage/state/index.js';
 import {
   type NodeCoordinator,
   notLeader,
+  type ServedValues,
   type TransactionCommit,
-  type ValueService,
 } from '../../store/contract/index.js';
 import { type ChangePage, pageWithin } from '../../store/watch/index.js';
 import type {
@@ -133,7 +133,7 @@ export class ConfinedCalls {
   }
 
   /** A client may go on with a value that it has staged, and read a value whose key is inside. */
-  values(plain: ValueService): ValueService {
+  values(plain: ServedValues): ServedValues {
     const [confinement, owners] = [this.#confinement, this.#owners];
     const refusal = () => confinement.refusal('this large value');
     const requireOwn = async (manifest: Uint8Array): Promise<void> => {
@@ -154,10 +154,10 @@ export class ConfinedCalls {
       abandon: (manifest) => {
         if (!owners.isKnown(this.#valueClaim(manifest))) throw refusal();
       },
-      async *read(manifest, range) {
+      open: async (manifest, range) => {
         const key = await owners.keyOf(manifest);
         if (key === undefined || !mayRead(confinement, key)) throw refusal();
-        yield* plain.read(manifest, range);
+        return plain.open(manifest, range);
       },
     };
   }

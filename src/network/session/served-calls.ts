@@ -72,6 +72,10 @@ export class ServedCalls {
     this.#pages = new PageQueue(deps.whenSent);
   }
 
+  get whenSent(): ServedCallsDeps['whenSent'] {
+    return this.#deps.whenSent;
+  }
+
   close(): void {
     this.#isClosed = true;
     this.resources.closeAll();

@@ -28,10 +28,10 @@ import type {
   NodeCoordinator,
   NodeReport,
   ServedFragments,
+  ServedValues,
   ShardComparison,
   ShardService,
   StaleValue,
-  ValueService,
 } from '../../store/contract/index.js';
 import { checkedErasureRequest } from '../../store/contract/index.js';
 import type { SnapshotPins } from '../../store/scans/index.js';
@@ -93,7 +93,7 @@ export interface ServedNodeDeps extends Pick<Runtime, 'timers' | 'hold'> {
 export interface ServedEngine {
   readonly monitor: Observable & { readonly calls: Pick<CallMeter, 'gaveUp'> };
   readonly sagaMeter: SagaMeter;
-  readonly largeValues: { readonly values: ValueService; readonly fragments: ServedFragments };
+  readonly largeValues: { readonly values: ServedValues; readonly fragments: ServedFragments };
   /** Pins of the callers' open resources. */
   readonly pins: SnapshotPins;
   /** Takes a snapshot of every local state. */
@@ -204,16 +204,21 @@ export class ServedNode {
   }
 
   #handlersOf(calls: ServedCalls, guard: SessionGuard, confined?: ConfinedCalls): Handlers {
-    const { engine, coordinator } = this.#deps;
+    const { engine, coordinator, timers } = this.#deps;
     const share = () => calls.share;
     const values = () => engine().largeValues.values;
+    const reader = () => ({ share: calls.share, timers, whenSent: calls.whenSent });
     const serviceAt = (group: number) => this.#replicaOf(group).service;
     const plain: Handlers = {
       ...calls.handlers(),
       ...shardHandlers(serviceAt, calls, guard.caller),
       ...joinHandlers(serviceAt, (key) => this.#getStale(key), calls),
       ...coordinatorHandlers(coordinator, calls, this.#deps.drains),
-      ...clusterValueHandlers(() => confined?.values(values()) ?? values(), calls.resources, share),
+      ...clusterValueHandlers(
+        () => confined?.values(values()) ?? values(),
+        calls.resources,
+        reader,
+      ),
       ...fragmentHandlers(() => engine().largeValues.fragments),
       ...relayHandlers((node) => this.#openRelayed(node, guard), guard, calls.resources, share),
       ...this.#nodeHandlers(guard),

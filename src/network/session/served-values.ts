@@ -1,29 +1,31 @@
 /** Answers the calls about values that travel in chunks, and about the fragments of large values. */
 import { harmless, malformed, ThemisError, Waiters } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import type { ServedFragments, ValueService } from '../../store/contract/index.js';
+import type { ServedFragments, ServedValues } from '../../store/contract/index.js';
 import type { Handlers, Resource, Resources } from '../frames/index.js';
-import type { ClientShare, ShareHolding } from '../resilience/index.js';
 import { handlersOf } from './calls/binding.js';
+import { StripedValue, type ValueCaller } from './striped-value.js';
 
 /** Chunks of values that are open under a number. */
 export function chunkHandlers(resources: Resources): Handlers {
   return handlersOf({
-    nextChunk: (number) => resources.get(number, ServedValue).next(),
+    nextChunk: (number) => {
+      return (resources.find(number, StripedValue) ?? resources.get(number, ServedValue)).next();
+    },
     // Chunks of a failed value may still arrive.
     addChunk: (number, chunk) => resources.find(number, ArrivingValue)?.add(chunk),
   });
 }
 
 export function clusterValueHandlers(
-  values: () => ValueService,
+  values: () => ServedValues,
   resources: Resources,
-  share: () => ClientShare,
+  reader: () => ValueCaller,
 ): Handlers {
   const stage = async (number: number, begun?: Uint8Array): Promise<Uint8Array> => {
     const chunks = resources.add(number, new ArrivingValue());
     try {
-      return await share().run('writtenStreams', 0, () => values().stage(chunks, begun));
+      return await reader().share.run('writtenStreams', 0, () => values().stage(chunks, begun));
     } finally {
       resources.close(number);
     }
@@ -35,13 +37,8 @@ export function clusterValueHandlers(
     keepValues: (manifests, areMoved) => values().keep(manifests, areMoved),
     abandonValue: (manifest) => values().abandon(manifest),
     readValue: (number, range, manifest) => {
-      const value = resources.add(number, new ServedValue(values().read(manifest, range)));
-      try {
-        value.holding = share().take('readStreams');
-      } catch (error) {
-        resources.close(number);
-        throw error;
-      }
+      const service = values();
+      resources.add(number, new StripedValue(reader(), () => service.open(manifest, range)));
     },
   });
 }
@@ -59,10 +56,8 @@ export function fragmentHandlers(fragments: () => ServedFragments): Handlers {
   });
 }
 
-/** The caller requests each chunk; nothing is read ahead. */
+/** A value of a whole store. The caller requests each chunk. */
 export class ServedValue implements Resource {
-  /** Released with the value. */
-  holding: ShareHolding | null = null;
   readonly #pieces: AsyncGenerator<Uint8Array, undefined, undefined>;
 
   constructor(chunks: AsyncIterable<Uint8Array>) {
@@ -75,7 +70,6 @@ export class ServedValue implements Resource {
   }
 
   close(): void {
-    this.holding?.release();
     this.#pieces.return(undefined).catch(harmless('the reader is gone'));
   }
 }

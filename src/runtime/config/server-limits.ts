@@ -58,6 +58,14 @@ export const rpcCallsMax = 32_768;
 export const reserveDivisor = 16;
 /** How long health names the client that held most of a resource when some was refused. */
 export const shortageFindingMs = 60_000;
+/** Health names the client that holds most of a resource once a call has waited this long for it. */
+export const waitFindingMs = 5_000;
+/** Memory for the stripes of large values that the clients of a node read. */
+export const readBuffersBytesMax = shareOfMemory(1 / 16, { least: 64 * MiB, most: 1 * GiB });
+/** Stripes that a node fetches at once for its clients: about what `blobReadMemoryBytes` holds. */
+export const stripeReadsMax = 24;
+/** A reader that requests nothing for this long loses its stripes if another read needs memory. */
+export const pausedReadMs = 500;
 /** Retry delay that the refusal of a shared resource suggests. */
 export const rpcRetryAfterMs = 100;
 /** Memory for messages that have not arrived whole, on all connections of a node. */

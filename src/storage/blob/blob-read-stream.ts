@@ -16,14 +16,17 @@ export function clamped({ length }: Manifest, { start = 0, end = length }: ByteR
   return { start: Math.min(start, end, length), end: Math.min(end, length) };
 }
 
-/** Yields a range of a value, one chunk for each stripe. Throws as `read`. */
+/** The parts of a range, one for each stripe. */
+export function partsOfRange(manifest: Manifest, wanted: ByteRange): StripeRange[] {
+  const { start, end } = clamped(manifest, wanted);
+  return stripeRanges(manifest, start, end);
+}
+
+/** Yields one chunk for each range. Throws as `read`. */
 export async function* readInChunks(
-  manifest: Manifest,
-  wanted: ByteRange,
+  ranges: readonly StripeRange[],
   read: (range: StripeRange) => Promise<Buffer>,
 ): AsyncGenerator<Buffer, void, undefined> {
-  const { start, end } = clamped(manifest, wanted);
-  const ranges = stripeRanges(manifest, start, end);
   const ahead: Promise<Buffer>[] = [];
   for (let next = 0; next < ranges.length || ahead.length > 0; ) {
     while (next < ranges.length && ahead.length < limits.blobStreamStripes) {

@@ -16,7 +16,7 @@ import type { FragmentName } from '../device/index.js';
 import { startGeneration } from './blob-generation.js';
 import { BlobPins } from './blob-pins.js';
 import type { BlobDevices } from './blob-ports.js';
-import { type ByteRange, clamped, readInChunks } from './blob-read-stream.js';
+import { type ByteRange, clamped, partsOfRange, readInChunks } from './blob-read-stream.js';
 import { BlobReader } from './blob-reader.js';
 import type { BlobWriteStream } from './blob-write-stream.js';
 import type { BlobDraft } from './blob-writer.js';
@@ -167,7 +167,7 @@ export class BlobStore {
     this.pins.pin(decoded.blob);
     try {
       const read = (stripe: StripeRange) => this.#readPinned(decoded, [stripe]);
-      yield* readInChunks(decoded, range, read);
+      yield* readInChunks(partsOfRange(decoded, range), read);
     } finally {
       this.pins.unpin(decoded.blob);
     }

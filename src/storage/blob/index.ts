@@ -22,7 +22,7 @@
 export type { BlobNames } from './blob-generation.js';
 export { type BlobExtent, BlobPins } from './blob-pins.js';
 export type { BlobDevices, WriteDevices } from './blob-ports.js';
-export { type ByteRange, readInChunks } from './blob-read-stream.js';
+export { type ByteRange, partsOfRange, readInChunks } from './blob-read-stream.js';
 export { BlobStore } from './blob-store.js';
 export {
   type BlobCompute,

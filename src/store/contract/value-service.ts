@@ -1,6 +1,6 @@
 /** Large values at a node of a cluster, as routers write and read them. Any node will do. */
 import { ThemisError } from '../../runtime/base/index.js';
-import type { ByteRange } from '../../storage/blob/index.js';
+import type { ByteRange, StripeRange } from '../../storage/blob/index.js';
 
 /** The chunks of a value, or of a part of it. */
 export type ValueChunks = (AsyncIterable<Uint8Array> | Iterable<Uint8Array>) & {
@@ -28,6 +28,21 @@ export interface ValueService {
   abandon(manifest: Uint8Array): void;
   /** The value, or a part of it, in chunks. Throws THEMIS_BLOB_LOST. */
   read(manifest: Uint8Array, range: ByteRange): AsyncIterable<Buffer>;
+}
+
+/** A range of a value. The node keeps the value's fragments until `close`. */
+export interface OpenValue {
+  /** One for each stripe of the range, in order. */
+  readonly parts: readonly StripeRange[];
+  /** Reads a part, or some of it. Throws THEMIS_BLOB_LOST. */
+  read(part: StripeRange): Promise<Buffer>;
+  /** Call it once. */
+  close(): void;
+}
+
+/** The values that a node serves to sessions, which decide when each stripe is in memory. */
+export interface ServedValues extends Omit<ValueService, 'read'> {
+  open(manifest: Uint8Array, range: ByteRange): OpenValue | Promise<OpenValue>;
 }
 
 export function lostBeforeWrite(): ThemisError {

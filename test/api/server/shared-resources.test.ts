@@ -1,5 +1,6 @@
 /** For each shared resource of a node, one client takes all it can, and another is still served. */
 // real-time: a node elects its leaders by the real clock, and is reached over TLS
+import { randomBytes } from 'node:crypto';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { Caller } from '../../../src/network/frames/index.js';
@@ -106,6 +107,8 @@ interface Use {
   use?(client: Client): Promise<unknown>;
   /** Not a part of a session, so no relay carries it. */
   readonly isDirect?: true;
+  /** Idle holders give the resource up, so every waiting call is served in the end. */
+  readonly yields?: true;
 }
 
 function acquire(client: Client, name: string, id: string, waitMs: number) {
@@ -131,10 +134,18 @@ function readInTransaction(client: Client): Promise<unknown> {
   return caller.call(methods.readInTransaction, number, 1, [key], undefined);
 }
 
+/** Reads one piece of a value, and stalls. */
+async function beginRead(client: Client): Promise<unknown> {
+  const manifest = await stage(client, [randomBytes(256 * KiB), ...wholeValue]);
+  const [caller, number] = client.session();
+  await caller.call(methods.readValue, number, {}, manifest);
+  return caller.call(methods.nextChunk, number);
+}
+
 const wholeValue = [Buffer.alloc(KiB), Buffer.alloc(0)];
 
-/** node-load.test.ts has the row `load`, which needs virtual time. */
-const uses: Record<Exclude<ResourceName, 'load'>, Use> = {
+/** node-load.test.ts and striped-value.test.ts have the rows that need virtual time. */
+const uses: Record<Exclude<ResourceName, 'load' | 'stripeReads'>, Use> = {
   connections: { take: (client) => statusOf(client.channel()), isDirect: true },
   calls: { take: (client) => client.newSession().call(methods.wallClock), isDirect: true },
   unfinishedMessages: {
@@ -196,6 +207,7 @@ const uses: Record<Exclude<ResourceName, 'load'>, Use> = {
       return caller.call(methods.readValue, number, {}, manifest);
     },
   },
+  readBuffers: { amount: 257 * KiB, take: beginRead, yields: true },
 };
 
 const limit = 8;
@@ -206,7 +218,9 @@ interface Scene {
 }
 
 function withNode(name: ResourceName, amount: number, play: (scene: Scene) => Promise<void>) {
-  const resourceBounds = { [name]: { limit: limit * amount, reserve: 4 * amount } };
+  const resourceBounds = {
+    [name]: { limit: limit * amount, reserve: 4 * amount, waitFindingMs: 0 },
+  };
   return withLinkedNode(
     { shards: 1, certificates: '/certs', resourceBounds },
     async (address, node) => {
@@ -240,6 +254,12 @@ for (const [name, row] of Object.entries(uses) as [keyof typeof uses, Use][]) {
       });
       const codes: unknown[] = [];
       for (const one of taken) one.catch((error: unknown) => codes.push(codeOf(error)));
+      const finding = `${resource.what} run short; client heavy of shop holds most`;
+      if (row.yields) {
+        await Promise.all([use(light), ...taken]);
+        assert.match(await findings(), finding);
+        return;
+      }
       if ('waitingMax' in resource) {
         // These sessions have begun all their calls when they answer a later one.
         const sessions = heavy.flatMap((one) => [one.session()[0], one.session()[0]]);
@@ -249,12 +269,13 @@ for (const [name, row] of Object.entries(uses) as [keyof typeof uses, Use][]) {
           undefined,
         );
         assert.equal(codes, [], 'the heavy client waits');
+        assert.match(await findings(), finding);
         return;
       }
       await until('the heavy client is refused', () => codes.length > 0);
       assert.is(codes[0], resource.code);
       await use(light);
-      assert.match(await findings(), `${resource.what} run short; client heavy of shop holds most`);
+      assert.match(await findings(), finding);
     });
   });
 }

@@ -8,6 +8,7 @@ import {
 } from '../../../src/network/resilience/index.js';
 import {
   type ResourceName,
+  type SharedResource,
   sharedResources,
 } from '../../../src/network/resilience/shared-resources.js';
 import { codeOf } from '../../../src/runtime/base/index.js';
@@ -27,9 +28,9 @@ function takeAll(share: ClientShare, name: ResourceName, amount: number): ShareH
   }
 }
 
-test('with the real bounds, a lone client gets the limit, and two more get a part', () => {
+test('with the real bounds, a lone client gets the limit, and two more get a part', async () => {
   for (const name of Object.keys(sharedResources) as ResourceName[]) {
-    const { limit, reserve } = sharedResources[name];
+    const { limit, reserve, waitingMax }: SharedResource = sharedResources[name];
     if (name === 'load') continue;
     const time = new VirtualTime();
     const shares = new ClientShares(time);
@@ -44,7 +45,18 @@ test('with the real bounds, a lone client gets the limit, and two more get a par
     );
     assert.ok([first, ...others].flat().length * amount <= limit + reserve, name);
     assert.match(shares.shortages().join(), 'client first holds most');
+    if (waitingMax !== undefined) {
+      time.clock.advance(limits.shortageFindingMs);
+      void Promise.resolve(shares.of('client first').wait(name, amount)).then((late) =>
+        late.release(),
+      );
+      time.clock.advance(limits.waitFindingMs - 1);
+      assert.equal(shares.shortages(), [], 'a short wait is no finding');
+      time.clock.advance(1);
+      assert.match(shares.shortages().join(), 'client first holds most');
+    }
     for (const holding of [first, ...others].flat()) holding.release();
+    await Promise.resolve();
     time.clock.advance(limits.shortageFindingMs);
     assert.equal(shares.shortages(), []);
     assert.is(takeAll(shares.of('client second'), name, amount).length, first.length, name);

@@ -3,7 +3,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { MiB } from '../../../src/runtime/base/index.js';
 import { limits } from '../../../src/runtime/config/index.js';
-import { readInChunks } from '../../../src/storage/blob/blob-read-stream.js';
+import { partsOfRange, readInChunks } from '../../../src/storage/blob/blob-read-stream.js';
 import type { Manifest } from '../../../src/storage/blob/manifest.js';
 import { layoutOf, type StripeRange } from '../../../src/storage/blob/stripe-layout.js';
 import { codeOfFailure } from '../../fixtures/failures.js';
@@ -30,7 +30,7 @@ function reader() {
 
 test('a few stripes are asked for ahead, and one more for each that is taken', async () => {
   const { asked, read } = reader();
-  const chunks = readInChunks(manifest, {}, read);
+  const chunks = readInChunks(partsOfRange(manifest, {}), read);
   const first = chunks.next();
   assert.is(asked.length, limits.blobStreamStripes);
   for (const one of [...asked].reverse()) one.answer();
@@ -44,7 +44,10 @@ test('a few stripes are asked for ahead, and one more for each that is taken', a
 test('every stripe comes once, in order', async () => {
   const seen: number[] = [];
   const read = async ({ stripe }: StripeRange) => Buffer.of(stripe);
-  for await (const [stripe] of readInChunks(manifest, { start: 5 * MiB, end: 30 * MiB }, read)) {
+  for await (const [stripe] of readInChunks(
+    partsOfRange(manifest, { start: 5 * MiB, end: 30 * MiB }),
+    read,
+  )) {
     seen.push(stripe ?? -1);
   }
   assert.equal(seen, [1, 2, 3, 4, 5, 6, 7]);
@@ -52,7 +55,7 @@ test('every stripe comes once, in order', async () => {
 
 test('a failed stripe fails the stream at its place, once', async () => {
   const { asked, read } = reader();
-  const chunks = readInChunks(manifest, {}, read);
+  const chunks = readInChunks(partsOfRange(manifest, {}), read);
   const first = chunks.next();
   asked[1]?.fail();
   await settled();

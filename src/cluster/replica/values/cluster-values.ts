@@ -23,6 +23,7 @@ import {
   fragmentLength,
   type Manifest,
   nonceBytes,
+  partsOfRange,
   readFrames,
   readInChunks,
   SharedSlab,
@@ -35,7 +36,9 @@ import {
 import type {
   BusyValues,
   FragmentNode,
+  OpenValue,
   RepairFence,
+  ServedValues,
   ValueChunks,
   ValueService,
 } from '../../../store/contract/index.js';
@@ -75,7 +78,7 @@ export interface ClusterValuesDeps {
  * Invariant: the fragments of a value are deleted only after this node's running reads of it have
  * ended.
  */
-export class ClusterValues implements ValueService {
+export class ClusterValues implements ValueService, ServedValues {
   readonly pins: BlobPins;
   readonly #deps: ClusterValuesDeps;
   readonly #names: ValueNames;
@@ -232,28 +235,36 @@ export class ClusterValues implements ValueService {
   }
 
   async *read(bytes: Uint8Array, range: ByteRange): AsyncGenerator<Buffer, void, undefined> {
-    const manifest = this.#decode(bytes);
-    this.pins.pin(manifest.blob);
+    const value = this.open(bytes, range);
     try {
-      let holders = this.#holdersOf(bytes);
-      yield* readInChunks(manifest, range, async (part) => {
-        for (let attempt = 1; ; attempt++) {
-          const known = holders;
-          try {
-            return await this.#readPart(manifest, part, await known);
-          } catch (error) {
-            const isLost = isThemisError(error, 'THEMIS_BLOB_LOST');
-            if (!isLost || attempt === limits.blobReadAttempts) throw error;
-          }
-          // Search again: nodes may be back, and fragments may have moved. Concurrent chunks share
-          // the search.
-          await heldPause(this.#deps.backend, limits.findFragmentsMs / 2);
-          if (holders === known) holders = this.#holdersOf(bytes, this.#deps.nodes());
-        }
-      });
+      yield* readInChunks(value.parts, value.read);
     } finally {
-      this.pins.unpin(manifest.blob);
+      value.close();
     }
+  }
+
+  open(bytes: Uint8Array, range: ByteRange): OpenValue {
+    const manifest = this.#decode(bytes);
+    const parts = partsOfRange(manifest, range);
+    let holders: Promise<Holder[]> | undefined;
+    const read = async (part: StripeRange): Promise<Buffer> => {
+      for (let attempt = 1; ; attempt++) {
+        holders ??= this.#holdersOf(bytes);
+        const known: Promise<Holder[]> = holders;
+        try {
+          return await this.#readPart(manifest, part, await known);
+        } catch (error) {
+          const isLost = isThemisError(error, 'THEMIS_BLOB_LOST');
+          if (!isLost || attempt === limits.blobReadAttempts) throw error;
+        }
+        // Search again: nodes may be back, and fragments may have moved. Concurrent chunks share
+        // the search.
+        await heldPause(this.#deps.backend, limits.findFragmentsMs / 2);
+        if (holders === known) holders = this.#holdersOf(bytes, this.#deps.nodes());
+      }
+    };
+    this.pins.pin(manifest.blob);
+    return { parts, read, close: () => this.pins.unpin(manifest.blob) };
   }
 
   places(fence: RepairFence, owns: (key: Uint8Array) => boolean): ClusterFragmentHosts {
