@@ -63,6 +63,12 @@ export const sharedResources = {
   },
   /** Single calls of gRPC, which wait in the write sessions of the node's router. */
   requests: { what: 'bytes of gRPC requests', ...within(limits.writersWaitingBytesMax), code },
+  /** Gets, scans and watches of gRPC whose client has stopped reading. The node resets them. */
+  unreadAnswers: {
+    what: 'bytes of unread gRPC answers',
+    ...within(limits.rpcStalledBytesMax, 8),
+    code,
+  },
   /** Holds, pauses, cuts and the scans of gRPC. The node takes them back. */
   snapshots: {
     what: 'snapshots',

@@ -94,6 +94,12 @@ export const rpcConnectionWindowBytes = 16 * MiB;
 export const rpcHeaderBytesMax = 32 * KiB;
 /** Unread answers of one gRPC connection beyond which its new calls are refused. */
 export const rpcUnreadBytesMax = 256 * MiB;
+/** A gRPC call has stalled if at least `rpcStalledBytesMin` of its answers stay unread this long. */
+export const rpcStalledMs = 1_000;
+/** Longer than the answer of any write, whose outcome a reset would hide. */
+export const rpcStalledBytesMin = 64 * KiB;
+/** Unread answers of the stalled gRPC calls of a node. */
+export const rpcStalledBytesMax = shareOfMemory(1 / 8, { least: 128 * MiB, most: 1 * GiB });
 /** Connections without a call that a client keeps to one node. */
 export const rpcIdleMax = 4;
 /** How long a stopping node waits for calls in flight, in milliseconds. */

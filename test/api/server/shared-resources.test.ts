@@ -1,6 +1,8 @@
 /** For each shared resource of a node, one client takes all it can, and another is still served. */
 // real-time: a node elects its leaders by the real clock, and is reached over TLS
 import { randomBytes } from 'node:crypto';
+import { type ClientHttp2Session, connect as connectHttp2, constants } from 'node:http2';
+import { connect as connectTcp } from 'node:net';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { Caller } from '../../../src/network/frames/index.js';
@@ -9,9 +11,13 @@ import {
   sharedResources,
 } from '../../../src/network/resilience/shared-resources.js';
 import { greeting, recordKinds } from '../../../src/network/rpc/bare/records.js';
-import { dial } from '../../../src/network/rpc/client/dial.js';
+import { dial, encrypt } from '../../../src/network/rpc/client/dial.js';
 import { ClientTls } from '../../../src/network/rpc/credentials.js';
 import { LeaseServiceDefinition as leases } from '../../../src/network/rpc/generated/themis/v1/lease.js';
+import {
+  GetRequest,
+  ShardingServiceDefinition as sharding,
+} from '../../../src/network/rpc/generated/themis/v1/sharding.js';
 import { RpcClient, statusOf } from '../../../src/network/rpc/index.js';
 import type { CertificateFolder } from '../../../src/network/security/index.js';
 import { methods } from '../../../src/network/session/index.js';
@@ -41,6 +47,7 @@ class Client {
   readonly #certificates: CertificateFolder;
   #next = 0;
   #relay: Caller | null = null;
+  #unreading: ClientHttp2Session | null = null;
 
   constructor(address: string, certificates: CertificateFolder) {
     this.#address = address;
@@ -92,6 +99,32 @@ class Client {
     });
   }
 
+  /** Gets `key` by gRPC, with a window of 0 for the answer. Rejects when the node resets the call. */
+  getUnread(): Promise<never> {
+    this.#unreading ??= this.#connectUnreading();
+    const path = `/${sharding.fullName}/Get`;
+    const headers = { ':method': 'POST', ':path': path, 'content-type': 'application/grpc' };
+    const stream = this.#unreading.request(headers).on('error', ignore);
+    stream.end(record(0, Buffer.from(GetRequest.encode({ key, maxStalenessMs: 0 }).finish())));
+    return new Promise((_, reject) => {
+      stream.on('close', () => {
+        const isRefused = stream.rstCode === constants.NGHTTP2_ENHANCE_YOUR_CALM;
+        reject({ code: isRefused ? 'THEMIS_OVERLOADED' : `reset ${stream.rstCode}` });
+      });
+    });
+  }
+
+  #connectUnreading(): ClientHttp2Session {
+    const url = new URL(`https://${this.#address}`);
+    const socket = new ClientTls(this.#certificates).connect(this.#address, (tls) =>
+      encrypt(connectTcp(Number(url.port), url.hostname), this.#address, tls),
+    );
+    const settings = { initialWindowSize: 0 };
+    const session = connectHttp2(url, { createConnection: () => socket, settings });
+    this.#ends.push(() => session.destroy());
+    return session.on('error', ignore);
+  }
+
   close(): void {
     for (const end of this.#ends) end();
     this.#certificates.close();
@@ -119,6 +152,11 @@ function acquire(client: Client, name: string, id: string, waitMs: number) {
 function acquireByGrpc(client: Client, name: string, waitMs: number) {
   const request = { name, ttlMs: 600_000, waitMs, holder: 'grpc', requestId: '' };
   return client.channel().call(leases, leases.methods.acquire, request, inTime);
+}
+
+function putByGrpc(client: Client): Promise<unknown> {
+  const request = { key, value: Buffer.alloc(100 * KiB), ttlMs: 0 };
+  return client.channel().call(sharding, sharding.methods.put, request, inTime);
 }
 
 function stage(client: Client, chunks: readonly Buffer[]): Promise<Buffer> {
@@ -158,6 +196,12 @@ const uses: Record<Exclude<ResourceName, 'load' | 'stripeReads'>, Use> = {
     amount: 512,
     take: (client) => acquireByGrpc(client, 'held', 50_000),
     use: (client) => acquireByGrpc(client, 'free', 0),
+    isDirect: true,
+  },
+  unreadAnswers: {
+    amount: 101 * KiB,
+    take: (client) => client.getUnread(),
+    use: putByGrpc,
     isDirect: true,
   },
   snapshots: {
@@ -248,6 +292,7 @@ for (const [name, row] of Object.entries(uses) as [keyof typeof uses, Use][]) {
     await withNode(name, amount, async ({ connect, findings }) => {
       const light = await connect('light');
       if (name === 'requests' || name === 'leaseWaiters') await acquire(light, 'held', 'first', 0);
+      if (name === 'unreadAnswers') await putByGrpc(light);
       const heavy = [await connect('heavy'), await connect('heavy', !isDirect)];
       const taken = Array.from({ length: 3 * limit }, async (_, at) => {
         return take(heavy[at % 2] as Client, at);

@@ -1,8 +1,10 @@
 /** A call of grpc-js as a stream of the server. */
-import type { ServerHttp2Stream } from 'node:http2';
+import { constants, type ServerHttp2Stream } from 'node:http2';
 import { Metadata, type ServerInterceptingCallInterface } from '@grpc/grpc-js';
-import { bufferOf } from '../../../runtime/base/index.js';
+import { bufferOf, isThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
+import type { TimerHandle } from '../../../runtime/io/index.js';
+import type { ShareHolding } from '../../resilience/index.js';
 import { headBytes, tooLong } from '../bare/records.js';
 import { encodeBytesMessage } from '../bytes-message.js';
 import { detailsHeader } from '../error-status.js';
@@ -22,6 +24,7 @@ export class GrpcStream implements ServerStream {
   readonly headers: CallHeaders;
   readonly peer: Peer;
   readonly #call: ServerInterceptingCallInterface;
+  readonly #stream: ServerHttp2Stream;
   readonly #deps: GrpcStreamDeps;
   listener = unheard;
   /** Index in the connection's Roster. */
@@ -37,6 +40,10 @@ export class GrpcStream implements ServerStream {
   #waitingBytesMax = limits.rpcListWaitingBytesMax;
   /** One function for each chunk since the last whole message. */
   readonly #freePartial: (() => void)[] = [];
+  /** Runs while many bytes wait, and none of them leaves. */
+  #stallTimer: TimerHandle | null = null;
+  /** The waiting bytes of a stalled call. They outlast `finish`. */
+  #unread: ShareHolding | null = null;
 
   /** Reads nothing before `resume`. */
   constructor(
@@ -48,9 +55,11 @@ export class GrpcStream implements ServerStream {
     this.headers = headers;
     this.peer = deps.peer;
     this.#call = call;
+    this.#stream = stream;
     this.#deps = deps;
     deps.streams.add(this);
     stream.on('data', ({ length }) => this.#guarded(() => this.#reserve(length)));
+    stream.on('close', () => this.#endStall());
     call.start({
       onReceiveMetadata: () => undefined,
       onReceiveMessage: (message) => this.#guarded(() => this.#take(message)),
@@ -72,10 +81,13 @@ export class GrpcStream implements ServerStream {
     this.#waitingBytes += bytes;
     this.#call.sendMessage(message, () => {
       this.#waitingBytes -= bytes;
+      this.#endStall();
+      this.#watchStall();
       if (!this.#isAwaited || this.#waitingBytes >= this.#waitingBytesMax / 2) return;
       this.#isAwaited = false;
       this.#guarded(() => this.listener.drained());
     });
+    this.#watchStall();
     this.#isAwaited ||= this.#waitingBytes >= this.#waitingBytesMax;
     return !this.#isAwaited;
   }
@@ -108,6 +120,33 @@ export class GrpcStream implements ServerStream {
       this.#call.startRead();
     }
     this.#isInLoop = false;
+  }
+
+  /** A session bounds its own answers, and must survive a pause of its client. */
+  #watchStall(): void {
+    if (this.#waitingBytes < limits.rpcStalledBytesMin || this.carriesFrames) return;
+    if (this.#stream.destroyed) return;
+    this.#stallTimer ??= this.#deps.timers.after(limits.rpcStalledMs, () => this.#countUnread());
+  }
+
+  #countUnread(): void {
+    this.#endStall();
+    // A status would queue behind the unread answers. gRPC reads this code as RESOURCE_EXHAUSTED.
+    const reset = (): void => this.#stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
+    try {
+      this.#unread = this.peer.share.take('unreadAnswers', this.#waitingBytes);
+      this.#unread.revoke = reset;
+    } catch (error) {
+      if (!isThemisError(error, 'THEMIS_OVERLOADED')) throw error;
+      reset();
+    }
+  }
+
+  #endStall(): void {
+    this.#stallTimer?.cancel();
+    this.#stallTimer = null;
+    this.#unread?.release();
+    this.#unread = null;
   }
 
   #reserve(length: number): void {
