@@ -95,6 +95,33 @@ export const patterns: Topic = {
     });
   },
 
+  'the events of one key have the order of its writes': async ({ db, prefix }) => {
+    const level = db.sublevel(prefix);
+    const seen: unknown[] = [];
+    level.on('write', ([first]) => seen.push(first.value));
+    const { signal } = new AbortController();
+    const writes: ((key: string, value: string) => Promise<void>)[] = [
+      (key, value) => level.put(key, value),
+      (key, value) => level.put(key, value, { signal }),
+      (key, value) => level.batch([{ type: 'put', key, value }]),
+      (key, value) => level.batch().put(key, value).write(),
+      (key, value) => level.batch([{ type: 'put', key, value, ifAbsent: value === 'first' }]),
+    ];
+    for (const [one, first] of writes.entries()) {
+      for (const [other, second] of writes.entries()) {
+        const key = `${one} then ${other}`;
+        await all([first(key, 'first'), second(key, 'second')]);
+        assert.equal(seen.splice(0), ['first', 'second'], key);
+      }
+    }
+  },
+
+  'a closed sublevel takes no increment': async ({ db, prefix }) => {
+    const level = db.sublevel(prefix);
+    await level.close();
+    await refused('LEVEL_DATABASE_NOT_OPEN', level.increment('a'));
+  },
+
   'the iterators of a transaction end with it': async ({ db, prefix, keys, range }) => {
     await fill(db, keys);
     const sublevel = db.sublevel(prefix);

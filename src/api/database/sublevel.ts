@@ -41,6 +41,7 @@ import {
   versionOfWrite,
   withEncodings,
   withWarningDefaults,
+  writeEvents,
 } from '../level/index.js';
 import type { Decoded, Encodings } from './encodings.js';
 import type {
@@ -185,7 +186,10 @@ export class ThemisSublevel<Parent, K, V>
     this.#running = running;
     this.ttlMs = ttlMs ?? (parent instanceof ThemisSublevel ? parent.ttlMs : undefined);
     if (this.ttlMs !== undefined) timeWritesOf(this, ttlOf);
-    this.on('newListener', (event: string) => this.#attach(statusEvents.includes(event)));
+    this.on('newListener', (event: string) => {
+      (rootOf(this) as StoreLevel<unknown, unknown>)[writeEvents].noteListener(event);
+      this.#attach(statusEvents.includes(event));
+    });
     this.on('removeListener', () => this.#attach());
     // abstract-level opens a level through the global function, which fake timers hold back.
     if (globalThis.queueMicrotask !== queueMicrotask) queueMicrotask(() => this.#openOnce());
@@ -281,6 +285,8 @@ export class ThemisSublevel<Parent, K, V>
   async increment(key: K, by?: number, given?: IncrementOptions): Promise<number> {
     callOptions.increment.check(given, isHooked(this as AnyLevel));
     const options = this.#here(ownOptions(given));
+    // abstract-level refuses this read with its own error, as it would a put.
+    if (this.status === 'closing' || this.status === 'closed') await this.has(key);
     if (this.status !== 'opening') return this.#root.increment(key, by, options);
     // The sublevel may have deferred earlier writes, which this one must not overtake.
     const kept = keptKey(this, key, options);
