@@ -106,6 +106,8 @@ class Reader {
     if (step.kind === 'all') return this.#scan.all();
     if (step.kind === 'call') return this.#call(step.call, step.at);
     if (step.kind === 'duringAll') {
+      // At the limit, abstract-level refuses a second call as closed, and the lean stage as busy.
+      if (this.#scan.count >= this.#scan.limit) return this.#scan.all();
       const all = outcomeOf(() => this.#scan.all());
       return Promise.all([all, outcomeOf(() => this.#call(step.call, step.at))]);
     }
