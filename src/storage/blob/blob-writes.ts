@@ -3,7 +3,7 @@
  * detects slow devices. Callers bound the number of waiting values; streams queue here.
  */
 
-import { assert, harmless, must, ThemisError } from '../../runtime/base/index.js';
+import { assert, harmless, malformed, must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { RandomStream, TimerHandle, Timers } from '../../runtime/io/index.js';
 import type { BlobNames } from './blob-generation.js';
@@ -99,6 +99,9 @@ export class BlobWrites implements WriterListener {
     begun?: Manifest,
   ): Promise<BlobWriteStream> {
     this.#checkOpen();
+    if (begun !== undefined && begun.length % begun.stripeBytes !== 0) {
+      throw malformed('A value that ends within a stripe is finished, and cannot be continued.');
+    }
     if (begun?.frames !== undefined && this.#deps.kernel.snappy === undefined) {
       const message =
         'This node has no addon, and cannot continue a compressed value. Write it again.';
