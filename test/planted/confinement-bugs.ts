@@ -36,7 +36,7 @@ export const confinementBugs: readonly PlantedBug[] = [
     find: `slots.shardOf?.(key) === shard`,
     replace: `true`,
     test,
-    expects: 'a key or a lease is stored in no shard but its own',
+    expects: 'a key or a lease is written in no shard but its own',
   },
   {
     name: 'a relay passes a confined client on as a node',

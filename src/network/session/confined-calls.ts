@@ -6,7 +6,7 @@
  * - A handler runs only through the wrapper of its rule. Resources belong to one connection, so a
  *   call that continues a cursor, cut or stream needs no second check.
  * - A call begins in the tick of its arrival, unless it is `attachSession`: calls keep their order.
- * - A key is stored only in the shard of its slot. A second copy would break scans and backups.
+ * - A key is written only in the shard of its slot: scans, backups and the archive merge all shards.
  * - Every error passes `confinedError`, and every refusal is audited.
  */
 import { leaseRecordKeys, recordKeyOf } from '../../protocols/leases/index.js';
@@ -49,6 +49,7 @@ import {
   allowsRange,
   checkTargets,
   isOwnTransaction,
+  isReceipt,
   mayRead,
   targetText,
 } from './confined-targets.js';
@@ -180,7 +181,7 @@ export class ConfinedCalls {
       ) {
         throw this.#confinement.refusalOfCall('the metadata shard');
       }
-      if (rolesIn(method.right).includes('write')) this.#checkShard(shard, storedKeys(targets));
+      if (rolesIn(method.right).includes('write')) this.#checkShard(shard, writtenKeys(targets));
       return handler(body);
     };
   }
@@ -208,7 +209,10 @@ export class ConfinedCalls {
   /** Each shard number stands for fixed slots, so this node's map decides if it has the number. */
   #checkShard(shard: number, keys: readonly Uint8Array[]): void {
     const slots = this.#coordinator();
-    if (keys.every((key) => slots.shardOf?.(key) === shard)) return;
+    // A receipt is in the log of its commit, whatever its slot.
+    const isPlaced = (key: Uint8Array) =>
+      slots.shardOf?.(key) === shard || isReceipt(this.#confinement, key);
+    if (keys.every(isPlaced)) return;
     const known = slots.shards?.().find((one) => groupOf(one) === groupOf(shard));
     if (known === shard || groupOf(shard) === 0) {
       throw this.#confinement.refusalOfCall(`shard ${groupOf(shard)} for a key of another shard`);
@@ -220,8 +224,10 @@ export class ConfinedCalls {
   #checkCommit(row: Pick<NamedMethod, 'takes' | 'right'>, commit: TransactionCommit): void {
     this.#checkArgument(row, 0, commit);
     for (const { shard, operations } of commit.parts) {
-      const keys = operations.flatMap(({ type, key }) => (type === 'del' ? [] : [key]));
-      this.#checkShard(shard, keys);
+      this.#checkShard(
+        shard,
+        operations.map(({ key }) => key),
+      );
     }
   }
 
@@ -301,6 +307,7 @@ export class ConfinedCalls {
       clearUpTo: (shard, version, what) => {
         const narrowed = Array.isArray(what) ? what : this.#withoutNextKey(what as KeyRange);
         this.#checkArgument(methods.clearUpTo, 2, narrowed);
+        if (Array.isArray(narrowed)) this.#checkShard(shard, narrowed);
         return run(methods.clearUpTo, shard, version, narrowed);
       },
       openCut: (number, range) => {
@@ -396,11 +403,11 @@ export class ConfinedCalls {
   }
 }
 
-/** The keys that a write with these checked targets may store. */
-function storedKeys(targets: readonly CallTarget[]): Uint8Array[] {
+/** The keys that a write with these checked targets may change. */
+function writtenKeys(targets: readonly CallTarget[]): Uint8Array[] {
   return targets.flatMap((target) => {
     if (target.kind === 'lease') return [recordKeyOf(target.name as string)];
-    return target.kind === 'key' && target.use === undefined ? [target.key] : [];
+    return target.kind === 'key' && target.use !== 'read' ? [target.key] : [];
   });
 }
 

@@ -217,7 +217,7 @@ test("another client's transactions cannot be named, and a receipt is only delet
   assert.is(await outcomeOf(shop.call(methods.history, shard, 0, receipt)), denied);
 });
 
-test('a key or a lease is stored in no shard but its own', async () => {
+test('a key or a lease is written in no shard but its own', async () => {
   const key = '!shop!{twice}';
   const shard = (cluster.shardOf(key) % 3) + 1;
   const shop = await cluster.atLeader('shop', shard);
@@ -230,6 +230,8 @@ test('a key or a lease is stored in no shard but its own', async () => {
   const increment = { kind: 'increment', key: b(key), by: 1, expiresMs: undefined } as const;
   const calls = [
     shop.call(methods.writeInSession, shard, client, 1, 0, operations),
+    shop.call(methods.writeInSession, shard, client, 1, 0, [{ type: 'del', key: b(key) }]),
+    shop.call(methods.clearUpTo, shard, 1, [b(key)]),
     shop.call(methods.commit, { name, protocol: 'two-phase', parts }),
     shop.call(methods.command, shard, { session, sequence: 1, name }, increment),
     shop.call(methods.lease, shard, { kind: 'release', name: key } as never),
@@ -245,6 +247,13 @@ async function stage(caller: Caller, value: Buffer): Promise<Buffer> {
   await caller.call(methods.addChunk, number, Buffer.alloc(0));
   return Buffer.from(await staged);
 }
+
+test('a finished value cannot be continued', async () => {
+  const shop = await cluster.caller('shop');
+  const manifest = await stage(shop, randomBytes(100_000));
+  const continued = shop.call(methods.continueValue, shop.newResource(), manifest);
+  assert.is(await outcomeOf(continued), 'THEMIS_MESSAGE_INVALID');
+});
 
 async function firstChunk(caller: Caller, manifest: Uint8Array): Promise<unknown> {
   const number = caller.newResource();
