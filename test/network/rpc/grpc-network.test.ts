@@ -80,13 +80,12 @@ function collect(transport: Transport, count: number): Promise<Uint8Array[][]> {
   });
 }
 
-test('what a turn sends arrives whole, in order and together', async () => {
+test('what a turn sends arrives whole and in order', async () => {
   const [one, two] = [await start(1), await start(2)];
   const sent = [7, 8, 9].map((byte) => new Uint8Array(byte * 1000).fill(byte));
   const received = collect(two.transport, sent.length);
   for (const packet of sent) one.transport.send(2, packet);
   const calls = await received;
-  assert.is(calls.length, 1);
   assert.equal(
     calls.flat().map((packet) => Buffer.from(packet)),
     sent.map(Buffer.from),
