@@ -6,7 +6,7 @@
  * - A handler runs only through the wrapper of its rule. Resources belong to one connection, so a
  *   call that continues a cursor, cut or stream needs no second check.
  * - A call begins in the tick of its arrival, unless it is `attachSession`: calls keep their order.
- * - A key is written only in the shard of its slot: scans, backups and the archive merge all shards.
+ * - A key is written only in the shard of its slot, since scans and backups merge all shards.
  * - Every error passes `confinedError`, and every refusal is audited.
  */
 import { leaseRecordKeys, recordKeyOf } from '../../protocols/leases/index.js';
