@@ -422,7 +422,8 @@ export const isolation: Topic = {
     assert.ok(hadTurn);
   },
 
-  'the turn of a transaction holds up no read': marked({ forms: steady }, async ({ db, keys }) => {
+  'the turn of a transaction holds up no read': marked({ forms: steady }, async (trial) => {
+    const { db, keys, site } = trial;
     const [key] = keys;
     let ifVersion = 0;
     const conflict = once(async () => {
@@ -442,7 +443,10 @@ export const isolation: Topic = {
     await db.transaction(async (tx) => {
       await tx.put(key, `${await tx.get(key)}!`);
       if (++runs !== 2) return conflict();
-      waiting = outcome(asAnother(() => db.put(key, 'later', { ifVersion })));
+      const put = (to: Pick<Transaction, 'put'>) => to.put(key, 'later', { ifVersion });
+      // A leader or an owner checks a conditional put by itself, without waiting for this turn.
+      const isLocal = ['plain', 'memory'].includes(site.access.kind);
+      waiting = outcome(asAnother(() => (isLocal ? put(db) : db.transaction(put))));
       // Reads of other keys are the clock: a busy host delays them, too, and the turn does not.
       const reads = [readOften(keys, 2), readOften(spreadKeys(`${key} other`), 10)];
       isEarlier = (await Promise.race(reads)) === 2;
