@@ -284,7 +284,12 @@ function engine(recorder: Recorder): never {
     for await (const part of source) parts.push(part);
     return b(`${parts} ${source.isCut}`);
   };
-  const values = { stage, keep: gives([true, false]), abandon: ignores, read: chunks };
+  const open = () => ({
+    parts: [{ stripe: 0, from: 2, to: 7 }],
+    read: gives(b('chunk')),
+    close: ignores,
+  });
+  const values = { stage, keep: gives([true, false]), abandon: ignores, open };
   const fragments = {
     arrived: gives(),
     copied: async (_: unknown, bytes: number) => (bytes === 4 ? b('frag') : undefined),
