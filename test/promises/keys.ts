@@ -1,4 +1,4 @@
-/** Keys that lie in chosen shards, by the rule of docs/internals/REPLICAS.md. */
+/** Keys that lie in chosen shards, by the rule of docs/internals/CLUSTER.md. */
 
 export const shards = 4;
 

@@ -1,4 +1,4 @@
-/** The policy of the scheduler. docs/internals/BACKGROUND.md prints these tables. */
+/** The policy of the scheduler. docs/internals/BACKGROUND.md says what each job does. */
 import { limits } from '../config/index.js';
 
 /** `urgent`: repairs, and an operator's requests. `needed`: work that writes cause. */
