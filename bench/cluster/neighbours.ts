@@ -57,7 +57,9 @@ try {
       'p99 alone ms': of(({ alone }) => alone.p99Ms),
       'p99 ratio (<= 4)': of(({ alone, beside }) => beside.p99Ms / alone.p99Ms),
       'heavy keys/s': Math.round(of(({ lone }) => lone.keysPerSecond)),
-      'kept (>= 0.8)': of(({ lone, shared }) => shared.keysPerSecond / lone.keysPerSecond),
+      'its share of that beside': of(
+        ({ lone, shared }) => shared.keysPerSecond / lone.keysPerSecond,
+      ),
     });
   }
   console.table(rows);

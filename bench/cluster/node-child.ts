@@ -1,5 +1,10 @@
-/** The process of a node: serves until its parent ends it. */
+/** The process of a node, with the heap of `themis node`. It serves until its parent ends it. */
+import { setFlagsFromString } from 'node:v8';
 import { startNode } from '../../src/api/server/index.js';
+import { memoryBytes } from '../../src/runtime/config/index.js';
+import { heapFlags } from '../../src/tools/cli/node/heap-flags.js';
+
+for (const flag of heapFlags(process.execArgv, memoryBytes)) setFlagsFromString(flag);
 
 process.once('disconnect', () => process.exit(1));
 process.once('message', async (message) => {

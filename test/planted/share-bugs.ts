@@ -38,4 +38,12 @@ export const shareBugs: readonly PlantedBug[] = [
     test: slices,
     expects: 'all slices of a read see one version, and one time',
   },
+  {
+    name: 'a long write rests for the calls of its own connection',
+    file: shares,
+    find: `this.#shortCalls - ownShortCalls`,
+    replace: `this.#shortCalls`,
+    test: 'test/network/resilience/client-shares.test.js',
+    expects: 'a long write rests: not for its own calls',
+  },
 ];

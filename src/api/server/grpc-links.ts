@@ -38,13 +38,14 @@ import type { NodeAddresses, NodeStart } from '../../protocols/metadata/index.js
 import { assert, hostPortOf, isThemisError, must } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { EventRecorder } from '../../runtime/events/index.js';
-import type {
-  BackgroundFiles,
-  ConnectionBounds,
-  FramePort,
-  Network,
-  ServeBytes,
-  Timing,
+import {
+  type BackgroundFiles,
+  type ConnectionBounds,
+  type FramePort,
+  loopBusyMs,
+  type Network,
+  type ServeBytes,
+  type Timing,
 } from '../../runtime/io/index.js';
 import { isGivenUp, type KindNumber, kinds } from '../../runtime/slo/index.js';
 import { type Counter, MetricsArena } from '../../runtime/telemetry/index.js';
@@ -103,7 +104,8 @@ export class GrpcLinks implements NodeLinks {
   private constructor(options: GrpcLinksOptions, certificates: CertificateFolder | null) {
     const { timers, clock, files, auditPath, dial, bounds, resourceBounds } = options;
     const connections = within(bounds?.rpcClients ?? limits.rpcConnectionsMax);
-    this.shares = new ClientShares({ clock, timers }, { connections, ...resourceBounds });
+    const time = { clock, timers, busyMs: loopBusyMs };
+    this.shares = new ClientShares(time, { connections, ...resourceBounds });
     const client = new RpcClient({ certificates, timers, dial, keepsRefused: true });
     this.#options = options;
     this.#certificates = certificates;

@@ -9,7 +9,6 @@ import {
   CommitWaves,
   commandBytesOf,
   commitProtocols,
-  gatedPart,
   isNeverLogged,
   type TransactionOperation,
   type WriteCheck,
@@ -122,7 +121,7 @@ async function commitAtHome(
   { routeTo, timers }: NodeCommitDeps,
   graceMs: number | undefined,
 ): Promise<void> {
-  const { name, protocol, deadlines, pace } = transaction;
+  const { name, protocol, deadlines, isContended } = transaction;
   const parts = graceMs
     ? transaction.parts.map((part) => ({ ...part, graceMs }))
     : transaction.parts;
@@ -165,11 +164,13 @@ async function commitAtHome(
       return commits.write(ballot, unchecked, (check) => participant.stage(id, at, others, check));
     },
   };
-  const waves = graceMs ? new CommitWaves(timers) : null;
-  const paced = (steps: CommittingShard, part: NumberedPart): CommittingShard => {
-    const sliced = pace ? gatedPart(steps, (step) => Promise.resolve(pace()).then(step)) : steps;
-    return waves?.paced(sliced, weightOfPart(part)) ?? sliced;
-  };
+  const { commitWaveBytes, commitWaveMsMax, sharedWaveBytes, sharedWaveMsMax } = limits;
+  const waves = [
+    ...(isContended ? [new CommitWaves(timers, sharedWaveBytes, sharedWaveMsMax)] : []),
+    ...(graceMs ? [new CommitWaves(timers, commitWaveBytes, commitWaveMsMax)] : []),
+  ];
+  const paced = (steps: CommittingShard, part: NumberedPart): CommittingShard =>
+    waves.reduce((inner, outer) => outer.paced(inner, weightOfPart(part)), steps);
   const others = parts.slice(1).map((part) => paced(partAt(part, routeTo), part));
   const outlast = deadlines && (() => outlastAll(transaction, routeTo));
   return commitProtocols[protocol].commit({ name, home: paced(own, first), others, outlast });

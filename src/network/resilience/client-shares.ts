@@ -11,20 +11,22 @@
  * In a row with `waitingMax`, a client waits in place of rule 3. Freed units go to the waiting
  * client that holds least.
  *
- * The event loop is shared by turns: beside other clients, a long call runs in slices.
+ * The event loop is shared by turns: beside other clients, a long read runs in slices, and a long
+ * write is followed by a rest.
  *
  * Invariants: a total is the sum of the clients' amounts, and never exceeds limit plus reserve. A
  * refusal names no other client; only `shortages` does.
  */
 import { assert, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
-import { type Clock, type SlicePace, SliceTurns, type Timing } from '../../runtime/io/index.js';
+import { type SlicePace, SliceTurns } from '../../runtime/io/index.js';
 import {
   type ResourceBounds,
   type ResourceName,
   type SharedResource,
   sharedResources,
 } from './shared-resources.js';
+import { type LoopTiming, WriteRests } from './write-rests.js';
 
 /** The shard or lease, for a resource that each of them has. */
 type Scope = number | string;
@@ -51,8 +53,10 @@ export interface ClientShare {
   mustYield(resource: ResourceName): boolean;
   /** Runs `work` with one unit, for which it waits like `wait`. */
   run<T>(resource: ResourceName, scope: Scope, work: () => Promise<T>): Promise<T>;
-  /** Call it for each call of the connection. */
-  called(): void;
+  /** Call it for each call of the connection, with the length of its request. */
+  called(bytes: number): void;
+  /** Runs a write with a request of this length. See `WriteRests`. */
+  write<T>(bytes: number, write: () => Promise<T>): Promise<T>;
   /** For a long call that begins now. Undefined while no other connection of a client calls. */
   pace(): SlicePace | undefined;
 }
@@ -68,11 +72,12 @@ export const unlimitedShare: ClientShare = {
   mustYield: () => false,
   run: (_resource, _scope, work) => work(),
   called: () => undefined,
+  write: (_bytes, write) => write(),
   pace: () => undefined,
 };
 
 export class ClientShares {
-  readonly #clock: Pick<Clock, 'monotonicMs'>;
+  readonly #time: LoopTiming;
   readonly #resources: Record<ResourceName, SharedResource> = { ...sharedResources };
   /** Has no ledger whose total is 0. */
   readonly #ledgers = new Map<ResourceName, Map<Scope, ResourceLedger>>();
@@ -84,9 +89,10 @@ export class ClientShares {
   #calledMs = Number.NEGATIVE_INFINITY;
   /** The time of the newest call of any other connection. */
   #otherCalledMs = Number.NEGATIVE_INFINITY;
+  #shortCalls = 0;
 
-  constructor(time: Timing, bounds: ResourceBounds = {}) {
-    this.#clock = time.clock;
+  constructor(time: LoopTiming, bounds: ResourceBounds = {}) {
+    this.#time = time;
     this.#turns = new SliceTurns(time);
     for (const name of Object.keys(sharedResources) as ResourceName[]) {
       this.#resources[name] = { ...sharedResources[name], ...bounds[name] };
@@ -99,20 +105,27 @@ export class ClientShares {
     const turn = this.#turns.paceOf(client ?? '');
     const pace = (): SlicePace | undefined => {
       const calledMs = this.#caller === share ? this.#otherCalledMs : this.#calledMs;
-      return this.#clock.monotonicMs() - calledMs < limits.contendedMs ? turn : undefined;
+      return this.#time.clock.monotonicMs() - calledMs < limits.contendedMs ? turn : undefined;
     };
     const share = client === null ? { ...unlimitedShare, pace } : this.#limited(client, pace);
     return share;
   }
 
   #limited(client: string, pace: ClientShare['pace']): ClientShare {
+    let ownShortCalls = 0;
+    const rests = new WriteRests(this.#time, () => this.#shortCalls - ownShortCalls);
     const share: ClientShare = {
       client,
       pace,
-      called: () => {
+      write: (bytes, write) => (bytes > limits.sliceBytes ? rests.run(write) : write()),
+      called: (bytes) => {
+        if (bytes <= limits.sliceBytes) {
+          this.#shortCalls++;
+          ownShortCalls++;
+        }
         if (this.#caller !== share) this.#otherCalledMs = this.#calledMs;
         this.#caller = share;
-        this.#calledMs = this.#clock.monotonicMs();
+        this.#calledMs = this.#time.clock.monotonicMs();
       },
       take: (name, amount = 1, scope = 0) => this.#take(name, scope, client, amount),
       takeSpare: (name, amount) => {
@@ -144,7 +157,7 @@ export class ClientShares {
    * normal under load, so a row with `waitingMax` is at its limit only once a call has waited long.
    */
   shortages(): string[] {
-    const nowMs = this.#clock.monotonicMs();
+    const nowMs = this.#time.clock.monotonicMs();
     const sinceMs = nowMs - limits.shortageFindingMs;
     return [...this.#ledgers].flatMap(([name, ledgers]) => {
       const { limit, waitingMax, waitFindingMs = limits.waitFindingMs } = this.#resources[name];
@@ -160,7 +173,7 @@ export class ClientShares {
 
   /** Records a refusal for `shortages`. The search for the largest holder runs once a second. */
   refused(name: ResourceName, ledger: ResourceLedger): void {
-    const atMs = this.#clock.monotonicMs();
+    const atMs = this.#time.clock.monotonicMs();
     if (atMs - (this.#refusals.get(name)?.atMs ?? -Infinity) < limits.healthPollMs) return;
     this.#refusals.set(name, { atMs, text: this.#shortageText(name, ledger) });
   }
@@ -197,7 +210,7 @@ export class ClientShares {
       throw refusalOf(resource, ledger.heldBy(client));
     }
     ledger.waiting.set(client, queue);
-    const sinceMs = this.#clock.monotonicMs();
+    const sinceMs = this.#time.clock.monotonicMs();
     return new Promise((admit) => queue.add({ amount, sinceMs, admit }));
   }
 

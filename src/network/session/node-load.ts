@@ -137,20 +137,24 @@ export class SessionAdmission {
     this.#relay = this.share.take('connections');
   }
 
-  /** A write counts in the client's share of its first shard, until it is answered. */
+  /** A write counts in the client's share of its first shard, until it has ended. */
   begin(method: number, body: BodyReader, handler: Handler): PendingAnswer {
-    this.share.called();
+    const { share } = this;
+    const bytes = body.left;
+    share.called(bytes);
     const shard = this.#countedShard(method, body);
     if (shard === null) return this.#admit(method, body, handler);
-    const { release } = this.share.take('writes', body.left + limits.writerWaitingBytes, shard);
-    try {
-      const answer = this.#admit(method, body, handler);
-      answer.then(release, release);
-      return answer;
-    } catch (error) {
-      release();
-      throw error;
-    }
+    const { release } = share.take('writes', bytes + limits.writerWaitingBytes, shard);
+    return share.write<unknown>(bytes, () => {
+      try {
+        const answer = this.#admit(method, body, handler);
+        answer.then(release, release);
+        return answer;
+      } catch (error) {
+        release();
+        throw error;
+      }
+    }) as PendingAnswer;
   }
 
   close(): void {

@@ -32,8 +32,8 @@ export function coordinatorHandlers(
   const cutAt = (number: number) => calls.resources.get(number, ServedCut);
   const commit = (transaction: TransactionCommit) => {
     const count = transaction.parts.reduce((sum, { operations }) => sum + operations.length, 0);
-    const pace = count > limits.sliceCopiedKeys ? calls.share.pace() : undefined;
-    return coordinator().commit(pace === undefined ? transaction : { ...transaction, pace });
+    const isContended = count > limits.sliceCopiedKeys && calls.share.pace() !== undefined;
+    return coordinator().commit(isContended ? { ...transaction, isContended } : transaction);
   };
   const readCut: Handler = (body) => {
     const served = cutAt(body.varint());

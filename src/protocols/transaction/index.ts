@@ -70,7 +70,7 @@ export {
   rangeOf,
   spanOf,
 } from './common/key-span.js';
-export { CommitWaves, gatedPart, weightOf } from './common/long-commit.js';
+export { CommitWaves, weightOf } from './common/long-commit.js';
 export { defineConflicts, defineTransactionMetrics } from './common/metrics.js';
 export { isInOrderedSublevel } from './common/ordered-keys.js';
 export { type Reader, type Reads, RecentWrites } from './common/recent-writes.js';

@@ -26,6 +26,14 @@ export const sliceBytes = 128 * KiB;
 export const sliceCalls = 256;
 /** After a wait of at least this for a turn, slices run for half of it without another turn. */
 export const sliceBusyMs = 1;
+/** The share of the event loop for one client's long writes, beside the short calls of others. */
+export const longWriteLoopShare = 0.2;
+/** Longest delay of the answer to a long write. */
+export const longWriteRestMsMax = 500;
+/** Beside other clients, a commit runs in waves of this weight, or of one shard. */
+export const sharedWaveBytes = 512 * KiB;
+/** Longest wait of such a wave for the one before it. It is short, since the keys stay locked. */
+export const sharedWaveMsMax = 10;
 /** Chunks of a stream that may be in flight. */
 export const streamWindowChunks = 8;
 /** A client that makes no call for this long closes its connections. */

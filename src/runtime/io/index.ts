@@ -157,7 +157,7 @@ export {
   type Timing,
   within,
 } from './time/clock.js';
-export { machineMs, nodeClock } from './time/clock-node.js';
+export { loopBusyMs, machineMs, nodeClock } from './time/clock-node.js';
 export { EventLoopHold } from './time/event-loop-hold.js';
 export { eagerDefer, globalTiming } from './time/global-time.js';
 export type { Random, RandomStream } from './time/random.js';

@@ -66,8 +66,8 @@ export interface TransactionCommit {
   readonly ballot?: number;
   /** Only for a commit of one part. The version lacks the offset of `shownVersion`. */
   readonly onVersion?: OnVersion;
-  /** At the coordinator: each step of each part is a slice. */
-  readonly pace?: SlicePace;
+  /** At the coordinator: other clients are active, so the parts take their steps in small waves. */
+  readonly isContended?: boolean;
   /** The first part is at the home shard, which logs the decision. */
   readonly parts: readonly (ShardPart & { readonly shard: number })[];
   /**

@@ -111,4 +111,43 @@ test('clients take turns with their slices, one slice in two turns of the loop',
   assert.is.not(pace(), null);
 });
 
+interface RestCase {
+  /** Writes of one connection that begin together. They take 20 ms. */
+  readonly writes?: number;
+  readonly bytes?: number;
+  readonly workedMs?: number;
+  /** A call that arrives meanwhile. */
+  readonly beside?: readonly [connection: 'own' | 'other', bytes: number] | null;
+  readonly answeredMs: number;
+}
+
+const longBytes = limits.sliceBytes + 1;
+const restCases: Record<string, RestCase> = {
+  'beside a short call': { answeredMs: 10 / limits.longWriteLoopShare },
+  'with others in flight': { writes: 3, answeredMs: 10 / limits.longWriteLoopShare },
+  'at most for the limit': { workedMs: 1e6, answeredMs: 20 + limits.longWriteRestMsMax },
+  'not if it mostly waited': { workedMs: 1, answeredMs: 20 },
+  'not if it is short': { bytes: limits.sliceBytes, answeredMs: 20 },
+  'not alone': { beside: null, answeredMs: 20 },
+  'not for its own calls': { beside: ['own', 10], answeredMs: 20 },
+  'not beside a long call': { beside: ['other', longBytes], answeredMs: 20 },
+};
+
+for (const [name, { answeredMs, ...given }] of Object.entries(restCases)) {
+  test(`a long write rests: ${name}`, async () => {
+    const { writes = 1, bytes = longBytes, workedMs = 10, beside = ['other', 10] } = given;
+    const time = new VirtualTime();
+    const shares = new ClientShares(time);
+    const connections = { own: shares.of('a'), other: shares.of('b') };
+    const beganMs = time.clock.monotonicMs();
+    const answers = Array.from({ length: writes }, async () => {
+      await connections.own.write(bytes, () => time.after(20));
+      return time.clock.monotonicMs() - beganMs;
+    });
+    if (beside !== null) connections[beside[0]].called(beside[1]);
+    time.workedMs += workedMs;
+    assert.equal(await time.until(Promise.all(answers)), Array(writes).fill(answeredMs));
+  });
+}
+
 test.run();

@@ -4,6 +4,9 @@ import { ManualClock, memoryTimers } from '../../doubles/index.js';
 export class VirtualTime {
   readonly clock = new ManualClock();
   readonly timers = memoryTimers(this.clock);
+  /** The working time of the event loop, which a test raises. */
+  workedMs = 0;
+  readonly busyMs = (): number => this.workedMs;
 
   /** Resolves or rejects like `work`, after moving on from alarm to alarm until it settles. */
   async until<T>(work: Promise<T>): Promise<T> {

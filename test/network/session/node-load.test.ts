@@ -15,7 +15,7 @@ const tripMs = 4;
 
 function world(clientCount: number, nameOf = (at: number) => `client ${at}`) {
   const { clock, timers } = new VirtualTime();
-  const shares = new ClientShares({ clock, timers });
+  const shares = new ClientShares({ clock, timers, busyMs: () => 0 });
   const arena = new MetricsArena();
   const policy = new CallPolicy({ clock, timers, random: seededRandom(1), arena });
   const load = new NodeLoad(policy, () => true, shares);

@@ -60,11 +60,12 @@ export class RequestRun implements ServerStreamListener {
     const bytes = request.length + limits.writerWaitingBytes;
     const { share } = this.#call.peer;
     const { release } = share.take('requests', bytes);
-    share.called();
+    share.called(request.length);
     let response: ReturnType<MethodOf<'unary' | 'list'>['run']> | undefined;
     try {
-      response = this.#method.run(request, this.#call);
-      return response;
+      const begun = this.#method.run(request, this.#call);
+      response = begun;
+      return begun instanceof Promise ? share.write(request.length, () => begun) : begun;
     } finally {
       if (response instanceof Promise) response.then(release, release);
       else release();

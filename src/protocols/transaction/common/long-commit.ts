@@ -39,30 +39,48 @@ export class CommitGrace {
   }
 }
 
-/** Invariant: a wave weighs at most `commitWaveBytes`, unless it is a single step. */
+/** Invariant: a wave weighs at most `weightMax`, unless it is a single step. */
 export class CommitWaves {
   readonly #timers: Timers;
+  readonly #weightMax: number;
+  readonly #waitMsMax: number;
   /** Resolves when the newest wave may begin. */
   #begun: Promise<unknown> = Promise.resolve();
   #steps: Promise<unknown>[] = [];
   #weight = Number.POSITIVE_INFINITY;
 
-  constructor(timers: Timers) {
+  /** `waitMsMax` bounds the wait of a wave for the one before it. */
+  constructor(timers: Timers, weightMax: number, waitMsMax: number) {
     this.#timers = timers;
+    this.#weightMax = weightMax;
+    this.#waitMsMax = waitMsMax;
   }
 
   /** The same part, whose steps with its keys or writes wait for their wave. */
   paced(part: CommittingShard, weight: number): CommittingShard {
-    return gatedPart(part, (step) => this.#inWave(weight, step));
+    const gate = <T>(step: () => T | Promise<T>) => this.#inWave(weight, step);
+    return {
+      ...part,
+      lock: (name) => gate(async () => void (await part.lock(name))),
+      prepare: (name, home) => gate(() => part.prepare(name, home)),
+      stage: (name, home, others) => gate(() => part.stage(name, home, others)),
+      finish: (name, isCommitted) => {
+        return isCommitted ? gate(() => part.finish(name, true)) : part.finish(name, false);
+      },
+      ask: (name, message) => {
+        const isLong = message.kind === 'prepare' || message.kind === 'finish';
+        return isLong ? gate(() => part.ask(name, message)) : part.ask(name, message);
+      },
+    };
   }
 
   #inWave<T>(weight: number, step: () => T | Promise<T>): Promise<T> {
-    if (this.#weight + weight > limits.commitWaveBytes) {
+    if (this.#weight + weight > this.#weightMax) {
       const timers = this.#timers;
       const ended = Promise.allSettled(this.#steps);
       this.#begun = this.#begun
         // A shard without a leader must not keep the others locked.
-        .then(() => within(timers, limits.commitWaveMsMax, ended))
+        .then(() => within(timers, this.#waitMsMax, ended))
         .then(() => new Promise<void>((resolve) => timers.defer(resolve)));
       [this.#steps, this.#weight] = [[], 0];
     }
@@ -71,24 +89,4 @@ export class CommitWaves {
     this.#weight += weight;
     return result;
   }
-}
-
-/** The same part, whose steps with its keys or writes run through `gate`. */
-export function gatedPart(
-  part: CommittingShard,
-  gate: <T>(step: () => T | Promise<T>) => Promise<T>,
-): CommittingShard {
-  return {
-    ...part,
-    lock: (name) => gate(async () => void (await part.lock(name))),
-    prepare: (name, home) => gate(() => part.prepare(name, home)),
-    stage: (name, home, others) => gate(() => part.stage(name, home, others)),
-    finish: (name, isCommitted) => {
-      return isCommitted ? gate(() => part.finish(name, true)) : part.finish(name, false);
-    },
-    ask: (name, message) => {
-      const isLong = message.kind === 'prepare' || message.kind === 'finish';
-      return isLong ? gate(() => part.ask(name, message)) : part.ask(name, message);
-    },
-  };
 }
