@@ -49,8 +49,8 @@ try {
     say(bug.name, (performance.now() - began) / 1000, isCaught ? text : `SURVIVED: ${text}`);
     if (!isCaught) survived++;
   }
-  const lanes = Math.max(1, Number(values.jobs) || 1);
-  const findings = await findAll(simulated, lanes, ({ bug, seed, oracle, seconds }) => {
+  const concurrency = Math.max(1, Number(values.jobs) || 1);
+  const findings = await findAll(simulated, concurrency, ({ bug, seed, oracle, seconds }) => {
     const how = `--profile ${bug.profile} --seed ${seed}`;
     say(bug.name, seconds, seed === null ? `SURVIVED: ${oracle}` : `${how}: ${oracle}`);
     if (seed === null) survived++;

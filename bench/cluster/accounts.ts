@@ -2,7 +2,7 @@
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { connect } from '../../src/api/client/index.js';
-import { codeOf, inLanes, must } from '../../src/runtime/base/index.js';
+import { codeOf, inParallel, must } from '../../src/runtime/base/index.js';
 import { packageFolder } from '../../src/runtime/io/index.js';
 import { patient } from '../kv/index.js';
 
@@ -27,7 +27,7 @@ export async function connectAccounts(nodes: readonly string[]): Promise<Account
   const db = await connect(nodes, { insecure: true });
   return {
     load: (keys, value) => {
-      return inLanes(keys.length, loadedAtOnce, (at) => db.put(must(keys[at], 'a key'), value));
+      return inParallel(keys.length, loadedAtOnce, (at) => db.put(must(keys[at], 'a key'), value));
     },
     put: (key, value) => db.put(key, value),
     scan: (gte, lt) => db.iterator({ gte, lt }).all(),

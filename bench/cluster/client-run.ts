@@ -2,7 +2,7 @@
 
 import { connect } from '../../src/api/client/index.js';
 import { open } from '../../src/api/database/index.js';
-import { inLanes } from '../../src/runtime/base/index.js';
+import { inParallel } from '../../src/runtime/base/index.js';
 import { closedLoop, type Sample, type Timing } from '../harness/index.js';
 import { keyOf, Meter, Shuffle, ValueSource } from '../kv/index.js';
 import type { Place } from './processes.js';
@@ -36,7 +36,7 @@ export async function runClient(run: ClientRun): Promise<Sample> {
     const put = (i: number): Promise<void> => {
       return db.put(keyOf(numberOf(i)), values.next(numberOf(i), i));
     };
-    if (call === 'get') await inLanes(storedKeys, storedAtOnce, put);
+    if (call === 'get') await inParallel(storedKeys, storedAtOnce, put);
     const get = async (i: number): Promise<void> => {
       meter.check(numberOf(i), await db.get(keyOf(numberOf(i))));
     };

@@ -32,8 +32,8 @@ class Writers {
   #isOver = false;
 
   constructor(db: Themis) {
-    const lanes = Array.from({ length: writerCount }, (_, at) => this.#write(db, at));
-    this.#running = Promise.all(lanes);
+    const workers = Array.from({ length: writerCount }, (_, at) => this.#write(db, at));
+    this.#running = Promise.all(workers);
     // `stop` throws the failure, after the disks have thawed.
     this.#running.catch(() => undefined);
   }
@@ -48,10 +48,10 @@ class Writers {
     await this.#running;
   }
 
-  async #write(db: Themis, lane: number): Promise<void> {
+  async #write(db: Themis, worker: number): Promise<void> {
     while (!this.#isOver) {
       const beganMs = performance.now();
-      const put = db.put(`key ${lane * 7919}`, 'v'.repeat(100)).then(() => {
+      const put = db.put(`key ${worker * 7919}`, 'v'.repeat(100)).then(() => {
         this.longestMs = Math.max(this.longestMs, performance.now() - beganMs);
       });
       this.#open.add(put);

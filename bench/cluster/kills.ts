@@ -85,8 +85,8 @@ async function measure(
   const value = 'v'.repeat(valueBytes);
   const began = performance.now();
   let isOver = false;
-  const write = async (lane: number): Promise<void> => {
-    for (let i = 0; !isOver; i++) await put(`${hot}${lane}:${i % 100}`, value);
+  const write = async (worker: number): Promise<void> => {
+    for (let i = 0; !isOver; i++) await put(`${hot}${worker}:${i % 100}`, value);
   };
   const kill = async (): Promise<void> => {
     const sent: Promise<void>[] = [];
@@ -105,7 +105,7 @@ async function measure(
     }
     await Promise.all(sent);
   };
-  await Promise.all([kill(), ...Array.from({ length: inFlight }, (_, lane) => write(lane))]);
+  await Promise.all([kill(), ...Array.from({ length: inFlight }, (_, worker) => write(worker))]);
   const sample = meter.sample({ operations: kills, elapsedMs: performance.now() - began });
   return { ...sample, cpuUsPerOperation: Number.NaN };
 }

@@ -1,7 +1,7 @@
 /** A restore into three new nodes with four shards, beside batched puts of the same entries. */
 import path from 'node:path';
 import { connect, open, restore, type Themis } from '../../src/index.js';
-import { inLanes } from '../../src/runtime/base/index.js';
+import { inParallel } from '../../src/runtime/base/index.js';
 import { inFolder, rowsOf, runInTurns, type SuiteResult } from '../harness/index.js';
 import { Meter } from '../kv/index.js';
 import { type ClusterOptions, majority } from './options.js';
@@ -14,7 +14,7 @@ const batchesAtOnce = 8;
 export async function measureRestore(options: ClusterOptions, result: SuiteResult): Promise<void> {
   const { keys } = options;
   const putAll = (db: Themis): Promise<void> => {
-    return inLanes(Math.ceil(keys / batchKeys), batchesAtOnce, (batch) => {
+    return inParallel(Math.ceil(keys / batchKeys), batchesAtOnce, (batch) => {
       const length = Math.min(batchKeys, keys - batch * batchKeys);
       const operations = Array.from({ length }, (_, at) => {
         const key = `key:${String(batch * batchKeys + at).padStart(8, '0')}`;

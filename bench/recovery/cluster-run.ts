@@ -6,7 +6,7 @@ import type { ClusterStore } from '../../src/cluster/member/embedded/cluster-sto
 import { metadataStoreOn } from '../../src/cluster/replica/metadata-port.js';
 import { ClusterDirectory, SlotMap, slotOf } from '../../src/protocols/metadata/index.js';
 import { encodeRecord, recordKey } from '../../src/protocols/transaction/common/record.js';
-import { assert, inLanes, must } from '../../src/runtime/base/index.js';
+import { assert, inParallel, must } from '../../src/runtime/base/index.js';
 import { limits, validateOptions } from '../../src/runtime/config/index.js';
 import { loadKernel } from '../../src/runtime/kernel/index.js';
 
@@ -107,7 +107,7 @@ function isCommitted(number: number): boolean {
 async function fillTransactions({ cluster }: ClusterStore, run: ClusterRun): Promise<void> {
   const [tags, value] = [tagsOf(), Buffer.alloc(run.valueBytes, 0x5a)];
   for (let group = 1; group <= shards; group++) await cluster.whenServed(group);
-  await inLanes(run.entries, inFlight, async (number) => {
+  await inParallel(run.entries, inFlight, async (number) => {
     const parts = partsOf(number, tags);
     const [home = 0, other = 0] = parts.map(({ group }) => group);
     for (const { group, key } of isCommitted(number) ? parts : parts.slice(1)) {

@@ -52,14 +52,14 @@ interface Subject {
 export async function fill(run: FillRun, progress: (line: string) => void): Promise<void> {
   const subject = await openSubject(run);
   let next = 0;
-  const lane = async (): Promise<void> => {
+  const worker = async (): Promise<void> => {
     while (next < run.entries) {
       const number = next++;
       await subject.write(number, bytesOf(number, run.valueBytes));
       if (number % 250_000 === 249_999) progress(`recovery: ${number + 1} entries written`);
     }
   };
-  await Promise.all(Array.from({ length: inFlight }, lane));
+  await Promise.all(Array.from({ length: inFlight }, worker));
 }
 
 export async function restart(run: RestartRun): Promise<Restart> {

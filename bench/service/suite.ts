@@ -3,7 +3,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { crc32 } from 'node:zlib';
-import { inLanes, messageOf } from '../../src/runtime/base/index.js';
+import { inParallel, messageOf } from '../../src/runtime/base/index.js';
 import { packageFolder } from '../../src/runtime/io/index.js';
 import {
   chosenOf,
@@ -172,7 +172,7 @@ async function measureJobs(
     const count = Math.ceil(options.durationMs * (writers === 1 ? 1 : 5));
     const operations: Record<string, (queue: JobQueue) => Promise<number>> = {
       add: (queue) =>
-        inLanes(count, writers, async () => void (await queue.add(job))).then(() => count),
+        inParallel(count, writers, async () => void (await queue.add(job))).then(() => count),
       work: (queue) => queue.work(count, writers),
     };
     for (const [name, operation] of Object.entries(operations)) {

@@ -13,17 +13,23 @@ import { cutPower, type DiskJob, runOnImage } from '../drives/disk-process.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import { cutBackups } from './backup-cuts.js';
 import { type SweepResult, Tally } from './engine-sweeps.js';
-import { isWhole, type Lane, type LedgerFound, type LedgerJob, readLines } from './ledger.js';
+import {
+  isWhole,
+  type LedgerFound,
+  type LedgerJob,
+  readLines,
+  type WorkerLedger,
+} from './ledger.js';
 
 const program = fileURLToPath(new URL('../fixtures/ledger-child.js', import.meta.url));
 
-type Writers = Pick<LedgerJob, 'options' | 'lanes' | 'valueBytes' | 'window' | 'stopAt'>;
+type Writers = Pick<LedgerJob, 'options' | 'workers' | 'valueBytes' | 'window' | 'stopAt'>;
 
 /** The log is truncated all the time. */
 const options = { segmentBytes: 4 * MiB, snapshotLogBytes: 64 * KiB } as const;
-const inLog = { lanes: 64, valueBytes: 4000, window: 10 } as const;
+const inLog = { workers: 64, valueBytes: 4000, window: 10 } as const;
 /** A state of 10 MB, whose snapshots are links. */
-const large = { lanes: 32, valueBytes: 32_000, window: 10 } as const;
+const large = { workers: 32, valueBytes: 32_000, window: 10 } as const;
 const largeOptions = { ...options, snapshotLogBytes: 2 * MiB } as const;
 /** Logs of LevelDB. */
 const logs = 'state/\\d+\\.log$';
@@ -36,10 +42,10 @@ const writers = {
   'replica links': { options: { ...largeOptions, replicas: 1 }, ...large, stopAt: 'snapshots/' },
   default: { options: {}, ...inLog, stopAt: logs },
   replicas: { options: { ...options, replicas: 3 }, ...inLog, stopAt: logs },
-  devices: { options, lanes: 8, valueBytes: MiB, window: 2, stopAt: 'volumes/' },
+  devices: { options, workers: 8, valueBytes: MiB, window: 2, stopAt: 'volumes/' },
   full: {
     options,
-    lanes: 8,
+    workers: 8,
     valueBytes: MiB,
     window: Number.MAX_SAFE_INTEGER,
     stopAt: 'full-disk',
@@ -137,8 +143,8 @@ class Rig {
     this.#random = seededRandom(size.seed).stream('cuts');
   }
 
-  /** Takes the images `cut-0`, `cut-1`, ...; returns the acknowledged lanes of each. */
-  async live(): Promise<readonly (readonly Lane[])[]> {
+  /** Takes the images `cut-0`, `cut-1`, ...; returns the acknowledged workers of each. */
+  async live(): Promise<readonly (readonly WorkerLedger[])[]> {
     const acknowledgements = this.#acknowledgements;
     const isFilling = this.#writers.stopAt === 'full-disk';
     const nextMs = (): number => (isFilling ? fullDiskMsMax : this.#random.below(cutMsMax));
@@ -146,19 +152,19 @@ class Rig {
       this.#job(acknowledgements),
       { cuts: this.#cuts, nextMs, acknowledgements },
     );
-    return acknowledged.map((text) => readLines(answer.lanes, text));
+    return acknowledged.map((text) => readLines(answer.workers, text));
   }
 
   /** Opens an image; says what is wrong with it, or null. */
-  async check(image: string, sure: readonly Lane[]): Promise<string | null> {
+  async check(image: string, sure: readonly WorkerLedger[]): Promise<string | null> {
     const answer = await runOnImage<LedgerJob, LedgerFound>(this.#job(null), image);
     if ('failure' in answer) return answer.failure;
-    const { lanes, verdict, findings } = answer;
-    for (const [lane, before] of sure.entries()) {
-      const found = lanes[lane];
+    const { workers, verdict, findings } = answer;
+    for (const [worker, before] of sure.entries()) {
+      const found = workers[worker];
       if (found !== undefined && isWhole(found, before, this.#writers.window)) continue;
       const [has, had] = [JSON.stringify(found), JSON.stringify(before)];
-      return `lane ${lane} has ${has} after ${had}; health is ${verdict}`;
+      return `worker ${worker} has ${has} after ${had}; health is ${verdict}`;
     }
     // On a full disk nothing can be compacted. Of a device that did not answer within a second,
     // fragments are left out until the repair.

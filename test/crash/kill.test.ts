@@ -12,7 +12,7 @@ import type { ThemisOptions } from '../../src/index.js';
 import { type RandomStream, seededRandom } from '../../src/runtime/io/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import { randomSeed } from '../fixtures/test-seed.js';
-import { FolderModel, lanes } from './lane-model.js';
+import { FolderModel, workers } from './folder-model.js';
 import { type KillPlan, runWriter, type WriterReport } from './writer-process.js';
 
 const MiB = 1024 * 1024;
@@ -25,10 +25,10 @@ interface Scenario {
   readonly options: ThemisOptions;
   readonly plan: (random: RandomStream, round: number) => KillPlan;
   readonly snapshots?: boolean;
-  /** Writes of one lane in flight. */
+  /** Writes of one worker in flight. */
   readonly inFlight?: number;
-  /** Lanes that are written. Default: all. */
-  readonly writingLanes?: number;
+  /** Workers that are written. Default: all. */
+  readonly writingWorkers?: number;
   /** Changes the folder before a round. */
   readonly before?: (folder: string, round: number) => void;
   /** Checks that the reports show the scenario that the name describes. */
@@ -66,7 +66,7 @@ const scenarios: readonly Scenario[] = [
     rounds: 2,
     options: { ...small, inlineCommit: true },
     inFlight: 1,
-    writingLanes: 1,
+    writingWorkers: 1,
     snapshots: true,
     plan: whileWriting,
   },
@@ -76,7 +76,11 @@ const scenarios: readonly Scenario[] = [
     options: onDevices,
     // One write to one key after the other, since small ones overtake large ones of other keys.
     inFlight: 1,
-    plan: (random) => ({ after: 'write', nth: lanes + random.below(50), delayMs: random.below(5) }),
+    plan: (random) => ({
+      after: 'write',
+      nth: workers + random.below(50),
+      delayMs: random.below(5),
+    }),
   },
   {
     name: 'opening and recovering',
@@ -124,8 +128,8 @@ async function runScenario(scenario: Scenario, folder: string, own: number): Pro
   for (let round = 1; round <= scenario.rounds + 1; round++) {
     const isLast = round > scenario.rounds;
     scenario.before?.(folder, round);
-    const { options, inFlight, writingLanes = lanes } = scenario;
-    const job = { folder, seed: own, round, options, writingLanes, snapshots: false };
+    const { options, inFlight, writingWorkers = workers } = scenario;
+    const job = { folder, seed: own, round, options, writingWorkers, snapshots: false };
     // The last one only reads: it is killed as soon as it said what it found.
     const plan = isLast
       ? ({ after: 'ready', nth: 1, delayMs: 0 } as const)

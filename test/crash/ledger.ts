@@ -1,12 +1,12 @@
 /**
  * A workload whose remains can be checked without its history.
  *
- * Each lane writes one batch after the other. Batch `n` sets the lane's head to `n`, adds entry `n`
- * and deletes the entry that leaves the window. On a full disk a lane deletes all entries but the
+ * Each worker writes one batch after the other. Batch `n` sets the worker's head to `n`, adds entry `n`
+ * and deletes the entry that leaves the window. On a full disk a worker deletes all entries but the
  * newest, and goes on.
  *
- *   <lane>        n
- *   <lane>/<n>    `ledgerValue(n, bytes)`
+ *   <worker>        n
+ *   <worker>/<n>    `ledgerValue(n, bytes)`
  */
 
 import type { ThemisOptions } from '../../src/index.js';
@@ -16,9 +16,9 @@ import { seededRandom } from '../../src/runtime/io/index.js';
 export interface LedgerJob {
   readonly folder: string;
   readonly options: ThemisOptions;
-  readonly lanes: number;
+  readonly workers: number;
   readonly valueBytes: number;
-  /** Entries of a lane that are kept, unless the disk fills up. */
+  /** Entries of a worker that are kept, unless the disk fills up. */
   readonly window: number;
   /**
    * When the process stops itself: `full-disk`, or a pattern of the files that the store begins.
@@ -28,46 +28,46 @@ export interface LedgerJob {
   readonly acknowledgements: string | null;
 }
 
-/** A lane holds the entries from `oldest` to `head`, and no others. */
-export interface Lane {
+/** A worker holds the entries from `oldest` to `head`, and no others. */
+export interface WorkerLedger {
   readonly head: number;
   readonly oldest: number;
 }
 
-export const emptyLane: Lane = { head: 0, oldest: 1 };
+export const emptyLedger: WorkerLedger = { head: 0, oldest: 1 };
 
 export interface LedgerFound {
-  readonly lanes: readonly Lane[];
+  readonly workers: readonly WorkerLedger[];
   readonly verdict: string;
   readonly findings: readonly string[];
 }
 
-export function afterBatch({ head, oldest }: Lane, window: number): Lane {
+export function afterBatch({ head, oldest }: WorkerLedger, window: number): WorkerLedger {
   return { head: head + 1, oldest: Math.max(oldest, head + 2 - window) };
 }
 
-export function afterClearing({ head }: Lane): Lane {
+export function afterClearing({ head }: WorkerLedger): WorkerLedger {
   return { head, oldest: head };
 }
 
-/** Whether a lane is as acknowledged, or one change further. */
-export function isWhole(found: Lane, sure: Lane, window: number): boolean {
+/** Whether a worker is as acknowledged, or one change further. */
+export function isWhole(found: WorkerLedger, sure: WorkerLedger, window: number): boolean {
   return [sure, afterBatch(sure, window), afterClearing(sure)].some(
     ({ head, oldest }) => found.head === head && found.oldest === oldest,
   );
 }
 
-export function lineOf(lane: number, { head, oldest }: Lane): string {
-  return `${lane} ${head} ${oldest}\n`;
+export function lineOf(worker: number, { head, oldest }: WorkerLedger): string {
+  return `${worker} ${head} ${oldest}\n`;
 }
 
-/** The lanes after all acknowledged changes. The last line may be cut. */
-export function readLines(before: readonly Lane[], text: string): readonly Lane[] {
-  const lanes = [...before];
-  for (const [, lane, head, oldest] of text.matchAll(/(\d+) (\d+) (\d+)\n/g)) {
-    lanes[Number(lane)] = { head: Number(head), oldest: Number(oldest) };
+/** The workers after all acknowledged changes. The last line may be cut. */
+export function readLines(before: readonly WorkerLedger[], text: string): readonly WorkerLedger[] {
+  const workers = [...before];
+  for (const [, worker, head, oldest] of text.matchAll(/(\d+) (\d+) (\d+)\n/g)) {
+    workers[Number(worker)] = { head: Number(head), oldest: Number(oldest) };
   }
-  return lanes;
+  return workers;
 }
 
 const noise = Buffer.alloc(2 * MiB);

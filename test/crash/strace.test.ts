@@ -12,7 +12,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { ThemisOptions } from '../../src/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { FolderModel } from './lane-model.js';
+import { FolderModel } from './folder-model.js';
 import { type KillPlan, runWriter, type WriterReport } from './writer-process.js';
 
 const MiB = 1024 * 1024;
@@ -116,7 +116,7 @@ function testInjected(name: string, run: () => Promise<void>): void {
   });
 }
 
-/** Values on devices are overtaken by later ones in the log: then lanes are no prefixes. */
+/** Values on devices are overtaken by later ones in the log: then workers are no prefixes. */
 const inLog = { segmentBytes: MiB, inlineBytesMax: 16 * MiB } as const;
 
 const failures = [

@@ -5,7 +5,7 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import type { RecoveryReport } from '../../src/index.js';
 import type { WriterJob } from '../fixtures/writer-child.js';
-import { type LaneState, lanes } from './lane-model.js';
+import { type WorkerState, workers } from './folder-model.js';
 
 const program = fileURLToPath(new URL('../fixtures/writer-child.js', import.meta.url));
 
@@ -26,10 +26,10 @@ export interface Answer {
 export interface WriterReport {
   readonly recovery: RecoveryReport | null;
   /** The contents that it read; null when it was killed before it reported them. */
-  readonly found: readonly LaneState[] | null;
+  readonly found: readonly WorkerState[] | null;
   /** Whether it went on to write. */
   readonly ready: boolean;
-  /** Acknowledged writes by lane. */
+  /** Acknowledged writes by worker. */
   readonly acknowledged: readonly number[];
   readonly snapshots: number;
   /** The first rejected write and the one after, and how many were acknowledged after that. */
@@ -61,7 +61,7 @@ export async function runWriter(
   });
   const closed = once(child, 'close');
   const patience = setTimeout(() => killGroup(child), waitMsMax);
-  const said: Said = { ...nothingSaid(), acknowledged: new Array<number>(lanes).fill(0) };
+  const said: Said = { ...nothingSaid(), acknowledged: new Array<number>(workers).fill(0) };
   let errors = '';
   child.stderr.on('data', (chunk: Buffer) => {
     errors = (errors + chunk.toString('utf8')).slice(-4000);
@@ -81,7 +81,7 @@ export async function runWriter(
 
 interface Said {
   recovery: RecoveryReport | null;
-  found: readonly LaneState[] | null;
+  found: readonly WorkerState[] | null;
   ready: boolean;
   readonly acknowledged: number[];
   snapshots: number;
@@ -107,7 +107,7 @@ function hear(said: Said, line: string): void {
       said.recovery = JSON.parse(rest.join(' ')) as RecoveryReport;
       return;
     case 'state':
-      said.found = JSON.parse(rest.join(' ')) as LaneState[];
+      said.found = JSON.parse(rest.join(' ')) as WorkerState[];
       return;
     case 'ready':
       said.ready = true;
@@ -128,9 +128,9 @@ function hear(said: Said, line: string): void {
       said.snapshots++;
       return;
     default: {
-      const lane = Number(word);
+      const worker = Number(word);
       if (said.failed !== null || said.fulls > 0) said.late++;
-      said.acknowledged[lane] = (said.acknowledged[lane] ?? Number.NaN) + 1;
+      said.acknowledged[worker] = (said.acknowledged[worker] ?? Number.NaN) + 1;
     }
   }
 }

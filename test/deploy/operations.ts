@@ -11,7 +11,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { connect } from '../../src/index.js';
 import { identityOf } from '../../src/network/security/index.js';
-import { codeOf, inLanes, must } from '../../src/runtime/base/index.js';
+import { codeOf, inParallel, must } from '../../src/runtime/base/index.js';
 import type { InjectedFaults } from '../../src/runtime/io/index.js';
 import { dayMs, issueFor, nowMs } from '../network/security/certificates.js';
 import { DemoSite } from './demo-site.js';
@@ -139,7 +139,7 @@ async function blockCopies(): Promise<void> {
   const { endpoints, certificates } = site.demo;
   await site.stop(3);
   const db = await connect(endpoints, { certificates });
-  await inLanes(4_000, 32, () => db.put('overwritten', 'v'.repeat(50_000)));
+  await inParallel(4_000, 32, () => db.put('overwritten', 'v'.repeat(50_000)));
   // The running nodes take theirs.
   assert.is(await db.takeSnapshot().catch(codeOf), 'THEMIS_UNAVAILABLE');
   await db.close();

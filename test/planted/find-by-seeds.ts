@@ -31,15 +31,15 @@ export interface Finding {
 
 const script = 'test/simulation/main.js';
 
-/** Plants one bug after the other in each lane; `found` hears of each. In the order of the bugs. */
+/** Plants one bug after the other in each worker; `found` hears of each. In the order of the bugs. */
 export async function findAll(
   bugs: readonly SimulatedBug[],
-  lanes: number,
+  concurrency: number,
   found: (finding: Finding) => void,
 ): Promise<Finding[]> {
   const findings: Finding[] = [];
   const queue = [...bugs.entries()];
-  const lane = async (): Promise<void> => {
+  const worker = async (): Promise<void> => {
     const plantation = new Plantation();
     try {
       for (let next = queue.shift(); next !== undefined; next = queue.shift()) {
@@ -52,7 +52,7 @@ export async function findAll(
       plantation.remove();
     }
   };
-  await Promise.all(Array.from({ length: Math.min(lanes, bugs.length) }, lane));
+  await Promise.all(Array.from({ length: Math.min(concurrency, bugs.length) }, worker));
   return findings;
 }
 

@@ -35,8 +35,9 @@ if (work === 'records') {
   const items = await openItems(db, name, { byCode: itemIndexes.byCode });
   const seed = Date.now() % 1_000_000;
   console.error(`random writes with seed ${seed}`);
-  const write = async (lane: number): Promise<void> => {
-    for (const next = randomWriter(db, items, seed + lane, true); ; console.log(lane)) await next();
+  const write = async (worker: number): Promise<void> => {
+    for (const next = randomWriter(db, items, seed + worker, true); ; console.log(worker))
+      await next();
   };
   // The kill meets writes, and a build or a drop.
   const rebuild = async (): Promise<void> => {

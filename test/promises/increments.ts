@@ -34,12 +34,12 @@ export const increments: Topic = {
   'the writers of a busy key get distinct sums, and no conflict': alone(async (trial) => {
     const [key] = trial.keys;
     const handles = [trial.db, await trial.another(), await trial.another()];
-    const lanes = times(24, async (lane) => {
+    const workers = times(24, async (worker) => {
       const sums = [];
-      for (let left = 10; left > 0; left--) sums.push(await handles[lane % 3]?.increment(key));
+      for (let left = 10; left > 0; left--) sums.push(await handles[worker % 3]?.increment(key));
       return sums as number[];
     });
-    const sums = (await all(lanes)).flat().sort((one, other) => one - other);
+    const sums = (await all(workers)).flat().sort((one, other) => one - other);
     assert.equal([sums, await trial.db.get(key)], [times(240, (at) => at + 1), '240']);
   }),
 
@@ -49,8 +49,8 @@ export const increments: Topic = {
       () => db.update(a, (count = '0') => `${Number(count) + 1}`).then(Number),
       () => db.transaction((tx) => tx.increment(a)),
     ];
-    const lanes = ways.map(async (way) => [await way(), await way(), await way()]);
-    const sums = (await all(lanes)).flat().sort();
+    const workers = ways.map(async (way) => [await way(), await way(), await way()]);
+    const sums = (await all(workers)).flat().sort();
     assert.equal(sums, [1, 2, 3, 4, 5, 6, 7, 8, 9]);
   },
 

@@ -118,11 +118,11 @@ export const isolation: Topic = {
       const audit = async () => {
         assert.is(sumOf(await other.transaction((tx) => tx.getMany([...keys]), options)), 400);
       };
-      const lanes = rotations(keys).map(async ([from, to], at) => {
+      const workers = rotations(keys).map(async ([from, to], at) => {
         for (let round = 0; round < 3; round++)
           await transfer(at % 2 ? db : other, from, to, options);
       });
-      await beside([audit], () => all(lanes));
+      await beside([audit], () => all(workers));
       assert.equal(
         await db.getMany([...keys]),
         times(4, () => '100'),

@@ -166,20 +166,20 @@ export function gate(): { readonly opened: Promise<void>; open(): void } {
   return { opened, open };
 }
 
-/** Repeats `each` in parallel lanes until `work` has ended. */
+/** Repeats `each` in parallel workers until `work` has ended. */
 export async function beside(
   each: readonly (() => Promise<unknown>)[],
   work: () => Promise<unknown>,
 ): Promise<void> {
   let isOver = false;
-  const lanes = each.map(async (step) => {
+  const workers = each.map(async (step) => {
     // A read from memory resolves without a tick, and would starve the writers.
     for (; !isOver; await setTimeout(1)) await step();
   });
   const main = work().finally(() => {
     isOver = true;
   });
-  await all([main, ...lanes]);
+  await all([main, ...workers]);
 }
 
 /** As `Promise.all`, but leaves nothing running, and a lost leader hides no other failure. */

@@ -116,7 +116,7 @@ export function partOfFile({ name, path, suite, isRealTime }: TestFile): Part {
     name,
     command: [process.execPath, path],
     kind: 'tests',
-    lane: !isRealTime && virtualTime.test(name) ? 'virtual' : 'shared',
+    category: !isRealTime && virtualTime.test(name) ? 'virtual' : 'shared',
     // Tests on the real clock run whole stores. Those of one class also try its assertions.
     failsAssertions: !isRealTime,
     seconds: usualSeconds[suite === 'long' ? 'long' : 'own'],
@@ -128,7 +128,7 @@ function partOfGroup(name: string, files: readonly TestFile[]): Part {
     name,
     command: [process.execPath, host, ...files.map(({ path }) => path)],
     kind: 'tests',
-    lane: files.every((file) => virtualTime.test(file.name)) ? 'virtual' : 'shared',
+    category: files.every((file) => virtualTime.test(file.name)) ? 'virtual' : 'shared',
     failsAssertions: true,
     seconds: usualSeconds.shared * files.length,
   };

@@ -13,7 +13,7 @@ export interface Part {
    * `virtual`: only computes, on clocks of its own, so it may wait for the processor.
    * `heavy`: runs many processes under load, or shares a build. Two never run at once.
    */
-  readonly lane: 'shared' | 'virtual' | 'heavy';
+  readonly category: 'shared' | 'virtual' | 'heavy';
   /** It may break invariants on purpose. Any other part fails by the warning of an assertion. */
   readonly failsAssertions?: boolean;
   /** Expected duration on two slow cores. */
@@ -25,7 +25,7 @@ export interface PartResult {
   /** `cut`: the run ended before the part did, so the part has no verdict and counts nothing. */
   readonly verdict: 'passed' | 'failed' | 'cut';
   readonly counts: Counts;
-  /** Elapsed time; in the background lane, processor time. */
+  /** Elapsed time; in the background worker, processor time. */
   readonly seconds: number;
   readonly output: string;
   /** Why the part failed as a whole, or null. It is counted as one failed test. */

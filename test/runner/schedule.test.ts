@@ -16,14 +16,14 @@ import { failUnfinished, longestFirst, runParts } from './schedule.js';
 import { ciSuites, dailySuites, needsOfCi, nightlySuites } from './suites.js';
 
 function partOf(name: string, seconds: number, traits: Partial<Part> = {}): Part {
-  return { name, seconds, command: [], kind: 'tests', lane: 'shared', ...traits };
+  return { name, seconds, command: [], kind: 'tests', category: 'shared', ...traits };
 }
 
 function resultOf(part: Part, verdict: PartResult['verdict'], seconds: number): PartResult {
   return { part, verdict, seconds, counts: noCounts, output: '', fault: null };
 }
 
-/** Runs the parts in two lanes. Fails if two heavy parts run at once. */
+/** Runs the parts in two workers. Fails if two heavy parts run at once. */
 async function simulate(parts: readonly Part[], limit: number, slowness = 1) {
   let now = 0;
   const running: { end: number; isHeavy: boolean; finish(): void }[] = [];
@@ -32,7 +32,7 @@ async function simulate(parts: readonly Part[], limit: number, slowness = 1) {
       const due = now + part.seconds * slowness;
       const verdict = due > limit ? 'cut' : 'passed';
       const finish = () => resolve(resultOf(part, verdict, part.seconds));
-      const isHeavy = part.lane === 'heavy';
+      const isHeavy = part.category === 'heavy';
       running.push({ end: Math.min(due, limit), isHeavy, finish });
     });
   const results = runParts(parts, { jobs: 2, secondsLeft: () => limit - now, run });

@@ -1,9 +1,9 @@
 /**
  * Decides which part runs when. It starts no process and reads no clock by itself.
  *
- * `jobs` lanes take parts in the given order. Most tests wait a part of their time, so with more
- * than one job a background lane runs parts with virtual time at a lower priority. The first
- * lane begins with the heavy parts, which no other lane takes. No part runs twice.
+ * `jobs` workers take parts in the given order. Most tests wait a part of their time, so with more
+ * than one job a background worker runs parts with virtual time at a lower priority. The first
+ * worker begins with the heavy parts, which no other worker takes. No part runs twice.
  *
  * Under a deadline, a part starts only if it is expected to end in time.
  */
@@ -14,7 +14,7 @@ export interface Machine {
   readonly jobs: number;
   /** Until the deadline; Infinity without one. */
   secondsLeft(): number;
-  /** `othersDone` is given in the background lane, and resolves when the other lanes are empty. */
+  /** `othersDone` is given in the background worker, and resolves when the other workers are empty. */
   run(part: Part, othersDone: Promise<unknown> | null): Promise<PartResult>;
 }
 
@@ -22,21 +22,24 @@ export interface Machine {
 export async function runParts(parts: readonly Part[], machine: Machine): Promise<PartResult[]> {
   const waiting = new Set(parts);
   const results: PartResult[] = [];
-  const lane = async (kinds: readonly Part['lane'][], othersDone: Promise<unknown> | null) => {
+  const worker = async (
+    kinds: readonly Part['category'][],
+    othersDone: Promise<unknown> | null,
+  ) => {
     for (const part of waiting) {
-      if (!kinds.includes(part.lane) || part.seconds > machine.secondsLeft()) continue;
+      if (!kinds.includes(part.category) || part.seconds > machine.secondsLeft()) continue;
       waiting.delete(part);
       results.push(await machine.run(part, othersDone));
     }
   };
   const { jobs } = machine;
-  const lanes = Promise.all(
+  const workers = Promise.all(
     Array.from({ length: jobs }, async (_, at) => {
-      if (at === 0) await lane(['heavy'], null);
-      await lane(['shared', 'virtual'], null);
+      if (at === 0) await worker(['heavy'], null);
+      await worker(['shared', 'virtual'], null);
     }),
   );
-  await Promise.all([lanes, jobs > 1 ? lane(['virtual'], lanes) : null]);
+  await Promise.all([workers, jobs > 1 ? worker(['virtual'], workers) : null]);
   return results;
 }
 
@@ -54,8 +57,8 @@ export function failUnfinished(
   });
 }
 
-/** No lane ends with a long part. Virtual parts come last: the background lane begins with them. */
+/** No worker ends with a long part. Virtual parts come last: the background worker begins with them. */
 export function longestFirst(parts: readonly Part[]): Part[] {
-  const rank = (part: Part): number => Number(part.lane === 'virtual');
+  const rank = (part: Part): number => Number(part.category === 'virtual');
   return parts.toSorted((a, b) => rank(a) - rank(b) || b.seconds - a.seconds);
 }

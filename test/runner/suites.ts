@@ -32,8 +32,8 @@ export const needsOfCi: readonly Need[] = [
   ...[needs.pythonGrpc, needs.fenceAgents, needs.openssl, needs.compiler, needs.mounts],
 ];
 
-const heavy = { lane: 'heavy' } as const;
-const virtual = { lane: 'virtual' } as const;
+const heavy = { category: 'heavy' } as const;
+const virtual = { category: 'virtual' } as const;
 const uvu = { kind: 'tests' } as const;
 
 /** A part that runs a compiled script, which is given by its path below `dist/test`. */
@@ -44,7 +44,7 @@ function script(
   traits: Partial<Part> = {},
 ): Part {
   const command = [process.execPath, join(testRoot, path), ...words];
-  return { name, seconds, command, kind: 'script', lane: 'shared', ...traits };
+  return { name, seconds, command, kind: 'script', category: 'shared', ...traits };
 }
 
 /** Seeds of one part, which takes about a minute, and the number of parts. */

@@ -11,7 +11,7 @@ import {
   leaseRecordKeys,
   uniqueId,
 } from '../../protocols/leases/index.js';
-import { harmless, inLanes } from '../../runtime/base/index.js';
+import { harmless, inParallel } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { pagesOf } from '../../storage/state/index.js';
 import type { PublicStore } from '../../store/contract/index.js';
@@ -36,7 +36,7 @@ export interface LeaseList {
 
 const pageRecords = 256;
 /** Concurrent calls for the status of leases. */
-const lanes = 32;
+const concurrency = 32;
 
 export async function takeLease(
   opened: () => Promise<HeldLeases>,
@@ -87,7 +87,7 @@ export async function listLeases(
   }
   const listed = names.slice(0, limits.leasesListedMax).sort();
   const statuses: (LeaseStatus | null)[] = [];
-  await inLanes(listed.length, lanes, async (at) => {
+  await inParallel(listed.length, concurrency, async (at) => {
     statuses[at] = await store.arbitration.statusOf(listed[at] as string);
   });
   return statuses.filter((status) => status !== null);

@@ -23,7 +23,7 @@ import {
 import type { TransactionPeer } from '../../protocols/transaction/index.js';
 import {
   assert,
-  inLanes,
+  inParallel,
   isThemisError,
   must,
   ThemisError,
@@ -389,7 +389,7 @@ export class ClusterNode {
     });
     const node = this.#replicaNode;
     const joins: (() => void)[] = [];
-    await inLanes(this.hosts.length, limits.statesOpenedAtOnce, async (group) => {
+    await inParallel(this.hosts.length, limits.statesOpenedAtOnce, async (group) => {
       const host = must(this.hosts[group], 'every group has a host');
       const force = forced.get(group);
       const known = force?.recovered ?? this.#recovered.get(group);

@@ -7,7 +7,13 @@ import {
   replicasWantedIn,
 } from '../../protocols/metadata/index.js';
 import { RateLimit } from '../../runtime/background/index.js';
-import { copyRepair, inLanes, isThemisError, ThemisError, Undo } from '../../runtime/base/index.js';
+import {
+  copyRepair,
+  inParallel,
+  isThemisError,
+  ThemisError,
+  Undo,
+} from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import { makeSyncedFolder } from '../../runtime/io/index.js';
 import { outcomeOf } from '../../runtime/pool/index.js';
@@ -84,10 +90,10 @@ async function openNode(options: ClusterNodeOptions, undo: Undo): Promise<Cluste
     backend.fileSystem,
     directory,
     async () => {
-      const lanes = isShort ? 1 : limits.statesOpenedAtOnce;
+      const concurrency = isShort ? 1 : limits.statesOpenedAtOnce;
       // Only a full disk causes a second attempt.
       isShort = true;
-      const prepared = await prepareShards(options, identity, lanes);
+      const prepared = await prepareShards(options, identity, concurrency);
       return { prepared, ...(await startLog(options, identity, prepared)) };
     },
   );
@@ -286,12 +292,12 @@ async function openValues(
 async function prepareShards(
   options: ClusterNodeOptions,
   identity: Identity,
-  lanes: number,
+  concurrency: number,
 ): Promise<(PreparedReplica | null)[]> {
   const { backend, directory, membership } = options;
   const prepared = new Array<PreparedReplica | null>(membership.groups).fill(null);
   makeSyncedFolder(backend.fileSystem, `${directory}/shards`);
-  await inLanes(membership.groups, lanes, async (group) => {
+  await inParallel(membership.groups, concurrency, async (group) => {
     const setting = settingOf(options, identity, group);
     if (await hasData(backend, setting)) {
       prepared[group] = await prepareReplicaState(backend, setting, 0);

@@ -12,7 +12,7 @@
  */
 import { isInRange, nameOf } from '../../protocols/transaction/index.js';
 import {
-  inLanes,
+  inParallel,
   isLeaderLost,
   isThemisError,
   type KeyRange,
@@ -68,7 +68,7 @@ const logsAtOnce = 4;
 export class CutMover {
   readonly #deps: CutMoverDeps;
   readonly #readers = new Map<MovableCut, WatchedCut>();
-  readonly #lanes = Array.from({ length: movesAtOnce }, () => new SerialQueue());
+  readonly #queues = Array.from({ length: movesAtOnce }, () => new SerialQueue());
   #moves = 0;
   #savedBytes = 0;
   #polls: TimerHandle | null = null;
@@ -112,8 +112,8 @@ export class CutMover {
     reader.state = 'busy';
     try {
       if (await cut.base.mustMove?.()) {
-        const lane = must(this.#lanes[this.#moves++ % movesAtOnce], 'each move has a lane');
-        await lane.take(() => this.#move(cut, reader));
+        const queue = must(this.#queues[this.#moves++ % movesAtOnce], 'each move has a queue');
+        await queue.take(() => this.#move(cut, reader));
       }
       reader.failures = 0;
       reader.state = 'idle';
@@ -182,8 +182,8 @@ export class CutMover {
     for (const key of [...before, ...after].flatMap(({ laterKeys }) => laterKeys)) add(key);
     // For a range within one shard, either cut may have only that shard.
     const shards = before.length < after.length ? before : after;
-    await inLanes(shards.length, logsAtOnce, async (at) => {
-      const { shard } = must(shards[at], 'a shard for each lane');
+    await inParallel(shards.length, logsAtOnce, async (at) => {
+      const { shard } = must(shards[at], 'a shard for each index');
       const [from, to] = [before, after].map((all) => all.find((one) => one.shard === shard));
       // A split changes the number of its shard.
       if (from === undefined || to === undefined) throw cannotMove('a shard was split');

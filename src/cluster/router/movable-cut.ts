@@ -4,7 +4,7 @@
  */
 import { keyOf, nameOf } from '../../protocols/transaction/index.js';
 import type { KeyRange } from '../../runtime/base/index.js';
-import { compareBytes, harmless, inLanes, must, SerialQueue } from '../../runtime/base/index.js';
+import { compareBytes, harmless, inParallel, must, SerialQueue } from '../../runtime/base/index.js';
 import {
   asInternal,
   type StoreCursor,
@@ -20,7 +20,7 @@ import type { LaterWrites } from './later-writes.js';
 export type SaveEntry = (name: string, entry: StoreEntry | undefined) => Promise<void>;
 
 /** Cursors that read the old entries of a snapshot side by side. */
-const lanes = 16;
+const concurrency = 16;
 /** Entries of one such read, which covers several keys if they lie close together. */
 const entriesAtOnce = 32;
 
@@ -100,9 +100,9 @@ export class MovableCut implements Cut {
       const cursor = must([...this.#cursors][0], 'an open scan has its cursor');
       return cursor.readEach(sorted, this.range.reverse === true, save);
     }
-    const length = Math.ceil(sorted.length / lanes);
-    await inLanes(lanes, lanes, async (lane) => {
-      const run = sorted.slice(lane * length, (lane + 1) * length);
+    const length = Math.ceil(sorted.length / concurrency);
+    await inParallel(concurrency, concurrency, async (index) => {
+      const run = sorted.slice(index * length, (index + 1) * length);
       const first = run[0];
       const last = run.at(-1);
       if (first === undefined || last === undefined) return;

@@ -410,7 +410,7 @@ export function frameEnd(offset: number, payloadBytes: number): number {
   return offset + ((frameHeaderBytes + payloadBytes + 7) & ~7);
 }
 
-/** Two lanes of murmur3's multiply and shift over the frame's header. */
+/** Two accumulators of murmur3's multiply and shift over the frame's header. */
 function nextChain(chain: number, view: DataView, offset: number): number {
   let low = chain | 0;
   let high = Math.floor(chain / 2 ** 32) | 0;

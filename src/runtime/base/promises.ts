@@ -52,17 +52,17 @@ export class SerialQueue {
 }
 
 /**
- * Calls `work` with 0 to count - 1 in order, at most `lanes` calls at a time. After a failure it
+ * Calls `work` with 0 to count - 1 in order, at most `concurrency` calls at a time. After a failure it
  * starts no further call, waits for the running ones and throws the first failure.
  */
-export async function inLanes(
+export async function inParallel(
   count: number,
-  lanes: number,
+  concurrency: number,
   work: (index: number) => Promise<void>,
 ): Promise<void> {
   let next = 0;
   const failures: unknown[] = [];
-  const lane = async (): Promise<void> => {
+  const worker = async (): Promise<void> => {
     while (next < count) {
       const index = next;
       next += 1;
@@ -74,17 +74,17 @@ export async function inLanes(
       }
     }
   };
-  await Promise.all(Array.from({ length: Math.min(count, lanes) }, lane));
+  await Promise.all(Array.from({ length: Math.min(count, concurrency) }, worker));
   if (failures.length > 0) throw failures[0];
 }
 
-/** `inLanes` over the items of a list. */
-export function eachInLanes<T>(
+/** `inParallel` over the items of a list. */
+export function eachInParallel<T>(
   items: readonly T[],
-  lanes: number,
+  concurrency: number,
   work: (item: T) => Promise<void>,
 ): Promise<void> {
-  return inLanes(items.length, lanes, (index) => work(items[index] as T));
+  return inParallel(items.length, concurrency, (index) => work(items[index] as T));
 }
 
 /**

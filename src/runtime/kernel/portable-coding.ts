@@ -4,7 +4,7 @@
  *
  * Shards are taken in blocks that stay in the first cache, together with the words in which the
  * four targets of a block are summed up, one word for each byte. The last sources of a block cut
- * the words into lanes, the bytes of one target each. Memory is read four bytes at a time, through
+ * the words into outputs, the bytes of one target each. Memory is read four bytes at a time, through
  * a DataView, which takes any alignment.
  */
 import { must, viewOf } from '../base/index.js';
@@ -15,7 +15,7 @@ import { portableKernel } from './portable.js';
 
 const blockBytes = 4_096;
 /** Targets in a word, one a byte. */
-const laneCount = 4;
+const outputCount = 4;
 
 /** One source of a group: its position and its table. */
 interface Term {
@@ -32,12 +32,12 @@ interface PortableGroup {
   readonly passes: readonly TermPair[];
 }
 
-/** table[b]: lane i is the i-th coefficient times b. */
+/** table[b]: output i is the i-th coefficient times b. */
 function tableOf(coefficients: readonly number[]): Int32Array {
   const table = new Int32Array(256);
-  for (const [lane, coefficient] of coefficients.entries()) {
+  for (const [output, coefficient] of coefficients.entries()) {
     for (let byte = 0; byte < 256; byte++) {
-      table[byte] = (table[byte] as number) | (product(coefficient, byte) << (8 * lane));
+      table[byte] = (table[byte] as number) | (product(coefficient, byte) << (8 * output));
     }
   }
   return table;
@@ -45,7 +45,10 @@ function tableOf(coefficients: readonly number[]): Int32Array {
 
 /** The group of targets first ... first+3; an odd source is joined by one that adds nothing. */
 function groupOf({ coefficients, sources, targets }: ShardProduct, first: number): PortableGroup {
-  const rows = Array.from(targets.subarray(first, first + laneCount), (_, lane) => first + lane);
+  const rows = Array.from(
+    targets.subarray(first, first + outputCount),
+    (_, output) => first + output,
+  );
   const terms = Array.from(sources, (source, j) => {
     const column = rows.map((row) => coefficients[row * sources.length + j] as number);
     return { source, table: tableOf(column) };
@@ -105,15 +108,15 @@ function addPair(
 }
 
 /** The computed bytes of one target in a block. */
-class ByteLane {
+class ByteOutput {
   readonly bytes = new Uint8Array(blockBytes);
   readonly view = new DataView(this.bytes.buffer);
 }
 
-type Lanes = readonly [ByteLane, ByteLane, ByteLane, ByteLane];
+type Outputs = readonly [ByteOutput, ByteOutput, ByteOutput, ByteOutput];
 
 /**
- * As addPair, but the sums go to the lanes, of which the first `targets` matter, and not back to
+ * As addPair, but the sums go to the outputs, of which the first `targets` matter, and not back to
  * the words: a transposition of four by four bytes at a time.
  */
 function cutPair(
@@ -124,7 +127,7 @@ function cutPair(
   b: number,
   ta: Int32Array,
   tb: Int32Array,
-  [{ view: l0 }, { view: l1 }, { view: l2 }, { view: l3 }]: Lanes,
+  [{ view: l0 }, { view: l1 }, { view: l2 }, { view: l3 }]: Outputs,
   targets: number,
 ): void {
   for (let i = 0; i < count; i += 4) {
@@ -134,7 +137,7 @@ function cutPair(
     const w1 = (words[i + 1] as number) ^ at4(ta, x, 8) ^ at4(tb, y, 8);
     const w2 = (words[i + 2] as number) ^ at4(ta, x, 16) ^ at4(tb, y, 16);
     const w3 = (words[i + 3] as number) ^ at4(ta, x, 24) ^ at4(tb, y, 24);
-    // Lanes 0 and 2 of two words, then lanes 1 and 3.
+    // Outputs 0 and 2 of two words, then outputs 1 and 3.
     const even01 = (w0 & 0xff00ff) | ((w1 & 0xff00ff) << 8);
     const even23 = (w2 & 0xff00ff) | ((w3 & 0xff00ff) << 8);
     const odd01 = ((w0 >>> 8) & 0xff00ff) | (w1 & 0xff00ff00);
@@ -149,9 +152,9 @@ function cutPair(
 
 /** Sums of the current block. Calls never overlap, so they can share it. */
 const words = new Int32Array(blockBytes);
-const lanes: Lanes = [new ByteLane(), new ByteLane(), new ByteLane(), new ByteLane()];
+const outputs: Outputs = [new ByteOutput(), new ByteOutput(), new ByteOutput(), new ByteOutput()];
 
-/** Computes `count` bytes of the group's targets, from `at` on, into the lanes. */
+/** Computes `count` bytes of the group's targets, from `at` on, into the outputs. */
 function sum(
   view: DataView,
   at: number,
@@ -166,14 +169,14 @@ function sum(
   for (let i = 0; i <= last; i++) {
     const [{ source: a, table: ta }, { source: b, table: tb }] = passes[i] as TermPair;
     const [p, q] = [at + a * stride, at + b * stride];
-    if (i === last) cutPair(words, whole, view, p, q, ta, tb, lanes, group.targets.length);
+    if (i === last) cutPair(words, whole, view, p, q, ta, tb, outputs, group.targets.length);
     else if (i === 0) setPair(words, whole, view, p, q, ta, tb);
     else addPair(words, whole, view, p, q, ta, tb);
   }
   for (let i = whole; i < count; i++) sumByte(view, at + i, stride, i, group);
 }
 
-/** Computes byte `i` of the lanes, for the up to three bytes after a shard's last whole word. */
+/** Computes byte `i` of the outputs, for the up to three bytes after a shard's last whole word. */
 function sumByte(
   view: DataView,
   at: number,
@@ -186,12 +189,12 @@ function sumByte(
     word ^= at4(a.table, view.getUint8(at + a.source * stride), 0);
     word ^= at4(b.table, view.getUint8(at + b.source * stride), 0);
   }
-  for (const [lane, { bytes }] of lanes.entries()) bytes[i] = word >>> (8 * lane);
+  for (const [output, { bytes }] of outputs.entries()) bytes[i] = word >>> (8 * output);
 }
 
 function prepare(shardProduct: ShardProduct): PreparedProduct {
   const groups: PortableGroup[] = [];
-  for (let first = 0; first < shardProduct.targets.length; first += laneCount) {
+  for (let first = 0; first < shardProduct.targets.length; first += outputCount) {
     groups.push(groupOf(shardProduct, first));
   }
   return blockProduct(portableKernel, shardProduct, blockBytes, (slab, at, stride, count, take) => {
@@ -199,7 +202,7 @@ function prepare(shardProduct: ShardProduct): PreparedProduct {
     for (const group of groups) {
       sum(view, at, stride, count, group);
       for (const [i, target] of group.targets.entries()) {
-        take(target, must(lanes[i], 'a lane').bytes.subarray(0, count));
+        take(target, must(outputs[i], 'an output').bytes.subarray(0, count));
       }
     }
   });

@@ -19,10 +19,10 @@ import { codingModule, stepBytes, tiles } from './wasm-module.js';
 import { allocatePages, instantiate, pageBytes } from './web-assembly.js';
 
 /** Targets at once. */
-const lanes = 4;
+const outputs = 4;
 /** Bytes of each shard in a block; a multiple of stepBytes. */
 const blockBytes = 8_192;
-const sourcesAt = lanes * blockBytes;
+const sourcesAt = outputs * blockBytes;
 const memoryBytes = sourcesAt + limits.shardsMax * blockBytes;
 
 type WasmFunction = (...numbers: readonly number[]) => void;
@@ -57,7 +57,7 @@ function powers(coefficient: number, first: number): number {
 }
 
 function groupOf({ coefficients, sources, targets }: ShardProduct, first: number): WasmGroup {
-  const rows = Array.from(targets.subarray(first, first + lanes), (_, lane) => first + lane);
+  const rows = Array.from(targets.subarray(first, first + outputs), (_, output) => first + output);
   const fitting = [...tiles.entries()].filter(([, [height]]) => height === rows.length);
   const passes: WasmPass[] = [];
   for (let j = 0; j < sources.length; ) {
@@ -66,7 +66,7 @@ function groupOf({ coefficients, sources, targets }: ShardProduct, first: number
       fitting.find(([, [, candidate]]) => candidate <= left),
       'for every number of targets there is a tile with one source',
     );
-    const numbers = rows.map((_, lane) => lane * blockBytes);
+    const numbers = rows.map((_, output) => output * blockBytes);
     for (let i = j; i < j + width; i++) numbers.push(sourcesAt + i * blockBytes);
     const lengthAt = numbers.push(0) - 1;
     for (const row of rows) {
@@ -81,7 +81,7 @@ function groupOf({ coefficients, sources, targets }: ShardProduct, first: number
   return { targets: rows.map((row) => targets[row] as number), passes };
 }
 
-/** Sums the sources that were copied up into the lanes. */
+/** Sums the sources that were copied up into the outputs. */
 function sum(instance: Instance, { passes }: WasmGroup, length: number): void {
   for (const [i, { tile, numbers, lengthAt }] of passes.entries()) {
     numbers[lengthAt] = length;
@@ -93,7 +93,7 @@ function sum(instance: Instance, { passes }: WasmGroup, length: number): void {
 function prepare(instance: Instance, shardProduct: ShardProduct): PreparedProduct {
   const { bytes } = instance;
   const groups: WasmGroup[] = [];
-  for (let first = 0; first < shardProduct.targets.length; first += lanes) {
+  for (let first = 0; first < shardProduct.targets.length; first += outputs) {
     groups.push(groupOf(shardProduct, first));
   }
   return blockProduct(portableKernel, shardProduct, blockBytes, (slab, at, stride, count, take) => {
@@ -103,8 +103,8 @@ function prepare(instance: Instance, shardProduct: ShardProduct): PreparedProduc
     }
     for (const group of groups) {
       sum(instance, group, alignUp(count, stepBytes));
-      for (const [lane, target] of group.targets.entries()) {
-        take(target, bytes.subarray(lane * blockBytes, lane * blockBytes + count));
+      for (const [output, target] of group.targets.entries()) {
+        take(target, bytes.subarray(output * blockBytes, output * blockBytes + count));
       }
     }
   });

@@ -7,7 +7,7 @@
 import { assert, must, probe, probes } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { Counter, Gauge, Histogram } from './instruments.js';
-import { type ArenaLayout, laneSlots, metricLanes } from './lane.js';
+import { type ArenaLayout, metricRegions, regionSlots } from './region.js';
 import {
   assertFamily,
   assertSeries,
@@ -29,17 +29,17 @@ export class MetricsArena {
   /** The series of each name, and their label values. */
   readonly #families = new Map<string, { series: SeriesLayout[]; labels: Set<string> }>();
   readonly #buffer: SharedArrayBuffer;
-  readonly #lanes: Float64Array[];
+  readonly #regions: Float64Array[];
   readonly #main: Float64Array;
   #slotsUsed = 0;
   #sealed = false;
 
   constructor() {
-    const lanes = Object.values(metricLanes);
-    const bytes = lanes.length * limits.metricSlotsMax * Float64Array.BYTES_PER_ELEMENT;
+    const regions = Object.values(metricRegions);
+    const bytes = regions.length * limits.metricSlotsMax * Float64Array.BYTES_PER_ELEMENT;
     this.#buffer = new SharedArrayBuffer(bytes);
-    this.#lanes = lanes.map((lane) => laneSlots(this.#buffer, lane));
-    this.#main = laneSlots(this.#buffer, metricLanes.main);
+    this.#regions = regions.map((region) => regionSlots(this.#buffer, region));
+    this.#main = regionSlots(this.#buffer, metricRegions.main);
   }
 
   /** Defines a counter and returns it for the main thread. THEMIS_ASSERTION when out of room. */
@@ -79,7 +79,7 @@ export class MetricsArena {
   }
 
   /**
-   * Layout for a thread that attaches its lane, with the series whose names begin with `prefix`.
+   * Layout for a thread that attaches its region, with the series whose names begin with `prefix`.
    * Seals the arena: no metric can be defined afterwards.
    */
   layout(prefix = ''): ArenaLayout {
@@ -95,7 +95,7 @@ export class MetricsArena {
       return own?.name === name && own.at === at;
     });
     assert(isSame, 'both arenas begin with the same series');
-    this.#lanes.push(...other.#lanes);
+    this.#regions.push(...other.#regions);
   }
 
   /** Names of all families, in the order of definition. */
@@ -103,7 +103,7 @@ export class MetricsArena {
     return [...this.#families.keys()];
   }
 
-  /** The family's current values, summed over lanes. Threads may keep counting meanwhile. */
+  /** The family's current values, summed over regions. Threads may keep counting meanwhile. */
   read(name: string): MetricFamily {
     const own = this.#families.get(name)?.series ?? [];
     const first = own[0];
@@ -112,15 +112,15 @@ export class MetricsArena {
     return { name, help: first.help, kind: first.kind, series };
   }
 
-  /** Adds up all series and lanes of a histogram, without an array for each as in `read`. */
+  /** Adds up all series and regions of a histogram, without an array for each as in `read`. */
   totals(name: string): HistogramTotals {
     let [count, sum] = [0, 0];
     for (const { at, bounds } of must(this.#families.get(name), 'the metric is defined').series) {
       const sumAt = at + bounds.length + 1;
-      for (const lane of this.#lanes) {
-        if (lane[sumAt] === 0) continue;
-        for (let slot = at; slot < sumAt; slot++) count += lane[slot] as number;
-        sum += lane[sumAt] as number;
+      for (const region of this.#regions) {
+        if (region[sumAt] === 0) continue;
+        for (let slot = at; slot < sumAt; slot++) count += region[slot] as number;
+        sum += region[sumAt] as number;
       }
     }
     return { count, sum };
@@ -129,7 +129,7 @@ export class MetricsArena {
   #readSeries({ at, bounds, kind, labels }: SeriesLayout): MetricSeries {
     const total = (slot: number): number => {
       let sum = 0;
-      for (const lane of this.#lanes) sum += lane[slot] as number;
+      for (const region of this.#regions) sum += region[slot] as number;
       return sum;
     };
     if (kind !== 'histogram') return { labels, value: total(at), bounds, counts: [] };

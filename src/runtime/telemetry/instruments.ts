@@ -24,7 +24,7 @@ export class Counter {
   }
 }
 
-/** Goes up and down. Set it in one lane only: a reader adds the lanes up. */
+/** Goes up and down. Set it in one region only: a reader adds the regions up. */
 export class Gauge {
   readonly #slots: Float64Array;
   readonly #at: number;

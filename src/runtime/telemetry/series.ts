@@ -5,7 +5,7 @@ export type MetricKind = 'counter' | 'gauge' | 'histogram';
 
 export type Labels = Readonly<Record<string, string>>;
 
-/** One series: where its slots begin in every lane, and how to read them. */
+/** One series: where its slots begin in every region, and how to read them. */
 export interface SeriesLayout {
   readonly name: string;
   readonly help: string;

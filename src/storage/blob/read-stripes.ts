@@ -1,5 +1,5 @@
 /** Reads several stripes of a value into one buffer, a few at a time. */
-import { inLanes, must, ThemisError } from '../../runtime/base/index.js';
+import { inParallel, must, ThemisError } from '../../runtime/base/index.js';
 import { limits } from '../../runtime/config/index.js';
 import type { BlobReader } from './blob-reader.js';
 import type { Manifest } from './manifest.js';
@@ -30,7 +30,7 @@ export async function readStripes(
   const memory = (): Buffer => (target ??= Buffer.allocUnsafeSlow(length));
   let at = 0;
   // Waits for all reads even after a failure, since they write to the buffer.
-  await inLanes(ranges.length, limits.blobStreamStripes, (index) => {
+  await inParallel(ranges.length, limits.blobStreamStripes, (index) => {
     const range = must(ranges[index], 'the range is one of them');
     const place = at;
     at += range.to - range.from;

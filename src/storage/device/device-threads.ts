@@ -32,7 +32,7 @@ interface Thread {
 type Task = (thread: Thread, isMoved: boolean) => Promise<void>;
 
 /** The queued tasks of one device. */
-interface Lane {
+interface DeviceQueue {
   readonly setting: DeviceLocation;
   readonly tasks: Task[];
   isRunning: boolean;
@@ -49,7 +49,7 @@ export class SharedDeviceThreads {
   readonly #deps: SharedThreadsDeps;
   readonly #threads: Thread[] = [];
   /** Devices with a runnable task, in order of arrival. */
-  readonly #ready = new Set<Lane>();
+  readonly #ready = new Set<DeviceQueue>();
   /** Limit for all stores together. */
   #threadsMax = 0;
   /** Total wait of all tasks in this run of writes, since the last thread started. */
@@ -71,17 +71,17 @@ export class SharedDeviceThreads {
     });
   }
 
-  push(lane: Lane, task: Task): void {
+  push(queue: DeviceQueue, task: Task): void {
     this.#measure();
-    lane.tasks.push(task);
-    if (!lane.isRunning) this.#ready.add(lane);
+    queue.tasks.push(task);
+    if (!queue.isRunning) this.#ready.add(queue);
     this.#dispatch();
   }
 
   /** Closes the files of unused devices, so that their drives can be unmounted. */
-  async closeFiles(lanes: Iterable<Lane>): Promise<void> {
+  async closeFiles(queues: Iterable<DeviceQueue>): Promise<void> {
     const settings = new Map<Thread, DeviceLocation>();
-    for (const { thread, setting } of lanes) {
+    for (const { thread, setting } of queues) {
       if (thread !== null && this.#threads.includes(thread)) settings.set(thread, setting);
     }
     const closing = Array.from(settings, ([{ pool }, setting]) =>
@@ -92,11 +92,11 @@ export class SharedDeviceThreads {
 
   #dispatch(): void {
     this.#measure();
-    for (const lane of this.#ready) {
-      const thread = this.#idleFor(lane);
+    for (const queue of this.#ready) {
+      const thread = this.#idleFor(queue);
       if (thread === undefined) break;
-      this.#ready.delete(lane);
-      void this.#run(lane, thread);
+      this.#ready.delete(queue);
+      void this.#run(queue, thread);
     }
     if (this.#ready.size === 0) return;
     this.#timer ??= this.#deps.timers.after(checkMs, () => {
@@ -105,23 +105,23 @@ export class SharedDeviceThreads {
     });
   }
 
-  async #run(lane: Lane, thread: Thread): Promise<void> {
-    const task = must(lane.tasks.shift(), 'a task of a device that is ready');
-    const isMoved = lane.thread !== thread;
-    lane.thread = thread;
-    lane.isRunning = true;
+  async #run(queue: DeviceQueue, thread: Thread): Promise<void> {
+    const task = must(queue.tasks.shift(), 'a task of a device that is ready');
+    const isMoved = queue.thread !== thread;
+    queue.thread = thread;
+    queue.isRunning = true;
     thread.isBusy = true;
     await task(thread, isMoved);
     this.#measure();
-    lane.isRunning = false;
+    queue.isRunning = false;
     thread.isBusy = false;
     thread.isStarting = false;
-    if (lane.tasks.length > 0) this.#ready.add(lane);
+    if (queue.tasks.length > 0) this.#ready.add(queue);
     this.#dispatch();
   }
 
   /** Picks an idle thread: the device's last one, any other, or a new one if worthwhile. */
-  #idleFor({ thread }: Lane): Thread | undefined {
+  #idleFor({ thread }: DeviceQueue): Thread | undefined {
     if (thread !== null && !thread.isBusy && this.#threads.includes(thread)) return thread;
     const idle = this.#threads.find(({ isBusy }) => !isBusy);
     const isWorthIt = this.#threads.length === 0 || this.#waitedMs >= waitedMaxMs;
@@ -164,7 +164,7 @@ export class StoreDeviceThreads implements DeviceThreads {
   readonly #shared: SharedDeviceThreads;
   readonly #left: () => void;
   /** Keyed by device path. */
-  readonly #lanes = new Map<string, Lane>();
+  readonly #queues = new Map<string, DeviceQueue>();
   readonly #tasks = new UserTasks();
 
   constructor(shared: SharedDeviceThreads, left: () => void) {
@@ -183,7 +183,7 @@ export class StoreDeviceThreads implements DeviceThreads {
   async close(): Promise<void> {
     if (this.#tasks.isClosed) return;
     await this.#tasks.close();
-    await this.#shared.closeFiles(this.#lanes.values());
+    await this.#shared.closeFiles(this.#queues.values());
     this.#left();
   }
 
@@ -193,12 +193,12 @@ export class StoreDeviceThreads implements DeviceThreads {
   ): Promise<DeviceTasks[T]['result']> {
     const { setting } = argument;
     const fresh = { setting, tasks: [], isRunning: false, thread: null };
-    const lane = this.#lanes.get(setting.path) ?? fresh;
-    this.#lanes.set(setting.path, lane);
+    const queue = this.#queues.get(setting.path) ?? fresh;
+    this.#queues.set(setting.path, queue);
     return new Promise<DeviceTasks[T]['result']>((resolve, reject) => {
       const run: Task = ({ pool }, isMoved) =>
         pool.run<DeviceTasks[T]['result']>(task, { ...argument, isMoved }).then(resolve, reject);
-      this.#shared.push(lane, run);
+      this.#shared.push(queue, run);
     });
   }
 }

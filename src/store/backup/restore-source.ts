@@ -2,7 +2,7 @@
 
 import { groupOf } from '../../protocols/metadata/index.js';
 import {
-  eachInLanes,
+  eachInParallel,
   harmless,
   isThemisError,
   type KeyInterval,
@@ -350,7 +350,7 @@ export async function checkSource(
     const large = entries.flatMap(([key, value]) =>
       value instanceof BlobReference ? [{ key, value }] : [],
     );
-    await eachInLanes(large, largeAtOnce, async ({ key, value }) => {
+    await eachInParallel(large, largeAtOnce, async ({ key, value }) => {
       const chunks = chunksOfKey(key, source.readLarge(value));
       for await (const chunk of chunks) await count(chunk.length);
     });

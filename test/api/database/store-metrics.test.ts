@@ -29,7 +29,7 @@ function errorOf(code: string): string {
   return `themis_engine_errors_total{code="${code}"}`;
 }
 
-test('operations are counted by kind, and what the threads did in their own lanes', async () => {
+test('operations are counted by kind, and what the threads did in their own regions', async () => {
   const db = await open(temporaryFolder(), { segmentBytes: 1 << 20 });
   await db.put('a', '1');
   await db.put('b', '2');

@@ -221,11 +221,11 @@ test('short scans beside writers show one point in time of the history', async (
     const found = keys.map((key) => [key, seen.get(key) ?? null] as const);
     events.push({ kind: 'read', call, startMs, endMs, found });
   };
-  const lane = async (call: 'all' | 'for await'): Promise<void> => {
+  const worker = async (call: 'all' | 'for await'): Promise<void> => {
     for (let round = 0; round < 20; round++) await scan(call, (round % 4) - 1);
   };
   await writeAll();
-  await Promise.all([lane('all'), lane('for await')]);
+  await Promise.all([worker('all'), worker('for await')]);
   assert.equal(findWrongKeys(events, { offsetMs: 0, errorMs: 0 }), []);
 });
 

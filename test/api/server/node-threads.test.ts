@@ -40,7 +40,7 @@ test('a loaded node starts no thread after half a minute; an idle one ends them'
   const db = await connect(node.address, { insecure: true });
   const putUntil = async (endMs: number, value: string): Promise<void> => {
     while (clock.monotonicMs() < endMs) {
-      await Promise.all(Array.from({ length: 32 }, (_, lane) => db.put(`key ${lane}`, value)));
+      await Promise.all(Array.from({ length: 32 }, (_, index) => db.put(`key ${index}`, value)));
     }
   };
   try {

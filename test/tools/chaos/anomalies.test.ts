@@ -18,13 +18,13 @@ import {
 import { withMethods } from '../../../src/tools/chaos/workloads/recorded-keys.js';
 import { type ScanEntry, scans } from '../../../src/tools/chaos/workloads/scans.js';
 import { skew } from '../../../src/tools/chaos/workloads/skew.js';
-import type { WorkloadLane } from '../../../src/tools/chaos/workloads/workload.js';
+import type { WorkloadWorker } from '../../../src/tools/chaos/workloads/workload.js';
 import type { WorkloadName } from '../../../src/tools/chaos/workloads/workload-names.js';
 import { type KeyEvent, writtenKeys } from '../../../src/tools/checker/index.js';
 import { Machine } from '../cli/in-process.js';
-import { laneOf, placeOf } from './places.js';
+import { placeOf, workerOf } from './places.js';
 
-type Lane = WorkloadLane<unknown>;
+type AnyWorker = WorkloadWorker<unknown>;
 
 const longTtlMs = 600_000;
 
@@ -34,15 +34,15 @@ const endingOf = (db: Themis) => ({
   comesTrue: async () => true,
 });
 
-/** Runs a lane on a new store. `methodsOf` replaces methods of its keys, to simulate a fault. */
-function played(name: WorkloadName, steps: number, methodsOf = (_: Lane): object => ({})) {
+/** Runs a worker on a new store. `methodsOf` replaces methods of its keys, to simulate a fault. */
+function played(name: WorkloadName, steps: number, methodsOf = (_: AnyWorker): object => ({})) {
   return new Machine().use(async (db) => {
     const [entries, events]: [unknown[], KeyEvent[]] = [[], []];
-    const lane = laneOf<unknown>(db, (entry) => entries.push(entry), events);
-    const keys = withMethods(lane.keys, methodsOf(lane));
+    const worker = workerOf<unknown>(db, (entry) => entries.push(entry), events);
+    const keys = withMethods(worker.keys, methodsOf(worker));
     // A short lease could expire on a busy host.
     const lease = (leased: string) => db.lease(leased, { ttlMs: longTtlMs });
-    const step = allWorkloads[name].open({ ...lane, keys, db: withMethods(db, { lease }) });
+    const step = allWorkloads[name].open({ ...worker, keys, db: withMethods(db, { lease }) });
     for (let count = 0; count < steps; count++) await step();
     const evidence = evidenceOf(name, { records: <T>() => entries as T[] });
     return {
@@ -231,7 +231,7 @@ test('pages: a page shows the ranks after its cursor, at one time during its cal
 test('leases: a late transaction of each protocol is found, also without its answer', async () => {
   for (const answer of [async () => undefined, unknownOutcome]) {
     const { violations, written } = await played('leases', 1, ({ keys }) => ({
-      transaction: (run: () => unknown, { protocol }: Pick<Lane, 'protocol'>) =>
+      transaction: (run: () => unknown, { protocol }: Pick<AnyWorker, 'protocol'>) =>
         keys.transaction(run, { protocol }).then(answer),
     }));
     assert.equal(
@@ -247,13 +247,13 @@ test('leases: a late transaction of each protocol is found, also without its ans
 test('leases: after a failed release, the holder may still write, so it tries no late write', () =>
   new Machine().use(async (db) => {
     const kinds = new Set<string>();
-    const lane = laneOf<Parameters<typeof leases.judge>[0][number]>(db, ({ kind }) => {
+    const worker = workerOf<Parameters<typeof leases.judge>[0][number]>(db, ({ kind }) => {
       kinds.add(kind);
     });
     await using held = await db.lease('run', { ttlMs: longTtlMs });
     const { name, token, signal } = held;
     const lease = async () => ({ name, token, signal, release: unknownOutcome });
-    await leases.open({ ...lane, db: withMethods(db, { lease }) })();
+    await leases.open({ ...worker, db: withMethods(db, { lease }) })();
     assert.equal([...kinds], ['granted', 'held', 'wrote']);
     assert.equal(await leases.judge([], endingOf(db)), []);
   }));

@@ -19,27 +19,27 @@ import { everyWrite } from '../../../src/tools/chaos/workloads/register-calls.js
 import { fireVolley, shapes } from '../../../src/tools/chaos/workloads/shapes.js';
 import type { KeyEvent } from '../../../src/tools/checker/index.js';
 import { Machine } from '../cli/in-process.js';
-import { laneOf } from './places.js';
+import { workerOf } from './places.js';
 
 const comesTrue = async () => true;
 
 test('every kind of write is in the history, and every change beside it is a violation', () =>
   new Machine().use(async (db) => {
     const events: KeyEvent[] = [];
-    const lane = laneOf<unknown>(db, () => undefined, events);
+    const worker = workerOf<unknown>(db, () => undefined, events);
     const compare = () =>
-      compareKeysWithHistory({ ...lane, comesTrue, records: <T>() => events as T[] });
-    for (const at of everyWrite(lane, '', '').keys())
-      await everyWrite(lane, `r${at}`, 'new')[at]?.[1]();
-    const step = shapes.open(lane);
+      compareKeysWithHistory({ ...worker, comesTrue, records: <T>() => events as T[] });
+    for (const at of everyWrite(worker, '', '').keys())
+      await everyWrite(worker, `r${at}`, 'new')[at]?.[1]();
+    const step = shapes.open(worker);
     for (let count = 0; count < 12; count++) await step();
     for (const number of [1, 2])
-      await fireVolley({ ...lane, number }, { ready: () => undefined, isOver: () => true });
-    for (const key of ['lost', 'deleted', 'timed']) await lane.keys.put(key, 'a');
-    await lane.keys.del('deleted');
-    await lane.keys.put('lasting', 'a', { ttlMs: 3_600_000 });
+      await fireVolley({ ...worker, number }, { ready: () => undefined, isOver: () => true });
+    for (const key of ['lost', 'deleted', 'timed']) await worker.keys.put(key, 'a');
+    await worker.keys.del('deleted');
+    await worker.keys.put('lasting', 'a', { ttlMs: 3_600_000 });
     assert.equal((await compare()).texts, []);
-    const unrecorded = db.sublevel(lane.name);
+    const unrecorded = db.sublevel(worker.name);
     await unrecorded.del('lost');
     for (const key of ['deleted', 'foreign', 'lasting']) await unrecorded.put(key, 'a');
     await unrecorded.put('timed', 'a', { ttlMs: 3_600_000 });
@@ -76,11 +76,11 @@ test('replicas pass only if all were compared, are equal, and never differed', (
 test('a collection passes with its evidence, and fails without its entries or records', () =>
   new Machine().use(async (db) => {
     const entries: Parameters<typeof collections.judge>[0][number][] = [];
-    const own = laneOf(db, (entry: (typeof entries)[number]) => entries.push(entry));
-    const lane = { ...own, generation: () => 0 };
+    const own = workerOf(db, (entry: (typeof entries)[number]) => entries.push(entry));
+    const worker = { ...own, generation: () => 0 };
     const judge = async () =>
-      (await collections.judge(entries, { ...lane, comesTrue, records: () => [] })).join('\n');
-    const step = collections.open(lane);
+      (await collections.judge(entries, { ...worker, comesTrue, records: () => [] })).join('\n');
+    const step = collections.open(worker);
     for (let count = 0; count < 60; count++) await step();
     const lacking = collections.needs.filter(
       ({ counts, needed }) => entries.filter(counts).length < needed,

@@ -19,7 +19,7 @@ import { snapshots } from '../../../src/tools/chaos/workloads/snapshots.js';
 import { workloadNames } from '../../../src/tools/chaos/workloads/workload-names.js';
 import { step } from '../../../src/tools/checker/linearizability/key-value-model.js';
 import { Machine } from '../cli/in-process.js';
-import { laneOf, placeOf } from './places.js';
+import { placeOf, workerOf } from './places.js';
 
 const recordsOf = (entries: readonly unknown[]) => ({ records: <T>() => entries as T[] });
 
@@ -169,13 +169,16 @@ test('a snapshot and its watch show each write once; a watch that lags is no evi
 
 test('every kind of read and write of a register does what its operation says', () =>
   new Machine().use(async (db) => {
-    const lane = laneOf<never>(db, () => undefined);
+    const worker = workerOf<never>(db, () => undefined);
     for (const before of [null, 'old']) {
-      for (const [input, perform] of [...everyRead(lane, 'r'), ...everyWrite(lane, 'r', 'new')]) {
-        await (before === null ? lane.keys.del('r') : lane.keys.put('r', before));
+      for (const [input, perform] of [
+        ...everyRead(worker, 'r'),
+        ...everyWrite(worker, 'r', 'new'),
+      ]) {
+        await (before === null ? worker.keys.del('r') : worker.keys.put('r', before));
         const outcome = { kind: 'answered', output: await perform() } as const;
         const after = step(before, { input, outcome });
-        assert.is(after, (await lane.keys.get('r')) ?? null, `${perform}`);
+        assert.is(after, (await worker.keys.get('r')) ?? null, `${perform}`);
       }
     }
   }));
@@ -184,19 +187,19 @@ test('overwrites: a repeated put, a snapshot that changes and a foreign value ar
   new Machine().use(async (db) => {
     const entries: Parameters<typeof overwrites.judge>[0][number][] = [];
     const twice = new Deferred<void>();
-    const lane = laneOf(db, (entry: (typeof entries)[number]) => {
+    const worker = workerOf(db, (entry: (typeof entries)[number]) => {
       entries.push(entry);
       if ('violation' in entry && entry.violation.endsWith('twice')) twice.resolve();
     });
-    const [put, { keys }] = [overwrites.open(lane), lane];
+    const [put, { keys }] = [overwrites.open(worker), worker];
     const judged = () =>
-      overwrites.judge(entries, { ...lane, records: () => [], comesTrue: async () => true });
+      overwrites.judge(entries, { ...worker, records: () => [], comesTrue: async () => true });
     for (let count = 0; count < 3; count++) await put();
-    await overwrites.open({ ...lane, number: 1, sleep: put })();
+    await overwrites.open({ ...worker, number: 1, sleep: put })();
     assert.equal(await judged(), []);
     const iterator: typeof keys.iterator = ({ snapshot: _, ...range }) => keys.iterator(range);
     const moving = { ...keys, snapshot: () => keys.snapshot(), iterator };
-    await overwrites.open({ ...lane, keys: moving, number: 1, sleep: put })();
+    await overwrites.open({ ...worker, keys: moving, number: 1, sleep: put })();
     const key = '{overwrite}/0/1';
     await keys.put(key, `${await keys.get(key)}`);
     await keys.put('{overwrite}/1/1', '1 wrong');

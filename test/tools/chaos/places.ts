@@ -3,7 +3,7 @@ import type { Themis } from '../../../src/api/database/index.js';
 import { machineMs, nodeTimers, seededRandom } from '../../../src/runtime/io/index.js';
 import { placeIn } from '../../../src/tools/chaos/workloads/all-workloads.js';
 import { KeyRecorder } from '../../../src/tools/chaos/workloads/key-recorder.js';
-import type { WorkloadLane } from '../../../src/tools/chaos/workloads/workload.js';
+import type { WorkloadWorker } from '../../../src/tools/chaos/workloads/workload.js';
 import type { KeyEvent } from '../../../src/tools/checker/index.js';
 
 export function placeOf(db: Themis, events: KeyEvent[] = []) {
@@ -12,11 +12,11 @@ export function placeOf(db: Themis, events: KeyEvent[] = []) {
   return placeIn(db, { name: 'run', protocol: 'two-phase', originMs: 0, nodesClock }, history);
 }
 
-export function laneOf<Entry>(
+export function workerOf<Entry>(
   db: Themis,
   record: (entry: Entry) => void,
   events: KeyEvent[] = [],
-): WorkloadLane<Entry> {
+): WorkloadWorker<Entry> {
   return {
     ...placeOf(db, events),
     number: 0,

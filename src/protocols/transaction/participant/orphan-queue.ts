@@ -1,16 +1,16 @@
 /**
- * Queues abandoned transactions in lanes, by their state and the shards that they need. So a
- * leaderless shard blocks only the lanes that need it.
+ * Queues abandoned transactions in subqueues, by their state and the shards that they need. So a
+ * leaderless shard blocks only the subqueues that need it.
  *
  * Invariants:
- * - A lane runs one batch at a time: 100,000 transactions at once would block all other work.
+ * - A subqueue runs one batch at a time: 100,000 transactions at once would block all other work.
  * - A part is queued at most once, which its `isQueued` marks.
  */
 import { assert, isThemisError } from '../../../runtime/base/index.js';
 import type { Part, PartState } from './part-state.js';
 
 /** Transactions in one state that need the same shards for their next step. */
-interface OrphanLane {
+interface OrphanSubqueue {
   readonly batches: Part[][];
   isRunning: boolean;
 }
@@ -25,8 +25,8 @@ const batchSizeMax = 1_024;
 
 export class OrphanQueue {
   readonly #deps: OrphanQueueDeps;
-  /** By `laneKeyOf`. `clear` replaces the map, so a running batch detects a loss of leadership. */
-  #lanes = new Map<string, OrphanLane>();
+  /** By `subqueueKeyOf`. `clear` replaces the map, so a running batch detects a loss of leadership. */
+  #subqueues = new Map<string, OrphanSubqueue>();
 
   constructor(deps: OrphanQueueDeps) {
     this.#deps = deps;
@@ -34,7 +34,7 @@ export class OrphanQueue {
 
   /** Whether a full batch waits behind a running batch. */
   get hasBacklog(): boolean {
-    for (const { isRunning, batches } of this.#lanes.values()) {
+    for (const { isRunning, batches } of this.#subqueues.values()) {
       if (isRunning && batches[0]?.length === batchSizeMax) return true;
     }
     return false;
@@ -43,41 +43,42 @@ export class OrphanQueue {
   add(part: Part): void {
     if (part.isQueued) return;
     part.isQueued = true;
-    const key = laneKeyOf(part);
-    let lane = this.#lanes.get(key);
-    if (lane === undefined) {
-      lane = { batches: [], isRunning: false };
-      this.#lanes.set(key, lane);
+    const key = subqueueKeyOf(part);
+    let subqueue = this.#subqueues.get(key);
+    if (subqueue === undefined) {
+      subqueue = { batches: [], isRunning: false };
+      this.#subqueues.set(key, subqueue);
     }
-    const last = lane.batches.at(-1);
-    if (last === undefined || last.length === batchSizeMax) lane.batches.push([part]);
+    const last = subqueue.batches.at(-1);
+    if (last === undefined || last.length === batchSizeMax) subqueue.batches.push([part]);
     else last.push(part);
-    if (!lane.isRunning) void this.#run(key, lane);
+    if (!subqueue.isRunning) void this.#run(key, subqueue);
   }
 
   /** Retries the batches whose shards did not answer. */
   retry(): void {
-    for (const [key, lane] of this.#lanes) if (!lane.isRunning) void this.#run(key, lane);
+    for (const [key, subqueue] of this.#subqueues)
+      if (!subqueue.isRunning) void this.#run(key, subqueue);
   }
 
   /** Called when this replica loses leadership. */
   clear(): void {
-    for (const { batches } of this.#lanes.values()) batches.length = 0;
-    this.#lanes = new Map();
+    for (const { batches } of this.#subqueues.values()) batches.length = 0;
+    this.#subqueues = new Map();
   }
 
-  async #run(key: string, lane: OrphanLane): Promise<void> {
-    const { batches } = lane;
-    const lanes = this.#lanes;
-    assert(!lane.isRunning, 'one batch of a kind runs at a time');
-    lane.isRunning = true;
+  async #run(key: string, subqueue: OrphanSubqueue): Promise<void> {
+    const { batches } = subqueue;
+    const subqueues = this.#subqueues;
+    assert(!subqueue.isRunning, 'one batch of a kind runs at a time');
+    subqueue.isRunning = true;
     // Lets the first batch collect the additions of this tick.
     await Promise.resolve();
     for (let batch = batches.shift(); batch !== undefined; batch = batches.shift()) {
       const isDone = await this.#end(key, batch);
-      if (lanes !== this.#lanes) return;
+      if (subqueues !== this.#subqueues) return;
       if (!isDone) {
-        // The lane's other batches need the same shards, so all of them wait for `retry`.
+        // The subqueue's other batches need the same shards, so all of them wait for `retry`.
         batches.push(batch);
         break;
       }
@@ -85,16 +86,16 @@ export class OrphanQueue {
         if (part.isDropped) continue;
         part.isQueued = false;
         // Requeue a part that has more steps. A part that has not advanced waits for a sweep.
-        if (laneKeyOf(part) !== key) this.add(part);
+        if (subqueueKeyOf(part) !== key) this.add(part);
       }
     }
-    lane.isRunning = false;
-    if (batches.length === 0) lanes.delete(key);
+    subqueue.isRunning = false;
+    if (batches.length === 0) subqueues.delete(key);
   }
 
   /** False when a shard did not answer. */
   async #end(key: string, parts: readonly Part[]): Promise<boolean> {
-    const same = parts.filter((part) => !part.isDropped && laneKeyOf(part) === key);
+    const same = parts.filter((part) => !part.isDropped && subqueueKeyOf(part) === key);
     const [first] = same;
     if (first === undefined) return true;
     try {
@@ -111,7 +112,7 @@ export class OrphanQueue {
 const stateKeys = new WeakMap<PartState, string>();
 
 /** Equal for parts in one state whose next step needs the same shards. */
-function laneKeyOf({ state, operations }: Part): string {
+function subqueueKeyOf({ state, operations }: Part): string {
   // The home shard applies its own writes and releases its locks without other shards.
   if (state.kind === 'committed' && operations.length > 0) return 'writing';
   let key = stateKeys.get(state);

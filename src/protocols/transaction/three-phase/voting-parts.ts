@@ -10,7 +10,7 @@ import {
   assert,
   evictOldest,
   holdAt,
-  inLanes,
+  inParallel,
   isThemisError,
   must,
 } from '../../../runtime/base/index.js';
@@ -396,7 +396,7 @@ export class VotingParts {
     const due = [...this.#parts].filter(([, { state, sweepsLeft }]) => {
       return state.kind === kind && sweepsLeft < 0;
     });
-    await inLanes(due.length, resolvedAtOnce, async (at) => {
+    await inParallel(due.length, resolvedAtOnce, async (at) => {
       const [transaction, part] = must(due[at], 'it is due');
       if (this.#parts.get(transaction) !== part || part.state.kind !== kind) return;
       try {

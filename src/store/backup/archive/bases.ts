@@ -8,7 +8,7 @@
  */
 
 import { type CommandOperation, nameOf } from '../../../protocols/transaction/index.js';
-import { inLanes, isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
+import { inParallel, isThemisError, must, ThemisError } from '../../../runtime/base/index.js';
 import { partialFolder } from '../../../runtime/io/index.js';
 import type { Lineage } from '../lineage.js';
 import { type ArchiveObjects, nullIfCorrupt } from './archive-objects.js';
@@ -144,8 +144,8 @@ export async function writeBase(
     for await (const read of held.entries()) {
       const page = [...read];
       if (page.some(({ type }) => type === 'blob')) {
-        await inLanes(page.length, largeAtOnce, async (at) => {
-          page[at] = await archived(must(page[at], 'an entry for each lane'));
+        await inParallel(page.length, largeAtOnce, async (at) => {
+          page[at] = await archived(must(page[at], 'an entry for each index'));
         });
       }
       hash.add(page);
@@ -213,7 +213,7 @@ export async function hashState(
 export async function expireBefore(archive: ArchiveObjects, oldest: BaseName): Promise<void> {
   const { store } = archive;
   const remove = (names: readonly string[]): Promise<void> => {
-    return inLanes(names.length, removalsAtOnce, (at) => store.remove(names[at] as string));
+    return inParallel(names.length, removalsAtOnce, (at) => store.remove(names[at] as string));
   };
   const isOld = (segment: number): boolean => segment < oldest.segment;
   const bases = await listBases(archive);

@@ -12,7 +12,7 @@
  */
 
 import { groupOf } from '../../../protocols/metadata/index.js';
-import { eachInLanes, isThemisError, ThemisError } from '../../../runtime/base/index.js';
+import { eachInParallel, isThemisError, ThemisError } from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { within } from '../../../runtime/io/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
@@ -172,7 +172,7 @@ export class StoreHistories {
     });
     const newest = new Map(await Promise.all(asked));
     const found: { group: number; history: HistoryPoint; continues: boolean }[] = [];
-    await eachInLanes(header.shards, limits.archiveShardsAtOnce, async ({ group, history }) => {
+    await eachInParallel(header.shards, limits.archiveShardsAtOnce, async ({ group, history }) => {
       const version = newest.get(group) ?? -1;
       const find = () => (version < history.written ? null : this.#withWritesOf(group, history));
       const own = (await find()) ?? ((await this.#loadOthers(group)) ? await find() : null);

@@ -16,7 +16,7 @@ import {
 } from '../../../protocols/transaction/index.js';
 import {
   bufferOf,
-  eachInLanes,
+  eachInParallel,
   isThemisError,
   must,
   ThemisError,
@@ -114,7 +114,7 @@ export class LackingValues {
     const { clock, signal } = this.#deps;
     const beganMs = clock.monotonicMs();
     const known = new Set(this.#keys.keys());
-    await eachInLanes(await listNotes(archive), largeAtOnce, async ({ name }) => {
+    await eachInParallel(await listNotes(archive), largeAtOnce, async ({ name }) => {
       if (signal.aborted) return;
       const { key, value } = await readNote(archive, name);
       const entry = await held.entry(key);
@@ -153,7 +153,7 @@ async function readNote(archive: ArchiveObjects, name: string): Promise<Archived
 /** The names of the values that some moment lacks. */
 export async function lackingNames(archive: ArchiveObjects): Promise<Set<string>> {
   const names = new Set<string>();
-  await eachInLanes(await listNotes(archive), largeAtOnce, async ({ name }) => {
+  await eachInParallel(await listNotes(archive), largeAtOnce, async ({ name }) => {
     if (await isLacking(archive, name)) names.add(name);
   });
   return names;
@@ -162,7 +162,7 @@ export async function lackingNames(archive: ArchiveObjects): Promise<Set<string>
 /** The keys whose value some moment lacks, in their order. */
 export async function lackingKeys(archive: ArchiveObjects): Promise<Uint8Array[]> {
   const keys = new Set<string>();
-  await eachInLanes([...(await lackingNames(archive))], largeAtOnce, async (name) => {
+  await eachInParallel([...(await lackingNames(archive))], largeAtOnce, async (name) => {
     try {
       keys.add(nameOf((await readNote(archive, name)).key));
     } catch (error) {

@@ -4,7 +4,7 @@
  */
 
 import { type CommandOperation, readCommand } from '../../../protocols/transaction/index.js';
-import { eachInLanes, isThemisError } from '../../../runtime/base/index.js';
+import { eachInParallel, isThemisError } from '../../../runtime/base/index.js';
 import { isReserved } from '../../../storage/state/index.js';
 import { type ArchiveObjects, archiveCorrupt } from './archive-objects.js';
 import { causeOfFailure, lossOf, readBase } from './bases.js';
@@ -158,7 +158,7 @@ class Rehearsal {
       return [{ key: one.key, name: valueNameOf(one.value) }];
     });
     const unread = values.filter(({ name }) => !this.#readValues.has(name));
-    await eachInLanes(unread, largeAtOnce, async ({ key, name }) => {
+    await eachInParallel(unread, largeAtOnce, async ({ key, name }) => {
       try {
         for await (const _ of readValue(this.#archive, name));
       } catch (error) {

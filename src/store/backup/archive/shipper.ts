@@ -9,7 +9,13 @@ import {
   nameOf,
   readCommand,
 } from '../../../protocols/transaction/index.js';
-import { assert, bufferOf, eachInLanes, must, ThemisError } from '../../../runtime/base/index.js';
+import {
+  assert,
+  bufferOf,
+  eachInParallel,
+  must,
+  ThemisError,
+} from '../../../runtime/base/index.js';
 import { limits } from '../../../runtime/config/index.js';
 import { putsLarge, type WatchedLogs } from '../../watch/index.js';
 import { type ArchiveObjects, archiveAway } from './archive-objects.js';
@@ -131,7 +137,9 @@ export class Shipper {
     }
     // Read one after the other, the shards' round trips would add up to a lag of many seconds.
     // The cuts of those seconds exist only in this process, so its end would leave a gap.
-    await eachInLanes(steps, limits.archiveShardsAtOnce, (step) => step.reader.load(step.version));
+    await eachInParallel(steps, limits.archiveShardsAtOnce, (step) =>
+      step.reader.load(step.version),
+    );
     for (const { reader, version } of steps) {
       for (let span = await reader.next(version); span !== null; ) {
         await this.#append(span.memory, span.mayHaveLarge);
@@ -306,7 +314,7 @@ export class Shipper {
     if (this.#lostLarge !== null && held.cut !== cut) return false;
     this.#lostLarge = null;
     const named: CommandOperation[] = [];
-    await eachInLanes([...this.#large], largeAtOnce, async ([name, logged]) => {
+    await eachInParallel([...this.#large], largeAtOnce, async ([name, logged]) => {
       let entry = await held.entry(logged.key);
       if (held.cut !== cut && !isSameBlob(entry, logged)) {
         this.#lostLarge = name;

@@ -24,7 +24,7 @@ import {
   loadCodingKernel,
 } from '../../../runtime/kernel/index.js';
 import { outcomeOf, outcomeValue } from '../../../runtime/pool/index.js';
-import { attachLane } from '../../../runtime/telemetry/index.js';
+import { attachRegion } from '../../../runtime/telemetry/index.js';
 import { inlineCompute, TaskContext } from '../../../storage/blob/index.js';
 import {
   type DeviceTasks,
@@ -128,7 +128,7 @@ export function createMemoryBackend(options: MemoryBackendOptions): MemoryBacken
         staging: stagingFor(start.segmentBytes ?? start.newSegmentBytes ?? limits.segmentBytes),
         memory: shared.ring,
         control,
-        meter: logMeter(attachLane(shared.metrics.layout(), 'log')),
+        meter: logMeter(attachRegion(shared.metrics.layout(), 'log')),
       };
       // Converts errors in the same way as a real log thread would.
       const { loop, writer, report } = outcomeValue(

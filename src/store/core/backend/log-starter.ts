@@ -7,7 +7,7 @@ import { MiB } from '../../../runtime/base/index.js';
 import { nodeClock, nodeFileSystem, nodeTimers } from '../../../runtime/io/index.js';
 import { loadKernel } from '../../../runtime/kernel/index.js';
 import { SharedThread, type ThreadUser, workerUrls } from '../../../runtime/pool/index.js';
-import { attachLane } from '../../../runtime/telemetry/index.js';
+import { attachRegion } from '../../../runtime/telemetry/index.js';
 import {
   InlineCommit,
   Log,
@@ -112,7 +112,7 @@ function inlineCommitFor(argument: LogThreadArgument): InlineCommit | undefined 
     directory: start.directory,
     kernel: loadKernel({ force: kernel }).kernel,
     clock: nodeClock(),
-    meter: logMeter(attachLane(metrics, 'log')),
+    meter: logMeter(attachRegion(metrics, 'log')),
   });
 }
 

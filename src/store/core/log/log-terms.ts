@@ -1,6 +1,6 @@
 /** Definitions that the main loop shares with the log thread, without the code of recovery. */
 import { limits } from '../../../runtime/config/index.js';
-import type { MetricsLane } from '../../../runtime/telemetry/index.js';
+import type { MetricsRegion } from '../../../runtime/telemetry/index.js';
 import { type Damage, type LogMeter, segmentSequence } from '../../../storage/wal/index.js';
 
 /** The stream of the engine's own commands. */
@@ -32,11 +32,11 @@ export function isNeeded(
   return own.some(({ lastIndex }) => lastIndex === null || lastIndex > appliedIndex);
 }
 
-/** The metrics that the log thread updates, in its own lane. */
-export function logMeter(lane: MetricsLane): LogMeter {
-  const seconds = lane.histogram('themis_log_sync_seconds');
-  const bytes = lane.histogram('themis_log_batch_bytes');
-  const records = lane.histogram('themis_log_batch_records');
+/** The metrics that the log thread updates, in its own region. */
+export function logMeter(region: MetricsRegion): LogMeter {
+  const seconds = region.histogram('themis_log_sync_seconds');
+  const bytes = region.histogram('themis_log_batch_bytes');
+  const records = region.histogram('themis_log_batch_records');
   return {
     batch: (batchRecords, batchBytes, writeMs) => {
       seconds.observe(writeMs / 1000);

@@ -20,7 +20,7 @@ import {
   type ThreadPort,
   type ThreadRequest,
 } from '../../../runtime/pool/index.js';
-import { type ArenaLayout, attachLane } from '../../../runtime/telemetry/index.js';
+import { type ArenaLayout, attachRegion } from '../../../runtime/telemetry/index.js';
 import { LogThread, type LogWriter, serveLogs, TailLoan } from '../../../storage/wal/index.js';
 import { type LogReport, type LogStart, startLog } from './log-service.js';
 import { logMeter, stagingBytes } from './log-terms.js';
@@ -115,7 +115,7 @@ class ServedLogs {
       staging: alignedBytes(stagingBytes),
       memory,
       control,
-      meter: logMeter(attachLane(metrics, 'log')),
+      meter: logMeter(attachRegion(metrics, 'log')),
       loan: loan && new TailLoan(loan),
       lendsChanges: true,
     });

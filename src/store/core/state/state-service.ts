@@ -11,7 +11,7 @@
 import { harmless } from '../../../runtime/base/index.js';
 import type { FileSystem } from '../../../runtime/io/index.js';
 import type { Kernel } from '../../../runtime/kernel/index.js';
-import { type ArenaLayout, attachLane } from '../../../runtime/telemetry/index.js';
+import { type ArenaLayout, attachRegion } from '../../../runtime/telemetry/index.js';
 import {
   Applier,
   applyBatchBytesOf,
@@ -84,7 +84,7 @@ export async function serveState(start: StateServe, deps: ServeDeps): Promise<Se
   const { meta, stream } = start;
   const batches =
     start.kind === 'store'
-      ? attachLane(start.metrics, 'state').counter('themis_state_applied_batches_total')
+      ? attachRegion(start.metrics, 'state').counter('themis_state_applied_batches_total')
       : null;
   const store = await deps.stores.open(start.statePath);
   const applier = new Applier({

@@ -17,10 +17,10 @@ export interface ChaosResult {
 }
 
 const style = `
-:root { color-scheme: light dark; --ink: #1c2430; --soft: #5d6877; --paper: #fff; --lane: #eef1f5;
+:root { color-scheme: light dark; --ink: #1c2430; --soft: #5d6877; --paper: #fff; --track: #eef1f5;
   --good: #1f8a70; --wait: #e3a72f; --bad: #c8322b; --fault: #5b52c9 }
 @media (prefers-color-scheme: dark) { :root { --ink: #e4e8ee; --soft: #9aa5b4; --paper: #14181e;
-  --lane: #232a33; --good: #35b394; --bad: #f0645c } }
+  --track: #232a33; --good: #35b394; --bad: #f0645c } }
 body { font: 15px/1.45 system-ui, sans-serif; color: var(--ink); background: var(--paper);
   max-width: 1100px; margin: 2em auto; padding: 0 1em }
 h1 { font-size: 1em; color: var(--soft) } h2 { margin: 0 } section { margin: 1.5em 0 4em }
@@ -29,15 +29,15 @@ dl { display: flex; flex-wrap: wrap; gap: .5em 3em; margin: 1.2em 0 .3em }
 dt { color: var(--soft); font-size: .85em } dd { margin: 0; font-size: 1.25em }
 table { border-collapse: collapse; margin: 1.4em 0; font-variant-numeric: tabular-nums }
 th { color: var(--soft); font-weight: 500 } .left { text-align: left } .right { text-align: right }
-th, td { padding: .2em .8em; border-bottom: 1px solid var(--lane) }
-pre { border-left: 4px solid var(--bad); background: var(--lane); padding: .8em;
+th, td { padding: .2em .8em; border-bottom: 1px solid var(--track) }
+pre { border-left: 4px solid var(--bad); background: var(--track); padding: .8em;
   white-space: pre-wrap }
 .passed { color: var(--good) } .failed { color: var(--bad) } .inconclusive { color: var(--wait) }
 text { fill: var(--soft); font-size: 12px } .label { text-anchor: end }
 .middle { text-anchor: middle }
 .heading { fill: var(--ink); font-weight: 600 }
 .plan { fill: #fff; font-size: 11px; pointer-events: none }
-.grid { stroke: var(--lane) } .lane { fill: var(--lane) } .tick { fill: var(--soft) }
+.grid { stroke: var(--track) } .track { fill: var(--track) } .tick { fill: var(--soft) }
 .fault { fill: var(--fault) } .answered { fill: var(--good) } .waiting { fill: var(--wait) }
 .error { fill: var(--bad) } .outage { fill: var(--wait); opacity: .25 }
 .legend svg { width: 11px; height: 11px; margin: 0 .4em 0 1.4em }

@@ -140,7 +140,7 @@ class TimelineDrawing {
 
   #row(name: string): void {
     this.#text(left - 8, this.#top + 12, 'label', name);
-    this.#box('lane', left, plotWidth, '');
+    this.#box('track', left, plotWidth, '');
   }
 
   #text(x: number, y: number, kind: string, text: string): void {

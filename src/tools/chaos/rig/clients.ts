@@ -11,8 +11,8 @@ import type { Site } from './site.js';
 
 export const clientHosts: readonly string[] = ['client-1', 'client-2', 'client-3'];
 
-/** Above the numbers of the workloads' own lanes. */
-const firstAimLane = 100_000;
+/** Above the numbers of the workloads' own workers. */
+const firstAimWorker = 100_000;
 
 export type SharedJob = Omit<ClientJob, 'seat' | 'life' | 'file' | 'since'>;
 
@@ -32,8 +32,8 @@ export class Clients {
   readonly #files = new Map<string, number>();
   readonly #records = new Map<RecordSource, unknown[]>();
   #probes = 0;
-  /** By workload, whose aimed calls get consecutive lanes. */
-  readonly #nextAimLanes = new Map<RecordSource, number>();
+  /** By workload, whose aimed calls get consecutive workers. */
+  readonly #nextAimWorkers = new Map<RecordSource, number>();
 
   constructor(site: Site, job: SharedJob) {
     this.#site = site;
@@ -84,9 +84,9 @@ export class Clients {
   /** Resolves as soon as the client's calls are ready for the fault. They go on until `cease`. */
   aim(host: string, name: AimName): Promise<void> {
     const { workload } = allAims[name];
-    const lane = this.#nextAimLanes.get(workload) ?? firstAimLane;
-    this.#nextAimLanes.set(workload, lane + 1);
-    return this.#order(host, `aim ${name} ${lane}`, 'aiming');
+    const worker = this.#nextAimWorkers.get(workload) ?? firstAimWorker;
+    this.#nextAimWorkers.set(workload, worker + 1);
+    return this.#order(host, `aim ${name} ${worker}`, 'aiming');
   }
 
   cease(host: string): void {

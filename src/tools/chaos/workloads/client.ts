@@ -24,7 +24,7 @@ import {
   outcomeOfCall,
   type RecordSource,
   type WorkloadContext,
-  type WorkloadLane,
+  type WorkloadWorker,
 } from './workload.js';
 import type { WorkloadName } from './workload-names.js';
 
@@ -45,7 +45,7 @@ export interface ClientJob extends WorkloadSettings {
 }
 
 /**
- * `aim`: makes those calls in a lane of that number, until `cease`; replies when they are ready.
+ * `aim`: makes those calls in a worker of that number, until `cease`; replies when they are ready.
  * `probe`: writes to every shard; replies with the same number when the writes succeed.
  */
 export type ClientOrder =
@@ -63,8 +63,8 @@ export interface ChaosClientDeps {
   readonly reply: (reply: ClientReply) => void;
 }
 
-/** Must be even, and at least the lane count of every workload. */
-const lanesOfLife = 2;
+/** Must be even, and at least the worker count of every workload. */
+const workersOfLife = 2;
 /** Keys are hashed to shards; this many keys reach every shard. */
 const probeKeys = 32;
 const probeRetryMs = 100;
@@ -97,8 +97,8 @@ class ChaosClient {
   readonly #deps: ChaosClientDeps;
   readonly #append: (bytes: Buffer) => void;
   #isWorking = false;
-  /** The lane of the aimed calls that are to go on. */
-  #aimLane: number | null = null;
+  /** The worker of the aimed calls that are to go on. */
+  #aimWorker: number | null = null;
 
   constructor(job: ClientJob, deps: ChaosClientDeps, db: Themis) {
     this.#job = job;
@@ -115,7 +115,7 @@ class ChaosClient {
   async obey(): Promise<void> {
     const { orders, reply } = this.#deps;
     const loops = this.#job.workloads.flatMap((name) =>
-      Array.from({ length: allWorkloads[name].lanes }, (_, at) => this.#loopOf(name, at)),
+      Array.from({ length: allWorkloads[name].workers }, (_, at) => this.#loopOf(name, at)),
     );
     const running: Promise<unknown>[] = [];
     for await (const order of orders) {
@@ -127,7 +127,7 @@ class ChaosClient {
       } else if (verb === 'aim') {
         running.push(this.#aim(words[0] as AimName, Number(words[1])));
       } else if (verb === 'cease') {
-        this.#aimLane = null;
+        this.#aimWorker = null;
       } else if (verb === 'probe') {
         running.push(this.#probe(Number(words[0])));
       } else {
@@ -141,14 +141,14 @@ class ChaosClient {
 
   #stop(): void {
     this.#isWorking = false;
-    this.#aimLane = null;
+    this.#aimWorker = null;
   }
 
   #aim(name: AimName, number: number): Promise<void> {
     const { workload, calls } = allAims[name];
-    const isOver = (): boolean => this.#aimLane !== number;
-    this.#aimLane = number;
-    return calls(this.#laneOf(workload, number), {
+    const isOver = (): boolean => this.#aimWorker !== number;
+    this.#aimWorker = number;
+    return calls(this.#workerOf(workload, number), {
       ready: () => (isOver() ? undefined : this.#deps.reply('aiming')),
       isOver,
     });
@@ -167,20 +167,20 @@ class ChaosClient {
 
   #loopOf(name: WorkloadName, at: number): () => Promise<void> {
     const workload = allWorkloads[name];
-    const lane = this.#laneOf(name, this.#job.life * lanesOfLife + at);
-    const step = workload.open(lane);
+    const worker = this.#workerOf(name, this.#job.life * workersOfLife + at);
+    const step = workload.open(worker);
     return async () => {
       while (this.#isWorking) {
         const startMs = machineMs();
         await step();
         // On a busy machine other workloads back off; `writes` measures gaps, so it keeps its pace.
         const yieldMs = name === 'writes' ? 0 : Math.min(yieldMsMax, machineMs() - startMs);
-        await lane.sleep(lane.random.below(workload.pauseMsMax) + yieldMs);
+        await worker.sleep(worker.random.below(workload.pauseMsMax) + yieldMs);
       }
     };
   }
 
-  #laneOf(workload: WorkloadName, number: number): WorkloadLane<unknown> {
+  #workerOf(workload: WorkloadName, number: number): WorkloadWorker<unknown> {
     const { seed, seat } = this.#job;
     return {
       ...this.place,

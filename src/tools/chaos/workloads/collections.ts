@@ -10,7 +10,7 @@ import { machineMs } from '../../../runtime/io/index.js';
 import { findWrongKeys, type KeyEvent, writtenKeys } from '../../checker/index.js';
 import { drawBetween, drawExpiresMs, drawOne, drawValue } from './draws.js';
 import { KeyRecorder, keyChange, shortened, sightings, timedRead } from './key-recorder.js';
-import { timed, type Workload, type WorkloadContext, type WorkloadLane } from './workload.js';
+import { timed, type Workload, type WorkloadContext, type WorkloadWorker } from './workload.js';
 
 interface ChaosItem {
   /** Unique for each write. */
@@ -56,19 +56,19 @@ const tagNames = [0, 1, 2, 3];
 const buildStep = 2;
 
 export const collections: Workload<CollectionEntry> = {
-  lanes: 1,
+  workers: 1,
   pauseMsMax: 200,
   needs: Object.entries(needs).map(([what, needed]) => {
     return { what, needed, counts: (one) => one.kind === 'met' && one.what === what };
   }),
-  open(lane) {
+  open(worker) {
     let client: ItemClient | null = null;
     let count = 0;
     return async () => {
-      await timed(lane, async () => {
-        client ??= new ItemClient(lane, await openItems(lane));
-        const isBuilding = lane.seat === 0 && count++ === buildStep;
-        await (isBuilding ? openItems(lane, laterIndexes) : client.step());
+      await timed(worker, async () => {
+        client ??= new ItemClient(worker, await openItems(worker));
+        const isBuilding = worker.seat === 0 && count++ === buildStep;
+        await (isBuilding ? openItems(worker, laterIndexes) : client.step());
       });
     };
   },
@@ -111,7 +111,7 @@ function openItems({ db, name }: WorkloadContext, wanted: typeof indexes = index
 }
 
 class ItemClient {
-  readonly #lane: WorkloadLane<CollectionEntry>;
+  readonly #worker: WorkloadWorker<CollectionEntry>;
   readonly #items: ChaosItems;
   readonly #history: KeyRecorder;
   /** The records that this client has last written or read. */
@@ -119,16 +119,16 @@ class ItemClient {
   #steps = 0;
   #stamps = 0;
 
-  constructor(lane: WorkloadLane<CollectionEntry>, items: ChaosItems) {
-    this.#lane = lane;
+  constructor(worker: WorkloadWorker<CollectionEntry>, items: ChaosItems) {
+    this.#worker = worker;
     this.#items = items;
-    const record = (event: KeyEvent) => lane.record({ kind: 'event', event });
-    this.#history = new KeyRecorder(`${lane.number}`, record);
+    const record = (event: KeyEvent) => worker.record({ kind: 'event', event });
+    this.#history = new KeyRecorder(`${worker.number}`, record);
   }
 
   /** The calls take turns, so that a short run has each of them. */
   async step(): Promise<void> {
-    const { random, seat } = this.#lane;
+    const { random, seat } = this.#worker;
     const step = this.#steps++;
     if (step % 4 === 0 || this.#known.length === 0) return this.#putMany(step % 8 === 0);
     if (step % 4 === 3) return this.#query();
@@ -141,10 +141,10 @@ class ItemClient {
   }
 
   async #putMany(expires: boolean): Promise<void> {
-    const { random, db } = this.#lane;
+    const { random, db } = this.#worker;
     const length = drawBetween(random, 2, putRecordsMax);
     const period = this.#period;
-    const expiresMs = expires ? drawExpiresMs(this.#lane) : 0;
+    const expiresMs = expires ? drawExpiresMs(this.#worker) : 0;
     const records = Array.from({ length }, () => {
       return this.#drawn({ period, id: random.below(idsOfPeriod), expiresMs }, length);
     });
@@ -172,7 +172,7 @@ class ItemClient {
       return result;
     });
     if (updated === undefined) return;
-    this.#lane.record({ kind: 'replaced', stamp });
+    this.#worker.record({ kind: 'replaced', stamp });
     if (updated.expiresMs !== 0) this.#met('updates of a record that expires');
     await this.#history.read('getEntry', () => entrySighting(this.#items, updated));
   }
@@ -185,20 +185,20 @@ class ItemClient {
       const next = this.#drawn({ period, id, expiresMs: 0 });
       const write = () => this.#items.put(next, { ifVersion: version });
       await this.#history.write([changeTo(next)], write);
-      this.#lane.record({ kind: 'replaced', stamp: record.stamp });
+      this.#worker.record({ kind: 'replaced', stamp: record.stamp });
     };
-    await Promise.all([timed(this.#lane, put), timed(this.#lane, put)]);
+    await Promise.all([timed(this.#worker, put), timed(this.#worker, put)]);
   }
 
   /** Two new records at once want the same handle. No later write replaces them. */
   async #claimHandle({ period }: ChaosItem): Promise<void> {
-    const { random, record } = this.#lane;
+    const { random, record } = this.#worker;
     const handle = this.#nextStamp();
     const claim = () => {
       const id = idsOfPeriod + random.u32();
       const next = { ...this.#drawn({ period, id, expiresMs: 0 }), handle };
       const put = () => this.#history.write([changeTo(next)], () => this.#items.put(next));
-      return timed(this.#lane, put);
+      return timed(this.#worker, put);
     };
     const calls = await Promise.all([claim(), claim()]);
     if (calls.every(({ kind }) => kind === 'done')) {
@@ -216,7 +216,7 @@ class ItemClient {
 
   /** Reads the records by their keys and by each index, at one snapshot. */
   async #query(): Promise<void> {
-    const { db, random, record } = this.#lane;
+    const { db, random, record } = this.#worker;
     const period = this.#period;
     const tag = drawOne(random, tagNames);
     await this.#history.read('a query', async () => {
@@ -253,17 +253,17 @@ class ItemClient {
   }
 
   get #period(): number {
-    return Math.floor(this.#lane.generation() / generationsOfPeriod);
+    return Math.floor(this.#worker.generation() / generationsOfPeriod);
   }
 
   #isAlive({ expiresMs }: ChaosItem): boolean {
-    const { offsetMs, errorMs } = this.#lane.nodesClock;
+    const { offsetMs, errorMs } = this.#worker.nodesClock;
     return expiresMs === 0 || expiresMs > machineMs() + offsetMs + errorMs;
   }
 
   /** One of `count` records of a write. */
   #drawn(kept: Pick<ChaosItem, 'period' | 'id' | 'expiresMs'>, count = 1): ChaosItem {
-    const { random } = this.#lane;
+    const { random } = this.#worker;
     const stamp = this.#nextStamp();
     return {
       stamp,
@@ -278,11 +278,11 @@ class ItemClient {
   }
 
   #nextStamp(): string {
-    return `${this.#lane.number}.${this.#stamps++}`;
+    return `${this.#worker.number}.${this.#stamps++}`;
   }
 
   #met(what: keyof typeof needs): void {
-    this.#lane.record({ kind: 'met', what });
+    this.#worker.record({ kind: 'met', what });
   }
 }
 

@@ -16,7 +16,7 @@ import {
   type TimedCall,
   timed,
   type Workload,
-  type WorkloadLane,
+  type WorkloadWorker,
 } from './workload.js';
 
 type TimedOutcome = TimedCall<unknown>['kind'];
@@ -42,13 +42,13 @@ const putDelayMsMax = 100;
 const windowPauseMs = 8;
 
 export const commits: Workload<CommitEntry> = {
-  lanes: 1,
+  workers: 1,
   pauseMsMax: 200,
   needs: [
     { what: 'commits over several shards', needed: 20, counts: ({ commit }) => commit === 'done' },
     { what: 'puts that met a commit of their key', needed: 5, counts: (one) => one.isPutBehind },
   ],
-  open: (lane) => stepOf(lane, `${lane.number}`),
+  open: (worker) => stepOf(worker, `${worker.number}`),
   async judge(entries, { keys }) {
     const found = new Map(await keys.iterator(rangeOf('commit/')).all());
     return newestOf(entries).flatMap((entry) => findInCommit(entry, found));
@@ -56,21 +56,21 @@ export const commits: Workload<CommitEntry> = {
 };
 
 /** Keeps commits under way. Ready when one begins after the first answer. */
-export const keepCommitting: AimedCalls<CommitEntry> = async (lane, aim) => {
+export const keepCommitting: AimedCalls<CommitEntry> = async (worker, aim) => {
   let hasAnswer = false;
   const record = (entry: CommitEntry): void => {
-    lane.record(entry);
+    worker.record(entry);
     if (entry.endMs !== null) hasAnswer = true;
     else if (hasAnswer) aim.ready();
   };
   const loop = async (_: unknown, at: number): Promise<void> => {
-    const step = stepOf({ ...lane, record }, `${lane.number}.${at}`);
-    await lane.sleep(at * staggerMs);
+    const step = stepOf({ ...worker, record }, `${worker.number}.${at}`);
+    await worker.sleep(at * staggerMs);
     while (!aim.isOver()) {
       const startMs = machineMs();
       await step();
       // Slow commits would stay in the same phase.
-      await lane.sleep(Math.floor((lane.random.float() * (machineMs() - startMs)) / 2));
+      await worker.sleep(Math.floor((worker.random.float() * (machineMs() - startMs)) / 2));
     }
   };
   await Promise.all(Array.from({ length: commitsAtOnce }, loop));
@@ -80,15 +80,17 @@ export const keepCommitting: AimedCalls<CommitEntry> = async (lane, aim) => {
  * For a leader that gets no answers from its followers: fills its window of accepts in the last
  * shard, and then commits in one round, so that the followers get every part but that shard's.
  */
-export const commitBehindPuts: AimedCalls<CommitEntry> = async (lane, aim) => {
-  const key = keyInShard(lane.name, 'window/', Math.max(...firstShards));
+export const commitBehindPuts: AimedCalls<CommitEntry> = async (worker, aim) => {
+  const key = keyInShard(worker.name, 'window/', Math.max(...firstShards));
   const calls: Promise<unknown>[] = [];
   // Puts that reach the leader in one tick share an accept.
-  while (calls.push(timed(lane, () => lane.keys.put(key, ''))) < 2 * limits.windowBlocksMax) {
-    await lane.sleep(windowPauseMs);
+  while (calls.push(timed(worker, () => worker.keys.put(key, ''))) < 2 * limits.windowBlocksMax) {
+    await worker.sleep(windowPauseMs);
   }
-  const keys = keysIn(lane, `commit/${lane.number}/`, shuffled(firstShards, lane.random));
-  calls.push(commitBesidePut({ ...lane, protocol: 'two-phase' }, keys, [], () => lane.sleep(1)));
+  const keys = keysIn(worker, `commit/${worker.number}/`, shuffled(firstShards, worker.random));
+  calls.push(
+    commitBesidePut({ ...worker, protocol: 'two-phase' }, keys, [], () => worker.sleep(1)),
+  );
   aim.ready();
   await Promise.all(calls);
 };
@@ -97,21 +99,24 @@ export const commitBehindPuts: AimedCalls<CommitEntry> = async (lane, aim) => {
  * For a window that keeps commits open: their puts, and a read of their other keys, are called only
  * when the aim is over. Ready when all have begun to commit.
  */
-export const commitBeforeRivals: AimedCalls<CommitEntry> = async (lane, aim) => {
+export const commitBeforeRivals: AimedCalls<CommitEntry> = async (worker, aim) => {
   const over = async (): Promise<void> => {
-    while (!aim.isOver()) await lane.sleep(staggerMs);
+    while (!aim.isOver()) await worker.sleep(staggerMs);
   };
   const commitsOfAim = Array.from({ length: openCommits }, (_, at) => {
-    const prefix = `commit/${lane.number}/${at}/`;
+    const prefix = `commit/${worker.number}/${at}/`;
     // The puts go to each shard in turn.
     const turn = at % firstShards.length;
-    const keys = keysIn(lane, prefix, [...firstShards.slice(turn), ...firstShards.slice(0, turn)]);
+    const keys = keysIn(worker, prefix, [
+      ...firstShards.slice(turn),
+      ...firstShards.slice(0, turn),
+    ]);
     const begun = new Deferred<void>();
-    const commit = commitBesidePut(lane, keys, drawFillers(lane, prefix), () => {
+    const commit = commitBesidePut(worker, keys, drawFillers(worker, prefix), () => {
       begun.resolve();
       return over();
     });
-    const read = over().then(() => readAtOnce(lane, keys.slice(1)));
+    const read = over().then(() => readAtOnce(worker, keys.slice(1)));
     return { begun: Promise.race([begun.promise, commit]), ended: Promise.all([commit, read]) };
   });
   await Promise.all(commitsOfAim.map(({ begun }) => begun));
@@ -119,10 +124,10 @@ export const commitBeforeRivals: AimedCalls<CommitEntry> = async (lane, aim) => 
   await Promise.all(commitsOfAim.map(({ ended }) => ended));
 };
 
-function readAtOnce(lane: WorkloadLane<CommitEntry>, keys: string[]): Promise<unknown> {
-  return timed(lane, () =>
-    lane.history.read('getMany', async () => {
-      const values = await lane.keys.getMany(keys);
+function readAtOnce(worker: WorkloadWorker<CommitEntry>, keys: string[]): Promise<unknown> {
+  return timed(worker, () =>
+    worker.history.read('getMany', async () => {
+      const values = await worker.keys.getMany(keys);
       return keys.map((key, at) => [key, values[at] ?? null]);
     }),
   );
@@ -139,44 +144,44 @@ function newestOf(entries: readonly CommitEntry[]): CommitEntry[] {
   return [...new Map(entries.map((entry) => [entry.keys[0], entry])).values()];
 }
 
-function stepOf(lane: WorkloadLane<CommitEntry>, name: string): () => Promise<void> {
+function stepOf(worker: WorkloadWorker<CommitEntry>, name: string): () => Promise<void> {
   let [count, lastMs] = [0, 0];
   return async () => {
     const prefix = `commit/${name}/${count++}/`;
-    const shards = drawShards(lane.random, 2);
-    const keys = keysIn(lane, prefix, shards);
-    const fillers = drawFillers(lane, prefix, shards);
+    const shards = drawShards(worker.random, 2);
+    const keys = keysIn(worker, prefix, shards);
+    const fillers = drawFillers(worker, prefix, shards);
     // Keys are locked in the first half of a commit.
-    const delayMs = 1 + lane.random.below(Math.min(putDelayMsMax, 1 + Math.floor(lastMs / 2)));
-    const readShards = shuffled(firstShards, lane.random).slice(0, lane.random.below(2));
-    const onlyRead = keysIn(lane, `${prefix}read/`, readShards);
-    lastMs = await commitBesidePut(lane, keys, fillers, () => lane.sleep(delayMs), onlyRead);
+    const delayMs = 1 + worker.random.below(Math.min(putDelayMsMax, 1 + Math.floor(lastMs / 2)));
+    const readShards = shuffled(firstShards, worker.random).slice(0, worker.random.below(2));
+    const onlyRead = keysIn(worker, `${prefix}read/`, readShards);
+    lastMs = await commitBesidePut(worker, keys, fillers, () => worker.sleep(delayMs), onlyRead);
   };
 }
 
-function keysIn({ name }: WorkloadLane<CommitEntry>, prefix: string, shards: readonly number[]) {
+function keysIn({ name }: WorkloadWorker<CommitEntry>, prefix: string, shards: readonly number[]) {
   return shards.map((shard) => keyInShard(name, prefix, shard));
 }
 
 /** Resolves with the duration of the commit, in milliseconds. */
 async function commitBesidePut(
-  lane: WorkloadLane<CommitEntry>,
+  worker: WorkloadWorker<CommitEntry>,
   keys: string[],
   fillers: readonly WorkloadWrite[],
   untilPut: () => Promise<void>,
   onlyRead: readonly string[] = [],
 ) {
-  const { seat, protocol, record } = lane;
+  const { seat, protocol, record } = worker;
   const open = { seat, keys, commit: 'unknown', put: 'unknown', isPutBehind: false } as const;
   const putLater = async () => {
     await untilPut();
     const calledMs = machineMs();
-    const { kind } = await timed(lane, () => lane.keys.put(must(keys[0], 'it has keys'), 'P'));
+    const { kind } = await timed(worker, () => worker.keys.put(must(keys[0], 'it has keys'), 'P'));
     return { calledMs, kind };
   };
   const runs: { readonly startMs: number; readonly put: ReturnType<typeof putLater> }[] = [];
-  const commit = await timed(lane, () =>
-    lane.keys.transaction(
+  const commit = await timed(worker, () =>
+    worker.keys.transaction(
       async (tx) => {
         const values = await tx.getMany([...keys, ...onlyRead]);
         await tx.batch(fillers);

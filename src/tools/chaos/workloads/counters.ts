@@ -37,17 +37,17 @@ export function counterPrefix(name: string): string {
 }
 
 export const counters: Workload<CounterEntry> = {
-  lanes: 2,
+  workers: 2,
   pauseMsMax: 200,
   needs: [
     { what: 'increments of a counter that had a value', needed: 10, counts: isLaterIncrement },
   ],
-  open(lane) {
-    const keys = countersOf(lane.db, lane.name);
-    const increment = (key: string) => timed(lane, () => keys.increment(key));
-    const client = { ...lane, now: machineMs, increment };
+  open(worker) {
+    const keys = countersOf(worker.db, worker.name);
+    const increment = (key: string) => timed(worker, () => keys.increment(key));
+    const client = { ...worker, now: machineMs, increment };
     let count = 0;
-    return () => incrementCounter(client, `${lane.number}.${count++}`);
+    return () => incrementCounter(client, `${worker.number}.${count++}`);
   },
   findEarly: (entries) => findWrongSums(entries, null),
   async judge(entries, { db, name }) {

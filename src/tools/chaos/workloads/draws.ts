@@ -4,9 +4,9 @@ import { machineMs, type RandomStream } from '../../../runtime/io/index.js';
 import type { Lifetime } from '../../../store/writes/index.js';
 import { firstShards, keyInShard } from './first-shards.js';
 import { shuffled, type WorkloadWrite } from './reads.js';
-import type { WorkloadLane } from './workload.js';
+import type { WorkloadWorker } from './workload.js';
 
-type DrawingLane = Pick<WorkloadLane<never>, 'random' | 'nodesClock' | 'name'>;
+type DrawingWorker = Pick<WorkloadWorker<never>, 'random' | 'nodesClock' | 'name'>;
 
 /** Above the sizes at which a commit changes its path: `oneRoundBytesMax`, `decisionWritesBytesMax`. */
 export const drawnBytesMax = 256 * KiB;
@@ -42,20 +42,20 @@ export function drawShards(random: RandomStream, min = 1): number[] {
   return shuffled(firstShards, random).slice(0, min + random.below(firstShards.length - min + 1));
 }
 
-export function drawExpiresMs({ random, nodesClock }: DrawingLane): number {
+export function drawExpiresMs({ random, nodesClock }: DrawingWorker): number {
   return Math.ceil(machineMs() + nodesClock.offsetMs) + drawTtlMs(random);
 }
 
 /** Half of the values never expire. */
-export function drawLifetime(lane: DrawingLane): Lifetime {
-  const { random } = lane;
+export function drawLifetime(worker: DrawingWorker): Lifetime {
+  const { random } = worker;
   if (random.chance(0.5)) return {};
-  return random.chance(0.5) ? { ttlMs: drawTtlMs(random) } : { expiresMs: drawExpiresMs(lane) };
+  return random.chance(0.5) ? { ttlMs: drawTtlMs(random) } : { expiresMs: drawExpiresMs(worker) };
 }
 
 /** Puts of new keys, which give another workload's write a random size. The check `keys` judges them. */
 export function drawFillers(
-  { random, name }: DrawingLane,
+  { random, name }: DrawingWorker,
   prefix: string,
   shards: readonly number[] = drawShards(random),
 ): WorkloadWrite[] {

@@ -7,7 +7,7 @@ import { machineMs } from '../../../runtime/io/index.js';
 import { rangeOf } from '../../checker/index.js';
 import { drawBetween, drawnBytesMax, drawValue } from './draws.js';
 import { shortened } from './key-recorder.js';
-import { timed, type Workload, type WorkloadLane } from './workload.js';
+import { timed, type Workload, type WorkloadWorker } from './workload.js';
 
 interface ExpiryEntry {
   readonly story: keyof typeof stories;
@@ -23,7 +23,7 @@ interface ExpiryStory {
   /** The value after its time. */
   readonly stays: string | null;
   /** Resolves with whether the value was there. `expired` waits until its time is over. */
-  act(lane: WorkloadLane<never>, key: string, expired: () => Promise<void>): Promise<boolean>;
+  act(worker: WorkloadWorker<never>, key: string, expired: () => Promise<void>): Promise<boolean>;
 }
 
 const stories = {
@@ -69,27 +69,27 @@ const drawnTtlMsMax = 2_000;
 const ttlMsMax = 5_000;
 
 export const expiry: Workload<ExpiryEntry> = {
-  lanes: 1,
+  workers: 1,
   pauseMsMax: 50,
   needs: storyNames.map((name) => ({
     what: stories[name].what,
     needed: 2,
     counts: ({ story, before }) => story === name && before === 'there',
   })),
-  open(lane) {
+  open(worker) {
     let [count, putMs] = [0, 0];
     return async () => {
-      const story = must(storyNames[(lane.seat + count) % storyNames.length], 'it is in range');
-      const [key, startMs] = [`expiry/${lane.number}/${count++}/`, machineMs()];
+      const story = must(storyNames[(worker.seat + count) % storyNames.length], 'it is in range');
+      const [key, startMs] = [`expiry/${worker.number}/${count++}/`, machineMs()];
       const ttlMs = Math.min(
         ttlMsMax,
-        drawBetween(lane.random, ttlMsMin, drawnTtlMsMax) + callsOfTtl * putMs,
+        drawBetween(worker.random, ttlMsMin, drawnTtlMsMax) + callsOfTtl * putMs,
       );
-      const value = `put ${drawValue(lane.random, drawnBytesMax)}`;
-      const expiresMs = Math.ceil(startMs + lane.nodesClock.offsetMs + ttlMs);
-      const put = await timed(lane, () => lane.keys.put(key, value, { expiresMs }));
+      const value = `put ${drawValue(worker.random, drawnBytesMax)}`;
+      const expiresMs = Math.ceil(startMs + worker.nodesClock.offsetMs + ttlMs);
+      const put = await timed(worker, () => worker.keys.put(key, value, { expiresMs }));
       putMs = machineMs() - startMs;
-      if (put.kind === 'done') await tell(lane, story, key, expiresMs);
+      if (put.kind === 'done') await tell(worker, story, key, expiresMs);
     };
   },
   findEarly: (entries) => entries.flatMap(findInExpiry),
@@ -103,22 +103,22 @@ export const expiry: Workload<ExpiryEntry> = {
 };
 
 async function tell(
-  lane: WorkloadLane<ExpiryEntry>,
+  worker: WorkloadWorker<ExpiryEntry>,
   story: ExpiryEntry['story'],
   key: string,
   expiresMs: number,
 ): Promise<void> {
-  const { keys, nodesClock } = lane;
+  const { keys, nodesClock } = worker;
   const leftMs = (): number => expiresMs - nodesClock.offsetMs - machineMs();
   const expired = async (): Promise<void> => {
     const waitMs = (): number => Math.ceil(leftMs() + nodesClock.errorMs);
-    while (waitMs() > 0) await lane.sleep(waitMs());
+    while (waitMs() > 0) await worker.sleep(waitMs());
   };
-  const met = await timed(lane, () => stories[story].act(lane, key, expired));
+  const met = await timed(worker, () => stories[story].act(worker, key, expired));
   if (met.kind !== 'done') return;
   const missed = leftMs() > nodesClock.errorMs ? 'early' : 'gone';
   await expired();
-  const reads = await timed(lane, () =>
+  const reads = await timed(worker, () =>
     Promise.all([
       keys.get(key),
       keys.iterator(rangeOf(key)).all(),
@@ -132,7 +132,7 @@ async function tell(
     'a scan': shortened(scanned[0]?.[1]),
     'a transaction': shortened(inTransaction),
   };
-  lane.record({ story, key, before: met.value ? 'there' : missed, after });
+  worker.record({ story, key, before: met.value ? 'there' : missed, after });
 }
 
 function findInExpiry({ story, key, before, after }: ExpiryEntry): string[] {

@@ -15,7 +15,7 @@ import {
   type TimedCall,
   timed,
   type Workload,
-  type WorkloadLane,
+  type WorkloadWorker,
 } from './workload.js';
 
 export type LeaseEntry = { readonly token: number } & (
@@ -43,18 +43,19 @@ const [lastHolder, key] = ['lease/last', 'lease/late'];
 const stalePrefix = 'lease/stale/';
 const protocols = Object.values(commitProtocols).map(({ name }) => name);
 
-const lateCalls: Record<string, (lane: WorkloadLane<never>, lease: Fence) => Promise<unknown>> = {
-  put: ({ keys, random }, lease) => keys.put(key, drawValue(random, drawnBytesMax), { lease }),
-  del: ({ keys }, lease) => keys.del(key, { lease }),
-  batch(lane, lease) {
-    const fillers = drawFillers(lane, `lease/${lease.token}/`);
-    return lane.keys.batch([...fillers, { type: 'put', key, value: 'late' }], { lease });
-  },
-  update: ({ keys }, lease) => keys.update(key, () => 'late', { lease }),
-};
+const lateCalls: Record<string, (worker: WorkloadWorker<never>, lease: Fence) => Promise<unknown>> =
+  {
+    put: ({ keys, random }, lease) => keys.put(key, drawValue(random, drawnBytesMax), { lease }),
+    del: ({ keys }, lease) => keys.del(key, { lease }),
+    batch(worker, lease) {
+      const fillers = drawFillers(worker, `lease/${lease.token}/`);
+      return worker.keys.batch([...fillers, { type: 'put', key, value: 'late' }], { lease });
+    },
+    update: ({ keys }, lease) => keys.update(key, () => 'late', { lease }),
+  };
 
 export const leases: Workload<LeaseEntry> = {
-  lanes: 1,
+  workers: 1,
   pauseMsMax: 100,
   needs: [
     { what: 'grants', needed: 10, counts: ({ kind }) => kind === 'granted' },
@@ -65,11 +66,11 @@ export const leases: Workload<LeaseEntry> = {
       counts: (entry: LeaseEntry) => entry.kind === 'fenced' && entry.call === call,
     })),
   ],
-  open: (lane) => async () => {
-    const lease = await take(lane, drawBetween(lane.random, ttlMsMin, ttlMsMax));
+  open: (worker) => async () => {
+    const lease = await take(worker, drawBetween(worker.random, ttlMsMin, ttlMsMax));
     if (lease === null) return;
-    for (let count = 0; count < writesOfHolder; count++) await replaceHolder(lane, lease);
-    await writeAfterRelease(lane, lease);
+    for (let count = 0; count < writesOfHolder; count++) await replaceHolder(worker, lease);
+    await writeAfterRelease(worker, lease);
   },
   findEarly: findLeaseViolations,
   /** The stored keys also show the late transactions of unknown outcome. */
@@ -87,16 +88,16 @@ export const leases: Workload<LeaseEntry> = {
  * when the transaction is there.
  */
 export function holdBeforeCommit(ttlMs: number): AimedCalls<LeaseEntry> {
-  return async (lane, aim) => {
-    const { keys, protocol } = lane;
-    for (; !aim.isOver(); await lane.sleep(holdPauseMs)) {
-      const lease = await take(lane, ttlMs);
+  return async (worker, aim) => {
+    const { keys, protocol } = worker;
+    for (; !aim.isOver(); await worker.sleep(holdPauseMs)) {
+      const lease = await take(worker, ttlMs);
       if (lease === null) continue;
-      const call = await timed(lane, () =>
+      const call = await timed(worker, () =>
         keys.transaction(
           async (tx) => {
             aim.ready();
-            do await pauseAndLook(lane, lease);
+            do await pauseAndLook(worker, lease);
             while (!aim.isOver());
             await tx.put(key, `${lease.token}`);
             return machineMs();
@@ -105,17 +106,17 @@ export function holdBeforeCommit(ttlMs: number): AimedCalls<LeaseEntry> {
         ),
       );
       const { token } = lease;
-      if (call.kind === 'done') lane.record({ kind: 'committed', token, atMs: call.value });
-      await timed(lane, () => lease.release());
+      if (call.kind === 'done') worker.record({ kind: 'committed', token, atMs: call.value });
+      await timed(worker, () => lease.release());
     }
   };
 }
 
-async function take(lane: WorkloadLane<LeaseEntry>, ttlMs: number): Promise<Lease | null> {
+async function take(worker: WorkloadWorker<LeaseEntry>, ttlMs: number): Promise<Lease | null> {
   const askedMs = machineMs();
-  const call = await timed(lane, () => lane.db.lease(lane.name, { ttlMs, waitMs }));
+  const call = await timed(worker, () => worker.db.lease(worker.name, { ttlMs, waitMs }));
   if (call.kind !== 'done') return null;
-  lane.record({ kind: 'granted', token: call.value.token, askedMs, atMs: machineMs() });
+  worker.record({ kind: 'granted', token: call.value.token, askedMs, atMs: machineMs() });
   return call.value;
 }
 
@@ -124,17 +125,17 @@ function fenceOf({ name, token }: Lease): Fence {
   return { name, token };
 }
 
-async function pauseAndLook(lane: WorkloadLane<LeaseEntry>, lease: Lease): Promise<void> {
-  await lane.sleep(lane.random.below(holdPauseMs));
+async function pauseAndLook(worker: WorkloadWorker<LeaseEntry>, lease: Lease): Promise<void> {
+  await worker.sleep(worker.random.below(holdPauseMs));
   const atMs = machineMs();
-  if (!lease.signal.aborted) lane.record({ kind: 'held', token: lease.token, atMs });
+  if (!lease.signal.aborted) worker.record({ kind: 'held', token: lease.token, atMs });
 }
 
-async function replaceHolder(lane: WorkloadLane<LeaseEntry>, lease: Lease): Promise<void> {
-  const { keys, protocol, record } = lane;
+async function replaceHolder(worker: WorkloadWorker<LeaseEntry>, lease: Lease): Promise<void> {
+  const { keys, protocol, record } = worker;
   const { token } = lease;
-  await pauseAndLook(lane, lease);
-  const call = await timed(lane, () =>
+  await pauseAndLook(worker, lease);
+  const call = await timed(worker, () =>
     keys.transaction(
       async (tx) => {
         const found = Number((await tx.get(lastHolder)) ?? 0);
@@ -147,19 +148,19 @@ async function replaceHolder(lane: WorkloadLane<LeaseEntry>, lease: Lease): Prom
   if (call.kind === 'done') record({ kind: 'wrote', token, found: call.value });
 }
 
-async function writeAfterRelease(lane: WorkloadLane<LeaseEntry>, lease: Lease): Promise<void> {
+async function writeAfterRelease(worker: WorkloadWorker<LeaseEntry>, lease: Lease): Promise<void> {
   const released = new Deferred<boolean>();
   const open = protocols.map((protocol) => {
-    return openLateTransaction({ ...lane, protocol }, lease, released.promise);
+    return openLateTransaction({ ...worker, protocol }, lease, released.promise);
   });
   await Promise.all(open.map(({ checked }) => checked));
   // Releasing a lease that is already lost does not wait for the storage.
   const isLost = lease.signal.aborted;
-  const release = await timed(lane, () => lease.release());
+  const release = await timed(worker, () => lease.release());
   const isReleased = !isLost && release.kind === 'done';
   released.resolve(isReleased);
   const writes = Object.entries(isReleased ? lateCalls : {}).map(async ([call, write]) => {
-    recordLate(lane, lease, call, await timed(lane, () => write(lane, fenceOf(lease))));
+    recordLate(worker, lease, call, await timed(worker, () => write(worker, fenceOf(lease))));
   });
   await Promise.all([...writes, ...open.map(({ ended }) => ended)]);
 }
@@ -170,11 +171,11 @@ async function writeAfterRelease(lane: WorkloadLane<LeaseEntry>, lease: Lease): 
  * refuse it. It writes nothing if `released` resolves with false.
  */
 function openLateTransaction(
-  lane: WorkloadLane<LeaseEntry>,
+  worker: WorkloadWorker<LeaseEntry>,
   lease: Lease,
   released: Promise<boolean>,
 ) {
-  const { keys, name, protocol, random } = lane;
+  const { keys, name, protocol, random } = worker;
   const call = lateTransactionBy(protocol);
   const others = firstShards.filter((shard) => shard !== firstShardOf(name));
   // With fewer than three shards, three-phase commit falls back to two phases.
@@ -184,7 +185,7 @@ function openLateTransaction(
     .map((shard) => keyInShard(name, `${stalePrefix}${lease.token}/${protocol}/`, shard));
   const checked = new Deferred<void>();
   let hasWritten = false;
-  const ended = timed(lane, () =>
+  const ended = timed(worker, () =>
     keys.transaction(
       async (tx) => {
         // Under snapshot isolation, a first call to a shard at the commit would validate the fence.
@@ -197,7 +198,7 @@ function openLateTransaction(
       { lease: fenceOf(lease), protocol },
     ),
   ).then((late) => {
-    if (hasWritten) recordLate(lane, lease, call, late);
+    if (hasWritten) recordLate(worker, lease, call, late);
   });
   return { checked: Promise.race([checked.promise, ended]), ended };
 }
@@ -207,7 +208,7 @@ function lateTransactionBy(protocol: ProtocolName): string {
 }
 
 function recordLate(
-  { record }: WorkloadLane<LeaseEntry>,
+  { record }: WorkloadWorker<LeaseEntry>,
   { token }: Lease,
   call: string,
   late: TimedCall<unknown>,

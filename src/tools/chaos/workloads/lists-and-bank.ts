@@ -14,7 +14,7 @@ import type {
   Workload,
   WorkloadContext,
   WorkloadEnding,
-  WorkloadLane,
+  WorkloadWorker,
 } from './workload.js';
 
 export interface WatchedCommit {
@@ -23,18 +23,18 @@ export interface WatchedCommit {
 }
 
 const readPauseMsMax = 20;
-/** A client number that no lane uses. */
+/** A client number that no worker uses. */
 const lastReader = 1_000_000;
 
 export const lists: Workload<ClientRecord> = {
-  lanes: 2,
+  workers: 2,
   pauseMsMax: 80,
   needs: [
     { what: 'transactions', needed: 20, counts: isDone(/^transaction/) },
     { what: 'reads of all lists', needed: 20, counts: isDone(/getMany|scan|snapshot/) },
     { what: 'puts and batches', needed: 5, counts: isDone(/put|batch/) },
   ],
-  open: (lane) => stepOf(lane, (client) => client.callOnLists()),
+  open: (worker) => stepOf(worker, (client) => client.callOnLists()),
   async judge(records, ending) {
     const all = [...records, ...(await lastReads(ending))].filter(({ kind }) => kind === 'call');
     return textsOf(forbiddenOf(judge(all), isolationOf(ending.protocol)));
@@ -42,20 +42,20 @@ export const lists: Workload<ClientRecord> = {
 };
 
 export const bank: Workload<ClientRecord> = {
-  lanes: 1,
+  workers: 1,
   pauseMsMax: 80,
   needs: [
     { what: 'transfers', needed: 20, counts: ({ kind }) => kind === 'transfer' },
     { what: 'reads of all accounts', needed: 10, counts: ({ kind }) => kind === 'audit' },
   ],
-  open: (lane) => stepOf(lane, (client) => client.callOnBank()),
+  open: (worker) => stepOf(worker, (client) => client.callOnBank()),
   findEarly: findInAudits,
   judge: async (records, ending) => findInAudits([...records, ...(await lastReads(ending))]),
 };
 
-/** It has no lanes: the first client runs `watchLists` for as long as it lives. */
+/** It has no workers: the first client runs `watchLists` for as long as it lives. */
 export const watch: Workload<WatchedCommit> = {
-  lanes: 0,
+  workers: 0,
   pauseMsMax: 0,
   needs: [{ what: 'watched commits', needed: 20, counts: ({ changes }) => changes.length > 0 }],
   open: () => async () => undefined,
@@ -101,26 +101,27 @@ function findInAudits(records: readonly ClientRecord[]): string[] {
   return textsOf(judge(records.filter(({ kind }) => kind === 'audit')));
 }
 
-function stepOf(lane: WorkloadLane<ClientRecord>, call: (client: ApiClient) => Promise<void>) {
-  const { keys: db, number, random } = lane;
+function stepOf(worker: WorkloadWorker<ClientRecord>, call: (client: ApiClient) => Promise<void>) {
+  const { keys: db, number, random } = worker;
   let fault: CallFault | null = null;
   const client = new ApiClient({
-    ...lane,
+    ...worker,
     db,
     now: machineMs,
-    // A list that is written without a read has one writer: the first lane of its client.
-    seat: number % lists.lanes === 0 ? lane.seat : -1,
-    pause: async () => (random.chance(0.2) ? lane.sleep(random.below(readPauseMsMax)) : undefined),
+    // A list that is written without a read has one writer: the first worker of its client.
+    seat: number % lists.workers === 0 ? worker.seat : -1,
+    pause: async () =>
+      random.chance(0.2) ? worker.sleep(random.below(readPauseMsMax)) : undefined,
     record: (record) => {
       if (record.kind === 'failure') fault = { code: record.code, text: record.text };
-      else lane.record(record);
+      else worker.record(record);
     },
   });
   return async () => {
     const startMs = machineMs();
     fault = null;
     await call(client);
-    lane.finished(startMs, fault);
+    worker.finished(startMs, fault);
   };
 }
 

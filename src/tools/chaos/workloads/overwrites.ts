@@ -5,35 +5,35 @@
 import { KiB, MiB } from '../../../runtime/base/index.js';
 import { seededRandom } from '../../../runtime/io/index.js';
 import { rangeOf } from '../../checker/index.js';
-import { timed, type Workload, type WorkloadLane } from './workload.js';
+import { timed, type Workload, type WorkloadWorker } from './workload.js';
 
 type OverwriteEntry = { readonly what: keyof typeof needs } | { readonly violation: string };
 
 /** LevelDB compacts after four memtables, which take 16 MiB at a node. */
 const needs = { 'long puts': 64, 'large values': 2, 'old snapshots': 2, 'watched puts': 20 };
 /** Long values come in bursts, which bounds the load of a long run. */
-const [burstPuts, burstEvery, largeEvery, putsOfLane] = [32, 500, 25, 1_000_000];
+const [burstPuts, burstEvery, largeEvery, putsOfWorker] = [32, 500, 25, 1_000_000];
 const [keyCount, longBytes, snapshotMs] = [4, 256 * KiB, 3_000];
 
 export const overwrites: Workload<OverwriteEntry> = {
-  lanes: 2,
+  workers: 2,
   pauseMsMax: 60,
   needs: Object.entries(needs).map(([what, needed]) => {
     return { what, needed, counts: (one) => 'what' in one && one.what === what };
   }),
-  open(lane) {
-    const prefix = `{overwrite}/${lane.seat}/`;
-    if (lane.number % 2 === 1)
-      return async () => void (await timed(lane, () => hold(lane, prefix)));
-    void timed(lane, () => watchPuts(lane, prefix));
-    let count = lane.number * putsOfLane;
+  open(worker) {
+    const prefix = `{overwrite}/${worker.seat}/`;
+    if (worker.number % 2 === 1)
+      return async () => void (await timed(worker, () => hold(worker, prefix)));
+    void timed(worker, () => watchPuts(worker, prefix));
+    let count = worker.number * putsOfWorker;
     return async () => {
       const serial = count++;
       const key = prefix + (serial % largeEvery === 0 ? 'large' : serial % keyCount);
       const value = valueFor(serial);
-      const { kind } = await timed(lane, () => lane.keys.put(key, value));
+      const { kind } = await timed(worker, () => worker.keys.put(key, value));
       if (kind !== 'done' || value.length < longBytes) return;
-      lane.record({ what: value.length > MiB ? 'large values' : 'long puts' });
+      worker.record({ what: value.length > MiB ? 'large values' : 'long puts' });
     };
   },
   findEarly: violationsIn,
@@ -56,7 +56,7 @@ function valueFor(serial: number): string {
   return `${serial} ${noise.toString('base64')}`.padEnd(bytes, '.');
 }
 
-async function hold({ keys, sleep, record }: WorkloadLane<OverwriteEntry>, prefix: string) {
+async function hold({ keys, sleep, record }: WorkloadWorker<OverwriteEntry>, prefix: string) {
   const snapshot = keys.snapshot();
   const scan = async () => (await keys.iterator({ ...rangeOf(prefix), snapshot }).all()).join();
   try {
@@ -70,7 +70,7 @@ async function hold({ keys, sleep, record }: WorkloadLane<OverwriteEntry>, prefi
 }
 
 /** Runs until the store closes. A watch omits the bytes of large values. */
-async function watchPuts({ keys, record }: WorkloadLane<OverwriteEntry>, prefix: string) {
+async function watchPuts({ keys, record }: WorkloadWorker<OverwriteEntry>, prefix: string) {
   const seen = new Set<number>();
   for await (const { changes } of keys.watch(rangeOf(prefix))) {
     for (const serial of changes.flatMap(({ value }) =>

@@ -18,7 +18,7 @@ import {
   ranksOfGroup,
 } from './page-history.js';
 import { shuffled } from './reads.js';
-import { timed, type Workload, type WorkloadContext, type WorkloadLane } from './workload.js';
+import { timed, type Workload, type WorkloadContext, type WorkloadWorker } from './workload.js';
 
 type RankedItems = Awaited<ReturnType<typeof openRanked>>;
 
@@ -37,7 +37,7 @@ const pageOptions = {
 const turns = ['a page', 'a page with a signal', 'a page', 'a page with a filter'] as const;
 
 export const pages: Workload<PageEntry> = {
-  lanes: 1,
+  workers: 1,
   pauseMsMax: 300,
   needs: [
     { what: 'moves of records', needed: 8, counts: ({ kind }) => kind === 'done' },
@@ -47,22 +47,22 @@ export const pages: Workload<PageEntry> = {
       counts: (one: PageEntry) => one.kind === 'page' && one.call === call && one.after !== null,
     })),
   ],
-  open(lane) {
-    const history = new KeyRecorder(`${lane.number}`, lane.record);
+  open(worker) {
+    const history = new KeyRecorder(`${worker.number}`, worker.record);
     let items: RankedItems | null = null;
     let count = 0;
     return async () => {
       if (items === null) {
-        const opened = await timed(lane, () => openRanked(lane));
+        const opened = await timed(worker, () => openRanked(worker));
         if (opened.kind !== 'done') return;
         items = opened.value;
       }
-      const period = Math.floor(lane.generation() / generationsOfPeriod);
-      const step = { lane, items, history, period, count: count++ };
-      const move = timed(lane, () => moveGroup(step));
+      const period = Math.floor(worker.generation() / generationsOfPeriod);
+      const step = { worker, items, history, period, count: count++ };
+      const move = timed(worker, () => moveGroup(step));
       // The pages either race with the write, or follow its acknowledgement.
-      if (lane.random.chance(0.5)) await move;
-      await Promise.all([move, timed(lane, () => readPages(step))]);
+      if (worker.random.chance(0.5)) await move;
+      await Promise.all([move, timed(worker, () => readPages(step))]);
     };
   },
   findEarly: findMalformedPages,
@@ -70,11 +70,11 @@ export const pages: Workload<PageEntry> = {
 };
 
 interface PagingStep {
-  readonly lane: WorkloadLane<PageEntry>;
+  readonly worker: WorkloadWorker<PageEntry>;
   readonly items: RankedItems;
   readonly history: KeyRecorder;
   readonly period: number;
-  /** The lane's earlier steps. */
+  /** The worker's earlier steps. */
   readonly count: number;
 }
 
@@ -88,17 +88,17 @@ function openRanked({ db, name }: WorkloadContext) {
 }
 
 /** Gives all records of the client's group new ranks, in one write. */
-function moveGroup({ lane, items, history, period, count }: PagingStep): Promise<unknown> {
-  const group = lane.seat % groupCount;
-  const stamp = `${lane.number}.${count}`;
-  const records = shuffled(ranksOfGroup(group), lane.random)
+function moveGroup({ worker, items, history, period, count }: PagingStep): Promise<unknown> {
+  const group = worker.seat % groupCount;
+  const stamp = `${worker.number}.${count}`;
+  const records = shuffled(ranksOfGroup(group), worker.random)
     .slice(0, recordsOfGroup)
     .map((rank, at) => ({ period, id: group * recordsOfGroup + at, rank, stamp }));
   return history.write(rankChanges(period, group, records), () => items.putMany(records));
 }
 
-async function readPages({ lane, items, period, count }: PagingStep): Promise<void> {
-  const { random, seat } = lane;
+async function readPages({ worker, items, period, count }: PagingStep): Promise<void> {
+  const { random, seat } = worker;
   const call = must(turns[(seat + count) % turns.length], 'it is an index');
   const reverse = random.chance(0.5);
   const limit = drawBetween(random, limitMin, limitMax);
@@ -110,7 +110,7 @@ async function readPages({ lane, items, period, count }: PagingStep): Promise<vo
     const startMs = machineMs();
     const page = await items.by('byRank').page(query);
     const answer = { endMs: machineMs(), records: page.records, hasCursor: Boolean(page.cursor) };
-    lane.record({ kind: 'page', call, startMs, period, reverse, limit, after, ...answer });
+    worker.record({ kind: 'page', call, startMs, period, reverse, limit, after, ...answer });
     after = page.records.at(-1) ?? null;
     cursor = page.cursor;
     if (cursor === undefined || after === null) return;

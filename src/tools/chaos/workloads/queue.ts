@@ -16,7 +16,7 @@ import {
   type PlannedJob,
 } from './job-history.js';
 import { shortened } from './key-recorder.js';
-import { timed, type Workload, type WorkloadContext, type WorkloadLane } from './workload.js';
+import { timed, type Workload, type WorkloadContext, type WorkloadWorker } from './workload.js';
 
 interface ChaosJobData {
   readonly fate: JobFate;
@@ -42,29 +42,29 @@ const jobMsMin = 50;
 const jobMsMax = 4_000;
 
 export const queue: Workload<JobEntry> = {
-  lanes: 2,
+  workers: 2,
   pauseMsMax: 800,
   needs: [
     { what: 'runs of jobs', needed: 10, counts: ({ kind }) => kind === 'ran' },
     { what: 'retries', needed: 2, counts: (one) => one.kind === 'ran' && one.attempts > 1 },
     { what: 'adds of a taken id', needed: 1, counts: ({ kind }) => kind === 'added again' },
   ],
-  open(lane) {
-    const jobs = openJobs(lane);
+  open(worker) {
+    const jobs = openJobs(worker);
     let count = 0;
-    if (lane.number % 2 === 0) return () => addJobs(lane, jobs, `${lane.number}.${count++}`);
+    if (worker.number % 2 === 0) return () => addJobs(worker, jobs, `${worker.number}.${count++}`);
     return async () => {
-      const concurrency = drawBetween(lane.random, 2, concurrencyMax);
+      const concurrency = drawBetween(worker.random, 2, concurrencyMax);
       let runs = 0;
       const pause = () => {
         runs++;
-        return lane.sleep(drawBetween(lane.random, jobMsMin, jobMsMax));
+        return worker.sleep(drawBetween(worker.random, jobMsMin, jobMsMax));
       };
       const shift = async (): Promise<void> => {
         for (let ms = 0; ms < shiftMsMax && runs < shiftRuns; ms += shiftMs)
-          await lane.sleep(shiftMs);
+          await worker.sleep(shiftMs);
       };
-      await timed(lane, () => workUntil(shift(), jobs, { ...lane, concurrency, pause }));
+      await timed(worker, () => workUntil(shift(), jobs, { ...worker, concurrency, pause }));
     };
   },
   findEarly: findInJobRuns,
@@ -103,9 +103,9 @@ function openJobs({ db, name }: WorkloadContext): Queue<ChaosJobData> {
 }
 
 /** A key in the same transaction shows whether the jobs were added. */
-async function addJobs(lane: WorkloadLane<JobEntry>, jobs: Queue<ChaosJobData>, batch: string) {
-  const { random, keys, protocol, record } = lane;
-  const stats = await timed(lane, () => jobs.stats());
+async function addJobs(worker: WorkloadWorker<JobEntry>, jobs: Queue<ChaosJobData>, batch: string) {
+  const { random, keys, protocol, record } = worker;
+  const stats = await timed(worker, () => jobs.stats());
   if (stats.kind !== 'done' || stats.value.waiting > backlogMax) return;
   const length = drawBetween(random, 1, addedJobsMax);
   const drawn = Array.from({ length }, (_, at) => {
@@ -118,7 +118,7 @@ async function addJobs(lane: WorkloadLane<JobEntry>, jobs: Queue<ChaosJobData>, 
     return { id, dueMs, fate: data.fate, body: shortened(data.body) };
   });
   record({ kind: 'add', batch, jobs: planned });
-  const { kind } = await timed(lane, () =>
+  const { kind } = await timed(worker, () =>
     keys.transaction(
       async (tx) => {
         await Promise.all(drawn.map(({ data, options }) => tx.in(jobs).add(data, options)));
@@ -129,7 +129,7 @@ async function addJobs(lane: WorkloadLane<JobEntry>, jobs: Queue<ChaosJobData>, 
   );
   const waiting = drawn.find(({ data }) => data.fate === 'waits');
   if (kind !== 'done' || waiting === undefined) return;
-  const again = await timed(lane, () => jobs.add(waiting.data, waiting.options));
+  const again = await timed(worker, () => jobs.add(waiting.data, waiting.options));
   if (again.kind === 'done') record({ kind: 'added again', ...again.value });
 }
 

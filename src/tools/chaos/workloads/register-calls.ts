@@ -4,14 +4,14 @@ import { text } from 'node:stream/consumers';
 import { codeOf } from '../../../runtime/base/index.js';
 import { type KeyValueInput, type KeyValueOutput, rangeOf } from '../../checker/index.js';
 import { storeReads } from './reads.js';
-import type { WorkloadLane } from './workload.js';
+import type { WorkloadWorker } from './workload.js';
 
-type CallingLane = Pick<WorkloadLane<never>, 'keys' | 'protocol' | 'random'>;
+type CallingWorker = Pick<WorkloadWorker<never>, 'keys' | 'protocol' | 'random'>;
 export type RegisterCall = readonly [input: KeyValueInput, perform: () => Promise<KeyValueOutput>];
 
 /** A get, a put, a delete and a compare-and-set. */
-export function plainCalls(lane: CallingLane, key: string, value: string, from: string | null) {
-  const { keys, protocol } = lane;
+export function plainCalls(worker: CallingWorker, key: string, value: string, from: string | null) {
+  const { keys, protocol } = worker;
   const swap = () =>
     keys.transaction(
       async (tx) => {
@@ -29,8 +29,8 @@ export function plainCalls(lane: CallingLane, key: string, value: string, from: 
   } satisfies Record<string, RegisterCall>;
 }
 
-export function everyRead(lane: CallingLane, key: string): RegisterCall[] {
-  const { keys, protocol, random } = lane;
+export function everyRead(worker: CallingWorker, key: string): RegisterCall[] {
+  const { keys, protocol, random } = worker;
   // Absent keys beside the register make a read span several shards.
   const wanted = { keys: [key, `${key}a`, `${key}b`, `${key}c`], range: rangeOf(key) };
   const reads = [
@@ -52,9 +52,9 @@ export function everyRead(lane: CallingLane, key: string): RegisterCall[] {
 }
 
 /** Without `clear`, which is not atomic. */
-export function everyWrite(lane: CallingLane, key: string, value: string): RegisterCall[] {
-  const { keys } = lane;
-  const { put, del, cas } = plainCalls(lane, key, value, null);
+export function everyWrite(worker: CallingWorker, key: string, value: string): RegisterCall[] {
+  const { keys } = worker;
+  const { put, del, cas } = plainCalls(worker, key, value, null);
   const puts = [
     () => keys.batch([key, `beside/${value}`].map((one) => ({ type: 'put', key: one, value }))),
     () => keys.putVersioned(key, value),

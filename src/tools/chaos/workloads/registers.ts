@@ -10,21 +10,21 @@ import {
   mergedOperationsOf,
 } from '../../checker/index.js';
 import { type everyWrite, plainCalls, type RegisterCall } from './register-calls.js';
-import { type AimedCalls, timed, type Workload, type WorkloadLane } from './workload.js';
+import { type AimedCalls, timed, type Workload, type WorkloadWorker } from './workload.js';
 
 type RegisterEvent = HistoryEvent<KeyValueInput, KeyValueOutput>;
 
 const registerCount = 6;
 /** Writes of unknown outcome stay open and slow the search, so keys are replaced periodically. */
 const generationsOfKey = 10;
-/** After an unknown outcome, a lane continues under a new process number. */
-const processesOfLane = 1_000_000;
+/** After an unknown outcome, a worker continues under a new process number. */
+const processesOfWorker = 1_000_000;
 const processesOfLoop = 10_000;
 const loopPauseMs = 50;
 const mix = ['get', 'get', 'get', 'get', 'get', 'del', 'cas', 'put', 'put', 'put'] as const;
 
 export const registers: Workload<RegisterEvent> = {
-  lanes: 1,
+  workers: 1,
   pauseMsMax: 30,
   needs: [
     {
@@ -38,14 +38,14 @@ export const registers: Workload<RegisterEvent> = {
       counts: (one) => one.type === 'ok' && one.output === true,
     },
   ],
-  open(lane) {
-    const call = callerOf(lane, lane.number * processesOfLane);
+  open(worker) {
+    const call = callerOf(worker, worker.number * processesOfWorker);
     const seen = new Map<string, string | null>();
     let count = 0;
     return async () => {
-      const key = keyOf(lane, lane.random.below(registerCount));
-      const calls = plainCalls(lane, key, `${lane.number}.${count++}`, seen.get(key) ?? null);
-      const output = await call(calls[mix[lane.random.below(mix.length)] ?? 'get']);
+      const key = keyOf(worker, worker.random.below(registerCount));
+      const calls = plainCalls(worker, key, `${worker.number}.${count++}`, seen.get(key) ?? null);
+      const output = await call(calls[mix[worker.random.below(mix.length)] ?? 'get']);
       if (output !== undefined && typeof output !== 'boolean') seen.set(key, output);
     };
   },
@@ -59,13 +59,15 @@ export const registers: Workload<RegisterEvent> = {
 
 /** Repeats each of the calls in a loop of its own, over the registers. Ready when all are called. */
 export function keepCalling(callsOf: typeof everyWrite): AimedCalls<unknown> {
-  return async (lane, aim) => {
-    const loops = callsOf(lane, '', '').map(async (_, at) => {
-      const call = callerOf(lane, lane.number * processesOfLane + at * processesOfLoop);
+  return async (worker, aim) => {
+    const loops = callsOf(worker, '', '').map(async (_, at) => {
+      const call = callerOf(worker, worker.number * processesOfWorker + at * processesOfLoop);
       for (let count = 0; !aim.isOver(); count++) {
-        const [key, startMs] = [keyOf(lane, (at + count) % registerCount), machineMs()];
-        await call(must(callsOf(lane, key, `${lane.number}.${at}.${count}`)[at], 'it has a loop'));
-        await lane.sleep(loopPauseMs + Math.min(1_000, Math.floor(machineMs() - startMs)));
+        const [key, startMs] = [keyOf(worker, (at + count) % registerCount), machineMs()];
+        await call(
+          must(callsOf(worker, key, `${worker.number}.${at}.${count}`)[at], 'it has a loop'),
+        );
+        await worker.sleep(loopPauseMs + Math.min(1_000, Math.floor(machineMs() - startMs)));
       }
     });
     aim.ready();
@@ -74,11 +76,11 @@ export function keepCalling(callsOf: typeof everyWrite): AimedCalls<unknown> {
 }
 
 /** Puts half of the registers and deletes the others, at once. Ready when each is written. */
-export const writeRegisters: AimedCalls<unknown> = async (lane, aim) => {
+export const writeRegisters: AimedCalls<unknown> = async (worker, aim) => {
   const writes = Array.from({ length: registerCount }, async (_, at) => {
-    const call = callerOf(lane, lane.number * processesOfLane + at * processesOfLoop);
+    const call = callerOf(worker, worker.number * processesOfWorker + at * processesOfLoop);
     for (let count = 0; !aim.isOver(); count++) {
-      const { put, del } = plainCalls(lane, keyOf(lane, at), `${lane.number}.${count}`, null);
+      const { put, del } = plainCalls(worker, keyOf(worker, at), `${worker.number}.${count}`, null);
       if (await call(at % 2 === 0 ? put : del)) return;
     }
   });
@@ -87,12 +89,12 @@ export const writeRegisters: AimedCalls<unknown> = async (lane, aim) => {
 };
 
 /** Returns a function that makes and records a call. It resolves with undefined for a failure. */
-function callerOf(lane: WorkloadLane<RegisterEvent>, firstProcess: number) {
-  const recorder = new HistoryRecorder(() => machineMs() * 1e6, lane.record);
+function callerOf(worker: WorkloadWorker<RegisterEvent>, firstProcess: number) {
+  const recorder = new HistoryRecorder(() => machineMs() * 1e6, worker.record);
   let process = firstProcess;
   return async ([input, perform]: RegisterCall): Promise<KeyValueOutput | undefined> => {
     const id = recorder.invoke(process, input);
-    const call = await timed(lane, perform);
+    const call = await timed(worker, perform);
     if (call.kind === 'done') {
       recorder.ok(id, call.value);
     } else if (call.kind === 'refused' || input.f === 'get') {
@@ -105,6 +107,6 @@ function callerOf(lane: WorkloadLane<RegisterEvent>, firstProcess: number) {
   };
 }
 
-function keyOf({ generation }: WorkloadLane<RegisterEvent>, register: number): string {
+function keyOf({ generation }: WorkloadWorker<RegisterEvent>, register: number): string {
   return `register/${Math.floor(generation() / generationsOfKey)}/${register}`;
 }

@@ -41,22 +41,22 @@ export function registerCounterSaga({ db, name }: WorkloadContext): void {
 }
 
 export const sagas: Workload<SagaEntry> = {
-  lanes: 1,
+  workers: 1,
   pauseMsMax: 600,
   needs: [
     { what: 'completed sagas', needed: 5, counts: ({ state }) => state === 'completed' },
     { what: 'compensated sagas', needed: 2, counts: ({ state }) => state === 'compensated' },
   ],
-  open(lane) {
+  open(worker) {
     let count = 0;
     return async () => {
-      const id = `${lane.name}/${lane.number}/${count++}`;
-      const isDoomed = (count + lane.seat) % doomedEvery === 0;
-      lane.record({ id, isDoomed, state: 'begun' });
-      const call = await timed(lane, () => lane.db.saga(lane.name, isDoomed, { id }));
-      if (call.kind === 'done') lane.record({ id, isDoomed, state: 'completed' });
+      const id = `${worker.name}/${worker.number}/${count++}`;
+      const isDoomed = (count + worker.seat) % doomedEvery === 0;
+      worker.record({ id, isDoomed, state: 'begun' });
+      const call = await timed(worker, () => worker.db.saga(worker.name, isDoomed, { id }));
+      if (call.kind === 'done') worker.record({ id, isDoomed, state: 'completed' });
       else if (call.code === 'THEMIS_SAGA_COMPENSATED') {
-        lane.record({ id, isDoomed, state: 'compensated' });
+        worker.record({ id, isDoomed, state: 'compensated' });
       }
     };
   },

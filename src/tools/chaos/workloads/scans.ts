@@ -1,5 +1,5 @@
 /**
- * Each lane deletes keys of a range of its own and puts them back, and scans the range as soon as a
+ * Each worker deletes keys of a range of its own and puts them back, and scans the range as soon as a
  * write is acknowledged. At that time the write may be only in the log, and not yet in the tables.
  * The range has no other writer, so each scan has one right answer.
  */
@@ -7,7 +7,7 @@ import type { AbstractIteratorOptions } from 'abstract-level';
 import { type PrefixRange, rangeOf } from '../../checker/index.js';
 import { drawOne } from './draws.js';
 import { shuffled, type WorkloadWrite } from './reads.js';
-import { type AimedCalls, timed, type Workload, type WorkloadLane } from './workload.js';
+import { type AimedCalls, timed, type Workload, type WorkloadWorker } from './workload.js';
 
 export interface ScanEntry {
   readonly prefix: string;
@@ -22,17 +22,17 @@ export interface ScanEntry {
   readonly found: readonly string[] | number;
 }
 
-type ScanLane = WorkloadLane<ScanEntry>;
+type ScanWorker = WorkloadWorker<ScanEntry>;
 type ScanOptions = Pick<AbstractIteratorOptions<string, string>, 'reverse' | 'limit' | 'values'>;
 type RangeScan = (
-  lane: ScanLane,
+  worker: ScanWorker,
   range: PrefixRange,
   options: ScanOptions,
 ) => Promise<[string, string][] | number>;
 
 const keyNames = [...'abcdefgh'];
 const deletedKeysMax = 3;
-/** Then the lane takes a new range, whose keys lie in other shards. */
+/** Then the worker takes a new range, whose keys lie in other shards. */
 const writesOfRange = 8;
 
 const deletes = {
@@ -40,7 +40,7 @@ const deletes = {
   batch: ({ keys }, names) => keys.batch(names.map(deleteOf)),
   transaction: ({ keys, protocol }, names) =>
     keys.transaction((tx) => tx.batch(names.map(deleteOf)), { protocol }),
-} satisfies Record<string, (lane: ScanLane, names: readonly string[]) => Promise<unknown>>;
+} satisfies Record<string, (worker: ScanWorker, names: readonly string[]) => Promise<unknown>>;
 
 const allScans = {
   iterator: ({ keys }, range, options) => keys.iterator({ ...range, ...options }).all(),
@@ -58,7 +58,7 @@ const furtherScans = ['count', 'snapshot', 'transaction'] as const;
 const deleteCalls = Object.keys(deletes) as (keyof typeof deletes)[];
 
 export const scans: Workload<ScanEntry> = {
-  lanes: 1,
+  workers: 1,
   pauseMsMax: 600,
   needs: [
     ...deleteCalls.map((write) => ({
@@ -72,8 +72,8 @@ export const scans: Workload<ScanEntry> = {
       counts: (one: ScanEntry) => one.write !== 'put' && one.scan === scan,
     })),
   ],
-  open(lane) {
-    const scanner = new RangeScanner(lane);
+  open(worker) {
+    const scanner = new RangeScanner(worker);
     return () => scanner.step();
   },
   findEarly: (entries) => entries.flatMap(findInScan),
@@ -84,14 +84,14 @@ export const scans: Workload<ScanEntry> = {
  * For a store without other calls. Their snapshots and long writes make the tables catch up at
  * once, so a scan beside them rarely meets a delete that is only in the log. Ready at the end.
  */
-export const scanAlone: AimedCalls<ScanEntry> = async (lane, aim) => {
-  const scanner = new RangeScanner(lane);
+export const scanAlone: AimedCalls<ScanEntry> = async (worker, aim) => {
+  const scanner = new RangeScanner(worker);
   for (let count = 0; count < 2 * writesOfRange && !aim.isOver(); count++) await scanner.step();
   aim.ready();
 };
 
 class RangeScanner {
-  readonly #lane: ScanLane;
+  readonly #worker: ScanWorker;
   #ranges = 0;
   #writesLeft = 0;
   #prefix = '';
@@ -99,9 +99,9 @@ class RangeScanner {
   /** The calls take turns, so that a short run has each of them. */
   #turn: number;
 
-  constructor(lane: ScanLane) {
-    this.#lane = lane;
-    this.#turn = lane.seat;
+  constructor(worker: ScanWorker) {
+    this.#worker = worker;
+    this.#turn = worker.seat;
   }
 
   async step(): Promise<void> {
@@ -112,12 +112,12 @@ class RangeScanner {
       this.#writesLeft = 0;
       return;
     }
-    const further = furtherScans[(this.#turn + this.#lane.seat) % furtherScans.length] ?? 'count';
+    const further = furtherScans[(this.#turn + this.#worker.seat) % furtherScans.length] ?? 'count';
     await Promise.all([this.#scan(write, 'iterator'), this.#scan(write, further)]);
   }
 
   #beginRange(): void {
-    const { number, seat } = this.#lane;
+    const { number, seat } = this.#worker;
     const name = `scan/${number}.${this.#ranges++}`;
     // Braces put every second range into one shard, whose scans take another path.
     this.#prefix = (this.#ranges + seat) % 2 === 0 ? `${name}/` : `{${name}}/`;
@@ -131,35 +131,35 @@ class RangeScanner {
     const puts = missing.map((name): WorkloadWrite => {
       return { type: 'put', key: this.#prefix + name, value: name };
     });
-    const { kind } = await timed(this.#lane, () => this.#lane.keys.batch(puts));
+    const { kind } = await timed(this.#worker, () => this.#worker.keys.batch(puts));
     this.#stored = keyNames;
     return kind === 'done' ? 'put' : null;
   }
 
   /** Resolves as `#fill` does. */
   async #delete(): Promise<keyof typeof deletes | null> {
-    const { random } = this.#lane;
+    const { random } = this.#worker;
     const call = deleteCalls[this.#turn++ % deleteCalls.length] ?? 'del';
     const names = shuffled(this.#stored, random).slice(0, 1 + random.below(deletedKeysMax));
     const keys = names.map((name) => this.#prefix + name);
-    const { kind } = await timed<unknown>(this.#lane, () => deletes[call](this.#lane, keys));
+    const { kind } = await timed<unknown>(this.#worker, () => deletes[call](this.#worker, keys));
     this.#stored = this.#stored.filter((name) => !names.includes(name));
     return kind === 'done' ? call : null;
   }
 
   async #scan(write: ScanEntry['write'], scan: ScanEntry['scan']): Promise<void> {
-    const [lane, prefix, stored] = [this.#lane, this.#prefix, this.#stored];
-    const { random } = lane;
+    const [worker, prefix, stored] = [this.#worker, this.#prefix, this.#stored];
+    const { random } = worker;
     const reverse = random.chance(0.3);
     const limit = drawOne(random, [1 + random.below(keyNames.length), 100]);
     const read: RangeScan = allScans[scan];
     const options = { reverse, limit, values: random.chance(0.7) };
-    const call = await timed(lane, () => read(lane, rangeOf(prefix), options));
+    const call = await timed(worker, () => read(worker, rangeOf(prefix), options));
     if (call.kind !== 'done') return;
     const { value } = call;
     const found =
       typeof value === 'number' ? value : value.map(([key]) => key.slice(prefix.length));
-    lane.record({ prefix, write, stored, scan, reverse, limit, found });
+    worker.record({ prefix, write, stored, scan, reverse, limit, found });
   }
 }
 

@@ -20,7 +20,7 @@ import {
 import { firstShardOf } from './first-shards.js';
 import { sightings } from './key-recorder.js';
 import { storeReads, type WantedKeys, type WorkloadWrite } from './reads.js';
-import { type AimedCalls, timed, type Workload, type WorkloadLane } from './workload.js';
+import { type AimedCalls, timed, type Workload, type WorkloadWorker } from './workload.js';
 
 /** An acknowledged write. */
 export interface WriteShape {
@@ -34,13 +34,13 @@ const sharedKeys = 128;
 /** Keys are replaced periodically, so that later writes do not hide a loss. */
 const generationsOfKeys = 2;
 const operationsMax = 300;
-/** Every so many writes of a lane has one long value. It may be too long for the log. */
+/** Every so many writes of a worker has one long value. It may be too long for the log. */
 const longEvery = 6;
 const longBytesMin = 64 * KiB;
 const longBytesMax = 2 * limits.clusterInlineBytesMax;
 
 export const shapes: Workload<WriteShape> = {
-  lanes: 1,
+  workers: 1,
   pauseMsMax: 300,
   needs: [
     { what: 'writes over several shards', needed: 4, counts: ({ shards }) => shards > 1 },
@@ -48,14 +48,14 @@ export const shapes: Workload<WriteShape> = {
     { what: 'writes with a TTL', needed: 5, counts: ({ expiries }) => expiries > 0 },
     { what: 'long values', needed: 2, counts: (one) => one.longestBytes >= longBytesMin },
   ],
-  open(lane) {
-    let count = lane.seat;
+  open(worker) {
+    let count = worker.seat;
     return async () => {
-      const prefix = `shape/${Math.floor(lane.generation() / generationsOfKeys)}/`;
+      const prefix = `shape/${Math.floor(worker.generation() / generationsOfKeys)}/`;
       const keys = Array.from({ length: sharedKeys }, (_, at) => prefix + at);
       const isLong = count++ % longEvery === 2;
-      await write(lane, isLong ? [longPut(lane, keys)] : drawWrites(lane, keys));
-      await read(lane, { keys, range: rangeOf(prefix) });
+      await write(worker, isLong ? [longPut(worker, keys)] : drawWrites(worker, keys));
+      await read(worker, { keys, range: rangeOf(prefix) });
     };
   },
   judge: async () => [],
@@ -71,8 +71,8 @@ const volleyMsMax = 2_000;
  * Concurrent writes that meet a window. They create keys, and delete, replace or renew those of the
  * volley before. No later write hides the loss of such a change. Ready when all are answered.
  */
-export const fireVolley: AimedCalls<WriteShape> = async (lane, aim) => {
-  const { random, number } = lane;
+export const fireVolley: AimedCalls<WriteShape> = async (worker, aim) => {
+  const { random, number } = worker;
   const keysOf = (volley: number) =>
     Array.from({ length: volleyKeys }, (_, at) => `volley/${volley}/${at}`);
   const created = keysOf(number).map((key): WorkloadWrite => ({ type: 'put', key, value: key }));
@@ -81,55 +81,55 @@ export const fireVolley: AimedCalls<WriteShape> = async (lane, aim) => {
     return drawOne<WorkloadWrite[]>(random, [
       [],
       [{ type: 'del', key }],
-      [{ type: 'put', key, value, ...drawLifetime(lane) }],
-      [{ type: 'put', key, value: key, expiresMs: drawExpiresMs(lane) }],
+      [{ type: 'put', key, value, ...drawLifetime(worker) }],
+      [{ type: 'put', key, value: key, expiresMs: drawExpiresMs(worker) }],
     ]);
   });
   const left = [...changed, ...created];
   const calls: Promise<void>[] = [];
   while (left.length > 0) {
-    calls.push(write(lane, left.splice(0, drawBetween(random, 1, volleyOperationsMax))));
+    calls.push(write(worker, left.splice(0, drawBetween(random, 1, volleyOperationsMax))));
   }
-  calls.push(read(lane, { keys: keysOf(number - 1), range: rangeOf(`volley/${number - 1}/`) }));
-  await within(lane.timers, volleyMsMax, Promise.all(calls));
+  calls.push(read(worker, { keys: keysOf(number - 1), range: rangeOf(`volley/${number - 1}/`) }));
+  await within(worker.timers, volleyMsMax, Promise.all(calls));
   aim.ready();
   await Promise.all(calls);
 };
 
 /** A key may occur twice. */
-function drawWrites(lane: WorkloadLane<WriteShape>, keys: readonly string[]): WorkloadWrite[] {
-  const { random } = lane;
+function drawWrites(worker: WorkloadWorker<WriteShape>, keys: readonly string[]): WorkloadWrite[] {
+  const { random } = worker;
   const shards = drawShards(random);
-  const own = keys.filter((key) => shards.includes(shardOf(lane, key)));
+  const own = keys.filter((key) => shards.includes(shardOf(worker, key)));
   const length = drawBetween(random, 1, operationsMax);
   return Array.from({ length }, () => {
     const key = drawOne(random, own);
     if (random.chance(0.25)) return { type: 'del', key };
     const value = drawValue(random, drawnBytesMax / length);
-    return { type: 'put', key, value, ...drawLifetime(lane) };
+    return { type: 'put', key, value, ...drawLifetime(worker) };
   });
 }
 
-function longPut(lane: WorkloadLane<WriteShape>, keys: readonly string[]): WorkloadWrite {
-  const { random } = lane;
+function longPut(worker: WorkloadWorker<WriteShape>, keys: readonly string[]): WorkloadWrite {
+  const { random } = worker;
   const value = noiseText(random, drawBetween(random, longBytesMin, longBytesMax));
-  return { type: 'put', key: drawOne(random, keys), value, ...drawLifetime(lane) };
+  return { type: 'put', key: drawOne(random, keys), value, ...drawLifetime(worker) };
 }
 
-async function write(lane: WorkloadLane<WriteShape>, writes: WorkloadWrite[]): Promise<void> {
-  const { kind } = await timed(lane, drawOne(lane.random, callsFor(lane, writes)));
+async function write(worker: WorkloadWorker<WriteShape>, writes: WorkloadWrite[]): Promise<void> {
+  const { kind } = await timed(worker, drawOne(worker.random, callsFor(worker, writes)));
   if (kind !== 'done') return;
   const puts = writes.filter((one) => one.type === 'put');
-  lane.record({
+  worker.record({
     operations: writes.length,
-    shards: new Set(writes.map(({ key }) => shardOf(lane, key))).size,
+    shards: new Set(writes.map(({ key }) => shardOf(worker, key))).size,
     longestBytes: Math.max(0, ...puts.map(({ value }) => value.length)),
     expiries: puts.filter(({ ttlMs, expiresMs }) => ttlMs ?? expiresMs).length,
   });
 }
 
 function callsFor(
-  { keys, protocol }: WorkloadLane<WriteShape>,
+  { keys, protocol }: WorkloadWorker<WriteShape>,
   writes: WorkloadWrite[],
 ): (() => Promise<unknown>)[] {
   const [first, second] = writes;
@@ -146,13 +146,15 @@ function callsFor(
   ];
 }
 
-async function read(lane: WorkloadLane<WriteShape>, wanted: WantedKeys): Promise<void> {
-  const { keys, random, history } = lane;
+async function read(worker: WorkloadWorker<WriteShape>, wanted: WantedKeys): Promise<void> {
+  const { keys, random, history } = worker;
   const call = drawOne(random, ['getMany', 'scan'] as const);
   const entries = () => storeReads[call](keys, wanted, { random, pause: async () => undefined });
-  await timed(lane, () => history.read(call, async () => sightings(wanted.keys, await entries())));
+  await timed(worker, () =>
+    history.read(call, async () => sightings(wanted.keys, await entries())),
+  );
 }
 
-function shardOf({ name }: WorkloadLane<WriteShape>, key: string): number {
+function shardOf({ name }: WorkloadWorker<WriteShape>, key: string): number {
   return firstShardOf(`!${name}!${key}`);
 }

@@ -8,7 +8,7 @@ import { Deferred, groupBy, must } from '../../../runtime/base/index.js';
 import { rangeOf } from '../../checker/index.js';
 import { firstShards, keyInShard } from './first-shards.js';
 import { readSomehow, shuffled, type WantedKeys } from './reads.js';
-import { timed, type Workload, type WorkloadLane } from './workload.js';
+import { timed, type Workload, type WorkloadWorker } from './workload.js';
 
 export interface SkewEntry {
   readonly pair: string;
@@ -34,18 +34,18 @@ const [first, second] = ['first', 'second'];
 const prefix = 'skew/';
 
 export const skew: Workload<SkewEntry> = {
-  lanes: 1,
+  workers: 1,
   pauseMsMax: 1_200,
   needs: protocols.map((protocol) => ({
     what: `races of two ${protocol} transactions`,
     needed: 3,
     counts: (one) => one.protocol === protocol && one.isRace && one.values.length === 2,
   })),
-  open(lane) {
-    let count = lane.seat;
+  open(worker) {
+    let count = worker.seat;
     return () => {
       const protocol = must(protocols[count % protocols.length], 'it is an index');
-      return race({ ...lane, protocol }, `${prefix}${lane.number}.${count++}`);
+      return race({ ...worker, protocol }, `${prefix}${worker.number}.${count++}`);
     };
   },
   findEarly: findInAnswers,
@@ -61,8 +61,8 @@ export const skew: Workload<SkewEntry> = {
   },
 };
 
-async function race(lane: WorkloadLane<SkewEntry>, pair: string): Promise<void> {
-  const { keys, name, protocol, random } = lane;
+async function race(worker: WorkloadWorker<SkewEntry>, pair: string): Promise<void> {
+  const { keys, name, protocol, random } = worker;
   const shards = shuffled(firstShards, random);
   const keyIn = (start: string, at: number) =>
     keyInShard(name, start, must(shards[at], 'there are four shards'));
@@ -75,7 +75,7 @@ async function race(lane: WorkloadLane<SkewEntry>, pair: string): Promise<void> 
   const commit = async (own: SkewSide, other: SkewSide, mayCommit: Promise<unknown>) => {
     const further = hasThirdShard ? own.written.keys.map((key) => keyIn(`beside/${key}/`, 2)) : [];
     let runs = 0;
-    const call = await timed(lane, () =>
+    const call = await timed(worker, () =>
       keys.transaction(
         async (tx) => {
           // A later run may hold locks, so it must neither wait nor be waited for.
@@ -100,7 +100,7 @@ async function race(lane: WorkloadLane<SkewEntry>, pair: string): Promise<void> 
   // Simultaneous commits meet each other's locks; a later commit meets a changed key.
   const ofB = commit(b, a, random.chance(0.5) ? reads : ofA);
   const values = (await Promise.all([ofA, ofB])).flat();
-  lane.record({ pair, protocol, values, isRace: !(await reads).includes(false) });
+  worker.record({ pair, protocol, values, isRace: !(await reads).includes(false) });
 }
 
 function findInAnswers(entries: readonly SkewEntry[]): string[] {

@@ -7,7 +7,7 @@ import { harmless } from '../../../runtime/base/index.js';
 import { within } from '../../../runtime/io/index.js';
 import { type ListWrite, rangeOf } from '../../checker/index.js';
 import { drawFillers } from './draws.js';
-import { timed, type Workload, type WorkloadLane } from './workload.js';
+import { timed, type Workload, type WorkloadWorker } from './workload.js';
 
 interface WatchSinceEntry {
   readonly prefix: string;
@@ -22,19 +22,19 @@ const plans: Readonly<Record<string, readonly string[]>> = {
   c: ['1', 'del', '3'],
 };
 const snapshotDelayMsMax = 10;
-/** A watch waits through any outage, and a lane must not. */
+/** A watch waits through any outage, and a worker must not. */
 const watchMsMax = 10_000;
 
 export const snapshots: Workload<WatchSinceEntry> = {
-  lanes: 1,
+  workers: 1,
   pauseMsMax: 600,
   needs: [{ what: 'watches since a snapshot', needed: 5, counts: ({ seen }) => isComplete(seen) }],
-  open(lane) {
+  open(worker) {
     let count = 0;
     return async () => {
-      const prefix = `snapshot/${lane.number}/${count++}/`;
-      const call = await timed(lane, () => watchSinceSnapshot(lane, prefix));
-      if (call.kind === 'done') lane.record({ prefix, seen: call.value });
+      const prefix = `snapshot/${worker.number}/${count++}/`;
+      const call = await timed(worker, () => watchSinceSnapshot(worker, prefix));
+      if (call.kind === 'done') worker.record({ prefix, seen: call.value });
     };
   },
   findEarly: (entries) => entries.flatMap(findInWatch),
@@ -42,11 +42,12 @@ export const snapshots: Workload<WatchSinceEntry> = {
 };
 
 async function watchSinceSnapshot(
-  lane: WorkloadLane<WatchSinceEntry>,
+  worker: WorkloadWorker<WatchSinceEntry>,
   prefix: string,
 ): Promise<WatchSinceEntry['seen']> {
-  const { keys, random, sleep, timers } = lane;
-  const write = (at: number) => keys.batch([...drawFillers(lane, prefix), ...batchOf(prefix, at)]);
+  const { keys, random, sleep, timers } = worker;
+  const write = (at: number) =>
+    keys.batch([...drawFillers(worker, prefix), ...batchOf(prefix, at)]);
   const seen = Object.fromEntries(Object.keys(plans).map((name) => [name, [] as string[]]));
   const see = (key: string, value: string) => seen[key.slice(prefix.length)]?.push(value);
   const racing = write(0);

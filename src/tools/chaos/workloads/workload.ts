@@ -42,8 +42,8 @@ export interface WorkloadContext {
   readonly generation: () => number;
 }
 
-/** A lane makes one call at a time. */
-export interface WorkloadLane<Entry> extends WorkloadContext {
+/** A worker makes one call at a time. */
+export interface WorkloadWorker<Entry> extends WorkloadContext {
   /** Unique in a run, also over restarts. */
   readonly number: number;
   /** The client process, from 0; a restart keeps it. */
@@ -65,7 +65,7 @@ export interface WorkloadEnding extends WorkloadContext {
 
 /** Calls that bring about the state at which a fault aims, and keep it until the fault has begun. */
 export type AimedCalls<Entry> = (
-  lane: WorkloadLane<Entry>,
+  worker: WorkloadWorker<Entry>,
   aim: { readonly ready: () => void; readonly isOver: () => boolean },
 ) => Promise<void>;
 
@@ -78,12 +78,12 @@ interface EvidenceNeed<Entry> {
 
 export interface Workload<Entry> {
   /** In each client process. */
-  readonly lanes: number;
-  /** The longest pause between two calls of a lane. */
+  readonly workers: number;
+  /** The longest pause between two calls of a worker. */
   readonly pauseMsMax: number;
   readonly needs: readonly EvidenceNeed<Entry>[];
-  /** Returns the function that makes the lane's next call. */
-  open(lane: WorkloadLane<Entry>): () => Promise<void>;
+  /** Returns the function that makes the worker's next call. */
+  open(worker: WorkloadWorker<Entry>): () => Promise<void>;
   /** The violations that the entries prove while the run goes on. */
   findEarly?(entries: readonly Entry[]): string[];
   /** One message per violation. Rejects if the check is inconclusive. */
@@ -96,18 +96,18 @@ export type TimedCall<T> =
 
 /** Makes a call and records its timing. Never rejects. */
 export async function timed<T>(
-  lane: Pick<WorkloadLane<never>, 'finished'>,
+  worker: Pick<WorkloadWorker<never>, 'finished'>,
   call: () => Promise<T>,
 ): Promise<TimedCall<T>> {
   const startMs = machineMs();
   try {
     const value = await call();
-    lane.finished(startMs, null);
+    worker.finished(startMs, null);
     return { kind: 'done', value };
   } catch (error) {
     const code = codeOf(error) ?? null;
     const text = code === null && error instanceof Error ? `${error.stack}` : messageOf(error);
-    lane.finished(startMs, { code, text });
+    worker.finished(startMs, { code, text });
     return { kind: isAbort(error) ? 'refused' : 'unknown', code };
   }
 }

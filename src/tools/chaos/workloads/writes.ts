@@ -15,15 +15,15 @@ export interface WriteEntry {
 const valueFor = (key: string): string => key.padEnd(100, '.');
 
 export const writes: Workload<WriteEntry> = {
-  lanes: 1,
+  workers: 1,
   pauseMsMax: 20,
   needs: [{ what: 'acknowledged puts', needed: 200, counts: ({ outcome }) => outcome === 'done' }],
-  open(lane) {
+  open(worker) {
     let count = 0;
     return async () => {
-      const [key, startMs] = [`write/${lane.number}/${count++}`, machineMs()];
-      const { kind } = await timed(lane, () => lane.keys.put(key, valueFor(key)));
-      if (kind !== 'unknown') lane.record({ key, outcome: kind, startMs, endMs: machineMs() });
+      const [key, startMs] = [`write/${worker.number}/${count++}`, machineMs()];
+      const { kind } = await timed(worker, () => worker.keys.put(key, valueFor(key)));
+      if (kind !== 'unknown') worker.record({ key, outcome: kind, startMs, endMs: machineMs() });
     };
   },
   judge: (entries, { keys }) => findInStore(keys, entries),

@@ -5,7 +5,7 @@ import { settingWords } from '../common/settings.js';
 import { countText, durationText, plural } from '../text/units-text.js';
 import { Child } from './child.js';
 import { onStore, type Scene, say } from './scene.js';
-import { laneWrite, writerLanes } from './writer.js';
+import { workerCount, workerWrite } from './writer.js';
 
 const kills = 3;
 const shareOfBudget = 0.05;
@@ -23,9 +23,9 @@ export async function crashAct(scene: Scene) {
     const moment = round === 2 ? 'opening' : 'open';
     const longest = round === 2 ? slowestMs : scene.budgetMs * shareOfBudget;
     const counts = await writeUntilKilled(scene, round, moment, (0.2 + moments.float()) * longest);
-    for (const [lane, count] of counts.entries()) {
+    for (const [worker, count] of counts.entries()) {
       for (let number = 0; number <= count; number++) {
-        const { key, value } = laneWrite(seed, round, lane, number);
+        const { key, value } = workerWrite(seed, round, worker, number);
         if (number < count) ledger.acknowledged(key, value);
         else ledger.inFlight(key, value);
       }
@@ -42,7 +42,7 @@ export async function crashAct(scene: Scene) {
   return { kills, acknowledged, slowestMs, verifiedBytes };
 }
 
-/** Acknowledged writes by lane. Throws THEMIS_TASK_FAILED when the child ended by itself. */
+/** Acknowledged writes by worker. Throws THEMIS_TASK_FAILED when the child ended by itself. */
 async function writeUntilKilled(
   { context, folder, seed }: Scene,
   round: number,
@@ -52,12 +52,12 @@ async function writeUntilKilled(
   const { timers } = context.environment;
   const flags = ['--dir', folder, '--seed', String(seed), '--round', String(round)];
   const options = settingWords(context.settings, demoEngineFlags);
-  const counts = new Array<number>(writerLanes).fill(0);
+  const counts = new Array<number>(workerCount).fill(0);
   const child = new Child(context, ['demo-writer', ...flags, ...options], (line) => {
     if (line === moment) timers.after(delayMs, () => child.kill());
     // The full stop distinguishes a whole line from one cut short by the kill: `1` of `12.`.
-    const lane = /^\d+\.$/.test(line) ? Number.parseInt(line, 10) : -1;
-    if (lane in counts) counts[lane] = (counts[lane] ?? 0) + 1;
+    const worker = /^\d+\.$/.test(line) ? Number.parseInt(line, 10) : -1;
+    if (worker in counts) counts[worker] = (counts[worker] ?? 0) + 1;
   });
   const patience = timers.after(openMsMax, () => child.kill());
   await child.killed().finally(() => patience.cancel());

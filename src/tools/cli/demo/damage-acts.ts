@@ -4,7 +4,7 @@
  */
 import { join, relative } from 'node:path';
 import type { Themis } from '../../../api/database/index.js';
-import { inLanes, must, ThemisError } from '../../../runtime/base/index.js';
+import { inParallel, must, ThemisError } from '../../../runtime/base/index.js';
 import {
   type FileSystem,
   type RandomStream,
@@ -84,8 +84,8 @@ export async function healAct(scene: Scene, store: Themis) {
   const keys = ledger.keys('bundle/');
   // Hashing each read of 4 MiB would take the event loop from the repair that is being timed.
   const checked = new Map<string, Uint8Array>();
-  const reading = inLanes(readers, readers, async (lane) => {
-    for (let i = lane; isHealing; i++) {
+  const reading = inParallel(readers, readers, async (worker) => {
+    for (let i = worker; isHealing; i++) {
       throwIfAborted(context.signal);
       const key = must(keys[i % keys.length], 'the demo stored something');
       const value = await store.get<string, Uint8Array>(key, byteValues);

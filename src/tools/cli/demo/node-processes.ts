@@ -1,7 +1,7 @@
 /** Nodes of a cluster as processes of this command line: on loopback, with mutual TLS. */
 
 import { join } from 'node:path';
-import { Deferred, inLanes, must } from '../../../runtime/base/index.js';
+import { Deferred, inParallel, must } from '../../../runtime/base/index.js';
 import { freePorts } from '../../chaos/index.js';
 import type { CommandContext } from '../common/command.js';
 import { settingWords } from '../common/settings.js';
@@ -31,7 +31,7 @@ export class NodeProcesses {
     const words = ['cert', 'init', '--certs', nodes.certificates];
     await new Child(context, words, () => undefined).ended();
     try {
-      await inLanes(count, count, (i) => nodes.begin(i + 1));
+      await inParallel(count, count, (i) => nodes.begin(i + 1));
       return nodes;
     } catch (error) {
       await nodes.killAll();

@@ -4,7 +4,7 @@
  */
 import { dirname, join } from 'node:path';
 import type { Themis } from '../../../api/database/index.js';
-import { harmless, inLanes, isThemisError, must } from '../../../runtime/base/index.js';
+import { harmless, inParallel, isThemisError, must } from '../../../runtime/base/index.js';
 import { withHandle } from '../../../runtime/io/index.js';
 import { durationText, plural } from '../text/units-text.js';
 import { byteValues, Ledger } from './ledger.js';
@@ -95,7 +95,7 @@ async function leaderOf(store: Themis): Promise<{ readonly node: number; readonl
 function startLoad(scene: Scene, store: Themis, ledger: Ledger) {
   const counts = { writes: 0, failed: 0, longestMs: 0 };
   let isOver = false;
-  const done = inLanes(writers, writers, async (writer) => {
+  const done = inParallel(writers, writers, async (writer) => {
     for (let i = 0; !isOver && !scene.context.signal.aborted; i++) {
       const key = `cluster/${writer}/${i % keysPerWriter}`;
       const value = Buffer.from(`write ${i} of ${writer}`);

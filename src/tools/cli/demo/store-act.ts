@@ -4,7 +4,7 @@
  */
 import { join } from 'node:path';
 import type { Themis } from '../../../api/database/index.js';
-import { inLanes, MiB } from '../../../runtime/base/index.js';
+import { inParallel, MiB } from '../../../runtime/base/index.js';
 import { type FileSystem, unlessRefused } from '../../../runtime/io/index.js';
 import { readWholeFile } from '../common/read-file.js';
 import { LatencyRecorder } from '../text/latency.js';
@@ -18,7 +18,7 @@ const depthMax = 24;
 const fileBytesMax = 2 * MiB;
 const bundleBytes = 4 * MiB;
 const bundles = 4;
-const lanes = 64;
+const concurrency = 64;
 const shareOfBudget = 0.2;
 
 export async function storeAct(scene: Scene, store: Themis, source: string) {
@@ -36,7 +36,7 @@ export async function storeAct(scene: Scene, store: Themis, source: string) {
   const names = filesBelow(fileSystem, source);
   const bundle = Buffer.alloc(bundleBytes, 'themis ');
   let files = 0;
-  await inLanes(lanes, lanes, async () => {
+  await inParallel(concurrency, concurrency, async () => {
     for (const name of names) {
       const value = readOrSkip(fileSystem, join(source, name));
       if (value === null) continue;

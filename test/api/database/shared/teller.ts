@@ -43,9 +43,9 @@ async function work({ folder, name }: TellerJob, report: (one: TellerReport) => 
     });
   };
   const put = (key: string, at: number) => db.put(key, at);
-  const lanes = [transfer, put, put, put].map(async (write, lane) => {
+  const workers = [transfer, put, put, put].map(async (write, worker) => {
     for (let at = 0; !isStopped; at++) {
-      const key = `${write.name}/${name}/${lane}/${at}`;
+      const key = `${write.name}/${name}/${worker}/${at}`;
       await write(key, at);
       report({ kind: 'written', name, key });
       const sum = (await db.getMany(accounts)).reduce((all = 0, one = 0) => all + one, 0);
@@ -61,7 +61,7 @@ async function work({ folder, name }: TellerJob, report: (one: TellerReport) => 
       last = count;
     }
   };
-  await Promise.all([follow(), Promise.all(lanes).then(() => watch.close())]);
+  await Promise.all([follow(), Promise.all(workers).then(() => watch.close())]);
   await db.close();
 }
 

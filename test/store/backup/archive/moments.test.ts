@@ -31,15 +31,15 @@ for (const options of [{}, { replicas: 3, shards: 2 }]) {
       const model: Record<string, string> = {};
       const moments: [number, Record<string, string>][] = [];
       for (let second = 0; second < 6; second++) {
-        const operations = Array.from({ length: 6 }, (_, lane) => {
-          const key = `k${lane}${random.below(3)}`;
+        const operations = Array.from({ length: 6 }, (_, index) => {
+          const key = `k${index}${random.below(3)}`;
           delete model[key];
           if (random.chance(0.3)) return { type: 'del', key: bytes(key) } as const;
           const size =
-            lane > 0 ? 20 : ([20, 1_100 * KiB, second === 5 ? 4 * MiB : 20][second % 3] as number);
+            index > 0 ? 20 : ([20, 1_100 * KiB, second === 5 ? 4 * MiB : 20][second % 3] as number);
           const value = Buffer.alloc(size, 65 + second);
           model[key] = shown(value);
-          const expiresMs = lane === 1 ? Date.now() + 10 ** 9 : undefined;
+          const expiresMs = index === 1 ? Date.now() + 10 ** 9 : undefined;
           return { type: 'put', key: bytes(key), value, expiresMs } as const;
         });
         await stepped.store.write(operations.slice(0, 1));

@@ -37,9 +37,9 @@ import { bytes, Stepped, stateAt } from './archived.js';
 const accounts = 24;
 const tickMs = 60;
 
-/** Each lane has accounts of its own, and a key that counts its transfers. */
-function transfer(client: PublicStore, lane: number, round: number): Promise<unknown> {
-  const [from, to] = [0, 1].map((at) => bytes(`account ${lane * 6 + ((round + at) % 6)}`));
+/** Each worker has accounts of its own, and a key that counts its transfers. */
+function transfer(client: PublicStore, worker: number, round: number): Promise<unknown> {
+  const [from, to] = [0, 1].map((at) => bytes(`account ${worker * 6 + ((round + at) % 6)}`));
   const run = async (attempt: Attempt): Promise<void> => {
     for (const [key, amount] of [
       [from, -round],
@@ -70,9 +70,9 @@ test('every moment has whole transfers, and the last one all of them', async () 
     await world.until(() => writer() !== undefined);
     const client = await clientOf(world);
     let isOver = false;
-    const lanes = Array.from({ length: accounts / 6 }, async (_, lane) => {
+    const workers = Array.from({ length: accounts / 6 }, async (_, worker) => {
       // The outcome of a transfer may be unknown when its node stops; the sum is the same.
-      for (let round = 1; !isOver; round++) await transfer(client, lane, round).catch(() => null);
+      for (let round = 1; !isOver; round++) await transfer(client, worker, round).catch(() => null);
     });
     const shippedLater = async (): Promise<void> => {
       const nowMs = Date.now() + 3 * tickMs;
@@ -87,7 +87,7 @@ test('every moment has whole transfers, and the last one all of them', async () 
     await world.stop(first);
     await shippedLater();
     isOver = true;
-    await Promise.all(lanes);
+    await Promise.all(workers);
     await shippedLater();
     const keys = Array.from({ length: accounts }, (_, at) => `account ${at}`);
     const values = await client.getMany(keys.map(bytes));
@@ -170,9 +170,14 @@ const lackingMsMax = 5_000;
 const loadMs = 15_000;
 
 /** Puts rising numbers until it is stopped; notes when each one was acknowledged. */
-async function count(db: Themis, lane: number, times: number[], stop: AbortSignal): Promise<void> {
+async function count(
+  db: Themis,
+  worker: number,
+  times: number[],
+  stop: AbortSignal,
+): Promise<void> {
   while (!stop.aborted) {
-    await db.put(`${lane} ${times.length}`, 'v'.repeat(100), { signal: stop });
+    await db.put(`${worker} ${times.length}`, 'v'.repeat(100), { signal: stop });
     times.push(performance.now());
   }
 }
@@ -189,25 +194,27 @@ test('when all nodes are killed under load, it lacks at most 5 s of writes', asy
   });
   const killAll = () =>
     Promise.all(nodes.map(({ node, closed }) => node.kill('SIGKILL') && closed));
-  const lanes = Array.from({ length: 64 }, (): number[] => []);
+  const workers = Array.from({ length: 64 }, (): number[] => []);
   const stop = new AbortController();
   try {
     const db = await connect<string, string>(peers, { insecure: true });
     await until('it ships', async () => (await db.info()).archive?.state === 'shipping');
     const load = Promise.allSettled(
-      lanes.map((times, lane) => count(db, lane, times, stop.signal)),
+      workers.map((times, worker) => count(db, worker, times, stop.signal)),
     );
     // The kill falls anywhere between two moments.
     const endMs = performance.now() + loadMs + systemRandom().stream('kill').below(1_000);
-    await until('the load has lasted', () => lanes.every((times) => (times.at(-1) ?? 0) > endMs));
+    await until('the load has lasted', () => workers.every((times) => (times.at(-1) ?? 0) > endMs));
     const killedMs = performance.now();
     await killAll();
     stop.abort();
     await Promise.all([load, db.close()]);
     const state = await stateAt(archive, null);
-    const lacking = lanes.flatMap((times, lane) => times.filter((_, n) => !state[`${lane} ${n}`]));
+    const lacking = workers.flatMap((times, worker) =>
+      times.filter((_, n) => !state[`${worker} ${n}`]),
+    );
     const lackingMs = Math.ceil(killedMs - lacking.reduce((a, b) => Math.min(a, b), killedMs));
-    const found = `${lacking.length} of ${lanes.flat().length} puts are lacking, ${lackingMs} ms`;
+    const found = `${lacking.length} of ${workers.flat().length} puts are lacking, ${lackingMs} ms`;
     console.log(found);
     assert.ok(lackingMs <= lackingMsMax, found);
   } finally {

@@ -2,7 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { errorCodes } from '../../../../src/runtime/base/index.js';
-import { attachLane, MetricsArena } from '../../../../src/runtime/telemetry/index.js';
+import { attachRegion, MetricsArena } from '../../../../src/runtime/telemetry/index.js';
 import {
   defineMetrics,
   operationKinds,
@@ -151,8 +151,8 @@ test('threads find what they count', () => {
   const arena = new MetricsArena();
   defineMetrics(arena);
   const layout = arena.layout();
-  attachLane(layout, 'log').histogram('themis_log_sync_seconds').observe(0.001);
-  attachLane(layout, 'state').counter('themis_state_applied_batches_total').inc();
+  attachRegion(layout, 'log').histogram('themis_log_sync_seconds').observe(0.001);
+  attachRegion(layout, 'state').counter('themis_state_applied_batches_total').inc();
   assert.is(readValue(arena, 'themis_log_sync_seconds'), 0.001);
   assert.is(readValue(arena, 'themis_state_applied_batches_total'), 1);
 });

@@ -1,7 +1,7 @@
 /** Work a few at a time: in order, bounded, and over only when nothing runs any more. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { inLanes, must } from '../../../src/runtime/base/index.js';
+import { inParallel, must } from '../../../src/runtime/base/index.js';
 
 /** Work that ends when the test says so. */
 class Held {
@@ -26,7 +26,7 @@ class Held {
 test('so many at once, in order, the next when any of them ended', async () => {
   const held = new Held();
   let isOver = false;
-  const all = inLanes(5, 2, held.work).then(() => {
+  const all = inParallel(5, 2, held.work).then(() => {
     isOver = true;
   });
   assert.equal(held.begun, [0, 1]);
@@ -44,7 +44,7 @@ test('so many at once, in order, the next when any of them ended', async () => {
 test('after a failure nothing begins; what runs is waited for; the first one is told', async () => {
   const held = new Held();
   let told: unknown = null;
-  const all = inLanes(9, 3, held.work).catch((error: unknown) => {
+  const all = inParallel(9, 3, held.work).catch((error: unknown) => {
     told = error;
   });
   await held.end(1, 'first');
@@ -57,7 +57,7 @@ test('after a failure nothing begins; what runs is waited for; the first one is 
 });
 
 test('none at all is over at once', async () => {
-  await inLanes(0, 3, async () => assert.unreachable());
+  await inParallel(0, 3, async () => assert.unreachable());
 });
 
 test.run();

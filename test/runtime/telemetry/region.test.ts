@@ -1,16 +1,16 @@
-/** Lanes: threads count the same series without losing each other's counts. */
+/** Regions: threads count the same series without losing each other's counts. */
 import { Worker } from 'node:worker_threads';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { attachLane, MetricsArena } from '../../../src/runtime/telemetry/index.js';
+import { attachRegion, MetricsArena } from '../../../src/runtime/telemetry/index.js';
 
-test('lanes of one series are added up', () => {
+test('regions of one series are added up', () => {
   const arena = new MetricsArena();
   const main = arena.counter('themis_test_events_total', 'x', { kind: 'a' });
   arena.histogram('themis_test_wait_seconds', 'y', [1]);
   const layout = arena.layout();
-  const log = attachLane(layout, 'log');
-  const state = attachLane(layout, 'state');
+  const log = attachRegion(layout, 'log');
+  const state = attachRegion(layout, 'state');
   main.inc();
   log.counter('themis_test_events_total', { kind: 'a' }).add(10);
   state.counter('themis_test_events_total', { kind: 'a' }).add(100);
@@ -23,10 +23,13 @@ test('lanes of one series are added up', () => {
 test('a name that is unknown, has other labels or another kind is a defect', () => {
   const arena = new MetricsArena();
   arena.gauge('themis_test_lag', 'x', { kind: 'a' });
-  const lane = attachLane(arena.layout(), 'log');
-  assert.throws(() => lane.counter('themis_test_gap'), /themis_test_gap\{\} is defined/);
-  assert.throws(() => lane.counter('themis_test_lag'), /is defined/);
-  assert.throws(() => lane.counter('themis_test_lag', { kind: 'a' }), /is a gauge, not a counter/);
+  const region = attachRegion(arena.layout(), 'log');
+  assert.throws(() => region.counter('themis_test_gap'), /themis_test_gap\{\} is defined/);
+  assert.throws(() => region.counter('themis_test_lag'), /is defined/);
+  assert.throws(
+    () => region.counter('themis_test_lag', { kind: 'a' }),
+    /is a gauge, not a counter/,
+  );
 });
 
 test('threads that count at the same time lose nothing', async () => {
@@ -36,14 +39,14 @@ test('threads that count at the same time lose nothing', async () => {
   const rounds = 200_000;
   const entry = `
     import { workerData } from 'node:worker_threads';
-    const { attachLane } = await import(workerData.telemetry);
-    const lane = attachLane(workerData.layout, workerData.lane);
-    const counter = lane.counter('themis_test_events_total');
+    const { attachRegion } = await import(workerData.telemetry);
+    const region = attachRegion(workerData.layout, workerData.region);
+    const counter = region.counter('themis_test_events_total');
     for (let i = 0; i < workerData.rounds; i++) counter.inc();`;
   const telemetry = new URL('../../../src/runtime/telemetry/index.js', import.meta.url).href;
-  const ends = (['log', 'state'] as const).map((lane) => {
+  const ends = (['log', 'state'] as const).map((region) => {
     const url = new URL(`data:text/javascript,${encodeURIComponent(entry)}`);
-    const worker = new Worker(url, { workerData: { layout, lane, rounds, telemetry } });
+    const worker = new Worker(url, { workerData: { layout, region, rounds, telemetry } });
     return new Promise<number>((resolve, reject) => {
       worker.once('error', reject);
       worker.once('exit', resolve);

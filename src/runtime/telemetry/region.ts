@@ -1,30 +1,33 @@
 /**
  * One thread's view of the arena. A layout is plain data and one SharedArrayBuffer, so it travels
- * to a thread in a message; the thread attaches its lane and finds its instruments by name, once.
+ * to a thread in a message; the thread attaches its region and finds its instruments by name, once.
  *
- *   slots   lane 0: [ series a | series b | ... ]  lane 1: [ series a | series b | ... ]  ...
+ *   slots   region 0: [ series a | series b | ... ]  region 1: [ series a | series b | ... ]  ...
  */
 import { assert, must } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { Counter, Histogram } from './instruments.js';
 import { type Labels, type MetricKind, type SeriesLayout, sameLabels } from './series.js';
 
-/** The lane of each thread. A lane has one writer. */
-export const metricLanes = { main: 0, log: 1, state: 2 } as const;
+/** The region of each thread. A region has one writer. */
+export const metricRegions = { main: 0, log: 1, state: 2 } as const;
 
 export interface ArenaLayout {
   readonly buffer: SharedArrayBuffer;
   readonly series: readonly SeriesLayout[];
 }
 
-/** Instruments of one lane. Unknown names are defects: the arena defines every series at start. */
-export interface MetricsLane {
+/** Instruments of one region. Unknown names are defects: the arena defines every series at start. */
+export interface MetricsRegion {
   counter(name: string, labels?: Labels): Counter;
   histogram(name: string, labels?: Labels): Histogram;
 }
 
-export function attachLane(layout: ArenaLayout, lane: keyof typeof metricLanes): MetricsLane {
-  const slots = laneSlots(layout.buffer, metricLanes[lane]);
+export function attachRegion(
+  layout: ArenaLayout,
+  region: keyof typeof metricRegions,
+): MetricsRegion {
+  const slots = regionSlots(layout.buffer, metricRegions[region]);
   const find = (kind: MetricKind, name: string, labels: Labels = {}): SeriesLayout => {
     const found = layout.series.find((one) => one.name === name && sameLabels(one.labels, labels));
     const series = must(found, `metric ${name}${JSON.stringify(labels)} is defined`);
@@ -40,7 +43,7 @@ export function attachLane(layout: ArenaLayout, lane: keyof typeof metricLanes):
   };
 }
 
-export function laneSlots(buffer: SharedArrayBuffer, lane: number): Float64Array {
+export function regionSlots(buffer: SharedArrayBuffer, region: number): Float64Array {
   const slots = limits.metricSlotsMax;
-  return new Float64Array(buffer, lane * slots * Float64Array.BYTES_PER_ELEMENT, slots);
+  return new Float64Array(buffer, region * slots * Float64Array.BYTES_PER_ELEMENT, slots);
 }

@@ -1,22 +1,22 @@
 /**
  * The writes of the crash tests' processes, and the states that are valid after a kill.
  *
- * A folder is written by lanes. Each lane owns a few keys, numbers its writes, and has at most
- * `depth` of them in flight; write `n` of a lane is a function of seed, lane and `n`. As writes
- * take effect in the order of the calls, a lane whose writes up to `r` were reported must be found
+ * A folder is written by workers. Each worker owns a few keys, numbers its writes, and has at most
+ * `depth` of them in flight; write `n` of a worker is a function of seed, worker and `n`. As writes
+ * take effect in the order of the calls, a worker whose writes up to `r` were reported must be found
  * exactly as after write `m`, for one `m` from `r` to `r + depth`: an acknowledged write that is
- * missing, half a batch, or anything else gives a lane that no `m` explains.
+ * missing, half a batch, or anything else gives a worker that no `m` explains.
  *
- *   key      lane/slot
- *   value    n, length, then bytes that depend on lane, slot, n and length; or nothing at all
+ *   key      worker/slot
+ *   value    n, length, then bytes that depend on worker, slot, n and length; or nothing at all
  *            where the number says that the value is empty
  */
 import { must } from '../../src/runtime/base/index.js';
 import { seededRandom } from '../../src/runtime/io/index.js';
 
-export const lanes = 24;
+export const workers = 24;
 export const slots = 6;
-/** Writes of one lane in flight. */
+/** Writes of one worker in flight. */
 export const depth = 4;
 /** Numbers of a round start at its number times this. */
 export const roundStride = 1_000_000;
@@ -32,13 +32,13 @@ export interface SlotWrite {
   readonly n: number;
 }
 
-export function keyOf(lane: number, slot: number): string {
-  return `${lane}/${slot}`;
+export function keyOf(worker: number, slot: number): string {
+  return `${worker}/${slot}`;
 }
 
-/** Write `n` of a lane: one put, one delete, or a batch of both. */
-export function laneWrite(seed: number, lane: number, n: number): readonly SlotWrite[] {
-  const random = seededRandom(seed).stream(`${lane} ${n}`);
+/** Write `n` of a worker: one put, one delete, or a batch of both. */
+export function workerWrite(seed: number, worker: number, n: number): readonly SlotWrite[] {
+  const random = seededRandom(seed).stream(`${worker} ${n}`);
   const kind = random.below(10);
   const one = (): SlotWrite => {
     const isDelete = random.below(5) === 0;
@@ -51,8 +51,8 @@ export function laneWrite(seed: number, lane: number, n: number): readonly SlotW
 }
 
 /** The value of a slot after write `n` put it there. */
-export function laneValue(seed: number, lane: number, slot: number, n: number): Buffer {
-  const random = seededRandom(seed).stream(`value ${lane} ${slot} ${n}`);
+export function workerValue(seed: number, worker: number, slot: number, n: number): Buffer {
+  const random = seededRandom(seed).stream(`value ${worker} ${slot} ${n}`);
   const choice = random.below(40);
   const most = choice === 0 ? valueBytesMax : choice < 8 ? 8192 : 300;
   if (choice === 39) return Buffer.alloc(0);
@@ -80,60 +80,63 @@ function next(word: number): number {
  */
 export const emptyN = 0xffff_ffff;
 
-export function writeOf(seed: number, lane: number, slot: number, value: Buffer): number {
+export function writeOf(seed: number, worker: number, slot: number, value: Buffer): number {
   if (value.length === 0) return emptyN;
   if (value.length < headerBytes) return -1;
   const n = value.readUInt32LE(0);
-  return value.equals(laneValue(seed, lane, slot, n)) ? n : -1;
+  return value.equals(workerValue(seed, worker, slot, n)) ? n : -1;
 }
 
-/** The contents of a lane's slots: numbers of writes, 0 for absent. */
-export type LaneState = readonly number[];
+/** The contents of a worker's slots: numbers of writes, 0 for absent. */
+export type WorkerState = readonly number[];
 
-/** The last observed contents of all lanes. */
+/** The last observed contents of all workers. */
 export class FolderModel {
   readonly #seed: number;
-  #states: LaneState[] = Array.from({ length: lanes }, () => new Array<number>(slots).fill(absent));
+  #states: WorkerState[] = Array.from({ length: workers }, () =>
+    new Array<number>(slots).fill(absent),
+  );
 
   constructor(seed: number) {
     this.#seed = seed;
   }
 
   /**
-   * Judges what was found after a round in which `reported` writes of each lane were acknowledged,
+   * Judges what was found after a round in which `reported` writes of each worker were acknowledged,
    * and goes on from it. Throws a RangeError that says what no history explains. `hasRefusals`: a
    * full disk refused writes, so of those in flight any may have taken effect.
    */
   judge(
-    found: readonly LaneState[],
+    found: readonly WorkerState[],
     round: number,
     reported: readonly number[],
     hasRefusals = false,
   ): void {
-    for (let lane = 0; lane < lanes; lane++) {
-      const after = must(found[lane], 'all lanes were read');
-      const sure = must(reported[lane], 'all lanes are counted');
-      const before = [...must(this.#states[lane], 'all lanes have a state')];
+    for (let worker = 0; worker < workers; worker++) {
+      const after = must(found[worker], 'all workers were read');
+      const sure = must(reported[worker], 'all workers are counted');
+      const before = [...must(this.#states[worker], 'all workers have a state')];
       const first = round * roundStride + 1;
       const back = hasRefusals ? Math.min(sure, depth) : 0;
-      for (let i = 0; i < sure - back; i++) this.#apply(before, lane, first + i);
+      for (let i = 0; i < sure - back; i++) this.#apply(before, worker, first + i);
       const isExplained = lastWrites(hasRefusals, back).some((set) => {
         const state = [...before];
-        for (const i of set) this.#apply(state, lane, first + sure + i);
+        for (const i of set) this.#apply(state, worker, first + sure + i);
         return state.every((n, slot) => n === after[slot]);
       });
       if (isExplained) continue;
       throw new RangeError(
-        `seed ${this.#seed}, round ${round}: lane ${lane} holds ${after.join(' ')}, which is not ` +
+        `seed ${this.#seed}, round ${round}: worker ${worker} holds ${after.join(' ')}, which is not ` +
           `what ${sure} to ${sure + depth} of its writes leave`,
       );
     }
     this.#states = found.map((state) => [...state]);
   }
 
-  #apply(state: number[], lane: number, n: number): void {
-    for (const write of laneWrite(this.#seed, lane, n)) {
-      const isEmpty = write.n !== absent && laneValue(this.#seed, lane, write.slot, n).length === 0;
+  #apply(state: number[], worker: number, n: number): void {
+    for (const write of workerWrite(this.#seed, worker, n)) {
+      const isEmpty =
+        write.n !== absent && workerValue(this.#seed, worker, write.slot, n).length === 0;
       state[write.slot] = isEmpty ? emptyN : write.n;
     }
   }
